@@ -15,6 +15,7 @@ export type Role = "look" | "change";
 /** What each request needs. Whoever may only look gets answers without secrets (discretion.ts). */
 export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   status: "look",
+  overview: "look",
   "cib-query": "look",
   "cib-history": "look",
   "cib-document": "look",

@@ -11,6 +11,7 @@ import { precedence } from "../host/precedence.ts";
 import type { PulseLink } from "../host/pulse-link.ts";
 import type { TransportReport } from "../host/pulse-protocol.ts";
 import { rivalProblems } from "../host/rivals.ts";
+import { detectionAdvice } from "../host/silences.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/members.ts";
@@ -25,6 +26,7 @@ import { memberHandlers } from "./member-handlers.ts";
 import { whatPeopleDo } from "./people.ts";
 import type { ApiParams, ApiResult, StatusReport } from "./schema.ts";
 import type { ApiHandlers } from "./server.ts";
+import { statusOfReport } from "./status-of-report.ts";
 import { answerAgent } from "./tool-answers.ts";
 
 /** What the answers are made of. */
@@ -92,12 +94,14 @@ function whatIsSeen(parts: NodeApiParts) {
     role === "change" ? cib : await discretion.shown(cib);
   const cleaner = async ({ role }: Caller): Promise<(text: string) => string> =>
     role === "change" ? (text) => text : await discretion.cleaner(host.cib);
+  const facts = async (caller: Caller): Promise<StatusReport> => {
+    const report = statusOf(parts, await parts.pulse.report());
+    const cib = await shown(report.cib, caller);
+    return { ...withTexts(report, await cleaner(caller)), cib };
+  };
   return {
-    status: async (_, caller) => {
-      const report = statusOf(parts, await parts.pulse.report());
-      const cib = await shown(report.cib, caller);
-      return { ...withTexts(report, await cleaner(caller)), cib };
-    },
+    status: (_, caller) => facts(caller),
+    overview: async (_, caller) => statusOfReport(await facts(caller)),
     "cib-query": async ({ section }, caller) => queryCib(await shown(host.cib, caller), section),
     "cib-history": async ({ limit }, caller) => {
       const clean = await cleaner(caller);
@@ -197,6 +201,9 @@ function statusOf(parts: NodeApiParts, report: TransportReport): StatusReport {
   const { standing, transition, heldSinceMs } = host;
   const atMs = nowMs();
   const runMs = runClock.nowMs();
+  const silences = report.peers.map((peer) => peer.longestSilenceMs);
+  // A backend with views of its own has its own times.
+  const advice = parts.pulse.takesPeers ? detectionAdvice(silences, config.detectionTimeoutMs) : undefined;
   const precedenceProblem = precedence()?.problem;
   return {
     cluster: config.cluster,
@@ -230,7 +237,7 @@ function statusOf(parts: NodeApiParts, report: TransportReport): StatusReport {
     acceptsLoss: config.quorum.acceptLoss,
     alertProblems: host.alertProblems,
     fencingProblems: host.fencingProblems,
-    ...given({ arbiter: host.arbiter, precedenceProblem }),
+    ...given({ arbiter: host.arbiter, precedenceProblem, advice }),
     ...(heldSinceMs === undefined ? {} : { heldSinceMs: Math.max(0, atMs - heldSinceMs) }),
     longestLagMs: Math.max(0, host.longestLagMs),
     stateDirectory: config.stateDirectory,

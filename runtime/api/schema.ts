@@ -28,7 +28,7 @@ import {
 import type { Proven, Same } from "../host/schema/proof.ts";
 import { eventSchema, fenceRecordSchema, requestOutcomeSchema, serviceRequestSchema } from "../host/schema/services.ts";
 import { KINDS, SANDBOXED_KINDS } from "../model/plugin-kinds.ts";
-import { MoveSchema, type PluginsStatus } from "../model/status/schema.ts";
+import { type ClusterStatus, ClusterStatusSchema, MoveSchema, type PluginsStatus } from "../model/status/schema.ts";
 import { sentSchema } from "./alert-test.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
 import { MEMBER_METHODS } from "./members-schema.ts";
@@ -192,6 +192,8 @@ export const statusSchema = Type.Object(
     arbiter: Type.Optional(arbiterStatusSchema),
     /** Why this node does not come before ordinary work on a busy machine, in a sentence; absent when it does. */
     precedenceProblem: Type.Optional(Type.String()),
+    /** That a shorter detection time would do, in sentences. */
+    advice: Type.Optional(Type.String()),
     /** Set while the node holds back all actions: its clock jumped (suspend, SIGSTOP) and the view is not confirmed yet. */
     heldSinceMs: Type.Optional(milliseconds),
     /** How late a regular turn of the main thread was at most, in the last half to whole minute. */
@@ -227,6 +229,8 @@ const hexadecimal = Type.String({ pattern: "^([0-9a-f]{2})*$", maxLength: 262_14
 export const API = {
   /** The facts of this node. */
   status: { params: empty, result: statusSchema },
+  /** What these facts say, without the CIB: see read-status.ts. */
+  overview: { params: empty, result: ClusterStatusSchema },
   /** The committed CIB, whole or one section of it. */
   "cib-query": {
     params: Type.Object(
@@ -358,7 +362,9 @@ type Immutable<T> = T extends readonly (infer Item)[]
     ? { readonly [Key in keyof T]: Immutable<T[Key]> }
     : T;
 export type ApiParams<Method extends ApiMethod> = Immutable<Static<(typeof API)[Method]["params"]>>;
-export type ApiResult<Method extends ApiMethod> = Immutable<Static<(typeof API)[Method]["result"]>>;
+export type ApiResult<Method extends ApiMethod> = Method extends "overview"
+  ? ClusterStatus
+  : Immutable<Static<(typeof API)[Method]["result"]>>;
 export type StatusReport = ApiResult<"status">;
 
 /** One line from a client. `params` is checked against the method's own schema. */

@@ -1,4 +1,4 @@
-// The facts that a node reports -> how the cluster is. The daemon sends facts, the words are made here.
+// The facts that a node reports -> how the cluster is.
 
 import { given } from "../kernel/members.ts";
 import type { ClusterStatus, InFlight, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
@@ -26,7 +26,7 @@ export function statusOfReport(report: StatusReport, events: readonly StatusEven
     problems: [...problemsOf(report), ...pluginProblems(report)],
   };
   const status = clusterStatus(report.cib, report.standing, extras);
-  return { ...status, problems: [...status.problems, ...failedFences(status)] };
+  return { ...status, ...given({ advice: report.advice }), problems: [...status.problems, ...failedFences(status)] };
 }
 
 function underWay({ moves = [], ...rest }: NonNullable<StatusReport["transition"]>): TransitionStatus {

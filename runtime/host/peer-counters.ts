@@ -3,6 +3,7 @@
 import type { Rejection } from "./codec.ts";
 import type { PulseNode, TransportReport } from "./pulse-protocol.ts";
 import { type SealFault, WIRE_VERSION } from "./seal.ts";
+import { Silences } from "./silences.ts";
 
 /** How long a cause is not said again of the same peer. */
 const SAY_AGAIN_AFTER_MS = 60_000;
@@ -21,6 +22,7 @@ export interface DropNote {
 interface Counters {
   readonly node: PulseNode;
   readonly heardMs: (number | undefined)[];
+  readonly silences: Silences;
   sent: number;
   received: number;
   readonly dropped: Map<DropCause, number>;
@@ -55,10 +57,11 @@ export class PeerCounters {
     if (peer !== undefined) peer.sent += 1;
   }
 
-  received(from: string, link: number, nowMs: number): void {
+  received(from: string, link: number, incarnation: number, nowMs: number): void {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
     peer.received += 1;
+    peer.silences.heard(incarnation, nowMs);
     peer.heardMs[link] = nowMs;
   }
 
@@ -94,6 +97,7 @@ export class PeerCounters {
           const heardMs = peer.heardMs[link];
           return { address, silenceMs: heardMs === undefined ? undefined : Math.max(0, nowMs - heardMs) };
         }),
+        longestSilenceMs: peer.silences.longestMs(nowMs),
         sent: peer.sent,
         received: peer.received,
         dropped: Object.fromEntries([...peer.dropped].sort(([a], [b]) => (a < b ? -1 : 1))),
@@ -134,6 +138,7 @@ function newCounters(node: PulseNode): Counters {
   return {
     node,
     heardMs: node.addresses.map(() => undefined),
+    silences: new Silences(),
     sent: 0,
     received: 0,
     dropped: new Map(),

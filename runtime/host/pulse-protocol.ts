@@ -60,6 +60,8 @@ export interface PeerReport {
   readonly name: string;
   /** Silence on each link in milliseconds; undefined when nothing came yet. */
   readonly links: readonly { readonly address: string; readonly silenceMs: number | undefined }[];
+  /** In the last week: see silences.ts. */
+  readonly longestSilenceMs: number;
   readonly sent: number;
   readonly received: number;
   readonly dropped: Readonly<Record<string, number>>;

@@ -149,7 +149,7 @@ class Pulse {
     if ("rejection" in decoded) this.#drop(from, link, decoded.rejection.code, sealed, atMs);
     else if (decoded.value.incarnation !== opened.incarnation) this.#drop(from, link, "wrong-life", sealed, atMs);
     else {
-      this.#counters.received(this.#names.get(opened.from) ?? from, link, atMs);
+      this.#counters.received(this.#names.get(opened.from) ?? from, link, opened.incarnation, atMs);
       this.#levels.set(opened.from, opened.featureLevel);
       if (decoded.value.type === "configured") this.#learn(opened.from, decoded.value);
       else this.#driver.input({ type: "datagram", from: opened.from, link, datagram: decoded.value });

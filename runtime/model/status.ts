@@ -4,13 +4,13 @@
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/members.ts";
 import type { Standing } from "../kernel/messages.ts";
-import { parseIntervalMs } from "./duration.ts";
 import { INFINITY, parseScore } from "./score.ts";
-import { historiesOf, type ResourceOnNode, readHistory } from "./status/history.ts";
+import { Configured, type Connection, REMOTE_AGENT } from "./status/configured.ts";
+import { historiesOf, type ResourceOnNode } from "./status/history.ts";
 import { leftBehind } from "./status/left-behind.ts";
 import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
-import { isFencingEnabled, MetaReader, pairsOf, propertiesOf } from "./status/options.ts";
-import { isPromotable, resourceTree } from "./status/resources.ts";
+import { isFencingEnabled, pairsOf, propertiesOf } from "./status/options.ts";
+import { resourceTree } from "./status/resources.ts";
 import type {
   ClusterStatus,
   Failure,
@@ -52,16 +52,15 @@ export function clusterStatus(cib: Element, standing?: Standing, extras: StatusE
   const fencing = isFencingEnabled(properties);
   const startupFencing = parseBoolean(properties.get("startup-fencing")) !== false;
   const found = readNodes(cib, extras.nodes ?? [], { standing, fencing, startupFencing });
-  const meta = new MetaReader(cib);
-  const resources = configuredResources(cib);
+  const configured = Configured.of(cib);
   const { nodes, histories } = settle(
     found,
-    readHistories(found, meta, resources, { epochMs: extras.epochMs ?? 0, fencing }),
+    readHistories(found, configured, { epochMs: extras.epochMs ?? 0, fencing }),
     fencing,
   );
-  const tree = resourceTree(meta, histories);
+  const tree = resourceTree(configured.tree, histories);
   const coordinator = coordinatorName(cib, standing, nodes);
-  const devices = resources.filter(({ element }) => meta.agent(element).startsWith("stonith:")).length;
+  const { devices } = configured;
   return {
     cluster: properties.get("cluster-name") ?? extras.cluster ?? "",
     epochMs: extras.epochMs ?? 0,
@@ -77,9 +76,9 @@ export function clusterStatus(cib: Element, standing?: Standing, extras: StatusE
     },
     maintenance: isTrue(properties.get("maintenance-mode")),
     fencing: { enabled: fencing, devices },
-    nodes: nodeStatuses(nodes, histories, meta, resources, { coordinator, localNode: extras.localNode, fencing }),
+    nodes: nodeStatuses(nodes, histories, configured, { coordinator, localNode: extras.localNode, fencing }),
     resources: tree,
-    failures: failuresOf(nodes, resources, meta),
+    failures: failuresOf(nodes, configured),
     failedOperations: histories.flatMap((history) => history.failedOperations),
     fencingHistory: [...(extras.fencingHistory ?? [])],
     events: [...(extras.events ?? [])],
@@ -99,40 +98,20 @@ function count(text: string | undefined): number {
   return Number.isNaN(value) ? 0 : value;
 }
 
-interface Configured {
-  readonly element: Element;
-  readonly parents: readonly Element[];
-}
-
-/** All primitives with what they stand in. */
-function configuredResources(cib: Element): Configured[] {
-  const found: Configured[] = [];
-  const collect = (parent: Element | undefined, parents: readonly Element[]): void => {
-    for (const child of parent?.children ?? []) {
-      if (child.name === "primitive") found.push({ element: child, parents });
-      else if (["group", "clone", "master", "bundle"].includes(child.name)) collect(child, [...parents, child]);
-    }
-  };
-  collect(childNamed(childNamed(cib, "configuration"), "resources"), []);
-  return found;
-}
-
+/** Without those that say nothing: most resources are simply stopped on most nodes. */
 function readHistories(
   nodes: readonly NodeFacts[],
-  meta: MetaReader,
-  resources: readonly Configured[],
+  configured: Configured,
   context: { readonly epochMs: number; readonly fencing: boolean },
 ): ResourceOnNode[] {
-  const byId = new Map(resources.map((resource) => [resource.element.attributes["id"] ?? "", resource]));
   const histories: ResourceOnNode[] = [];
   for (const node of nodes) {
     if (node.nodeState === undefined) continue;
     for (const element of historiesOf(node.nodeState)) {
-      const resource = byId.get((element.attributes["id"] ?? "").replace(/:\d+$/, ""));
-      const promotable = resource?.parents.some((parent) => isPromotable(parent, meta)) ?? false;
-      const timeout = resource && meta.meta(resource.element, resource.parents, "failure-timeout");
-      const failureTimeoutMs = parseIntervalMs(timeout);
-      histories.push(readHistory(element, node.name, { ...context, promotable, failureTimeoutMs }));
+      const history = configured.history(element, node.name, context);
+      const { role, pending } = history.activity;
+      if (role !== "Stopped" || pending !== undefined || history.hasFailures || history.agent === REMOTE_AGENT)
+        histories.push(history);
     }
   }
   return histories;
@@ -188,27 +167,11 @@ function quorumStatus(
   return { quorate, primary: quorate, established: true, votes, expectedVotes: members.length, reason, acceptsLoss };
 }
 
-/** A node that is reached through a resource: the resource, and whether the node lives inside another (a guest). */
-interface Connection {
-  readonly resource: string;
-  readonly guest: boolean;
-}
-
 /** Remote nodes, guest nodes (VMs), and the nodes inside of a bundle's containers, by name. */
-function connections(
-  meta: MetaReader,
-  resources: readonly Configured[],
-  histories: readonly ResourceOnNode[],
-): Map<string, Connection> {
-  const found = new Map<string, Connection>();
-  for (const { element } of resources) {
-    const id = element.attributes["id"] ?? "";
-    const guest = meta.own(element, "remote-node");
-    if (guest !== undefined) found.set(guest, { resource: id, guest: true });
-    else if (meta.agent(element) === "ocf:pacemaker:remote") found.set(id, { resource: id, guest: false });
-  }
+function connections(configured: Configured, histories: readonly ResourceOnNode[]): Map<string, Connection> {
+  const found = new Map(configured.connections);
   for (const { base, agent } of histories) {
-    if (agent === "ocf:pacemaker:remote" && !found.has(base)) found.set(base, { resource: base, guest: true });
+    if (agent === REMOTE_AGENT && !found.has(base)) found.set(base, { resource: base, guest: true });
   }
   return found;
 }
@@ -222,8 +185,7 @@ interface NodeWords {
 function nodeStatuses(
   nodes: readonly NodeFacts[],
   histories: readonly ResourceOnNode[],
-  meta: MetaReader,
-  resources: readonly Configured[],
+  configured: Configured,
   words: NodeWords,
 ): NodeStatus[] {
   const running = new Map<string, number>();
@@ -234,9 +196,9 @@ function nodeStatuses(
       running.set(history.node, (running.get(history.node) ?? 0) + 1);
       active.add(history.base);
     }
-    if (history.stopFailed && !isBlocking(history.base, resources)) stopFailed.set(history.node, history.id);
+    if (history.stopFailed && !isBlocking(history.base, configured)) stopFailed.set(history.node, history.id);
   }
-  const remote = connections(meta, resources, histories);
+  const remote = connections(configured, histories);
   const all = nodes.map((node): NodeStatus => {
     const connection = remote.get(node.name);
     remote.delete(node.name);
@@ -288,8 +250,8 @@ function remoteStatus(
 }
 
 /** A stop that fails leads to a fence, unless the operation says that it is to be ignored or waited for. */
-function isBlocking(id: string, resources: readonly Configured[]): boolean {
-  const resource = resources.find(({ element }) => element.attributes["id"] === id);
+function isBlocking(id: string, configured: Configured): boolean {
+  const resource = configured.primitives.get(id);
   const operations = childNamed(resource?.element, "operations");
   const stop = operations?.children.find((op) => op.name === "op" && op.attributes["name"] === "stop");
   const onFail = stop?.attributes["on-fail"] ?? pairsOf(stop, "meta_attributes").get("on-fail");
@@ -299,8 +261,7 @@ function isBlocking(id: string, resources: readonly Configured[]): boolean {
 const FAIL_COUNT = /^fail-count-(.+?)(?:#(.+)_(\d+))?$/;
 
 /** Fail counts of all operations of a resource on a node, added up. */
-function failuresOf(nodes: readonly NodeFacts[], resources: readonly Configured[], meta: MetaReader): Failure[] {
-  const byId = new Map(resources.map((resource) => [resource.element.attributes["id"] ?? "", resource]));
+function failuresOf(nodes: readonly NodeFacts[], configured: Configured): Failure[] {
   const found = new Map<string, Failure>();
   for (const node of nodes) {
     for (const [name, value] of node.attributes) {
@@ -309,8 +270,7 @@ function failuresOf(nodes: readonly NodeFacts[], resources: readonly Configured[
       if (resource === undefined || added === 0) continue;
       const key = `${resource} ${node.name}`;
       const before = found.get(key);
-      const configured = byId.get(resource.replace(/:\d+$/, ""));
-      const limit = configured && meta.meta(configured.element, configured.parents, "migration-threshold");
+      const limit = configured.option(resource, "migration-threshold");
       const threshold = limit === undefined ? undefined : parseScore(limit);
       const last = Math.max(
         before?.lastFailureEpochSeconds ?? 0,

@@ -15,6 +15,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { type AgentAtWork, AgentsAtWork } from "../interop/agent-at-work.ts";
 import { median } from "./figures.ts";
+import { numberOption } from "./options.ts";
 import { ranMs } from "./processes.ts";
 
 const SHELL_AGENTS = "/usr/lib/ocf/resource.d/heartbeat";
@@ -176,7 +177,7 @@ async function inside(rounds: number): Promise<void> {
 
 /** Prints what monitors cost. */
 export async function benchAgents(options: readonly string[]): Promise<void> {
-  const rounds = Number(options[options.indexOf("--rounds") + 1] ?? DEFAULT_ROUNDS) || DEFAULT_ROUNDS;
+  const rounds = numberOption(options, "rounds", DEFAULT_ROUNDS);
   if (process.env[INSIDE] === "1") return await inside(rounds);
   if (!existsSync(SHELL_AGENTS)) throw new Error(`${SHELL_AGENTS} is missing (Debian: resource-agents).`);
   const main = fileURLToPath(new URL("main.ts", import.meta.url));

@@ -16,6 +16,7 @@ import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
 import { Field, type FieldNode, processesOf } from "../process/field.ts";
 import type { Talk } from "./backends-talker.ts";
 import { median } from "./figures.ts";
+import { numberOption } from "./options.ts";
 import { ranMs } from "./processes.ts";
 
 const TALKER = fileURLToPath(new URL("./backends-talker.ts", import.meta.url));
@@ -158,8 +159,7 @@ export async function benchBackends(options: readonly string[]): Promise<void> {
     process.stdout.write(`The backends cannot be measured here: ${missing}\n`);
     return;
   }
-  const at = options.indexOf("--rounds");
-  const rounds = at < 0 ? DEFAULT_ROUNDS : Number(options[at + 1]);
+  const rounds = numberOption(options, "rounds", DEFAULT_ROUNDS);
   const chosen = Object.entries(BACKENDS).filter(([name]) => options.includes(name));
   const backends = chosen.length > 0 ? chosen : Object.entries(BACKENDS);
   const all = new Map<string, Figures[]>(backends.map(([name]) => [name, []]));

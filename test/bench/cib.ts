@@ -13,9 +13,10 @@ import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../runtime/kernel/messages.ts";
+import { PROGRAM } from "../process/field.ts";
 import { median, percentile } from "./figures.ts";
+import { numberOption } from "./options.ts";
 import { benchPacemaker } from "./pacemaker.ts";
-import { PROGRAM } from "./program.ts";
 
 const WAIT_MS = 120_000;
 const LARGE_RESOURCES = 1_000;
@@ -189,10 +190,7 @@ function line(row: Row): string {
 
 /** Prints the figures of Systole, then those of Pacemaker where it can be had. */
 export async function benchCib(given: readonly string[]): Promise<void> {
-  const number = (name: string, otherwise: number): number => {
-    const at = given.indexOf(`--${name}`);
-    return at < 0 ? otherwise : Number(given[at + 1]);
-  };
+  const number = (name: string, otherwise: number): number => numberOption(given, name, otherwise);
   const options = {
     sequential: number("changes", DEFAULT_SEQUENTIAL),
     seconds: number("seconds", DEFAULT_SECONDS),

@@ -1,8 +1,9 @@
 // How long the demonstration's web address is silent after its node breaks, and where that time goes.
 
 import { spawnSync } from "node:child_process";
+import { PROGRAM } from "../process/field.ts";
 import { median } from "./figures.ts";
-import { PROGRAM } from "./program.ts";
+import { numberOption } from "./options.ts";
 
 const KILLS = ["kill", "stop", "coordinator"] as const;
 const FIGURES = ["failoverMs", "detectMs", "fenceMs", "startMs"] as const;
@@ -10,8 +11,7 @@ const DEFAULT_RUNS = 10;
 
 /** Prints each run's line, then the medians. */
 export function benchFailover(options: readonly string[]): void {
-  const at = options.indexOf("--runs");
-  const runs = at < 0 ? DEFAULT_RUNS : Number(options[at + 1]);
+  const runs = numberOption(options, "runs", DEFAULT_RUNS);
   for (const kill of KILLS) {
     const results: Record<string, number>[] = [];
     for (let run = 0; run < runs; run += 1) {

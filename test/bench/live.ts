@@ -1,113 +1,117 @@
-// A cluster with more and more resources: how long until all run, what an action costs, and how well the coordinator answers meanwhile. Three nodes as
-// processes, dummies with a monitor every 10 s.
+// A cluster with more and more resources: how long until all run, what an action costs, and how well the coordinator answers meanwhile. Then the
+// coordinator loses its power, and in the end everything is stopped. Three nodes as processes with their default times, dummies with a monitor every 10 s.
 
-import { randomUUID } from "node:crypto";
-import { availableParallelism, loadavg } from "node:os";
-import { performance } from "node:perf_hooks";
+import { readFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
-import { type ApiClient, connectApi } from "../../runtime/api/client.ts";
-import type { StatusReport } from "../../runtime/api/schema.ts";
-import { DemoCluster } from "../../runtime/cli/demo/cluster.ts";
-import { settledCoordinator } from "../../runtime/cli/demo/operator.ts";
-import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
+import type { ApiClient } from "../../runtime/api/client.ts";
+import { readStatus } from "../../runtime/api/read-status.ts";
+import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
-import { childNamed, childrenNamed } from "../../runtime/kernel/cib/element.ts";
+import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
+import { configuration, type Field, pairs } from "../process/field.ts";
 import { percentile } from "./figures.ts";
-import { ranMs } from "./processes.ts";
-import { PROGRAM } from "./program.ts";
+import { dummies, startUnderPacemaker } from "./live-pacemaker.ts";
+import { numberOption, numbersOption } from "./options.ts";
+import { proportionalMebibytes, ranMs } from "./processes.ts";
+import { comeFirst, type Member, withField } from "./with-field.ts";
 
-const SIZES = [100, 1_000, 3_000];
-const START_TIMEOUT_MS = 120_000;
-const LIMIT_MS = 15 * 60_000;
-/** Between two looks at the status. */
-const LOOK_EVERY_MS = 500;
-/** A busy machine must not look like a dead one: that is what `overload` measures. */
-const DETECTION_MS = 10_000;
+const SIZES = [100, 1_000, 3_000, 10_000];
+const LARGEST_OF_PACEMAKER = 1_000;
+const DEFAULT_LIMIT_SECONDS = 300;
+/** Of each resource: a probe on each node, a start and the first monitor. */
+const ACTIONS = 5;
+/** Between two small questions, which show whether the main thread turns. */
+const TOUCH_EVERY_MS = 40;
+/** So that a failover moves only what was lost. */
+const STICKY = `<rsc_defaults><meta_attributes id="all">${pairs("all", { "resource-stickiness": "1" })}</meta_attributes></rsc_defaults>`;
+const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
 
-function configurationText(resources: number): string {
-  const primitives = Array.from(
-    { length: resources },
-    (_, at) =>
-      `<primitive id="r${at}" class="ocf" provider="systole" type="dummy"><operations><op id="r${at}-m" name="monitor" interval="10s" timeout="60s"/><op id="r${at}-s" name="start" interval="0" timeout="120s"/></operations></primitive>`,
-  );
-  const nodes = [1, 2, 3].map((id) => `<node id="${id}" uname="n${id}"/>`);
-  return `<configuration><crm_config><cluster_property_set id="options"><nvpair id="options-1" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes>${nodes.join("")}</nodes><resources>${primitives.join("")}</resources><constraints/></configuration>`;
-}
-
-/** How many resources have been started, by the status of the nodes. */
-function startedIn({ cib }: StatusReport): number {
-  let started = 0;
-  for (const state of childrenNamed(childNamed(cib, "status"), "node_state")) {
-    for (const { children } of childNamed(childNamed(state, "lrm"), "lrm_resources")?.children ?? []) {
-      const isStarted = ({ attributes }: { attributes: Readonly<Record<string, string>> }) =>
-        attributes["operation"] === "start" && attributes["rc-code"] === "0";
-      if (children.some(isStarted)) started += 1;
-    }
-  }
-  return started;
-}
-
-interface Row {
-  readonly seconds: number;
-  readonly msEach: number;
-  readonly statusMs: number;
-  readonly lagMs: number;
-  readonly started: number;
-}
-
-/** Gives the cluster its resources, and looks until all run. */
-async function measure(client: ApiClient, pids: readonly number[], resources: number): Promise<Row> {
-  const busy = () => pids.reduce((sum, pid) => sum + ranMs(pid), 0);
-  const edits = [{ edit: "replace-configuration" as const, element: parseXml(configurationText(resources)) }];
-  const beganMs = performance.now();
-  const busyBefore = busy();
-  const change = { id: randomUUID(), edits, who: "bench", why: "bench" };
-  const outcome = await client.call("cib-change", { change }, { timeoutMs: LIMIT_MS });
-  if (outcome.outcome !== "done") throw new Error(`The configuration was not taken: ${JSON.stringify(outcome)}`);
-  const took: number[] = [];
-  let lagMs = 0;
-  let started = 0;
-  for (;;) {
+/** The longest time that the node needed for a small answer, until it is over. */
+async function longestAwayMs(client: ApiClient, over: AbortSignal): Promise<number> {
+  let longestMs = 0;
+  while (!over.aborted) {
     const askedMs = performance.now();
-    const status = await client.call("status", {}, { timeoutMs: LIMIT_MS });
-    took.push(performance.now() - askedMs);
-    lagMs = Math.max(lagMs, status.longestLagMs);
-    started = startedIn(status);
-    const passedMs = performance.now() - beganMs;
-    if ((started >= resources && status.transition === undefined) || passedMs > LIMIT_MS) break;
-    await wait(LOOK_EVERY_MS);
+    await client.call("cib-history", { limit: 1 });
+    longestMs = Math.max(longestMs, performance.now() - askedMs);
+    await wait(TOUCH_EVERY_MS);
   }
-  // A probe on each node, a start and the first monitor.
-  const actions = resources * 5;
-  const seconds = (performance.now() - beganMs) / 1_000;
-  return { seconds, msEach: (busy() - busyBefore) / actions, statusMs: percentile(took, 95), lagMs, started };
+  return longestMs;
 }
 
-/** Prints a line for each size. */
+/** Something is done to the cluster; it is over when so many resources run on so many nodes. */
+interface Phase {
+  readonly act: () => Promise<void>;
+  readonly running: number;
+  readonly online: number;
+}
+
+/** The figures of a phase, in words. */
+async function follow(client: ApiClient, phase: Phase, resources: number, limitMs: number): Promise<string> {
+  const over = new AbortController();
+  const beganMs = performance.now();
+  const acted = phase.act();
+  const away = longestAwayMs(client, over.signal);
+  await acted;
+  const took: number[] = [];
+  let status: ClusterStatus;
+  let running: number;
+  let isOver: boolean;
+  do {
+    await wait(Math.min(1_000, Math.max(100, resources / 4)));
+    const askedMs = performance.now();
+    status = await readStatus(client, limitMs);
+    took.push(performance.now() - askedMs);
+    const online = status.nodes.filter(({ state }) => state === "online");
+    running = online.reduce((sum, node) => sum + node.running, 0);
+    isOver = online.length === phase.online && running === phase.running && status.transition === undefined;
+  } while (!isOver && performance.now() - beganMs < limitMs);
+  const seconds = (performance.now() - beganMs) / 1_000;
+  over.abort();
+  const answers = `main thread away ${(await away).toFixed(0)} ms at most; status p95 ${percentile(took, 95).toFixed(0)} ms`;
+  return `${running} run after ${seconds.toFixed(1)} s${isOver ? "" : " (NOT DONE)"}; ${answers}; ${status.failedOperations.length} failed`;
+}
+
+async function measure(field: Field, members: readonly Member[], resources: number, limitMs: number): Promise<void> {
+  const [first, next] = members;
+  if (first === undefined || next === undefined) throw new Error("Three nodes are needed.");
+  const say = (what: string, text: string) => process.stdout.write(`  ${what.padEnd(18)} ${text}\n`);
+  const phase = ({ client }: Member, one: Phase) => follow(client, one, resources, limitMs);
+  const busyMs = () => members.reduce((sum, { client }) => sum + ranMs(client.hello.pid), 0);
+  const wanted = { fencing: "", options: { "stonith-enabled": "false" } };
+  const text = configuration(field, { ...wanted, resources: dummies(resources, "systole", "dummy") });
+  const element = parseXml(text.replace("</configuration>", `${STICKY}</configuration>`));
+
+  const beforeMs = busyMs();
+  const give = () => change(first.client, [{ edit: "replace-configuration", element }], "start all");
+  say("start", await phase(first, { act: give, running: resources, online: 3 }));
+  const eachMs = (busyMs() - beforeMs) / (resources * ACTIONS);
+  const memory = members.map(({ client }) => proportionalMebibytes(client.hello.pid).toFixed(0));
+  say("", `${eachMs.toFixed(2)} ms of processor an action; memory ${memory.join(", ")} MiB`);
+
+  const cut = () => {
+    field.signal(first.node, "SIGKILL");
+    return field.powerOff(first.node);
+  };
+  say("coordinator dies", await phase(next, { act: cut, running: resources, online: 2 }));
+
+  const path = [...OPTIONS, { name: "nvpair", id: "stop" }];
+  const attributes = { name: "stop-all-resources", value: "true" };
+  const stop = () => change(next.client, [{ edit: "set", path, attributes }], "stop all");
+  say("stop", await phase(next, { act: stop, running: 0, online: 2 }));
+
+  const logs = field.nodes.map(({ logPath }) => readFileSync(logPath, "utf8")).join();
+  say("taken for hung", `${logs.split('"main-hung"').length - 1} times`);
+}
+
+/** Prints some lines for each size. */
 export async function benchLive(options: readonly string[]): Promise<void> {
-  const sizes = options.map(Number).filter((size) => size > 0);
-  for (const resources of sizes.length > 0 ? sizes : SIZES) {
-    const cluster = await DemoCluster.create({ program: PROGRAM, detectionTimeoutMs: DETECTION_MS });
-    const watch = new ClusterWatch(cluster.nodes);
-    try {
-      for (const node of cluster.nodes) cluster.start(node);
-      const coordinator = await watch.waitFor((reports) => settledCoordinator(reports, 3), START_TIMEOUT_MS);
-      watch.close();
-      if (coordinator === undefined) throw new Error("The three nodes did not form one view.");
-      const client = await connectApi(coordinator.node.socketPath, { timeoutMs: START_TIMEOUT_MS });
-      const pids = (await Promise.all(cluster.nodes.map(({ socketPath }) => connectApi(socketPath)))).map((each) => {
-        each.close();
-        return each.hello.pid;
-      });
-      const row = await measure(client, pids, resources);
-      client.close();
-      const load = `load ${loadavg()[0]?.toFixed(1)} on ${availableParallelism()} cores`;
-      process.stdout.write(
-        `${`${resources}`.padStart(6)} resources: ${row.started} run after ${row.seconds.toFixed(1)} s; ${row.msEach.toFixed(2)} ms of processor an action; the main thread was away for ${row.lagMs.toFixed(0)} ms at most; status p95 ${row.statusMs.toFixed(0)} ms; ${load}\n`,
-      );
-    } finally {
-      watch.close();
-      await cluster.dispose();
-    }
+  const limitMs = numberOption(options, "limit", DEFAULT_LIMIT_SECONDS) * 1_000;
+  const config = { detectionTimeoutMs: numberOption(options, "detection", 1_000) };
+  comeFirst();
+  for (const resources of numbersOption(options, "resources", SIZES)) {
+    process.stdout.write(`${resources} resources\n`);
+    await withField({ config }, (field, members) => measure(field, members, resources, limitMs));
+    if (resources <= LARGEST_OF_PACEMAKER && !options.includes("--alone"))
+      process.stdout.write(`  ${"Pacemaker's start".padEnd(18)} ${await startUnderPacemaker(resources, limitMs)}\n`);
   }
 }

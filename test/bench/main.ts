@@ -2,7 +2,9 @@
 // busy with other things shows in the spread between the least and the greatest value.
 
 import { existsSync } from "node:fs";
-import { PROGRAM } from "./program.ts";
+import { PROGRAM } from "../process/field.ts";
+import { runInPairs } from "./against.ts";
+import { numberOption, textOption } from "./options.ts";
 
 interface Benchmark {
   readonly summary: string;
@@ -30,6 +32,11 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
       "ordered messages of 1 KB through corosync daemons, beside a C program; failover, beside Pacemaker on the same daemons [--rounds N] [--runs N]",
     run: async (options) => (await import("./corosync.ts")).benchCorosync(options),
   },
+  detection: {
+    summary:
+      "healthy nodes that are taken for dead, by detection time, loss and load [--detection MS,MS] [--loss N,N] [--loops N,N] [--minutes N]",
+    run: async (options) => (await import("./detection.ts")).benchDetection(options),
+  },
   failover: {
     summary: "ten runs of the demonstration for each way of breaking a node: SIGKILL, SIGSTOP, coordinator [--runs N]",
     run: async (options) => (await import("./failover.ts")).benchFailover(options),
@@ -41,7 +48,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   live: {
     summary:
-      "resources on three nodes until all run: time, processor time of an action, and how the coordinator answers [RESOURCES...]",
+      "many resources on three nodes start, fail over and stop; Pacemaker beside it [--resources N,N] [--limit SECONDS] [--detection MS] [--alone]",
     run: async (options) => (await import("./live.ts")).benchLive(options),
   },
   memory: {
@@ -69,15 +76,22 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
 };
 
+/** These measure the built program alone. The others measure code that they import. */
+const PAIRED = ["cib", "detection", "failover", "live", "memory", "monitors", "overload"];
+
 const [name = "", ...options] = process.argv.slice(2);
 const chosen = BENCHMARKS[name];
-if (chosen === undefined) {
+const against = textOption(options, "against");
+if (chosen === undefined || (against !== undefined && !PAIRED.includes(name))) {
   const list = Object.entries(BENCHMARKS).map(([each, { summary }]) => `  ${each.padEnd(10)} ${summary}`);
   process.stderr.write(`usage: npm run bench -- NAME\n${list.join("\n")}\n`);
+  process.stderr.write(`--against COMMIT [--pairs N] compares with an earlier commit: ${PAIRED.join(", ")}\n`);
   process.exitCode = 64;
 } else if (!existsSync(PROGRAM)) {
   process.stderr.write("There is no dist/systole.mjs to measure. Build it first: npm run build\n");
   process.exitCode = 1;
+} else if (against !== undefined) {
+  runInPairs(against, numberOption(options, "pairs", 1), [name, ...options.toSpliced(options.indexOf("--against"), 2)]);
 } else {
   await chosen.run(options);
 }

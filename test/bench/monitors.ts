@@ -12,7 +12,8 @@ import { setTimeout as wait } from "node:timers/promises";
 import { type ApiClient, connectApi } from "../../runtime/api/client.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { createKeyFile } from "../../runtime/host/key.ts";
-import { PROGRAM } from "./program.ts";
+import { PROGRAM } from "../process/field.ts";
+import { numberOption } from "./options.ts";
 
 const RESOURCES = 100;
 const INTERVAL_MS = 10_000;
@@ -117,7 +118,7 @@ async function measure(gatherMonitors: boolean, seconds: number): Promise<void> 
 
 /** Prints what a monitor costs with and without gathering, in turn. */
 export async function benchMonitors(options: readonly string[]): Promise<void> {
-  const seconds = Number(options[options.indexOf("--seconds") + 1] ?? DEFAULT_SECONDS) || DEFAULT_SECONDS;
+  const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);
   process.stdout.write(`A node that watches ${RESOURCES} resources every ${INTERVAL_MS / 1_000} s\n`);
   for (const gatherMonitors of [false, true]) await measure(gatherMonitors, seconds);
 }

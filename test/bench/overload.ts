@@ -6,8 +6,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { PROGRAM } from "../process/field.ts";
 import { capsuleMissing, runInCapsule } from "../soak/chaos/capsule.ts";
-import { PROGRAM } from "./program.ts";
+import { textOption } from "./options.ts";
 
 const DEFAULT_LOOPS = "2,4,10";
 const DEFAULT_SECONDS = "30";
@@ -30,10 +31,7 @@ export async function benchOverload(options: readonly string[]): Promise<void> {
     process.exitCode = 1;
     return;
   }
-  const option = (name: string, otherwise: string): string => {
-    const at = options.indexOf(`--${name}`);
-    return at < 0 ? otherwise : (options[at + 1] ?? otherwise);
-  };
+  const option = (name: string, otherwise: string): string => textOption(options, name) ?? otherwise;
   const folder = mkdtempSync(join(tmpdir(), "systole-overload-"));
   const loops = option("loops", DEFAULT_LOOPS).split(",").map(Number);
   const told = { folder, program: PROGRAM, loops, seconds: Number(option("seconds", DEFAULT_SECONDS)) };

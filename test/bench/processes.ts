@@ -1,4 +1,4 @@
-// The processor time of processes, as the kernel has counted it.
+// The processor time and memory of processes, as the kernel has counted them.
 
 import { readdirSync, readFileSync } from "node:fs";
 
@@ -19,4 +19,10 @@ export function ranMs(pid: number | undefined): number {
       ranNs += Number(readFileSync(`/proc/${member}/task/${thread}/schedstat`, "utf8").split(" ")[0]);
   }
   return ranNs / 1e6;
+}
+
+/** Memory of a process, with its share of what it has in common with others (PSS). */
+export function proportionalMebibytes(pid: number): number {
+  const text = readFileSync(`/proc/${pid}/smaps_rollup`, "utf8");
+  return Number(/^Pss:\s+(\d+) kB$/m.exec(text)?.[1] ?? "NaN") / 1024;
 }

@@ -23,6 +23,7 @@ import { findDeno, guestProgram, NOBODY } from "../../runtime/host/plugins/sandb
 import { Resident } from "../../runtime/host/plugins/sandbox/resident.ts";
 import { PLUGIN_KINDS } from "../../runtime/model/plugin-kinds.ts";
 import { median } from "./figures.ts";
+import { numberOption } from "./options.ts";
 import { family, ranMs } from "./processes.ts";
 
 const STARTS = 9;
@@ -160,7 +161,7 @@ async function measurePace(place: Place, seconds: number): Promise<void> {
 
 /** Prints the figures of each way of running a plugin. */
 export async function benchSandbox(options: readonly string[]): Promise<void> {
-  const seconds = Number(options[options.indexOf("--seconds") + 1] ?? DEFAULT_SECONDS) || DEFAULT_SECONDS;
+  const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);
   const folder = mkdtempSync(join(tmpdir(), "systole-bench-"));
   const { contextOf, close } = instances(folder);
   const deno = findDeno();

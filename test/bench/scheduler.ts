@@ -7,8 +7,9 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, 
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { PROGRAM } from "../process/field.ts";
 import { median } from "./figures.ts";
-import { PROGRAM } from "./program.ts";
+import { numberOption } from "./options.ts";
 import { scaleCib } from "./scale-cib.ts";
 
 const FEW = 2;
@@ -107,8 +108,7 @@ function compareWithTheirs(folder: string, failedNode: string, rounds: number): 
 
 /** Prints each ratio with its limit. */
 export function benchScheduler(options: readonly string[]): void {
-  const at = options.indexOf("--runs");
-  const rounds = at < 0 ? DEFAULT_ROUNDS : Number(options[at + 1]);
+  const rounds = numberOption(options, "runs", DEFAULT_ROUNDS);
   const folder = mkdtempSync(join(tmpdir(), "systole-bench-"));
   try {
     const scale = (nodes: number, resources: number) => {

@@ -9,7 +9,6 @@ import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
-import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { ApiClient } from "../../runtime/api/client.ts";
 import { statusOfReport } from "../../runtime/api/status-of-report.ts";
@@ -108,7 +107,7 @@ export class Field {
   }
 
   /** Makes directories, key, configurations and networks; everything goes away with the test. Starts nothing. */
-  static async create(t: TestContext, options: FieldOptions = {}): Promise<Field> {
+  static async create(t: { after(end: () => unknown): void }, options: FieldOptions = {}): Promise<Field> {
     const field = new Field(mkdtempSync(join(tmpdir(), "systole-field-")), await freePort(), options);
     t.after(() => field.#dispose());
     return field;

@@ -10,6 +10,7 @@ import type { View } from "../../runtime/kernel/membership/view.ts";
 import { createPulse, type PulseConfig, type PulseEffect, type PulseInput } from "../../runtime/kernel/pulse.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
 import { Random } from "../../runtime/sim/random.ts";
+import { FEATURE_LEVEL } from "../../runtime/version.ts";
 
 /** How the network behaves. Times in milliseconds. */
 export interface PulseNetOptions {
@@ -27,6 +28,8 @@ export interface PulseNetOptions {
   readonly duplicates?: number;
   /** Whom a node knows when it starts; all others, if not given. */
   readonly peers?: (id: number) => readonly number[];
+  /** Of each node; that of this release, if not given. */
+  readonly featureLevel?: (id: number) => number;
   /** The transport has views of its own, which a test tells by `input`. */
   readonly backendViews?: boolean;
 }
@@ -98,7 +101,7 @@ export class PulseNet {
     return {
       self: id,
       incarnation,
-      featureLevel: 1,
+      featureLevel: this.#options.featureLevel?.(id) ?? FEATURE_LEVEL,
       peers: this.#options.peers?.(id) ?? this.ids.filter((peer) => peer !== id),
       links: this.#options.links ?? 1,
       heartbeatIntervalMs: this.#options.heartbeatIntervalMs ?? 100,

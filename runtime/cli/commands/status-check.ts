@@ -1,6 +1,6 @@
 // `systole status --check`: one line and an exit code, as monitoring systems want them of a plugin.
 
-import { statusOfReport } from "../../api/status-of-report.ts";
+import { readStatus } from "../../api/read-status.ts";
 import { countRunning, findingsOf, LEVELS, type Level } from "../../model/status/check.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { CliFailure, reportOf } from "../failure.ts";
@@ -17,8 +17,7 @@ const MAX_TOLD = 5;
 export async function checkStatus(io: CliIo, options: SessionOptions): Promise<void> {
   let status: ClusterStatus;
   try {
-    const report = await withClient(io, options, (client) => client.call("status", {}, { timeoutMs: TIMEOUT_MS }));
-    status = statusOfReport(report);
+    status = await withClient(io, options, (client) => readStatus(client, TIMEOUT_MS));
   } catch (error) {
     const message = reportOf(error)?.message;
     if (message === undefined) throw error;

@@ -1,7 +1,7 @@
 // Shows the status once, or goes on showing it while it changes.
 
 import type { ApiClient } from "../../api/client.ts";
-import { statusOfReport } from "../../api/status-of-report.ts";
+import { readStatus } from "../../api/read-status.ts";
 import { EXIT } from "../../host/errors.ts";
 import { given } from "../../kernel/members.ts";
 import type { ClusterStatus, StatusEvent } from "../../model/status/schema.ts";
@@ -14,7 +14,6 @@ import { type SessionOptions, withClient } from "../session.ts";
 
 /** Events that the text shows, and the JSON has. */
 const RECENT_EVENTS = 20;
-const STATUS_TIMEOUT_MS = 10_000;
 /** While watching: no more often than this, and at least so often because times pass. */
 const REDRAW_MIN_MS = 100;
 const REDRAW_MAX_MS = 2_000;
@@ -24,15 +23,15 @@ const HOME = "\u001b[H";
 const CLEAR_LINE = "\u001b[K";
 const CLEAR_BELOW = "\u001b[J";
 
-async function readStatus(client: ApiClient, events: readonly StatusEvent[]): Promise<ClusterStatus> {
-  return statusOfReport(await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS }), events);
+async function statusWith(client: ApiClient, events: readonly StatusEvent[]): Promise<ClusterStatus> {
+  return { ...(await readStatus(client)), events: [...events] };
 }
 
 /** Prints the status once. */
 export async function showStatus(io: CliIo, options: SessionOptions): Promise<void> {
   const status = await withClient(io, options, async (client) => {
     const events = await client.subscribe(RECENT_EVENTS, () => {});
-    return readStatus(client, events);
+    return statusWith(client, events);
   });
   io.out(options.json ? `${JSON.stringify(status)}\n` : `${renderStatus(status, renderOptions(io)).join("\n")}\n`);
 }
@@ -98,7 +97,7 @@ class Watch {
   }
 
   async #draw(): Promise<void> {
-    const status = await readStatus(this.#client, this.#events);
+    const status = await statusWith(this.#client, this.#events);
     if (this.#options.json) this.#io.out(`${JSON.stringify(status)}\n`);
     else {
       const lines = renderStatus(status, renderOptions(this.#io)).slice(0, Math.max(1, this.#io.rows - 1));

@@ -2,7 +2,7 @@
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { stepMatches } from "../../kernel/cib/version.ts";
+import { elementAt } from "../../kernel/cib/version.ts";
 import type { CibChange, CibPath } from "../../kernel/messages.ts";
 import { constraintText, isConstraint } from "../../model/constraint-words.ts";
 import { line, type RenderOptions, span, type Tone } from "./text.ts";
@@ -53,9 +53,7 @@ function describe(change: CibChange, before: Element | undefined): { text: strin
 }
 
 function elementBelow(root: Element | undefined, path: CibPath): Element | undefined {
-  let found = root;
-  for (const step of path) found = found?.children.find((child) => stepMatches(step, child));
-  return found;
+  return root && elementAt(root, path);
 }
 
 /** The way to it by the ids on it: "resources / web / ". */

@@ -59,6 +59,7 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions): str
     ...section("Fencing", options, status.fencingHistory.slice(-MAX_FENCINGS).map(fencingWords).flatMap(wrapped)),
     ...section("Under way", options, renderInFlight(status, options)),
     ...section("Problems", options, status.problems.flatMap(warning)),
+    ...section("Advice", options, status.advice === undefined ? [] : wrap(status.advice, "  ", options)),
     ...section("Recent", options, renderEvents(status.events, options)),
   ];
 }

@@ -3,6 +3,7 @@
 import { readdirSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
 import type { ProcessIdentity, ProcessQuery } from "../../../sdk/mod.ts";
+import { turns } from "../turns.ts";
 import { type Mark, markOf, nodeOf, nodesWith } from "./marks.ts";
 import { allPids, bootId, lives, type ProcessFacts, procBytes, processFacts, procText } from "./proc.ts";
 
@@ -147,20 +148,60 @@ export interface ServiceSigns {
   readonly mark?: Mark | undefined;
 }
 
-/** Whether a process says by itself that it belongs to a service; undefined when it says nothing. */
-async function belongs(pid: number, signs: ServiceSigns, nowTicks: number): Promise<boolean | undefined> {
-  if (signs.mark !== undefined && markOf(pid) === signs.mark) return true;
-  const token = await markerOf(pid, signs.variable, nowTicks);
-  return token === undefined ? undefined : token === signs.token;
+/** Somebody looks for the processes of a service. */
+interface Search {
+  readonly signs: ServiceSigns;
+  /** Older processes are none of them. */
+  readonly sinceTicks: number;
+  /** Of a process that says nothing of itself. */
+  readonly isRelated: (facts: ProcessFacts) => boolean;
+  readonly found: ProcessFacts[];
+}
+
+const oneScanAtATime = turns(1);
+
+/** The scan that has not begun yet. When thousands of services stop, one scan for each would take longer than a stop may. */
+let nextScan: { readonly searches: Search[]; readonly done: Promise<void> } | undefined;
+
+async function search(wanted: Omit<Search, "found">): Promise<ProcessFacts[]> {
+  if (nextScan === undefined) {
+    const searches: Search[] = [];
+    const done = oneScanAtATime(async () => {
+      await nextTurn();
+      nextScan = undefined;
+      await scan(searches);
+    });
+    nextScan = { searches, done };
+  }
+  const found: ProcessFacts[] = [];
+  nextScan.searches.push({ ...wanted, found });
+  await nextScan.done;
+  return found;
+}
+
+async function scan(searches: readonly Search[]): Promise<void> {
+  const nowTicks = ticksSinceBoot();
+  for (const [index, pid] of allPids().entries()) {
+    if (index % SCAN_SLICE === SCAN_SLICE - 1) await nextTurn();
+    const facts = processFacts(pid);
+    if (facts === undefined || facts.ended) continue;
+    const asking = searches.filter(({ sinceTicks }) => facts.startTicks >= sinceTicks);
+    const mark = asking.length === 0 ? undefined : markOf(pid);
+    const tokens = new Map<string, string | undefined>();
+    for (const { signs, isRelated, found } of asking) {
+      if (!tokens.has(signs.variable)) tokens.set(signs.variable, await markerOf(pid, signs.variable, nowTicks));
+      const token = tokens.get(signs.variable);
+      const isMarked = mark !== undefined && mark === signs.mark;
+      if (isMarked || (token === undefined ? isRelated(facts) : token === signs.token)) found.push(facts);
+    }
+  }
 }
 
 /** The first process of a service that may have been started, when nobody wrote down which it is; undefined if none lives. */
 export async function findService(signs: ServiceSigns): Promise<ProcessIdentity | undefined> {
   const boot = bootId();
   if (boot === undefined) return undefined;
-  const nowTicks = ticksSinceBoot();
-  const found: ProcessFacts[] = [];
-  for (const facts of await allProcesses()) if (await belongs(facts.pid, signs, nowTicks)) found.push(facts);
+  const found = await search({ signs, sinceTicks: 0, isRelated: () => false });
   const pids = new Set(found.map(({ pid }) => pid));
   const [first] = found
     .filter(({ parent }) => !pids.has(parent))
@@ -171,18 +212,11 @@ export async function findService(signs: ServiceSigns): Promise<ProcessIdentity 
 /** Processes that belonged to a service whose leader has ended: by its signs, its group or its session. */
 export async function findLeftBehind(leader: ProcessIdentity, signs: ServiceSigns): Promise<ProcessIdentity[]> {
   if (leader.bootId !== bootId()) return [];
-  const left: ProcessIdentity[] = [];
   // While a group or session has members, the kernel gives its number to no new process; so if the pid is in use by
   // another process now, nothing of the old group is left.
-  const reused = processFacts(leader.pid);
-  const groupIsOurs = reused === undefined || reused.startTicks === leader.startTicks;
-  const nowTicks = ticksSinceBoot();
-  for (const facts of await allProcesses()) {
-    if (facts.startTicks < leader.startTicks) continue;
-    const related = groupIsOurs && (facts.group === leader.pid || facts.session === leader.pid);
-    if ((await belongs(facts.pid, signs, nowTicks)) ?? related) {
-      left.push({ pid: facts.pid, startTicks: facts.startTicks, bootId: leader.bootId });
-    }
-  }
-  return left.sort((a, b) => a.pid - b.pid);
+  const isRelated = ({ group, session }: ProcessFacts): boolean =>
+    (group === leader.pid || session === leader.pid) &&
+    (processFacts(leader.pid)?.startTicks ?? leader.startTicks) === leader.startTicks;
+  const left = await search({ signs, sinceTicks: leader.startTicks, isRelated });
+  return left.map(({ pid, startTicks }) => ({ pid, startTicks, bootId: leader.bootId })).sort((a, b) => a.pid - b.pid);
 }

@@ -154,14 +154,24 @@ function takeNumber(stateDirectory: string | undefined): number | undefined {
   return undefined;
 }
 
+/** Marks that services of this life bear. Those of other lives have another number of the node. */
+const taken = new Set<Mark>();
+
 /** A mark for a new service of this node, other than those that are taken. */
-export function newMark(taken: ReadonlySet<Mark>): Mark | undefined {
+export function newMark(): Mark | undefined {
   const node = claimNode();
   if (node === undefined) return undefined;
   for (;;) {
     const mark = node * SERVICES + randomInt(1, SERVICES);
-    if (!taken.has(mark)) return mark;
+    if (taken.has(mark)) continue;
+    taken.add(mark);
+    return mark;
   }
+}
+
+/** Nothing bears it any more. */
+export function freeMark(mark: Mark | undefined): void {
+  if (mark !== undefined) taken.delete(mark);
 }
 
 /**

@@ -60,6 +60,7 @@ export const datagramSchemas = [
   ),
   Type.Object({ type: Type.Literal("refuse"), incarnation, id: viewId, promised: count }, closed),
   Type.Object({ type: Type.Literal("install"), incarnation, view: viewSchema }, closed),
+  Type.Object({ type: Type.Literal("hail"), incarnation }, closed),
   Type.Object({ type: Type.Literal("leave"), incarnation }, closed),
   Type.Object(
     {

@@ -5,7 +5,8 @@
 // id), their parent is deleted and created as a whole if anything in them changed, because no path could name one of them.
 
 import type { CibChange, CibPath } from "../messages.ts";
-import { type Element, sameAttributes, sameElement, sameElements } from "./element.ts";
+import { type Element, sameAttributes, sameElements, sameKey } from "./element.ts";
+import { placeOf } from "./places.ts";
 import { stepOf } from "./version.ts";
 
 /** What turns `before` into `after`. The roots must have the same name. */
@@ -30,15 +31,12 @@ function diffInto(changes: CibChange[], path: CibPath, before: Element, after: E
   if (before === after) return true;
   pushModify(changes, path, before, after);
   if (before.children === after.children) return true;
-  const { start, endBefore, endAfter } = changedRange(before.children, after.children);
-  if (start === endBefore && start === endAfter) return true;
-  const [one, other] = [before.children[start], after.children[start]];
-  // Most changes are in one child, which is compared without tables of its siblings.
-  if (endBefore - start === 1 && endAfter - start === 1 && one && other && sameKey(one, other)) {
-    if (!isOnly(one, before.children)) return sameElement(one, other);
-    diffOne(changes, path, one, other, start);
+  const places = changedPlaces(before.children, after.children);
+  if (places !== undefined) {
+    for (const [position, fresh] of places) diffOne(changes, path, before.children[position], fresh, position);
     return true;
   }
+  const { start, endBefore, endAfter } = changedRange(before.children, after.children);
   const old = before.children.slice(start, endBefore);
   const fresh = after.children.slice(start, endAfter);
   if (!distinct(old, before.children) || !distinct(fresh, after.children)) return sameElements(old, fresh);
@@ -46,13 +44,34 @@ function diffInto(changes: CibChange[], path: CibPath, before: Element, after: E
   return true;
 }
 
-/** The same child at the same place, with other content. */
-function diffOne(changes: CibChange[], path: CibPath, old: Element, fresh: Element, position: number): void {
-  const childPath = [...path, stepOf(fresh)];
-  const mark = changes.length;
-  if (diffInto(changes, childPath, old, fresh)) return;
-  changes.length = mark;
-  changes.push({ operation: "delete", path: childPath, position });
+/** Most changes leave every child in its place, and add others at the end: those that differ then. Undefined when it is not so. */
+function changedPlaces(before: readonly Element[], after: readonly Element[]): [number, Element][] | undefined {
+  if (after.length < before.length) return undefined;
+  const places: [number, Element][] = [];
+  for (let at = 0; at < after.length; at += 1) {
+    const fresh = after[at];
+    if (fresh === undefined || (at < before.length && fresh === before[at])) continue;
+    if ((at < before.length && !sameKey(fresh, before[at])) || !isOnly(fresh, after)) return undefined;
+    places.push([at, fresh]);
+  }
+  return places;
+}
+
+/** The same child at the same place with other content, or a new one. */
+function diffOne(
+  changes: CibChange[],
+  path: CibPath,
+  old: Element | undefined,
+  fresh: Element,
+  position: number,
+): void {
+  if (old !== undefined) {
+    const childPath = [...path, stepOf(fresh)];
+    const mark = changes.length;
+    if (diffInto(changes, childPath, old, fresh)) return;
+    changes.length = mark;
+    changes.push({ operation: "delete", path: childPath, position });
+  }
   changes.push({ operation: "create", path, position, element: fresh });
 }
 
@@ -95,10 +114,10 @@ function diffChildren(
       later.push({ operation: "move", path: childPath, position });
     }
   });
-  for (const change of later.sort((a, b) => placeOf(a) - placeOf(b))) changes.push(change);
+  for (const change of later.sort((a, b) => positionOf(a) - positionOf(b))) changes.push(change);
 }
 
-function placeOf(change: CibChange): number {
+function positionOf(change: CibChange): number {
   return change.operation === "modify" ? -1 : change.position;
 }
 
@@ -115,28 +134,14 @@ function changedRange(before: readonly Element[], after: readonly Element[]) {
   return { start, endBefore, endAfter };
 }
 
-/** Above this many changed siblings a table of all of them is cheaper than looking through them for each. */
-const FEW_SIBLINGS = 8;
-
 /** Whether each of the changed siblings is the only one of its name and id among all of them. */
 function distinct(changed: readonly Element[], all: readonly Element[]): boolean {
-  if (changed.length <= FEW_SIBLINGS) {
-    return changed.every((child) => isOnly(child, all));
-  }
-  const counts = new Map<string, number>();
-  for (const child of all) counts.set(keyOf(child), (counts.get(keyOf(child)) ?? 0) + 1);
-  return changed.every((child) => counts.get(keyOf(child)) === 1);
+  return changed.every((child) => isOnly(child, all));
 }
 
 /** Whether no other of them has its name and id. */
-function isOnly(child: Element, all: readonly Element[]): boolean {
-  let same = 0;
-  for (const other of all) if (sameKey(child, other)) same += 1;
-  return same === 1;
-}
-
-function sameKey(one: Element, other: Element): boolean {
-  return one.name === other.name && one.attributes["id"] === other.attributes["id"];
+function isOnly({ name, attributes: { id } }: Element, all: readonly Element[]): boolean {
+  return placeOf(all, name, id, placeOf(all, name, id) + 1) < 0;
 }
 
 function keyOf(child: Element): string {

@@ -13,8 +13,9 @@ import {
   readableAttributes,
   readableElement,
 } from "./content.ts";
-import { type Element, element, withAttributes } from "./element.ts";
-import { elementAt, formatPath, isDurablePath, placeOf } from "./version.ts";
+import { childWith, type Element, element, withAttributes } from "./element.ts";
+import { placeOf, withPlaces } from "./places.ts";
+import { elementAt, formatPath, isDurablePath } from "./version.ts";
 
 /** The next tree (the same object when nothing changes), or why the edit makes no sense. */
 export type Edited = { readonly ok: true; readonly cib: Element } | RefusedEdit;
@@ -36,9 +37,13 @@ export const MAX_EDITS = 10_000;
 /** Applies the edits in order; all or none. */
 export function applyEdits(cib: Element, edits: readonly CibEdit[]): Edited {
   const fit = fitEdits(edits);
-  if (!fit.ok) return fit;
+  return fit.ok ? applyFitEdits(cib, fit.edits) : fit;
+}
+
+/** The same for what `fitEdits` has given. */
+export function applyFitEdits(cib: Element, edits: readonly CibEdit[]): Edited {
   let next = cib;
-  for (const edit of fit.edits) {
+  for (const edit of edits) {
     const problem = objection(next, edit);
     if (problem !== undefined) return refused(problem);
     next = applyEdit(next, edit);
@@ -176,7 +181,7 @@ function objectionToPath(path: CibPath): string | undefined {
 function missingParent(cib: Element, parent: CibPath): string | undefined {
   let found: Element | undefined = cib;
   for (const [depth, step] of parent.entries()) {
-    found = found?.children[placeOf(found.children, step)];
+    found = found && childWith(found, step.name, step.id);
     if (found !== undefined || step.id === undefined) continue;
     return `${formatPath(parent.slice(0, depth + 1))} is not there. Create it first.`;
   }
@@ -196,27 +201,26 @@ function changeAt(
 ): Element | undefined {
   const step = path[depth];
   if (step === undefined) return change(target);
-  const at = placeOf(target.children, step);
+  const at = placeOf(target.children, step.name, step.id);
   const child = target.children[at];
   if (child === undefined && !create) return target;
   const next = changeAt(child ?? element(step.name, { id: step.id }), path, create, change, depth + 1);
   if (next === child) return target;
-  const children = [...target.children];
-  if (child === undefined) {
-    if (next !== undefined) children.push(next);
-  } else if (next === undefined) children.splice(at, 1);
-  else children[at] = next;
-  return { name: target.name, attributes: target.attributes, children };
+  if (next !== undefined) return withChildAt(target, at, next);
+  return { name: target.name, attributes: target.attributes, children: target.children.toSpliced(at, 1) };
 }
 
 function putChild(parent: Element, child: Element): Element {
-  const at = parent.children.findIndex(
-    (other) => other.name === child.name && other.attributes["id"] === child.attributes["id"],
-  );
-  const children = [...parent.children];
-  if (at < 0) children.push(child);
-  else children[at] = child;
-  return { name: parent.name, attributes: parent.attributes, children };
+  return withChildAt(parent, placeOf(parent.children, child.name, child.attributes["id"]), child);
+}
+
+/** -1: at the end. */
+function withChildAt({ name, attributes, children }: Element, at: number, child: Element): Element {
+  return {
+    name,
+    attributes,
+    children: at < 0 ? withPlaces(children, [], [child]) : withPlaces(children, [[at, child]]),
+  };
 }
 
 function setAttributes(target: Element, attributes: Readonly<Record<string, string | null>>): Element {

@@ -3,6 +3,8 @@
 // A change makes new elements only on the path from the root to what it touches; everything else is the same object in
 // both trees. So a snapshot is a reference, and comparing two trees skips every subtree that is the same object.
 
+import { placeOf } from "./places.ts";
+
 /** One element of the CIB (Pacemaker's vocabulary). Never modified after it was made. */
 export interface Element {
   readonly name: string;
@@ -29,11 +31,21 @@ export function element(
 /** The first child of that name (and id, where given). */
 export function childNamed(parent: Element | undefined, name: string, id?: string): Element | undefined {
   if (parent === undefined) return undefined;
+  if (id !== undefined) return childWith(parent, name, id);
   // A loop: this is asked more often than anything else.
-  for (const child of parent.children) {
-    if (child.name === name && (id === undefined || child.attributes["id"] === id)) return child;
-  }
+  for (const child of parent.children) if (child.name === name) return child;
   return undefined;
+}
+
+/** The first child of that name and id. Without an id: one that has none. */
+export function childWith({ children }: Element, name: string, id: string | undefined): Element | undefined {
+  const at = placeOf(children, name, id);
+  return at < 0 ? undefined : children[at];
+}
+
+/** Whether they are versions of one element: the same name and id. */
+export function sameKey(one: Element, other: Element | undefined): boolean {
+  return one === other || (one.name === other?.name && one.attributes["id"] === other.attributes["id"]);
 }
 
 /** All children of that name. */

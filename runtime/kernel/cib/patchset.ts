@@ -8,15 +8,8 @@ import type { CibChange, Patchset, PathStep } from "../messages.ts";
 import { diffAttributes, diffElements } from "./diff.ts";
 import type { Element } from "./element.ts";
 import { withAttributes } from "./element.ts";
-import {
-  compareVersions,
-  formatPath,
-  formatVersion,
-  isDurablePath,
-  placeOf,
-  stepMatches,
-  versionOf,
-} from "./version.ts";
+import { placeOf, withPlaces } from "./places.ts";
+import { compareVersions, formatPath, formatVersion, isDurablePath, versionOf } from "./version.ts";
 
 /** What turns `before` into `after`, with the versions that stand in their roots. */
 export function makePatchset(before: Element, after: Element): Patchset {
@@ -175,65 +168,60 @@ function applyNode(target: Element, node: PatchNode, way: Way | undefined): Elem
   return typeof children === "string" ? children : { name, attributes, children };
 }
 
-function applyBelow(target: Element, node: PatchNode, way: Way | undefined): readonly Element[] | string {
-  const children = [...target.children];
-  let gone: Set<Element> | undefined;
-  const placed: { readonly position: number; readonly child: Element }[] = [];
+/** A child with its place in the finished list. */
+interface Placed {
+  readonly position: number;
+  readonly child: Element;
+}
+
+function applyBelow({ children }: Element, node: PatchNode, way: Way | undefined): readonly Element[] | string {
+  const replaced: [number, Element][] = [];
+  const gone = new Set<number>();
+  const placed: Placed[] = [];
   for (const { step, node: below } of node.below) {
-    const at = placeOf(target.children, step);
-    const child = target.children[at];
+    const at = placeOf(children, step.name, step.id);
+    const child = children[at];
     const childWay = { step, above: way };
     if (child === undefined) return `${textOf(childWay)} is not there.`;
     if (below.deleted) {
-      gone ??= new Set();
-      for (const sibling of target.children) if (stepMatches(step, sibling)) gone.add(sibling);
+      for (let one = at; one >= 0; one = placeOf(children, step.name, step.id, one + 1)) gone.add(one);
       continue;
     }
     const next = applyNode(child, below, childWay);
     if (typeof next === "string") return next;
-    if (below.moveTo === undefined) children[at] = next;
+    if (below.moveTo === undefined) replaced.push([at, next]);
     else {
-      gone ??= new Set();
-      gone.add(child);
+      gone.add(at);
       placed.push({ position: below.moveTo, child: next });
     }
   }
   for (const { position, element } of node.creates) placed.push({ position, child: element });
-  const staying = gone === undefined ? children : children.filter((child) => !gone?.has(child));
-  return place(staying, placed, way);
+  const changed = replaced.length === 0 ? children : withPlaces(children, replaced);
+  return place(gone.size === 0 ? changed : changed.filter((_, at) => !gone.has(at)), placed, way);
 }
 
-function place(
-  staying: Element[],
-  placed: { readonly position: number; readonly child: Element }[],
-  way: Way | undefined,
-): Element[] | string {
+function place(staying: readonly Element[], placed: Placed[], way: Way | undefined): readonly Element[] | string {
   if (placed.length === 0) return staying;
   placed.sort((a, b) => a.position - b.position);
+  let last = -1;
+  for (const [count, { position, child }] of placed.entries()) {
+    const { id } = child.attributes;
+    if (position <= last || position > staying.length + count)
+      return `${textOf(way)} cannot have ${child.name} ${id ?? ""} at place ${position}.`;
+    if (id !== undefined && placeOf(staying, child.name, id) >= 0)
+      return `${textOf(way)} already has ${child.name} ${id}.`;
+    last = position;
+  }
+  if (placed[0]?.position === staying.length)
+    return withPlaces(
+      staying,
+      [],
+      placed.map(({ child }) => child),
+    );
   const result: Element[] = [];
-  let next = 0;
-  for (const { position, child } of placed) {
-    while (result.length < position && next < staying.length) {
-      const stays = staying[next];
-      if (stays) result.push(stays);
-      next += 1;
-    }
-    if (result.length !== position) {
-      return `${textOf(way)} cannot have ${child.name} ${child.attributes["id"] ?? ""} at place ${position}.`;
-    }
-    if (child.attributes["id"] !== undefined && staying.some((other) => sameChild(other, child))) {
-      return `${textOf(way)} already has ${child.name} ${child.attributes["id"]}.`;
-    }
+  for (const [count, { position, child }] of placed.entries()) {
+    for (const stays of staying.slice(result.length - count, position - count)) result.push(stays);
     result.push(child);
   }
-  while (next < staying.length) {
-    const stays = staying[next];
-    if (stays) result.push(stays);
-    next += 1;
-  }
-  return result;
-}
-
-function sameChild(a: Element, b: Element): boolean {
-  return a.name === b.name && a.attributes["id"] === b.attributes["id"];
+  return result.concat(staying.slice(result.length - placed.length));
 }

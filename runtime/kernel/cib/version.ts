@@ -9,7 +9,7 @@
 // (have-quorum, dc-uuid). The CIB that is shown is put together from it, the status section and the view.
 
 import type { CibPath, CibVersion, PathStep } from "../messages.ts";
-import { childNamed, type Element, element, withAttributes } from "./element.ts";
+import { childNamed, childWith, type Element, element, withAttributes } from "./element.ts";
 
 /** The generation of Pacemaker's schemas that a founding CIB names. */
 export const SCHEMA = "pacemaker-3.9";
@@ -95,20 +95,6 @@ export function isDurablePath(path: CibPath): boolean {
   return path[0]?.name !== "status";
 }
 
-/** Whether the step names this element. */
-export function stepMatches(step: PathStep, candidate: Element): boolean {
-  return candidate.name === step.name && candidate.attributes["id"] === step.id;
-}
-
-/** Where among the children the one is that a step names; -1 when it is not there. */
-export function placeOf(children: readonly Element[], step: PathStep): number {
-  for (let at = 0; at < children.length; at += 1) {
-    const child = children[at];
-    if (child !== undefined && stepMatches(step, child)) return at;
-  }
-  return -1;
-}
-
 /** The step that names this element. */
 export function stepOf(named: Element): PathStep {
   const id = named.attributes["id"];
@@ -124,7 +110,7 @@ export function formatPath(path: CibPath): string {
 export function elementAt(cib: Element, path: CibPath): Element | undefined {
   let found: Element | undefined = cib;
   for (const step of path) {
-    found = found?.children.find((child) => stepMatches(step, child));
+    found = childWith(found, step.name, step.id);
     if (found === undefined) return undefined;
   }
   return found;

@@ -26,6 +26,12 @@ export interface Heartbeat {
   readonly word?: RingWord;
 }
 
+/** "I miss your heartbeats." The receiver sends its last one again. From feature level 3 on. */
+export interface Hail {
+  readonly type: "hail";
+  readonly incarnation: Incarnation;
+}
+
 /** The proposer asks: shall these be the view of this id? */
 export interface Propose {
   readonly type: "propose";
@@ -112,6 +118,7 @@ export interface Vouch {
 /** Everything one pulse can say to another. */
 export type Datagram =
   | Heartbeat
+  | Hail
   | Propose
   | Accept
   | Refuse

@@ -54,6 +54,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   #out: MembershipEffect[] = [];
   #state: "new" | "running" | "hung" | "leaving" | "gone" = "new";
   #sequence = 0;
+  #lastBeat: Heartbeat | undefined;
   #lastStepMs = 0;
   /** When this node last said something to all. */
   #spokeMs = 0;
@@ -80,7 +81,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const isSettled = () => this.#surroundings.isSettled() && this.#negotiation.isSettled;
     this.#backend =
       config.backendViews === true ? new BackendDetector(config.detectionTimeoutMs, isSettled) : undefined;
-    this.#detector = this.#backend ?? new SilenceDetector(config.detectionTimeoutMs);
+    const hail = ({ id }: Peer) => this.#sendOnAllLinks(id, { type: "hail", incarnation });
+    this.#detector = this.#backend ?? new SilenceDetector(config.detectionTimeoutMs, hail);
     if (this.#backend !== undefined) this.#surroundings.word = NO_RING;
   }
 
@@ -238,6 +240,12 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const peer = this.#surroundings.peers.get(from);
     if (peer === undefined) {
       this.dropped += 1;
+      return;
+    }
+    // It says nothing of whom its sender hears, so it keeps nobody in the view.
+    if (datagram.type === "hail") {
+      const answers = this.#state === "running" && this.#waking === undefined;
+      if (answers && this.#lastBeat !== undefined) this.#sendOnAllLinks(from, this.#lastBeat);
       return;
     }
     // A heartbeat older than the last one was on its way for long: that the peer lived then is no news.
@@ -417,6 +425,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       featureLevel: this.#config.featureLevel,
       ...given({ word }),
     };
+    this.#lastBeat = beat;
     for (const peer of this.#surroundings.peerList) this.#sendOnAllLinks(peer.id, beat);
   }
 

@@ -18,6 +18,8 @@ export interface ResourceOnNode {
   readonly node: string;
   readonly activity: Activity;
   readonly failedOperations: readonly FailedOperation[];
+  /** Also those that are over by time. */
+  readonly hasFailures: boolean;
   /** A stop failed: only a fence or a person can go on. */
   readonly stopFailed: boolean;
 }
@@ -109,6 +111,7 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
   const base = id.replace(/:\d+$/, "");
   const state: State = { role: "Stopped", pending: undefined, failed: false, stopFailed: false, degraded: undefined };
   const failures = new Map<string, FailedOperation>();
+  let hasFailures = false;
   for (const entry of inOrder(childrenNamed(resource, "lrm_rsc_op").map(readEntry))) {
     if (entry.status === STATUS_CANCELLED) continue;
     if (entry.status === STATUS_PENDING) {
@@ -118,6 +121,7 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
     }
     state.pending = undefined;
     const failed = hasFailed(entry);
+    hasFailures ||= failed;
     if (failed && !isOver(entry, context))
       failures.set(`${entry.operation} ${entry.callId}`, failedOperation(entry, id, node));
     apply(entry, failed, state, context);
@@ -133,7 +137,8 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
     blocked: state.stopFailed && !context.fencing,
   };
   const agent = [agentClass, provider, type].filter((part) => part !== undefined).join(":");
-  return { id, base, agent, node, activity, failedOperations: [...failures.values()], stopFailed: state.stopFailed };
+  const failedOperations = [...failures.values()];
+  return { id, base, agent, node, activity, failedOperations, hasFailures, stopFailed: state.stopFailed };
 }
 
 function running(context: HistoryContext): Activity["role"] {

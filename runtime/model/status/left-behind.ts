@@ -20,7 +20,7 @@ export function leftBehind(cib: Element, epochMs: number): Leftover[] {
     ...stoppedCluster(cib),
     ...optionsOf(childNamed(configuration, "crm_config")).flatMap((pair) => clusterMaintenance(pair)),
     ...nodes.flatMap(nodeLeftovers),
-    ...resourceLeftovers(childNamed(configuration, "resources")),
+    ...leftOfResources(childNamed(configuration, "resources")),
     ...constraints.flatMap((location) => moveLeftover(location, epochMs)),
   ];
 }
@@ -62,8 +62,18 @@ function nodeLeftovers(node: Element): Leftover[] {
     });
 }
 
-function resourceLeftovers(parent: Element | undefined): Leftover[] {
-  return (parent?.children ?? []).flatMap((resource) => {
+/** Asked for with every status, and changes seldom. */
+const known = new WeakMap<Element, readonly Leftover[]>();
+
+function leftOfResources(resources: Element | undefined): readonly Leftover[] {
+  if (resources === undefined) return [];
+  const found = known.get(resources) ?? resourceLeftovers(resources);
+  known.set(resources, found);
+  return found;
+}
+
+function resourceLeftovers(parent: Element): Leftover[] {
+  return parent.children.flatMap((resource) => {
     const id = resource.attributes["id"] ?? "";
     const sets = childrenNamed(resource, "meta_attributes");
     const own = sets

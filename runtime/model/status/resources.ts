@@ -7,8 +7,17 @@ import type { ResourceOnNode } from "./history.ts";
 import type { MetaReader } from "./options.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
-/** Builds the tree; resources that run without being configured stand at its end. */
-export function resourceTree(meta: MetaReader, histories: readonly ResourceOnNode[]): ResourceStatus[] {
+/** The configured resources, as if nothing ran. */
+export function stoppedTree(meta: MetaReader): ResourceStatus[] {
+  const resources = childNamed(childNamed(meta.cib, "configuration"), "resources");
+  return (resources?.children ?? []).filter(isResource).map((element) => stoppedStatus(element, [], meta));
+}
+
+/** Fills that tree; resources that run without being configured stand at its end. */
+export function resourceTree(
+  stopped: readonly ResourceStatus[],
+  histories: readonly ResourceOnNode[],
+): ResourceStatus[] {
   const byBase = new Map<string, ResourceOnNode[]>();
   for (const history of histories) {
     const same = byBase.get(history.base);
@@ -16,10 +25,7 @@ export function resourceTree(meta: MetaReader, histories: readonly ResourceOnNod
     else same.push(history);
   }
   const used = new Set<string>();
-  const resources = childNamed(childNamed(meta.cib, "configuration"), "resources");
-  const tree = (resources?.children ?? [])
-    .filter(isResource)
-    .map((element) => resourceStatus(element, [], meta, byBase, used));
+  const tree = stopped.map((resource) => filled(resource, byBase, used));
   return [...tree, ...orphans(byBase, used, tree)];
 }
 
@@ -38,21 +44,23 @@ function kindOf(element: Element, meta: MetaReader): ResourceStatus["kind"] {
   return element.name === "group" || element.name === "bundle" ? element.name : "primitive";
 }
 
-function resourceStatus(
-  element: Element,
-  parents: readonly Element[],
-  meta: MetaReader,
+function filled(
+  stopped: ResourceStatus,
   byBase: ReadonlyMap<string, readonly ResourceOnNode[]>,
   used: Set<string>,
 ): ResourceStatus {
-  const id = element.attributes["id"] ?? "";
-  const kind = kindOf(element, meta);
+  const { id, kind } = stopped;
   used.add(id);
-  const members = element.children
-    .filter(isResource)
-    .map((child) => resourceStatus(child, [...parents, element], meta, byBase, used));
+  const members = stopped.members.map((member) => filled(member, byBase, used));
   const activities =
     kind === "primitive" ? activitiesOf(byBase.get(id) ?? []) : kind === "bundle" ? containers(id, byBase) : [];
+  const failed = activities.some((activity) => activity.failed) || members.some((member) => member.failed);
+  return { ...stopped, failed, activities, members };
+}
+
+function stoppedStatus(element: Element, parents: readonly Element[], meta: MetaReader): ResourceStatus {
+  const id = element.attributes["id"] ?? "";
+  const kind = kindOf(element, meta);
   return {
     id,
     kind,
@@ -61,9 +69,9 @@ function resourceStatus(
     managed: parseBoolean(meta.meta(element, parents, "is-managed")) !== false,
     maintenance: parseBoolean(meta.meta(element, parents, "maintenance")) === true,
     orphan: false,
-    failed: activities.some((activity) => activity.failed) || members.some((member) => member.failed),
-    activities,
-    members,
+    failed: false,
+    activities: [],
+    members: element.children.filter(isResource).map((child) => stoppedStatus(child, [...parents, element], meta)),
   };
 }
 

@@ -119,7 +119,7 @@ const FencingRecordSchema = Type.Object({
   state: Type.Union([Type.Literal("pending"), Type.Literal("done"), Type.Literal("failed")]),
   device: Type.Optional(Type.String()),
   by: Type.Optional(Type.String({ description: "Node that performed it." })),
-  epochMs: Type.Integer(),
+  epochMs: Type.Number(),
   durationMs: Type.Optional(Type.Number()),
   text: Type.Optional(Type.String()),
 });
@@ -244,6 +244,7 @@ const StatusBaseSchema = Type.Object({
   inFlight: Type.Array(InFlightSchema),
   plugins: Type.Optional(PluginsSchema),
   leftBehind: Type.Array(LeftBehindSchema),
+  advice: Type.Optional(Type.String({ description: "What could be better although nothing is wrong, in words." })),
   problems: Type.Array(Type.String(), {
     description: "What keeps parts of the configuration from being used, in words.",
   }),

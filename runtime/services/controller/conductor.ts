@@ -22,6 +22,7 @@ import { leftoverWords, nodeWithLeftover } from "./leftovers.ts";
 import type { ConfiguredNode } from "./node-states.ts";
 import { OperationRetries } from "./operation-retries.ts";
 import { isProbe, metaOf, operationOf } from "./operations.ts";
+import { Probes } from "./probes.ts";
 import { Related } from "./related.ts";
 import { cancelEdits, failureEdits, forgetPendingEdits, forgetResourceEdits, historyEdits } from "./results.ts";
 import { RollCall } from "./roll-call.ts";
@@ -32,6 +33,8 @@ import { actionWords, resultWords } from "./words.ts";
 
 /** Actions that only a primary view may do: they make something active. */
 const ACTIVATING = new Set(["start", "promote", "migrate_to", "migrate_from"]);
+
+type Wanted = (action: GraphAction) => boolean;
 
 /** Carries out transitions, one after the other. */
 export class Conductor {
@@ -46,8 +49,7 @@ export class Conductor {
   /** The operations of other transitions that stand in the way of this one. */
   #held = new Set<string>();
   #toldWaiting = "";
-  /** Probes of the plan, by the set of related resources that they look at. */
-  readonly #probes = new Map<string, number[]>();
+  #probes: Probes | undefined;
   readonly #rollCall = new RollCall();
   /** The operations that the plan's actions become, as far as they were needed yet, by the action's number. */
   readonly #operations = new Map<number, Operation>();
@@ -66,13 +68,9 @@ export class Conductor {
       stop: graph.attributes["failed-stop-offset"] ?? "INFINITY",
     };
     this.#held.clear();
-    this.#probes.clear();
-    const probes = graph.synapses.map((synapse) => synapse.action).filter(isProbe);
-    if (this.flights.size > 0 || probes.length > 0) this.#related = new Related(desk.writer.working);
-    for (const { id, primitive } of probes) {
-      const set = this.#related.setOf(primitive?.id ?? "");
-      this.#probes.set(set, [...(this.#probes.get(set) ?? []), id]);
-    }
+    const hasProbes = graph.synapses.some(({ action }) => isProbe(action));
+    if (this.flights.size > 0 || hasProbes) this.#related = new Related(desk.writer.working);
+    this.#probes = hasProbes ? new Probes(this.walk, this.#related) : undefined;
   }
 
   /** Another view: its members say what they do, and what was not noted before it is reported again and counts as new. */
@@ -119,30 +117,36 @@ export class Conductor {
     return earliest(this.flights.deadlineMs(), this.#rollCall.deadlineMs, fenceMs, retryMs);
   }
 
-  /** Starts everything that may start now. */
-  advance(desk: Desk): void {
+  /** Starts everything that may start now, as far as it is wanted. */
+  advance(desk: Desk, isWanted: Wanted = () => true): void {
     const { walk } = this;
     this.#rollCall.expire(desk.nowMs);
     if (walk === undefined) return;
     if (this.#rollCall.isOver) this.#finishOld(desk);
     this.#held = this.flights.setsOfOthers(walk.number, this.#related);
     // Each round starts or confirms at least one action, so the size of the graph bounds the loop.
-    for (let round = 0; round <= walk.size; round++) if (!this.#startSome(walk, desk)) return;
+    for (let round = 0; round <= walk.size; round++) if (!this.#startSome(walk, desk, isWanted)) return;
   }
 
   /** False when nothing could start. */
-  #startSome(walk: Walk, desk: Desk): boolean {
+  #startSome(walk: Walk, desk: Desk, isWanted: Wanted): boolean {
     const members = desk.config.nodes.filter(({ id }) => desk.lifeOf(id) !== undefined).length;
     let progress = false;
+    const attempt = (action: GraphAction): void => {
+      if (isWanted(action) && this.#tryStart(walk, action, members, desk)) progress = true;
+    };
     for (const action of this.#rollCall.isOver ? walk.candidates() : []) {
       // Thousands may wait for their turn: they are not looked at for each result.
-      if (this.#held.size === 0 && this.flights.isFull(walk.graph, members)) break;
-      if (this.#tryStart(walk, action, members, desk)) progress = true;
+      if (this.flights.isFull(walk.graph, members)) break;
+      attempt(action);
+    }
+    // What is taken over needs no room.
+    for (const { transition, operation } of this.#rollCall.isOver && this.#held.size > 0 ? this.flights.all : []) {
+      if (transition !== walk.number) for (const action of walk.candidatesOf(operation.resource.id)) attempt(action);
     }
     // Fencing never waits.
     for (const action of walk.clusterCandidates()) {
-      if (!this.#rollCall.isOver && action.operation !== "stonith") continue;
-      if (this.#tryStart(walk, action, members, desk)) progress = true;
+      if (this.#rollCall.isOver || action.operation === "stonith") attempt(action);
     }
     return progress;
   }
@@ -181,7 +185,7 @@ export class Conductor {
     if (flights.hasMigrations(walk.graph, action, node.id)) return false;
     const mayActivate = desk.primary || faultPlanted(desk.config, "action-without-quorum");
     if (ACTIVATING.has(action.operation)) {
-      if (!mayActivate || this.#isBeingLookedFor(walk, resource) || this.#runsElsewhere(action, desk)) return false;
+      if (!mayActivate || this.#probes?.lookFor(resource) || this.#runsElsewhere(action, desk)) return false;
     }
     const operation = this.#operationOf(walk, action, desk);
     if (operation === undefined || this.#operationRetries.isPaused(node.id, operation, desk.nowMs)) return false;
@@ -242,16 +246,6 @@ export class Conductor {
   /** Something of an older transition runs that has to do with this resource. */
   #isHeld(resource: string): boolean {
     return this.#held.size > 0 && this.#held.has(this.#related.setOf(resource));
-  }
-
-  /**
-   * It, or something related to it, is being looked for somewhere. The plan takes for granted that nothing is found, and orders only the
-   * start of the same resource after that; what is found may forbid other things as well (a second promoted instance).
-   */
-  #isBeingLookedFor(walk: Walk, resource: string): boolean {
-    if (this.#probes.size === 0) return false;
-    const set = this.#related.setOf(resource);
-    return (this.#probes.get(set) ?? []).some((id) => walk.isOpen(id));
   }
 
   /**

@@ -25,7 +25,9 @@ import { Lives } from "./lives.ts";
 import { progressOf, type TransitionStatus } from "./moves.ts";
 import { NewPlugins } from "./new-plugins.ts";
 import { INCARNATION, isLeaving, missingNodes, nodeStateUpdate, stayEdits } from "./node-states.ts";
+import { isProbe } from "./operations.ts";
 import { type ControllerOptions, controllerOptions } from "./options.ts";
+import { PlanPace } from "./plan-pace.ts";
 import { cleanUp } from "./requests.ts";
 import { forgetOldPlaces, startWhenAllAreBack } from "./standstill.ts";
 import { StatusWriter } from "./status-writer.ts";
@@ -38,14 +40,9 @@ export type { ControllerConfig, ControllerEffect } from "./effects.ts";
 export const MAX_PLANS_PER_STEP = 8;
 /** How soon the next plan is made after that. */
 export const PLAN_AGAIN_MS = 100;
-/** Plans that only changes of the CIB ask for are this far apart in the mean: a flood of changes costs a few plans, not one each. */
-export const CHANGES_PAUSE_MS = 50;
-/** So many are made at once before that. */
-export const CHANGES_AT_ONCE = 8;
-/** Of the time of the coordinator, plans that only changes of the CIB ask for take one part in so many: the rest is for the changes. */
-export const PLAN_TIME_PARTS = 5;
-/** A plan that only changes ask for comes after this time at the latest, however long plans take. */
-export const MAX_CHANGES_PAUSE_MS = 1000;
+/** With so many operations under way, a surprising result waits for others. So it does when plans take this long. */
+const MANY_FLIGHTS = 8;
+const LONG_PLAN_MS = 100;
 /** Plans in a row that followed from nothing but the end of the one before; then it is a fault, and a change from outside is awaited. */
 export const MAX_FOLLOW_UP_PLANS = 20;
 /** The soonest a recheck asked for by the scheduler happens. */
@@ -61,16 +58,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   /** Present while this node is the coordinator, across views. */
   #writer: StatusWriter | undefined;
   #tenure = 0;
-  #planReason: string | undefined;
-  /** How far plans are ahead of one each CHANGES_PAUSE_MS, as a moment. */
-  #plannedUpToMs = 0;
-  /** Until then the time of the last plan is made up for. */
-  #plansRestUntilMs = 0;
-  /**
-   * A plan that only a changed configuration asks for waits until then, and so do the actions of the one before. It is made by a tick:
-   * who made the change is answered first, and does not pay for the plan.
-   */
-  #planPausesUntilMs: number | undefined;
+  readonly #pace = new PlanPace();
+  #planTookMs = 0;
   #planCount = 0;
   #followUps = 0;
   #recheckAtMs: number | undefined;
@@ -115,8 +104,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   deadlineMs(): number | undefined {
     if (!this.#isActing()) return undefined;
-    const planAt = this.#planReason === undefined ? undefined : (this.#planAgainMs ?? this.#startupUntilMs);
-    return earliest(this.#conductor.deadlineMs(this.#nowMs), this.#recheckAtMs, planAt);
+    const planAt = this.#pace.reason === undefined ? undefined : (this.#planAgainMs ?? this.#startupUntilMs);
+    return earliest(this.#conductor.deadlineMs(this.#nowMs), this.#recheckAtMs, planAt, this.#writer?.deadlineMs);
   }
 
   step(input: ControllerInput, nowMs: number): ControllerEffect[] {
@@ -139,7 +128,9 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         this.#answered(input.requestId, input.outcome);
         break;
       case "operation-result":
-        this.#withDesk((desk) => this.#conductor.result(input.result, desk));
+        this.#withDesk((desk) =>
+          this.#conductor.result(input.result, { ...desk, replan: (reason) => this.#surprised(reason) }),
+        );
         break;
       case "operations-under-way":
         if (input.viewNumber === this.#standing?.view.id.number)
@@ -191,8 +182,14 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   }
 
   #replan(reason: string): void {
-    this.#planReason ??= reason;
-    this.#planPausesUntilMs = undefined;
+    this.#pace.atOnce(reason);
+    this.#followUps = 0;
+  }
+
+  #surprised(reason: string): void {
+    const isFlood = this.#conductor.flights.size >= (this.#pace.gathers ? 1 : MANY_FLIGHTS);
+    if (isFlood || this.#planTookMs >= LONG_PLAN_MS) this.#pace.afterResult(reason, this.#nowMs);
+    else this.#pace.atOnce(reason);
     this.#followUps = 0;
   }
 
@@ -240,8 +237,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     if (this.#writer === undefined) return;
     this.#writer = undefined;
     this.#conductor.clear();
-    this.#planReason = undefined;
-    this.#planPausesUntilMs = undefined;
+    this.#pace.clear();
     this.#recheckAtMs = undefined;
     this.#fences.giveUpRequests();
   }
@@ -257,10 +253,9 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#lives.cib(cib);
     const difference = this.#writer?.committed(cib);
     if (difference === undefined) return;
-    const isFirst = this.#planReason === undefined || this.#planPausesUntilMs !== undefined;
-    this.#replan(`${placeWords(difference, (id) => nodeName(this.#config, Number(id)))} has changed`);
-    const untilMs = Math.max(this.#plannedUpToMs - CHANGES_AT_ONCE * CHANGES_PAUSE_MS, this.#plansRestUntilMs);
-    if (isFirst) this.#planPausesUntilMs = Math.max(untilMs, this.#nowMs);
+    const place = placeWords(difference, (id) => nodeName(this.#config, Number(id)));
+    this.#pace.afterChange(`${place} has changed`, this.#nowMs);
+    this.#followUps = 0;
   }
 
   #answered(requestId: string, outcome: ChangeOutcome): void {
@@ -270,7 +265,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#withDesk((desk) => desk.tell({ kind: "disk", code: "status-lost", text: warning, severity: "error" }));
     this.#replan("a part of the status could not be written");
     // The next plan may want to write the same.
-    this.#planPausesUntilMs = this.#nowMs + MIN_RECHECK_MS;
+    this.#pace.pausesUntilMs = this.#nowMs + MIN_RECHECK_MS;
   }
 
   #recheck(): void {
@@ -341,19 +336,20 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#conductor.dropLate(desk);
       this.#planAgainMs = undefined;
       for (let plans = 0; plans < MAX_PLANS_PER_STEP; plans++) {
-        if (this.#planPausesUntilMs !== undefined && (!isTick || this.#planPausesUntilMs > this.#nowMs)) {
-          this.#planAgainMs = this.#planPausesUntilMs;
+        if (this.#pace.pausesUntilMs !== undefined && (!isTick || this.#pace.pausesUntilMs > this.#nowMs)) {
+          this.#planAgainMs = this.#pace.pausesUntilMs;
+          if (this.#pace.gathers) this.#conductor.advance(desk, isProbe);
           return;
         }
-        if (this.#planReason !== undefined) this.#plan(this.#planReason, desk);
+        if (this.#pace.reason !== undefined) this.#plan(this.#pace.reason, desk);
         this.#conductor.advance(desk);
         if (this.#conductor.isOver) this.#finish(desk);
-        if (this.#planReason === undefined || this.#waitsForNodes) break;
+        if (this.#pace.reason === undefined || this.#waitsForNodes) break;
       }
-      if (this.#planReason !== undefined && !this.#waitsForNodes) this.#planAgainMs = this.#nowMs + PLAN_AGAIN_MS;
+      if (this.#pace.reason !== undefined && !this.#waitsForNodes) this.#planAgainMs = this.#nowMs + PLAN_AGAIN_MS;
     });
     this.#fences.noteTargets(this.#effects, (id) => this.#lastLifeOf(id));
-    const request = this.#isActing() ? this.#writer?.flush() : undefined;
+    const request = this.#isActing() ? this.#writer?.flush(this.#nowMs, this.#conductor.flights.size) : undefined;
     if (request !== undefined) this.#effects.push({ type: "change", request });
   }
 
@@ -421,16 +417,14 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const cib = desk.writer.working;
     this.#waitsForNodes = this.#missesUnseenNodes(cib);
     if (this.#waitsForNodes) return;
-    this.#planReason = undefined;
-    this.#planPausesUntilMs = undefined;
-    this.#plannedUpToMs = Math.max(this.#nowMs, this.#plannedUpToMs) + CHANGES_PAUSE_MS;
     this.#planCount += 1;
     const schedule = this.#config.schedule(cib, {
       nowEpochSeconds: Math.floor(desk.epochMs / 1000),
       md5Hex: this.#config.md5Hex,
       timeZoneOffsetMinutes: this.#config.timeZoneOffsetMinutes,
     });
-    this.#plansRestUntilMs = this.#nowMs + Math.min((schedule.tookMs ?? 0) * PLAN_TIME_PARTS, MAX_CHANGES_PAUSE_MS);
+    this.#planTookMs = schedule.tookMs ?? 0;
+    this.#pace.made(this.#nowMs, this.#planTookMs);
     const graph = withoutDone(schedule.graph, cib);
     this.#fences.timeoutMs = graph.stonithTimeoutMs;
     desk.writer.write(stayEdits(graph, cib, this.#config.nodes));
@@ -467,7 +461,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   /** The plan is carried out as far as it goes. One look more shows whether that was all. */
   #finish(desk: Desk): void {
     const { walk } = this.#conductor;
-    if (walk === undefined || this.#planReason !== undefined) return;
+    if (walk === undefined || this.#pace.reason !== undefined) return;
     this.#conductor.walk = undefined;
     if (walk.size === 0) return;
     if (this.#followUps >= MAX_FOLLOW_UP_PLANS) {
@@ -476,7 +470,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       return;
     }
     this.#followUps += 1;
-    this.#planReason = `transition ${walk.number} is done`;
+    this.#pace.reason = `transition ${walk.number} is done`;
   }
 }
 

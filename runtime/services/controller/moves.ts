@@ -28,7 +28,13 @@ export function progressOf(walk: Walk): TransitionStatus {
   return { number, actions, confirmed, reason, moves: movesOf(walk) };
 }
 
-function movesOf(walk: Walk): ResourceMove[] {
+/** What ends a resource in one place, and what begins it in another. */
+type Pair = readonly [end: GraphAction, begin: GraphAction];
+
+/** Asked for with every status. */
+const known = new WeakMap<Walk, readonly Pair[]>();
+
+function pairsOf(walk: Walk): readonly Pair[] {
   const ending = new Map<string, GraphAction>();
   for (const { action } of walk.graph.synapses) {
     const { primitive, operation } = action;
@@ -37,11 +43,19 @@ function movesOf(walk: Walk): ResourceMove[] {
     if (primitive !== undefined && (isLive || (operation === "stop" && !ending.has(primitive.id))))
       ending.set(primitive.id, action);
   }
-  return walk.graph.synapses.flatMap(({ action }): ResourceMove[] => {
+  return walk.graph.synapses.flatMap(({ action }): Pair[] => {
+    const end = ending.get(action.primitive?.id ?? "");
+    const begins = action.operation === (end?.operation === "migrate_to" ? "migrate_from" : "start");
+    return end !== undefined && begins ? [[end, action]] : [];
+  });
+}
+
+function movesOf(walk: Walk): ResourceMove[] {
+  const pairs = known.get(walk) ?? pairsOf(walk);
+  known.set(walk, pairs);
+  return pairs.flatMap(([end, action]): ResourceMove[] => {
     const resource = action.primitive?.id ?? "";
-    const end = ending.get(resource);
-    const isLive = end?.operation === "migrate_to";
-    if (end === undefined || action.operation !== (isLive ? "migrate_from" : "start")) return [];
+    const isLive = end.operation === "migrate_to";
     const { node: from = "" } = end;
     const { node: to = "" } = action;
     const [ended, begun] = [walk.stateOf(end.id), walk.stateOf(action.id)];

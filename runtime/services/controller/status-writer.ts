@@ -2,14 +2,14 @@
 //
 // The controller never waits for its own writes: it edits `working`, a tree that is the committed CIB with its own edits on top, and goes
 // on from there. The edits reach the kernel in batches, one at a time; whatever gathers while one is under way goes out as the next,
-// so many results make few changes and none is delayed by a timer. Edits are levels, so doing one twice does no harm. A batch that is
+// so many results make few changes. Edits are levels, so doing one twice does no harm. A batch that is
 // refused goes out again piece by piece: what somebody's change has made impossible takes nothing else with it.
 //
 // Reports of results are levels only as long as nothing newer is known. When the view changes, the members themselves say what they have
 // done, and report again what was not noted; so reports that were not committed by then are dropped, or they would put something older
 // in the place of something newer, or say of a node's new life what an earlier one did.
 
-import { applyEdits } from "../../kernel/cib/edits.ts";
+import { applyFitEdits, fitEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../../kernel/messages.ts";
 import { unexpectedChange } from "./unexpected.ts";
@@ -18,6 +18,9 @@ import { unexpectedChange } from "./unexpected.ts";
 export const MAX_EDITS_PER_CHANGE = 2000;
 /** How often edits that were refused or whose outcome is unknown are tried again before they are given up with a warning. */
 export const MAX_WRITE_ATTEMPTS = 5;
+/** While so many results are still to come, reports wait this long for one another: each change costs every member time. */
+export const MANY_RESULTS = 24;
+export const GATHER_MS = 50;
 
 interface Item {
   readonly edits: readonly CibEdit[];
@@ -48,6 +51,7 @@ export class StatusWriter {
   /** So many of those that wait go out alone: together they were refused. */
   #alone = 0;
   #count = 0;
+  #gathersUntilMs: number | undefined;
   /** Edits that this configuration does not allow. They are written from the state, so they would be written again and again. */
   readonly #hopeless = new Set<string>();
 
@@ -78,11 +82,13 @@ export class StatusWriter {
     this.#add({ edits, receipt, isReport: true });
   }
 
-  #add(item: Item): void {
-    const { edits, receipt } = item;
+  #add({ edits: given, receipt, isReport }: Item): void {
+    const fit = fitEdits(given);
+    if (!fit.ok) return;
+    const { edits } = fit;
     if (edits.length > 0) {
       if (this.#hopeless.size > 0 && this.#hopeless.has(JSON.stringify(edits))) return;
-      const edited = applyEdits(this.#workingTree, edits);
+      const edited = applyFitEdits(this.#workingTree, edits);
       // An edit that makes no sense in this tree makes none in the committed one.
       if (!edited.ok) return;
       this.#workingTree = edited.cib;
@@ -92,12 +98,21 @@ export class StatusWriter {
       receipt();
       return;
     }
-    this.#waiting.push(item);
+    this.#waiting.push({ edits, receipt, isReport });
   }
 
-  /** The next batch, if none is under way and there is something to write. */
-  flush(): ChangeRequest | undefined {
+  /** When reports that are being gathered go out. */
+  get deadlineMs(): number | undefined {
+    return this.#batch === undefined && this.#waiting.length > 0 ? this.#gathersUntilMs : undefined;
+  }
+
+  /** The next batch, if none is under way and there is something to write. `expected`: how many further results are to come. */
+  flush(nowMs: number, expected: number): ChangeRequest | undefined {
     if (this.#batch !== undefined || this.#waiting.length === 0) return undefined;
+    this.#gathersUntilMs ??= nowMs + GATHER_MS;
+    const gathers = expected >= MANY_RESULTS && nowMs < this.#gathersUntilMs && this.#alone === 0;
+    if (gathers && this.#waiting.every((item) => item.isReport)) return undefined;
+    this.#gathersUntilMs = undefined;
     this.#count += 1;
     let size = this.#waiting[0]?.edits.length ?? 0;
     let taken = 1;
@@ -171,11 +186,11 @@ function editsOf(items: readonly Item[]): CibEdit[] {
 
 /** Edits that no longer fit (what they were about is gone) are left out. */
 function withEdits(cib: Element, edits: readonly CibEdit[]): Element {
-  const all = applyEdits(cib, edits);
+  const all = applyFitEdits(cib, edits);
   if (all.ok) return all.cib;
   let tree = cib;
   for (const edit of edits) {
-    const one = applyEdits(tree, [edit]);
+    const one = applyFitEdits(tree, [edit]);
     if (one.ok) tree = one.cib;
   }
   return tree;

@@ -2,7 +2,7 @@
 //
 // Trees share what did not change, so only what differs from the tree before is looked at.
 
-import type { Element } from "../../kernel/cib/element.ts";
+import { type Element, sameKey } from "../../kernel/cib/element.ts";
 
 /** Attributes of <cib> that count changes and say who did them. */
 const BOOKKEEPING = new Set([
@@ -33,9 +33,8 @@ function differenceIn(before: Element, after: Element, expected: Element, isRoot
   if (before === after || after === expected) return undefined;
   if (hasOtherAttributes(before, after, expected, isRoot)) return `/${labelOf(after)}`;
   if (before.children === after.children) return undefined;
-  const below = aligned(before, after, expected)
-    ? differenceInPlace(before, after, expected)
-    : differenceBelow(before, after, expected);
+  const count = alignedCount(before, after, expected);
+  const below = differenceInPlace(before, after, expected, count) ?? differenceFrom(before, after, expected, count);
   return below === undefined ? undefined : `/${labelOf(after)}${below}`;
 }
 
@@ -51,24 +50,17 @@ function hasOtherAttributes(before: Element, after: Element, expected: Element, 
   return false;
 }
 
-/** The children of all three are the same ones, in the same order; nearly always so. */
-function aligned(before: Element, after: Element, expected: Element): boolean {
-  const { length } = after.children;
-  if (before.children.length !== length || expected.children.length !== length) return false;
-  return after.children.every((child, at) => {
-    const old = before.children[at];
-    const wanted = expected.children[at];
-    return old !== undefined && wanted !== undefined && sameKey(old, child) && sameKey(wanted, child);
-  });
+/** How many children all three begin with, in the same order; nearly always all but those that were added. */
+function alignedCount(before: Element, after: Element, expected: Element): number {
+  const other = after.children.findIndex(
+    (child, at) => !sameKey(child, before.children[at]) || !sameKey(child, expected.children[at]),
+  );
+  return other < 0 ? after.children.length : other;
 }
 
-function sameKey(one: Element, other: Element): boolean {
-  return one === other || (one.name === other.name && one.attributes["id"] === other.attributes["id"]);
-}
-
-function differenceInPlace(before: Element, after: Element, expected: Element): string | undefined {
+function differenceInPlace(before: Element, after: Element, expected: Element, count: number): string | undefined {
   // After each change, among many siblings of which one has changed: nothing is made for those that have not.
-  for (let at = 0; at < after.children.length; at += 1) {
+  for (let at = 0; at < count; at += 1) {
     const child = after.children[at];
     const old = before.children[at];
     const wanted = expected.children[at];
@@ -80,10 +72,11 @@ function differenceInPlace(before: Element, after: Element, expected: Element): 
   return undefined;
 }
 
-function differenceBelow(before: Element, after: Element, expected: Element): string | undefined {
-  const beforeChildren = indexed(before);
-  const afterChildren = indexed(after);
-  const expectedChildren = indexed(expected);
+function differenceFrom(before: Element, after: Element, expected: Element, from: number): string | undefined {
+  if (before.children.length === from && after.children.length === from) return undefined;
+  const beforeChildren = indexed(before, from);
+  const afterChildren = indexed(after, from);
+  const expectedChildren = indexed(expected, from);
   for (const [key, child] of afterChildren) {
     const old = beforeChildren.get(key);
     const wanted = expectedChildren.get(key);
@@ -122,9 +115,9 @@ function sameTree(one: Element, other: Element): boolean {
 }
 
 /** Children by name and id; those without an id by their place among their like. */
-function indexed(parent: Element): Map<string, Element> {
+function indexed(parent: Element, from = 0): Map<string, Element> {
   const map = new Map<string, Element>();
-  for (const child of parent.children) {
+  for (const child of parent.children.slice(from)) {
     const key = labelOf(child);
     let unique = key;
     for (let copy = 2; map.has(unique); copy++) unique = `${key}#${copy}`;

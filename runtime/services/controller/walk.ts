@@ -27,6 +27,12 @@ class Step {
   }
 }
 
+function addTo<Key>(lists: Map<Key, Step[]>, key: Key, step: Step): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [step]);
+  else list.push(step);
+}
+
 /** Walks one transition graph. */
 export class Walk {
   readonly graph: TransitionGraph;
@@ -34,6 +40,8 @@ export class Walk {
   readonly reason: string;
   readonly #steps = new Map<number, Step>();
   readonly #dependents = new Map<number, Step[]>();
+  /** Filled when it is first needed. */
+  readonly #ofResources = new Map<string | undefined, Step[]>();
   /** Ready to start. Those of the cluster itself, such as fences, are in a list of their own besides. */
   readonly #ready = new ReadySteps<Step>();
   readonly #readyOfCluster = new ReadySteps<Step>();
@@ -54,9 +62,7 @@ export class Walk {
         // What is not in the graph needs not be done.
         if (!this.#steps.has(input)) continue;
         step.missing += 1;
-        const list = this.#dependents.get(input);
-        if (list === undefined) this.#dependents.set(input, [step]);
-        else list.push(step);
+        addTo(this.#dependents, input, step);
       }
     }
     for (const step of this.#steps.values()) if (step.missing === 0) this.#makeReady(step);
@@ -109,6 +115,14 @@ export class Walk {
   /** What may start now, best first. Take it with `start`, also while this goes on, or leave it for later. */
   *candidates(): Generator<GraphAction> {
     for (const { synapse } of this.#ready) yield synapse.action;
+  }
+
+  /** Those of one resource. */
+  *candidatesOf(resource: string): Generator<GraphAction> {
+    if (this.#ofResources.size === 0) {
+      for (const step of this.#steps.values()) addTo(this.#ofResources, step.synapse.action.primitive?.id, step);
+    }
+    for (const step of this.#ofResources.get(resource) ?? []) if (step.isReady) yield step.synapse.action;
   }
 
   /** Nodes whose fence may start now. */

@@ -34,7 +34,7 @@ import {
 import { dropQueuedRecurring, type Managed, newManaged, type Recurring, withoutResult } from "./managed.ts";
 import { type Ending, OCF_GENERIC_ERROR } from "./ocf.ts";
 import { agentCall, type Next, Run, seenAfter } from "./run.ts";
-import { startingNow, startMs } from "./timetable.ts";
+import { Timetable } from "./timetable.ts";
 
 /** Operations that may wait for one resource. */
 export const MAX_QUEUED = 64;
@@ -92,16 +92,15 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #resultCount = 0;
   #epochOffsetMs = 0;
   #effects: ExecutorEffect[] = [];
-  /** When the next recurring monitors start; undefined: to be worked out. */
-  #recurringMs: number | undefined;
+  readonly #timetable: Timetable;
 
   constructor(config: ExecutorConfig) {
     this.#config = config;
+    this.#timetable = new Timetable(config.gatherMonitors === true);
   }
 
   deadlineMs(): number | undefined {
-    this.#recurringMs ??= startMs(this.#waitingRecurring(), this.#gathers);
-    let first = this.#recurringMs;
+    let first = this.#timetable.startMs;
     for (const { running, aborted } of this.#busy) {
       if (running !== undefined) {
         first = Math.min(first, running.run.deadlineMs, running.pauseUntilMs ?? first);
@@ -109,18 +108,6 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       if (aborted !== undefined) first = Math.min(first, aborted.untilMs);
     }
     return Number.isFinite(first) ? first : undefined;
-  }
-
-  get #gathers(): boolean {
-    return this.#config.gatherMonitors === true;
-  }
-
-  #waitingRecurring(): Recurring[] {
-    const waiting: Recurring[] = [];
-    for (const { recurring } of this.#resources.values()) {
-      for (const one of recurring.values()) if (!one.queued) waiting.push(one);
-    }
-    return waiting;
   }
 
   step(input: ExecutorInput, nowMs: number): ExecutorEffect[] {
@@ -254,16 +241,16 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   #acceptRecurring(managed: Managed, operation: Operation, nowMs: number): void {
     this.#cancel(managed.id, operation.operationKey, nowMs);
-    const recurring: Recurring = { operation, dueMs: nowMs + operation.startDelayMs, queued: false, last: undefined };
+    const recurring: Recurring = { operation, dueMs: nowMs, last: undefined };
     managed.recurring.set(operation.operationKey, recurring);
-    this.#recurringMs = undefined;
+    this.#timetable.enter(recurring, nowMs + operation.startDelayMs);
     const { seen } = managed;
     // What was read less than one interval ago is this monitor's first result: another reading now would tell nothing new.
     const fresh = seen !== undefined && nowMs - seen.atMs < operation.intervalMs && managed.running === undefined;
     if (!fresh || managed.queue.length > 0 || operation.startDelayMs > 0 || "OCF_CHECK_LEVEL" in operation.parameters)
       return;
     if (seen.rc !== expectedRc(operation)) return;
-    recurring.dueMs = seen.atMs + operation.intervalMs;
+    this.#timetable.enter(recurring, seen.atMs + operation.intervalMs);
     recurring.last = { rc: seen.rc, status: "done", reason: "" };
     this.#report(managed, operation, recurring.last, nowMs, 0, 0);
   }
@@ -277,11 +264,11 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   /** Ends one recurring operation, or all. One that has had no result yet gets one: the coordinator waits for it. */
   #endRecurring(managed: Managed, nowMs: number, operationKey?: string): void {
-    this.#recurringMs = undefined;
-    for (const [key, { operation, last }] of [...managed.recurring]) {
+    for (const [key, recurring] of [...managed.recurring]) {
       if (operationKey !== undefined && operationKey !== key) continue;
       managed.recurring.delete(key);
-      if (last === undefined) this.#report(managed, operation, ENDED_BEFORE, nowMs, 0, 0);
+      this.#timetable.remove(recurring);
+      if (recurring.last === undefined) this.#report(managed, recurring.operation, ENDED_BEFORE, nowMs, 0, 0);
     }
     dropQueuedRecurring(managed, operationKey);
   }
@@ -319,12 +306,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   /** Everything that is due: deadlines, pauses, recurring monitors, and the next of each queue. */
   #wake(nowMs: number): void {
-    this.#recurringMs ??= startMs(this.#waitingRecurring(), this.#gathers);
-    if (this.#recurringMs <= nowMs) {
-      for (const recurring of startingNow(this.#waitingRecurring(), this.#gathers, nowMs)) {
-        this.#queueRecurring(recurring, nowMs);
-      }
-    }
+    for (const recurring of this.#timetable.take(nowMs)) this.#queueRecurring(recurring, nowMs);
     for (const managed of this.#busy) {
       const { running } = managed;
       if (managed.aborted !== undefined && managed.aborted.untilMs <= nowMs) managed.aborted = undefined;
@@ -342,12 +324,10 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #queueRecurring(recurring: Recurring, nowMs: number): void {
     const { operation } = recurring;
     const managed = this.#managed(operation.resource.id);
-    this.#recurringMs = undefined;
     if (managed.queue.length >= MAX_QUEUED) {
-      recurring.dueMs = nowMs + operation.intervalMs;
+      this.#timetable.enter(recurring, nowMs + operation.intervalMs);
       return;
     }
-    recurring.queued = true;
     managed.queue.push({ operation, arrivedMs: nowMs, recurring: true });
     this.#busy.add(managed);
   }
@@ -445,9 +425,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       const recurring = managed.recurring.get(operation.operationKey);
       // Cancelled, or replaced by a newer request, while it ran.
       if (recurring?.operation.transitionKey !== operation.transitionKey) return;
-      this.#recurringMs = undefined;
-      recurring.queued = false;
-      recurring.dueMs = nowMs + operation.intervalMs;
+      this.#timetable.enter(recurring, nowMs + operation.intervalMs);
       const { last } = recurring;
       recurring.last = ending;
       if (last !== undefined && last.rc === ending.rc && last.status === ending.status) return;

@@ -15,8 +15,8 @@ interface Waiting {
 
 export interface Recurring {
   readonly operation: Operation;
+  /** Set by the timetable. */
   dueMs: number;
-  queued: boolean;
   last: Ending | undefined;
 }
 

@@ -10,6 +10,7 @@
 // So the status forgets it too, and it is probed.
 
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { placeOf } from "../../kernel/cib/places.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
@@ -61,7 +62,7 @@ export function withOwnWord(recorded: Element, own: Element, options: Plantable 
   const newest = newestCallId(recordedResources);
   const resources = [...(recordedResources?.children ?? [])];
   for (const said of childrenNamed(ownResources, "lrm_resource")) {
-    const at = resources.findIndex((candidate) => candidate.attributes["id"] === said.attributes["id"]);
+    const at = placeOf(recordedResources?.children ?? [], said.name, said.attributes["id"]);
     const merged = newerHistory(resources[at], said, newest);
     if (merged === undefined) continue;
     if (at < 0) resources.push(merged);

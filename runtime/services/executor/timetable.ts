@@ -4,7 +4,6 @@
 // A monitor may start a little before or after it is due. The first one that can wait no longer takes the others along, and since
 // they end together, they are due together from then on.
 
-import { compareText } from "../../model/text.ts";
 import type { Recurring } from "./managed.ts";
 import { isNative } from "./ocf.ts";
 
@@ -21,39 +20,62 @@ function slackMs({ operation, last }: Recurring): number {
   return Math.min(operation.intervalMs * SLACK_SHARE, SLACK_MOST_MS);
 }
 
-/** The time at which so many of these are due; infinity when there are fewer. */
-function dueOfMany(waiting: readonly Recurring[], count: number): number {
-  const first: number[] = [];
-  for (const { dueMs } of waiting) {
-    if (first.length === count && dueMs >= (first.at(-1) ?? dueMs)) continue;
-    let at = first.length;
-    while (at > 0 && (first[at - 1] ?? dueMs) > dueMs) at -= 1;
-    first.splice(at, 0, dueMs);
-    first.length = Math.min(first.length, count);
+/** The monitors that wait for their time. There may be thousands, and only the first few are ever looked at. */
+export class Timetable {
+  /** Whether they may be early or late. */
+  readonly #gathers: boolean;
+  /** Who is due first stands first. */
+  readonly #waiting: Recurring[] = [];
+
+  constructor(gathers: boolean) {
+    this.#gathers = gathers;
   }
-  return first[count - 1] ?? Number.POSITIVE_INFINITY;
-}
 
-/**
- * When some of these are to start; infinity when there are none. `gather`: whether they may be early or late. The first waits no
- * longer than for the last one that becomes due while it can wait.
- */
-export function startMs(waiting: readonly Recurring[], gather: boolean): number {
-  let latestMs = Number.POSITIVE_INFINITY;
-  for (const recurring of waiting) latestMs = Math.min(latestMs, recurring.dueMs + (gather ? slackMs(recurring) : 0));
-  if (!gather || waiting.length === 0) return latestMs;
-  let lastMs = Number.NEGATIVE_INFINITY;
-  for (const { dueMs } of waiting) if (dueMs <= latestMs) lastMs = Math.max(lastMs, dueMs);
-  return Math.min(lastMs, dueOfMany(waiting, MOST_TOGETHER));
-}
+  /** It waits until then, and no longer for an earlier time. */
+  enter(recurring: Recurring, dueMs: number): void {
+    this.remove(recurring);
+    recurring.dueMs = dueMs;
+    this.#waiting.splice(this.#dueBy(dueMs), 0, recurring);
+  }
 
-/** Which of these start now: all that are due once one can wait no longer, and of those that may be early as many as fit in. */
-export function startingNow(waiting: readonly Recurring[], gather: boolean, nowMs: number): readonly Recurring[] {
-  if (startMs(waiting, gather) > nowMs) return [];
-  const starting = waiting.filter(({ dueMs }) => dueMs <= nowMs);
-  if (!gather || starting.length >= MOST_TOGETHER) return starting;
-  const early = waiting.filter((one) => one.dueMs > nowMs && one.dueMs - slackMs(one) <= nowMs);
-  const name = ({ operation }: Recurring): string => operation.operationKey;
-  early.sort((a, b) => a.dueMs - b.dueMs || compareText(name(a), name(b)));
-  return [...starting, ...early.slice(0, MOST_TOGETHER - starting.length)];
+  remove(recurring: Recurring): void {
+    const { dueMs } = recurring;
+    for (let at = this.#dueBy(dueMs) - 1; at >= 0 && this.#waiting[at]?.dueMs === dueMs; at -= 1) {
+      if (this.#waiting[at] === recurring) this.#waiting.splice(at, 1);
+    }
+  }
+
+  /** When some are to start; infinity when there are none. The first waits no longer than for the last one that becomes due while it can wait. */
+  get startMs(): number {
+    let startMs = Number.POSITIVE_INFINITY;
+    let latestMs = Number.POSITIVE_INFINITY;
+    for (const one of this.#waiting.slice(0, this.#gathers ? MOST_TOGETHER : 1)) {
+      if (one.dueMs > latestMs) break;
+      startMs = one.dueMs;
+      latestMs = Math.min(latestMs, one.dueMs + slackMs(one));
+    }
+    return startMs;
+  }
+
+  /** Takes out those that start now: all that are due once one can wait no longer, and of those that may be early as many as fit in. */
+  take(nowMs: number): readonly Recurring[] {
+    if (this.startMs > nowMs) return [];
+    const due = this.#waiting.splice(0, this.#dueBy(nowMs));
+    if (!this.#gathers || due.length >= MOST_TOGETHER) return due;
+    const soon = this.#waiting.slice(0, this.#dueBy(nowMs + SLACK_MOST_MS));
+    const early = soon.filter((one) => one.dueMs - slackMs(one) <= nowMs).slice(0, MOST_TOGETHER - due.length);
+    for (const one of early) this.remove(one);
+    return [...due, ...early];
+  }
+
+  /** How many are due at that time or before. */
+  #dueBy(atMs: number): number {
+    let [low, high] = [0, this.#waiting.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#waiting[middle]?.dueMs ?? atMs) <= atMs) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
 }

@@ -8,6 +8,7 @@ import { fencingBoard } from "../../../runtime/api/fencing-board.ts";
 import { changedAt, documentAt, historyOf } from "../../../runtime/api/history.ts";
 import type { StatusReport } from "../../../runtime/api/schema.ts";
 import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
+import { statusOfReport } from "../../../runtime/api/status-of-report.ts";
 import type { CliIo } from "../../../runtime/cli/io.ts";
 import { runCli } from "../../../runtime/cli/program.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
@@ -245,6 +246,7 @@ export class FakeNode {
   #handlers(): ApiHandlers {
     return {
       status: () => this.#status(),
+      overview: () => statusOfReport(this.#status()),
       "cib-query": () => ({ version: versionOf(this.cib), element: this.cib }),
       "cib-history": ({ limit }) => ({ changes: historyOf(this, limit) }),
       "cib-document": ({ number }) => documentAt(this, number),

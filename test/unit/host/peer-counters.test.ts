@@ -47,7 +47,7 @@ test("every cause has words with a next step, and other cluster managers are kno
 
 test("silence is measured for each link", () => {
   const count = counters();
-  count.received("b", 1, 100);
+  count.received("b", 1, 1, 100);
   count.sent("b");
   const [b] = count.report(350).peers;
   assert.deepEqual(

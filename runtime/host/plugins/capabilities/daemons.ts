@@ -34,11 +34,11 @@ import {
   type ServiceSigns,
   signalProcess,
 } from "../../processes/find.ts";
-import { type Mark, markProcess, newMark, startMarked } from "../../processes/marks.ts";
+import { freeMark, markProcess, newMark, startMarked } from "../../processes/marks.ts";
 import { environmentFor } from "../../programs/environment.ts";
 import { startError } from "../../programs/run.ts";
 import { startAsUser } from "../../programs/user.ts";
-import { turns } from "../turns.ts";
+import { turns } from "../../turns.ts";
 import { lastOutput, OutputGuard, openOutput } from "./daemon-output.ts";
 import type { InstanceState, StateStore } from "./state.ts";
 
@@ -126,7 +126,7 @@ async function knownDaemon(state: InstanceState): Promise<DaemonRecord | undefin
 
 /** Marks what an earlier release has started. */
 async function withMark(state: InstanceState, known: DaemonRecord): Promise<DaemonRecord> {
-  const mark = lives(known.identity) ? newMark(new Set()) : undefined;
+  const mark = lives(known.identity) ? newMark() : undefined;
   if (mark === undefined) return known;
   for (const { pid } of await findLeftBehind(known.identity, signsOf(known))) markProcess(pid, mark);
   const marked = { ...known, mark };
@@ -156,11 +156,6 @@ async function adopt(instance: string, surroundings: DaemonSurroundings, endings
   return { leftBehind: left.map(({ pid }) => pid), ended: await endedInWords(record, endings, instance) };
 }
 
-/** The marks of all daemons of this node. */
-function marksOf(states: StateStore): ReadonlySet<Mark> {
-  return new Set(states.instances().flatMap((instance) => readRecord(states.of(instance))?.mark ?? []));
-}
-
 const oneAtATime = turns(1);
 
 /** A start takes milliseconds in which this thread does nothing else. When there are many, all other work gets its turn in between. */
@@ -187,7 +182,8 @@ function launch(
   const logFile = options.logFile ?? join(surroundings.outputFolder, `${encodeURIComponent(instance)}.log`);
   const output = openOutput(logFile, options.logFile === undefined);
   const state = surroundings.states.of(instance);
-  const mark = newMark(marksOf(surroundings.states));
+  freeMark(readRecord(state)?.mark);
+  const mark = newMark();
   const members = { token, ...given({ mark }), program, logFile, output: output.file };
   try {
     state.set(RECORD_KEY, JSON.stringify({ bootId: boot, ...members }));
@@ -216,6 +212,7 @@ function launch(
     }
     return { child, identity };
   } finally {
+    if (readRecord(state)?.mark !== mark) freeMark(mark);
     closeSync(output.descriptor);
   }
 }
@@ -330,6 +327,7 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
     if (record === undefined) return;
     if (record.identity.bootId === bootId()) await stopDaemon(record, options, signal);
     states.of(instance).remove(RECORD_KEY);
+    freeMark(record.mark);
     endings.delete(instance);
     outputs.release(instance);
   };

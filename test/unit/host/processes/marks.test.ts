@@ -27,7 +27,7 @@ test("a node is found by the environment that it was started with", { skip }, ()
 });
 
 test("a service has a number of its own, from its first moment and for all that it starts", { skip }, async () => {
-  const mark = newMark(new Set());
+  const mark = newMark();
   const child = startMarked(mark, () =>
     spawn("sh", ["-c", "env -i setsid sleep 1000 & echo $!; exec sleep 1000"], {
       detached: true,

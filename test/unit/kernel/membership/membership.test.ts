@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Membership } from "../../../../runtime/kernel/membership/membership.ts";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
+import { FEATURE_LEVEL } from "../../../../runtime/version.ts";
 import { PulseNet, type PulseNetOptions } from "../../../sim/pulse-net.ts";
 
 /** Two round trips of the slowest datagram, and as much again for timers that fire a little apart. */
@@ -70,7 +71,13 @@ describe("membership: start", () => {
     assertAgree(net, [1, 2], 200);
     const view = net.viewOf(2);
     assert.ok((view?.id.number ?? 0) > 41);
-    assert.deepEqual(view?.members[0], { id: 1, incarnation: 1, featureLevel: 1, primaryNumber: 41, seniority: 7 });
+    assert.deepEqual(view?.members[0], {
+      id: 1,
+      incarnation: 1,
+      featureLevel: FEATURE_LEVEL,
+      primaryNumber: 41,
+      seniority: 7,
+    });
   });
 });
 

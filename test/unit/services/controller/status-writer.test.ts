@@ -29,17 +29,17 @@ test("edits show at once, go out one batch at a time, and receipts follow the co
   const receipts: string[] = [];
   writer.write([join("a")], () => receipts.push("a"));
   assert.equal(valueIn(writer.working), "a");
-  const first = writer.flush();
+  const first = writer.flush(0, 0);
   assert.equal(first?.edits.length, 1);
   writer.write([join("b")], () => receipts.push("b"));
   writer.write([join("c")], () => receipts.push("c"));
-  assert.equal(writer.flush(), undefined);
+  assert.equal(writer.flush(0, 0), undefined);
   const committed = applied(CIB, first?.edits ?? []);
   assert.equal(writer.committed(committed), undefined, "its own change is no news");
   assert.equal(valueIn(writer.working), "c");
   writer.answered(first?.id ?? "", DONE);
   assert.deepEqual(receipts, ["a"]);
-  const second = writer.flush();
+  const second = writer.flush(0, 0);
   assert.equal(second?.edits.length, 2);
   assert.equal(writer.committed(applied(committed, second?.edits ?? [])), undefined);
   writer.answered(second?.id ?? "", DONE);
@@ -55,7 +55,7 @@ test("what somebody else changed is told, with the place", () => {
   assert.equal(writer.committed(other), "/cib/configuration/resources");
   const mine = new StatusWriter("w", "test", CIB);
   mine.write([join("a")]);
-  mine.flush();
+  mine.flush(0, 0);
   const both = applied(CIB, [join("a"), { edit: "put", parent: [{ name: "status" }], element: other }]);
   assert.equal(mine.committed(both), "/cib/status/cib");
 });
@@ -74,7 +74,7 @@ test("a write that fails is repeated, in its order, and given up in words", () =
   const writer = new StatusWriter("w", "test", CIB);
   writer.write([join("a")]);
   for (let attempt = 1; attempt <= MAX_WRITE_ATTEMPTS; attempt++) {
-    const request = writer.flush();
+    const request = writer.flush(0, 0);
     assert(request !== undefined, `attempt ${attempt}`);
     assert.deepEqual(request.edits, [join("a")]);
     const written = writer.answered(request.id, UNKNOWN);
@@ -82,7 +82,7 @@ test("a write that fails is repeated, in its order, and given up in words", () =
     else assert.match("warning" in written ? (written.warning ?? "") : "", /the view has changed/);
   }
   assert.equal(valueIn(writer.working), undefined, "what is not written is not so");
-  assert.equal(writer.flush(), undefined);
+  assert.equal(writer.flush(0, 0), undefined);
 });
 
 test("what cannot be written any more takes nothing with it that went out in the same batch", () => {
@@ -101,7 +101,7 @@ test("what cannot be written any more takes nothing with it that went out in the
   writer.committed(tree);
   const warnings: string[] = [];
   for (let rounds = 0; rounds < 2 * MAX_WRITE_ATTEMPTS && !writer.isSettled; rounds += 1) {
-    const request = writer.flush();
+    const request = writer.flush(0, 0);
     assert(request !== undefined);
     const edited = applyEdits(tree, request.edits);
     if (edited.ok) tree = edited.cib;
@@ -120,12 +120,12 @@ test("a report that was not committed does not outlive its view, another edit do
   const writer = new StatusWriter("w", "test", CIB);
   const receipts: string[] = [];
   writer.report([join("what an earlier life did")], () => receipts.push("report"));
-  const first = writer.flush();
+  const first = writer.flush(0, 0);
   writer.write([join("decided here")], () => receipts.push("write"));
   writer.viewChanged(CIB);
   assert.equal(valueIn(writer.working), "decided here");
   assert.deepEqual(writer.answered(first?.id ?? "", UNKNOWN), { written: "not-mine" });
-  const second = writer.flush();
+  const second = writer.flush(0, 0);
   assert.deepEqual(second?.edits, [join("decided here")]);
   writer.answered(second?.id ?? "", DONE);
   assert.deepEqual(receipts, ["write"], "so the node reports its result again");
@@ -137,7 +137,7 @@ test("what the configuration does not allow is not written again and again, unti
   const attempts = (): number => {
     writer.write([join("a")]);
     let count = 0;
-    for (let request = writer.flush(); request !== undefined; request = writer.flush(), count += 1)
+    for (let request = writer.flush(0, 0); request !== undefined; request = writer.flush(0, 0), count += 1)
       writer.answered(request.id, refused);
     return count;
   };

@@ -1,0 +1,19 @@
+// How the cluster is, for whoever does not need the CIB itself: of a large cluster, that is more than ten times as long.
+
+import { SystoleError } from "../host/errors.ts";
+import type { ClusterStatus } from "../model/status/schema.ts";
+import type { ApiClient } from "./client.ts";
+import { statusOfReport } from "./status-of-report.ts";
+
+const TIMEOUT_MS = 10_000;
+
+/** Without events: `subscribe` tells them. @throws SystoleError as `call` does */
+export async function readStatus(client: ApiClient, timeoutMs = TIMEOUT_MS): Promise<ClusterStatus> {
+  try {
+    return await client.call("overview", {}, { timeoutMs });
+  } catch (error) {
+    if (!(error instanceof SystoleError) || error.code !== "request-unknown") throw error;
+    // After an upgrade of the package, the node of the release before runs on.
+    return statusOfReport(await client.call("status", {}, { timeoutMs }));
+  }
+}

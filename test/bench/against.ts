@@ -1,0 +1,37 @@
+// `--against COMMIT`: the same benchmark with the nodes of an earlier commit and with those of this folder, in turns.
+
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { PROGRAM } from "../process/field.ts";
+
+const PROJECT = join(import.meta.dirname, "../..");
+
+/** With the packages that are installed here. */
+function build(commit: string, folder: string): string {
+  const archive = join(folder, "source.tar");
+  execFileSync("git", ["archive", "--output", archive, commit], { cwd: PROJECT });
+  execFileSync("tar", ["-xf", archive], { cwd: folder });
+  symlinkSync(join(PROJECT, "node_modules"), join(folder, "node_modules"));
+  execFileSync(process.execPath, ["runtime/build.mjs"], { cwd: folder });
+  return join(folder, "dist/systole.mjs");
+}
+
+/** `words`: the benchmark's name and options. */
+export function runInPairs(commit: string, pairs: number, words: readonly string[]): void {
+  const folder = mkdtempSync(join(tmpdir(), "systole-against-"));
+  try {
+    const programs = { [commit]: build(commit, folder), "this folder": PROGRAM };
+    for (let pair = 1; pair <= pairs; pair += 1) {
+      for (const [name, program] of Object.entries(programs)) {
+        process.stdout.write(`--- pair ${pair}: ${name}\n`);
+        const env = { ...process.env, SYSTOLE_TEST_PROGRAM: program };
+        const command = [...process.execArgv, join(import.meta.dirname, "main.ts"), ...words];
+        if (spawnSync(process.execPath, command, { env, stdio: "inherit" }).status !== 0) process.exitCode = 1;
+      }
+    }
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,73 @@
+// How short a silence can be taken for death: healthy nodes that are given up, with each detection time and each loss, idle and beside busy loops. Each
+// cluster has three nodes in network namespaces, and one link that works. All clusters of one load run at the same time.
+
+import { availableParallelism } from "node:os";
+import { setTimeout as wait } from "node:timers/promises";
+import { change } from "../../runtime/cli/demo/operator.ts";
+import { parseXml } from "../../runtime/compat/xml.ts";
+import { configuration, type Field } from "../process/field.ts";
+import { networksMissing } from "../process/networks.ts";
+import { busyLoops } from "../soak/chaos/faults.ts";
+import { numberOption, numbersOption } from "./options.ts";
+import { comeFirst, type Member, withField } from "./with-field.ts";
+
+/** The clusters that started last have disturbed the others until then. */
+const SETTLE_MS = 10_000;
+
+interface Trial {
+  readonly detectionTimeoutMs: number;
+  readonly percent: number;
+}
+
+interface Counted extends Trial {
+  falseAlarms: number;
+}
+
+async function prepare(field: Field, members: readonly [Member, ...Member[]], trial: Trial): Promise<Counted> {
+  const counted = { ...trial, falseAlarms: 0 };
+  const text = configuration(field, { fencing: "", resources: "", options: { "stonith-enabled": "false" } });
+  await change(members[0].client, [{ edit: "replace-configuration", element: parseXml(text) }], "fence nobody");
+  const losses = field.nodes.map(({ id }) => ({ from: id, link: 0, percent: trial.percent }));
+  for (const { node, client } of members) {
+    field.networks?.cable(node.id, 1, false);
+    if (trial.percent > 0) field.networks?.sieve(node.id, losses);
+    await client.subscribe(0, (push) => {
+      if (push.push === "event" && push.event.code === "peer-silent") counted.falseAlarms += 1;
+    });
+  }
+  return counted;
+}
+
+/** Starts one cluster after the other, and measures when all are there. */
+function withAll([trial, ...rest]: readonly Trial[], measure: (all: Counted[]) => Promise<void>): Promise<void> {
+  if (trial === undefined) return measure([]);
+  const config = { detectionTimeoutMs: trial.detectionTimeoutMs };
+  return withField({ networks: true, config }, async (field, members) => {
+    const counted = await prepare(field, members, trial);
+    await withAll(rest, (others) => measure([counted, ...others]));
+  });
+}
+
+/** Prints a line for each load, detection time and loss. */
+export async function benchDetection(options: readonly string[]): Promise<void> {
+  const lacking = networksMissing();
+  if (lacking !== undefined) throw new Error(lacking);
+  const minutes = numberOption(options, "minutes", 10);
+  const trials = numbersOption(options, "detection", [100, 200, 300, 500]).flatMap((detectionTimeoutMs) =>
+    numbersOption(options, "loss", [0, 5, 20]).map((percent) => ({ detectionTimeoutMs, percent })),
+  );
+  comeFirst();
+  await withAll(trials, async (all) => {
+    await wait(SETTLE_MS);
+    for (const loops of numbersOption(options, "loops", [0, 10])) {
+      for (const one of all) one.falseAlarms = 0;
+      const busy = busyLoops(loops * availableParallelism());
+      await wait(minutes * 60_000);
+      for (const loop of busy) loop.kill("SIGKILL");
+      for (const { detectionTimeoutMs, percent, falseAlarms } of all) {
+        const how = `${loops} busy loops a core, ${detectionTimeoutMs} ms, ${percent} % loss`;
+        process.stdout.write(`${how}: ${falseAlarms} false alarms in ${minutes} minutes\n`);
+      }
+    }
+  });
+}

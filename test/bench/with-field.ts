@@ -1,0 +1,43 @@
+// A cluster of real nodes for the time of one measurement.
+
+import { type ApiClient, connectApi } from "../../runtime/api/client.ts";
+import { setScheduling } from "../../runtime/host/native.ts";
+import { Field, type FieldNode, type FieldOptions, WAIT_MS } from "../process/field.ts";
+
+/** A node, and a connection to it. */
+export interface Member {
+  readonly node: FieldNode;
+  readonly client: ApiClient;
+}
+
+/** Above that of nodes. */
+const PRIORITY = 11;
+
+/** Nodes come before ordinary work, and several of them take all cores. Who waited for his turn would measure that. */
+export function comeFirst(): void {
+  setScheduling(0, { policy: "real-time", priority: PRIORITY, inherited: false });
+}
+
+/** Measures once all nodes are in one view. The coordinator is the first of the members. */
+export async function withField<Result>(
+  options: FieldOptions,
+  measure: (field: Field, members: readonly [Member, ...Member[]]) => Promise<Result>,
+): Promise<Result> {
+  const ends: (() => unknown)[] = [];
+  try {
+    const field = await Field.create({ after: (end) => ends.push(end) }, options);
+    for (const node of field.nodes) field.start(node);
+    await field.together(...field.nodes);
+    const coordinator = field.watch.reports()[0]?.report.standing?.coordinator;
+    // It asks each node for everything after each change.
+    field.watch.close();
+    const nodes = field.nodes.toSorted((a, b) => Number(b.id === coordinator) - Number(a.id === coordinator));
+    const [first, ...others] = await Promise.all(
+      nodes.map(async (node) => ({ node, client: await connectApi(node.socketPath, { timeoutMs: WAIT_MS }) })),
+    );
+    if (first === undefined) throw new Error("A cluster needs a node.");
+    return await measure(field, [first, ...others]);
+  } finally {
+    for (const end of ends) await end();
+  }
+}

@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PulseNet, type PulseNetOptions } from "../../../sim/pulse-net.ts";
+
+/** Three nodes in one view, with the default times. `hailed`: who was asked for his heartbeat. */
+function formed(options: Partial<PulseNetOptions> = {}) {
+  const net = new PulseNet({ nodes: 3, heartbeatIntervalMs: 200, detectionTimeoutMs: 1_000, ...options });
+  const hailed: number[] = [];
+  net.filter = (_from, to, _link, { type }) => {
+    if (type === "hail") hailed.push(to);
+    return true;
+  };
+  net.startAll();
+  assert.ok(net.runUntil(() => net.agree(net.ids), 2_000));
+  return { net, hailed };
+}
+
+function falseAlarmsInAnHour(net: PulseNet): number {
+  net.loss = 0.2;
+  net.run(3_600_000);
+  return net.events.filter(({ effect }) => effect.type === "note" && effect.code === "peer-silent").length;
+}
+
+test("a link that loses a fifth of its datagrams costs no node its place", () => {
+  assert.equal(falseAlarmsInAnHour(formed().net), 0);
+});
+
+test("nodes of an earlier level are not asked, and heartbeats alone are not enough on such a link", () => {
+  const { net, hailed } = formed({ featureLevel: () => 2 });
+  assert.ok(falseAlarmsInAnHour(net) > 10);
+  assert.deepEqual(hailed, []);
+});
+
+test("nobody is asked while all are heard; a dead node is asked a few times, and given up in time", () => {
+  const { net, hailed } = formed();
+  net.run(10_000);
+  assert.equal(hailed.length, 0);
+  net.crash(3);
+  assert.ok(net.runUntil(() => net.agree([1, 2]), 1_005));
+  net.run(10_000);
+  assert.deepEqual(new Set(hailed), new Set([3]));
+  assert.ok(hailed.length <= 26, `${hailed.length} times`);
+});
+
+test("a node whose main thread hangs does not answer", () => {
+  const { net, hailed } = formed({ mainSilenceMs: 3_000 });
+  for (let turn = 0; turn < 9; turn += 1) {
+    for (const id of [1, 2]) net.input(id, { type: "alive" });
+    net.run(500);
+  }
+  assert.ok(hailed.includes(3));
+  assert.ok(net.agree([1, 2]));
+});
