@@ -1,10 +1,8 @@
-// Whatever the group of a corosync daemon brings, a node goes on and keeps nothing of it. Half of the broken messages have a head that is right, and half of
-// those also a right seal, so that they get to the parts behind it. SYSTOLE_MUTATIONS=1000000 is the long run.
+// Whatever the group of a corosync daemon brings, a node goes on and keeps nothing of it. Half of the broken messages have a seal that is right, and a quarter
+// only a right head, so that they get to the parts behind it. SYSTOLE_MUTATIONS=1000000 is the long run.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { packMessage } from "../../plugins/comms/corosync/message.ts";
 import { createDatagramCodec } from "../../runtime/host/codec-datagram.ts";
 import { Seal } from "../../runtime/host/seal.ts";
@@ -12,12 +10,11 @@ import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import { mutated } from "../conformance/mutated.ts";
 import { CONVERSATION, type Heard, listen } from "../unit/plugins/comms/corosync/recorded.ts";
+import { keptBytes, MOST_GROWTH_BYTES } from "./memory.ts";
 
 const RUNS = Number(process.env["SYSTOLE_MUTATIONS"] ?? 20_000);
 /** Between two turns in which what was begun can end. */
 const TURN = 1_000;
-/** Above it, something is kept of each message: 1,000,000 of them are hundreds of MB. */
-const MOST_GROWTH_BYTES = 24 * 2 ** 20;
 
 const codec = createDatagramCodec();
 const life = { incarnation: 12 };
@@ -49,12 +46,6 @@ const sealOf = (self: number, incarnation: number): Seal =>
     peers: [1, 2, 3].filter((id) => id !== self),
   });
 
-function collectGarbage(): number {
-  setFlagsFromString("--expose-gc");
-  runInNewContext("gc")();
-  return process.memoryUsage().heapUsed;
-}
-
 /** Numbers of the daemon as no daemon would tell them. */
 function strange(numbers: Uint32Array, random: Random): Uint32Array {
   return numbers.map((number) => (random.chance(0.8) ? number : random.integer(0, 2 ** 32 - 1)));
@@ -68,8 +59,8 @@ function damaged(one: Heard, random: Random, peer: Seal): Heard {
   if (one.what === "votes") return { ...one, info: one.info.map((byte) => (random.chance(0.9) ? byte : byte ^ 0xff)) };
   if (one.what !== "message") return { ...one, ring: random.chance(0.5) ? one.ring : `${random.integer(0, 99)}.a` };
   const node = random.chance(0.9) ? 2 : random.integer(0, 2 ** 32 - 1);
-  if (random.chance(0.5)) return { ...one, node, bytes: mutated(one.bytes, random) };
-  const inner = random.chance(0.5)
+  if (random.chance(0.25)) return { ...one, node, bytes: mutated(one.bytes, random) };
+  const inner = random.chance(2 / 3)
     ? peer.seal(1, mutated(random.pick(PLAIN), random))
     : mutated(one.bytes.subarray(12), random);
   return { ...one, node, bytes: packMessage(1, inner) };
@@ -94,10 +85,10 @@ test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, a
   for (let run = 0; run < RUNS; run += 1) {
     listener.hear(damaged(random.pick(random.chance(0.98) ? messages : others), random, peer));
     if (run % TURN === 0) await new Promise((resolve) => setImmediate(resolve));
-    if (run === Math.floor(RUNS / 10)) settledBytes = collectGarbage();
+    if (run === Math.floor(RUNS / 10)) settledBytes = keptBytes();
   }
   await new Promise((resolve) => setImmediate(resolve));
-  const grownBytes = collectGarbage() - settledBytes;
+  const grownBytes = keptBytes() - settledBytes;
   assert.ok(grownBytes < MOST_GROWTH_BYTES, `${grownBytes} bytes more`);
   const warned = listener.logged.filter((line) => line.includes("Dropped"));
   assert.ok(warned.length < 40, `${warned.length} lines in the log`);

@@ -13,12 +13,15 @@ import { createDrops, type Drop } from "../../plugins/comms/heartbeat/drops.ts";
 import { Members } from "../../plugins/comms/heartbeat/members.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import { KEYS, optionsOf } from "../unit/plugins/heartbeat/lan.ts";
+import { keptBytes, MOST_GROWTH_BYTES } from "./memory.ts";
 
 const RUNS = Number(process.env["SYSTOLE_MUTATIONS"] ?? 20_000);
 /** What one message may cause: the answer to a request for many, and what was due anyway. */
 const MOST_EFFECTS = 600;
 /** So many messages, at the most, does the younger one hear. */
 const LIFE = 100;
+/** Between two turns in which zlib lets go of what it could not unpack. */
+const TURN = 1_000;
 /** The list of all nodes, of whom there are 256 at most. */
 const LONGEST_FIELD = 257 * 65;
 
@@ -110,15 +113,19 @@ function nonsense(random: Random): Uint8Array {
   return wrap(message, sign(KEYS, message));
 }
 
-test(`${RUNS} broken messages stop nobody, and each is counted`, () => {
+test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, async () => {
   const random = new Random("heartbeat");
   const begin = () => new Members({ ...optionsOf("ts1", ["n1", "n2"]), mayJoin: true });
   // One lives as long as the test. The other does not yet know the highest generation that anybody has made up.
   const all = [begin(), begin()];
   const countDrop = createDrops();
   const outcomes = new Map<Drop | "read", number>();
-  let [nowMs, lines] = [0, 0];
+  let [nowMs, lines, settledBytes, grownBytes] = [0, 0, 0, 0];
   for (let run = 0; run < RUNS; run += 1) {
+    if (run % TURN === 0) await new Promise((resolve) => setImmediate(resolve));
+    if (run === Math.floor(RUNS / 10)) settledBytes = keptBytes();
+    // While the members are still in use.
+    if (run === RUNS - 1) grownBytes = keptBytes() - settledBytes;
     const broken = damage(random.pick(CORPUS), random);
     const bytes = random.chance(0.5) ? broken : random.chance(0.5) ? guard(broken, random) : nonsense(random);
     const message = readDatagram(bytes, KEYS);
@@ -140,7 +147,9 @@ test(`${RUNS} broken messages stop nobody, and each is counted`, () => {
       assert.ok(members.deadlineMs() > nowMs, "it would never sleep");
     }
   }
+  assert.ok(grownBytes < MOST_GROWTH_BYTES, `${grownBytes} bytes more`);
   assert.ok(lines < 600, `${lines} lines in the log`);
   for (const one of ["read", "foreign", "wrong-key", "unknown-key", "malformed", "incomplete"] as const)
     assert.ok((outcomes.get(one) ?? 0) > 0, `${one} never came: ${JSON.stringify([...outcomes])}`);
+  process.stdout.write(`${RUNS} messages, ${grownBytes} bytes more: ${JSON.stringify(Object.fromEntries(outcomes))}\n`);
 });
