@@ -33,7 +33,7 @@ const PARAMETER = "OCF_RESKEY_";
 const META = "OCF_RESKEY_CRM_meta_";
 /** Pacemaker ends an agent itself when its time is over; who tries one by hand waits no longer. */
 const LONGEST_MS = 3_600_000;
-const DEFAULT_FOLDER = "/run/resource-agents";
+const DEFAULT_FOLDER = "/var/lib/pacemaker";
 const WITHOUT_CHECK: ReadonlySet<string> = new Set(["reload", "status"]);
 
 /** Performs the action of the command line and ends the process. */
@@ -107,13 +107,14 @@ function operationOf(
     operationKey: `${id}_${action}_${intervalMs}`,
     resource: { id, class: "ocf", provider: "systole", type: name },
     ...{ action, intervalMs, startDelayMs: 0, parameters, meta },
-    timeoutMs: Number(meta["timeout"]) || LONGEST_MS,
+    // Pacemaker counts from the start of this process.
+    timeoutMs: Math.max(1, (Number(meta["timeout"]) || LONGEST_MS) - Math.ceil(performance.now())),
   };
 }
 
-/** What it has started is remembered until the next boot, as other agents do it. */
+/** Its state outlives a boot, as on a node of Systole: a database must still know whose data it has. */
 function surroundings(name: string, nodeName: string) {
-  const folder = join(process.env["HA_RSCTMP"] ?? DEFAULT_FOLDER, `systole-${name}`);
+  const folder = join(process.env["HA_VARLIB"] ?? DEFAULT_FOLDER, `systole-${name}`);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const states = openStateStore(join(folder, "state"));
   const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { chmodSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -14,6 +14,11 @@ import { LAB, missing } from "./fence-bench.ts";
 const PAUSE_MS = 200;
 const SLEEP = { program: "/bin/sleep", arguments: "300" } as const;
 const OWN = fileURLToPath(new URL("../../plugins/agents", import.meta.url));
+const TELLS_THE_TIME = `import { defineResourceAgent, Type } from "systole/sdk";
+export default defineResourceAgent({
+  name: "clock", summary: "Tells the time that is left", parameters: Type.Object({}), permissions: {},
+  monitor: async ({ remainingMs }) => ({ failed: "left: " + remainingMs() }), async start() {}, async stop() {},
+});`;
 
 describe("an exported agent", () => {
   const folder = mkdtempSync(join(tmpdir(), "systole-ocf-"));
@@ -37,6 +42,18 @@ describe("an exported agent", () => {
       assert.equal(status, 0, stderr);
       assert.match(stdout, new RegExp(`<resource-agent name="${name}">`));
     }
+  });
+
+  test("counts the start of Node.js as a part of its time", () => {
+    writeFileSync(join(folder, "clock.ts"), TELLS_THE_TIME);
+    const exported = spawnSync(process.execPath, [PROGRAM, "export", "ocf", join(folder, "clock.ts"), folder]);
+    assert.equal(exported.status, 0, String(exported.stderr));
+    const slow = join(folder, "slow.cjs");
+    writeFileSync(slow, "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2000);");
+    const given = { HA_VARLIB: folder, OCF_RESKEY_CRM_meta_timeout: `${WAIT_MS}`, NODE_OPTIONS: `--require ${slow}` };
+    const env = { ...process.env, ...given };
+    const { stderr } = spawnSync(join(folder, "clock"), ["monitor"], { env, encoding: "utf8" });
+    assert.ok(Number(/left: (\d+)/.exec(stderr)?.[1]) <= WAIT_MS - 2_000, stderr);
   });
 
   const skip =

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
@@ -66,7 +66,6 @@ describe("each agent of the release, exported, passes ocf-tester", () => {
   const folder = mkdtempSync(join(tmpdir(), "systole-tester-"));
   // The tester reads the metadata as nobody.
   chmodSync(folder, 0o755);
-  mkdirSync(join(folder, "run"));
   after(() => rmSync(folder, { recursive: true, force: true }));
   const tried = triedIn(folder);
 
@@ -86,7 +85,7 @@ describe("each agent of the release, exported, passes ocf-tester", () => {
       // What was started in there ends with it.
       const spaces = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
       const { status, stdout, stderr } = spawnSync("unshare", [...spaces, "sh", "-c", script, "sh", ...words], {
-        ...{ encoding: "utf8", timeout: TIME_MS, env: { ...process.env, HA_RSCTMP: join(folder, "run") } },
+        ...{ encoding: "utf8", timeout: TIME_MS, env: { ...process.env, HA_VARLIB: join(folder, "state") } },
       });
       assert.equal(status, 0, `${stdout}${stderr}`);
       assert.match(stdout, /passed all tests/);
