@@ -39,6 +39,19 @@ export function planVerb(name: string, description: string, examples: readonly s
     .option("--yes", "do not ask before services stop or move");
 }
 
+/** What --wait does behind a change that may concern any resource. */
+export const WAIT_FOR_REST = "return when the cluster has done all that follows";
+
+/** The same for one that returns at once, unless it is told to wait. */
+export function waitVerb(name: string, description: string, examples: readonly string[]): Command {
+  return planVerb(name, description, examples).option("--wait", WAIT_FOR_REST);
+}
+
+/** A command that waits by itself takes --wait, too: nobody has to remember which ones do. */
+export function acceptWait(command: Command): void {
+  if (command.options.some(({ long }) => long === "--no-wait")) command.addOption(new Option("--wait").hideHelp());
+}
+
 /** A word that stands above several commands. */
 export function family(name: string, description: string, members: readonly Command[]): Command {
   const command = new Command(name).description(description);

@@ -34,7 +34,7 @@ import { explainCommand } from "./explain/command.ts";
 import { exitCodesText, type FailureReport, reportOf } from "./failure.ts";
 import { importCommand } from "./import/command.ts";
 import type { CliIo } from "./io.ts";
-import { configureHelp } from "./options.ts";
+import { acceptWait, configureHelp } from "./options.ts";
 import { reportCommand } from "./report/command.ts";
 
 /** Help is no wider than this, whatever the terminal. */
@@ -109,6 +109,7 @@ function simulateLater(io: CliIo): Command {
 function prepare(command: Command, io: CliIo): Command {
   configureHelp(command, Math.min(io.columns, MAX_HELP_WIDTH));
   for (const each of withMembers(command)) {
+    acceptWait(each);
     each.exitOverride();
     each.configureOutput({ writeOut: io.out, writeErr: () => {}, getOutHasColors: () => false });
   }

@@ -44,6 +44,8 @@ export interface ChangeOptions extends SessionOptions {
   readonly plan?: true;
   /** Do not ask before services stop or move. */
   readonly yes?: true;
+  /** Return when the cluster has done what follows. */
+  readonly wait?: boolean;
 }
 
 /** Who changes something, and why beyond what the command says. */
@@ -188,22 +190,6 @@ export function tell(
 ): void {
   if (options.json) io.out(`${JSON.stringify({ ok: true, ...data })}\n`);
   else io.out(`${[...lines, text].join("\n")}\n`);
-}
-
-/** Changes, and prints what came of it. */
-export async function changeAndTell(
-  io: CliIo,
-  options: ChangeOptions,
-  make: (cib: Element, client: ApiClient) => EditResult,
-  check?: (client: ApiClient) => Check,
-): Promise<void> {
-  const author = authorOf(io, options);
-  const done = await withClient(io, options, async (client) => {
-    if (options.plan) return preview(io, options, client, (cib) => make(cib, client), check?.(client));
-    return change(client, author, (cib) => make(cib, client), check?.(client));
-  });
-  if (done === undefined) return;
-  tell(io, options, done, [done.summary, ...done.notes].join("\n"));
 }
 
 /** For --plan: prints what a change would do, and changes nothing. */

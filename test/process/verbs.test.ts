@@ -55,6 +55,23 @@ test("a restart happens in place, with what depends on it", async (t) => {
   assert.ok(!texts.some((text) => text.includes("is moved")), texts.join("\n"));
 });
 
+test("with --wait, a change returns when all that follows is done, and fails when that fails", async (t) => {
+  const { field, one, run } = await begin(t);
+  const slow = ["dummy", "--param", "delay=1s", "--on", "n2,n3"];
+  assert.match(await run("resource", "create", "db", ...slow, "--wait"), /"db" runs on n2 now/);
+  assert.match(await run("standby", "n2", "--wait"), /The cluster has done all that follows\.\n$/);
+  assert.match(await run("resource", "list"), /db .*Started n3\n/);
+  await run("constraint", "add", "db never-on n3", "--wait");
+  assert.match(await run("resource", "list"), /db .*Stopped/);
+  assert.equal(JSON.parse(await run("constraint", "remove", "db", "never-on", "n3", "--wait", "--json")).ok, true);
+  assert.match(await run("resource", "list"), /db .*Started n3\n/);
+
+  await run("resource", "create", "web", "process", "--param", "program=sleep", "--param", "arguments=1000");
+  const broken = await field.systole(one, "resource", "update", "web", "--param", "program=/none/such", "--wait");
+  assert.equal(broken.code, 1, broken.out);
+  assert.match(broken.err, /The change is made, but not all[\s\S]*\/none\/such is not installed/);
+});
+
 test("bash completes commands with the script that the program prints", () => {
   const script = `systole() { "${process.execPath}" "${PROGRAM}" "$@"; }
     source <(systole completion bash)

@@ -7,7 +7,8 @@ import { CliFailure } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { readPairs } from "../pairs.ts";
 import { columns, span } from "../render/text.ts";
-import { type ChangeOptions, changeAndTell, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { type ChangeOptions, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { changeAndTell } from "../tell-change.ts";
 import { checkTyped } from "./cib-use.ts";
 
 /** A recipient has 30 seconds, unless the configuration says otherwise. */

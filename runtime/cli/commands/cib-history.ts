@@ -13,7 +13,9 @@ import { CliFailure, refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { describeChanges } from "../render/changes.ts";
 import { authorOf, type ChangeOptions, change, queryCib, type SessionOptions, tell, withClient } from "../session.ts";
+import { tellAndWait } from "../tell-change.ts";
 import { planAfter } from "./cib-plan.ts";
+import { interruptionsOf, interruptionText } from "./interruption.ts";
 
 const QUERY_TIMEOUT_MS = 10_000;
 
@@ -109,8 +111,9 @@ export async function undoChange(io: CliIo, options: UndoFlags, word: string): P
       const { version, cib } = await queryCib(client);
       const made = undoEdits(number, { before, after, now: cib });
       if ("refused" in made) throw refused(made.code ?? "not-found", made.refused);
-      const shown = preview(
+      const shown = await preview(
         io,
+        client,
         cib,
         made.edits.find((edit) => edit.edit === "replace-configuration")?.element,
         options,
@@ -124,27 +127,37 @@ export async function undoChange(io: CliIo, options: UndoFlags, word: string): P
         shown.lines,
       );
     }
-    const done = await change(client, authorOf(io, options), (cib) => {
+    const make = (cib: Element) => {
       const made = undoEdits(number, { before, after, now: cib });
       return "refused" in made || made.edits.length === 0 ? made : { ...made, summary };
+    };
+    let changed: Element | undefined;
+    const done = await change(client, authorOf(io, options), make, async (_now, next) => {
+      changed = next;
     });
     const text = done.changed
       ? `Change ${number} is taken back; the configuration is now ${formatVersion(done.version)}.`
       : done.summary;
-    tell(io, options, { changed: done.changed, version: done.version }, text);
+    const data = { changed: done.changed, version: done.version };
+    await tellAndWait(io, options, client, { data, lines: [text], changed });
   });
 }
 
-function preview(
+async function preview(
   io: CliIo,
+  client: ApiClient,
   cib: Element,
   configuration: Element | undefined,
   options: UndoFlags,
-): { readonly data: object; readonly lines: readonly string[] } {
+): Promise<{ readonly data: object; readonly lines: readonly string[] }> {
   const running = childNamed(cib, "configuration");
   if (configuration === undefined || running === undefined) return { data: { changes: [] }, lines: [] };
   const words = describeChanges(diffElements(running, configuration), running, renderOptions(io));
   if (!options.plan) return { data: { changes: words.plain }, lines: words.lines };
   const planned = planAfter(cib, configuration);
-  return { data: { changes: words.plain, ...planned.data }, lines: [...words.lines, ...planned.lines] };
+  const interruptions = await interruptionsOf(client, planned.data.actions);
+  return {
+    data: { changes: words.plain, ...planned.data, interruptions },
+    lines: [...words.lines, ...planned.lines, ...interruptions.map(interruptionText)],
+  };
 }

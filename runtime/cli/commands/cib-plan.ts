@@ -9,7 +9,7 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../../kernel/cib/version.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
-import type { PlannedAction } from "../../services/scheduler/result.ts";
+import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { CliFailure } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
@@ -45,17 +45,17 @@ export function disturbances(
   return { actions, lines: plannedLines(actions) };
 }
 
+/** What the cluster would do now with this CIB. */
+export function scheduleNow(cib: Element): Schedule {
+  return schedule(cib, { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex, timeZoneOffsetMinutes: localZone });
+}
+
 /** The plan for a whole CIB that would be the next. */
 function planFor(cib: Element, next: Element): PlanAfter {
-  const options = {
-    nowEpochSeconds: Math.floor(Date.now() / 1000),
-    md5Hex,
-    timeZoneOffsetMinutes: localZone,
-  };
   const version = versionOf(cib);
   const changed = withVersion(next, { ...version, epoch: version.epoch + 1, numUpdates: 0 });
-  const now = new Set(schedule(cib, options).summary.map(keyOf));
-  const all = schedule(changed, options).summary;
+  const now = new Set(scheduleNow(cib).summary.map(keyOf));
+  const all = scheduleNow(changed).summary;
   const actions = all.filter((action) => !now.has(keyOf(action)));
   const alreadyPlanned = all.filter((action) => now.has(keyOf(action)));
   const lines = actions.length === 0 ? ["No action follows from this."] : ["What follows:", ...plannedLines(actions)];

@@ -33,9 +33,11 @@ import {
   whoAsks,
   withClient,
 } from "../session.ts";
+import { tellAndWait } from "../tell-change.ts";
 import { isNumber, numberedDocument } from "./cib-history.ts";
 import { planAfter } from "./cib-plan.ts";
 import { refuseBlotted, refuseUnusable } from "./cib-use.ts";
+import { interruptionsOf, interruptionText } from "./interruption.ts";
 
 const INDENT = { indent: "  " };
 
@@ -89,22 +91,19 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
     const base = options.force || isNew ? version : baseOf(given, version);
     const report = { changes: words.plain, warnings };
     if (changes.length === 0) {
-      return tell(
-        io,
-        options,
-        { ...report, changed: false, version },
-        "Nothing to change: the running configuration is the same.",
-      );
+      const lines = ["Nothing to change: the running configuration is the same."];
+      return tellAndWait(io, options, client, { data: { ...report, changed: false, version }, lines });
     }
     if (base.adminEpoch !== version.adminEpoch || base.epoch !== version.epoch) throw stale(base, version);
     warnings.push(...(await refuseUnusable(client, configuration, running, { force: options.force === true })));
     if (options.plan) {
       const planned = planAfter(cib, configuration);
-      const lines = [...warnings, ...words.lines, ...planned.lines];
+      const interruptions = await interruptionsOf(client, planned.data.actions);
+      const lines = [...warnings, ...words.lines, ...planned.lines, ...interruptions.map(interruptionText)];
       return tell(
         io,
         options,
-        { ...report, ...planned.data, changed: false, version },
+        { ...report, ...planned.data, interruptions, changed: false, version },
         "Nothing was changed (--plan).",
         lines,
       );
@@ -123,7 +122,11 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
     const outcome = await requestChange(client, edits, base, record);
     if (outcome.outcome !== "done") throw changeFailure(outcome);
     const done = `Applied; the configuration is now ${formatVersion(outcome.version)}.`;
-    tell(io, options, { ...report, changed: true, version: outcome.version }, done, [...warnings, ...words.lines]);
+    await tellAndWait(io, options, client, {
+      data: { ...report, changed: true, version: outcome.version },
+      lines: [...warnings, ...words.lines, done],
+      changed: next.ok ? next.cib : undefined,
+    });
   });
 }
 

@@ -2,7 +2,7 @@
 
 import { type Command, Option } from "commander";
 import type { CliIo } from "../io.ts";
-import { family, nodeVerb, planVerb, verb } from "../options.ts";
+import { family, nodeVerb, verb, waitVerb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
 import type { UndoFlags } from "./cib-history.ts";
 import type { ApplyFlags } from "./cib-work.ts";
@@ -21,7 +21,7 @@ export function cibCommand(io: CliIo): Command {
     ])
       .option("--section <name>", "only this section: configuration, status, resources, constraints, nodes, …")
       .action(async (options: SessionOptions & { section?: string }) => (await work()).queryText(io, options)),
-    planVerb("apply", "make the configuration the one in a file", [
+    waitVerb("apply", "make the configuration the one in a file", [
       "systole cib apply cib.xml",
       "systole cib query | sed s/10s/5s/ | systole cib apply -",
       "systole cib apply cib.xml --plan",
@@ -52,7 +52,7 @@ export function cibCommand(io: CliIo): Command {
     nodeVerb("show", "show what one change of the history did", ["systole cib show 1"])
       .argument("<number>", NUMBER)
       .action(async (number: string, options: SessionOptions) => (await history()).showChange(io, options, number)),
-    planVerb("undo", "undo one change; refused when later changes touch the same things", [
+    waitVerb("undo", "undo one change; refused when later changes touch the same things", [
       "systole cib undo 1 --plan",
       "systole cib undo 1 --reason mistake",
     ])

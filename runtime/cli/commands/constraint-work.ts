@@ -11,7 +11,8 @@ import { constraintsOn } from "../../model/edits/references.ts";
 import { CliFailure, refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { columns, span } from "../render/text.ts";
-import { type ChangeOptions, changeAndTell, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { type ChangeOptions, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { changeAndTell } from "../tell-change.ts";
 
 /** Prints them in words. */
 export async function listConstraints(io: CliIo, options: SessionOptions, resource: string | undefined): Promise<void> {
@@ -37,7 +38,7 @@ export interface AddFlags extends ChangeOptions {
 /** Adds what a sentence says. */
 export async function addWords(io: CliIo, options: AddFlags, words: readonly string[]): Promise<void> {
   await changeAndTell(io, options, (cib) => {
-    const made = addConstraint(cib, words, options.id);
+    const made = addConstraint(cib, apart(words), options.id);
     if (!("refused" in made) || made.code !== "usage") return made;
     const width = Math.max(...FORMS.map(([form]) => form.length));
     const lines = FORMS.map(([form, meaning]) => `${form.padEnd(width)}  ${meaning}`);
@@ -46,6 +47,11 @@ export async function addWords(io: CliIo, options: AddFlags, words: readonly str
 }
 
 /** Removes a constraint. */
-export async function dropConstraint(io: CliIo, options: ChangeOptions, id: string): Promise<void> {
-  await changeAndTell(io, options, (cib) => removeConstraint(cib, id));
+export async function dropConstraint(io: CliIo, options: ChangeOptions, words: readonly string[]): Promise<void> {
+  await changeAndTell(io, options, (cib) => removeConstraint(cib, apart(words).join(" ")));
+}
+
+/** A sentence may come in quotes, as it stands in a configuration in TypeScript. */
+function apart(words: readonly string[]): string[] {
+  return words.join(" ").trim().split(/\s+/);
 }

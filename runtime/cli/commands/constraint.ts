@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import { FORMS } from "../../model/constraint-forms.ts";
 import type { CliIo } from "../io.ts";
-import { family, nodeVerb, planVerb } from "../options.ts";
+import { family, nodeVerb, waitVerb } from "../options.ts";
 import type { ChangeOptions, SessionOptions } from "../session.ts";
 import type { AddFlags } from "./constraint-work.ts";
 
@@ -20,12 +20,17 @@ export function constraintCommand(io: CliIo): Command {
       .action(async (id: string | undefined, options: SessionOptions) =>
         (await work()).listConstraints(io, options, id),
       ),
-    planVerb("add", "say where resources run, together, or in which order", forms)
+    waitVerb("add", "say where resources run, together, or in which order", forms)
       .argument("<words...>", "a sentence, as in the examples")
       .option("--id <id>", "its id; without it, one is made of the words")
       .action(async (words: readonly string[], options: AddFlags) => (await work()).addWords(io, options, words)),
-    planVerb("remove", "remove a constraint", ["systole constraint remove web-with-database"])
-      .argument("<id>", "its id")
-      .action(async (id: string, options: ChangeOptions) => (await work()).dropConstraint(io, options, id)),
+    waitVerb("remove", "remove a constraint", [
+      "systole constraint remove web-with-database",
+      "systole constraint remove web with database",
+    ])
+      .argument("<id...>", "its id, or its words")
+      .action(async (words: readonly string[], options: ChangeOptions) =>
+        (await work()).dropConstraint(io, options, words),
+      ),
   ]);
 }

@@ -5,7 +5,8 @@ import { addLevelEdits, levelsOf, refusedDevice, removeLevelEdits } from "../../
 import { refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { columns, span } from "../render/text.ts";
-import { type ChangeOptions, changeAndTell, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { type ChangeOptions, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { changeAndTell } from "../tell-change.ts";
 import { type DeleteFlags, deleteResources } from "./resource-create.ts";
 import { type UpdateFlags, updateResource } from "./resource-shape.ts";
 

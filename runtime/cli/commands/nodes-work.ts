@@ -21,7 +21,6 @@ import type { CliIo } from "../io.ts";
 import { printOne, printPairs } from "../render/pairs.ts";
 import {
   type ChangeOptions,
-  changeAndTell,
   queryCib,
   requestAndTell,
   type SessionOptions,
@@ -29,6 +28,7 @@ import {
   whoAsks,
   withClient,
 } from "../session.ts";
+import { changeAndTell } from "../tell-change.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
 /** While something is waited for: a person sees what at least so often. */

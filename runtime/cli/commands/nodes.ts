@@ -3,7 +3,7 @@
 
 import { type Command, Option } from "commander";
 import type { CliIo } from "../io.ts";
-import { family, nodeVerb, planVerb } from "../options.ts";
+import { family, nodeVerb, planVerb, waitVerb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
 import { levelCommand } from "./fence-device.ts";
 
@@ -14,13 +14,13 @@ const work = () => import("./nodes-work.ts");
 /** standby, online, maintenance, stop. */
 export function nodeCommands(io: CliIo): Command[] {
   return [
-    planVerb("standby", "move everything off a node and keep it empty", ["systole standby node2"])
+    waitVerb("standby", "move everything off a node and keep it empty", ["systole standby node2"])
       .argument("[node]", "name of the node; by default the one that answers")
       .action(async (node: string | undefined, options: SessionOptions) => (await work()).standby(io, options, node)),
-    planVerb("online", "let a node run resources again", ["systole online node2"])
+    waitVerb("online", "let a node run resources again", ["systole online node2"])
       .argument("[node]", "name of the node; by default the one that answers")
       .action(async (node: string | undefined, options: SessionOptions) => (await work()).online(io, options, node)),
-    planVerb("maintenance", "neither start, stop nor monitor resources, on a node or everywhere", [
+    waitVerb("maintenance", "neither start, stop nor monitor resources, on a node or everywhere", [
       "systole maintenance on",
       "systole maintenance off --node node2",
     ])

@@ -15,7 +15,8 @@ import { refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { printOne, printPairs } from "../render/pairs.ts";
 import { line, span, wrap } from "../render/text.ts";
-import { type ChangeOptions, changeAndTell, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { type ChangeOptions, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { changeAndTell } from "../tell-change.ts";
 
 /** What the command was asked. */
 export interface OptionFlags extends ChangeOptions {

@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
-import { family, nodeVerb, planVerb } from "../options.ts";
+import { family, nodeVerb, waitVerb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
 import type { DefaultFlags, OptionFlags } from "./options-work.ts";
 
@@ -29,14 +29,14 @@ export function propertyCommand(io: CliIo): Command {
       .action(async (name: string | undefined, options: SessionOptions) =>
         (await work()).getProperties(io, options, name),
       ),
-    planVerb("set", "set a property", ["systole property set no-quorum-policy stop"])
+    waitVerb("set", "set a property", ["systole property set no-quorum-policy stop"])
       .argument("<name>", "its name")
       .argument("<value>", "the new value")
       .option("--force", ANY_NAME)
       .action(async (name: string, value: string, options: OptionFlags) =>
         (await work()).setProperty(io, options, name, value),
       ),
-    planVerb("delete", "delete a property, so that its default holds", ["systole property delete batch-limit"])
+    waitVerb("delete", "delete a property, so that its default holds", ["systole property delete batch-limit"])
       .argument("<name>", "its name")
       .action(async (name: string, options: OptionFlags) => (await work()).setProperty(io, options, name, undefined)),
   ]);
@@ -61,7 +61,7 @@ export function defaultsCommand(io: CliIo): Command {
       .argument("[name]", ONE)
       .action(async (name: string | undefined, options: DefaultFlags) => (await work()).getDefaults(io, options, name)),
     withOperations(
-      planVerb("set", "set a default", [
+      waitVerb("set", "set a default", [
         "systole defaults set resource-stickiness 100",
         "systole defaults set timeout 60s --operations",
       ]),
@@ -72,7 +72,7 @@ export function defaultsCommand(io: CliIo): Command {
       .action(async (name: string, value: string, options: DefaultFlags) =>
         (await work()).setDefault(io, options, name, value),
       ),
-    withOperations(planVerb("delete", "delete a default", ["systole defaults delete resource-stickiness"]))
+    withOperations(waitVerb("delete", "delete a default", ["systole defaults delete resource-stickiness"]))
       .argument("<name>", "its name")
       .action(async (name: string, options: DefaultFlags) => (await work()).setDefault(io, options, name, undefined)),
   ]);

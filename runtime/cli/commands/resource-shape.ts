@@ -18,16 +18,8 @@ import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { readInterval, readPairs } from "../pairs.ts";
 import { chosenNow, type SelectionFlags, selectionOf } from "../selection.ts";
-import {
-  authorOf,
-  type ChangeOptions,
-  change,
-  changeAndTell,
-  preview,
-  queryCib,
-  tell,
-  withClient,
-} from "../session.ts";
+import { authorOf, type ChangeOptions, change, preview, queryCib, tell, withClient } from "../session.ts";
+import { changeAndTell } from "../tell-change.ts";
 import { checkTyped } from "./cib-use.ts";
 import { isActive, isManaged } from "./resource-create.ts";
 import { awaitRunning } from "./run-wait.ts";

@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
-import { planVerb } from "../options.ts";
+import { planVerb, waitVerb } from "../options.ts";
 import { collect } from "../pairs.ts";
 import { selecting } from "../selection.ts";
 import type { ChangeOptions } from "../session.ts";
@@ -57,7 +57,7 @@ export function bornVerbs(io: CliIo): Command[] {
 export function shapeVerbs(io: CliIo): Command[] {
   const work = () => import("./resource-shape.ts");
   return [
-    planVerb("update", "change parameters, the monitor or settings of a resource", [
+    waitVerb("update", "change parameters, the monitor or settings of a resource", [
       "systole resource update web --param configuration=/etc/nginx/new.conf",
       "systole resource update web --monitor 5s --meta migration-threshold=3",
       "systole resource update web --meta is-managed=",
@@ -91,7 +91,7 @@ export function shapeVerbs(io: CliIo): Command[] {
       (await work()).manageResources(io, options, ids, false),
     ),
     selecting(
-      planVerb("manage", "have the cluster look after resources again", ["systole resource manage web"]),
+      waitVerb("manage", "have the cluster look after resources again", ["systole resource manage web"]),
     ).action(async (ids: readonly string[], options: ManageFlags) =>
       (await work()).manageResources(io, options, ids, true),
     ),
@@ -102,7 +102,7 @@ export function shapeVerbs(io: CliIo): Command[] {
 function placeVerbs(io: CliIo): Command[] {
   const work = () => import("./resource-shape.ts");
   return [
-    planVerb("group", "put resources into a group: they run on one node, and start in this order", [
+    waitVerb("group", "put resources into a group: they run on one node, and start in this order", [
       "systole resource group site disk address web",
       "systole resource group site mail --after address",
     ])
@@ -113,13 +113,13 @@ function placeVerbs(io: CliIo): Command[] {
       .action(async (group: string, ids: readonly string[], options: GroupFlags) =>
         (await work()).groupResources(io, options, group, ids),
       ),
-    planVerb("ungroup", "take a resource out of its group, or dissolve a group", ["systole resource ungroup mail"])
+    waitVerb("ungroup", "take a resource out of its group, or dissolve a group", ["systole resource ungroup mail"])
       .argument("<resource>", "a member, or the group")
       .action(async (id: string, options: ChangeOptions) => (await work()).ungroupResource(io, options, id)),
-    planVerb("clone", "run a resource on every node", ["systole resource clone web"])
+    waitVerb("clone", "run a resource on every node", ["systole resource clone web"])
       .argument("<resource>", ID)
       .action(async (id: string, options: ChangeOptions) => (await work()).cloneResource(io, options, id, false)),
-    planVerb("promotable", "run a resource on every node, and promote one instance", [
+    waitVerb("promotable", "run a resource on every node, and promote one instance", [
       "systole resource promotable database",
     ])
       .argument("<resource>", ID)

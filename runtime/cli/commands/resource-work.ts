@@ -19,7 +19,6 @@ import {
   authorOf,
   type ChangeOptions,
   change,
-  changeAndTell,
   preview,
   queryCib,
   requestAndTell,
@@ -27,6 +26,7 @@ import {
   tell,
   withClient,
 } from "../session.ts";
+import { changeAndTell } from "../tell-change.ts";
 import { awaitMove, type MoveWish, moveMeant } from "./move-wait.ts";
 import { awaitRunning, awaitStopped } from "./run-wait.ts";
 

@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
-import { family, nodeVerb, planVerb } from "../options.ts";
+import { family, nodeVerb, planVerb, waitVerb } from "../options.ts";
 import { type SelectionFlags, selecting } from "../selection.ts";
 import type { SessionOptions } from "../session.ts";
 import { bornVerbs, shapeVerbs } from "./resource-verbs.ts";
@@ -53,7 +53,7 @@ export function resourceCommand(io: CliIo): Command {
       .action(async (id: string, node: string | undefined, options: MoveFlags) =>
         (await work()).moveResource(io, options, id, node),
       ),
-    planVerb("clear", "end the moves of a resource", ["systole resource clear web"])
+    waitVerb("clear", "end the moves of a resource", ["systole resource clear web"])
       .argument("<resource>", "its id")
       .option("--node <node>", "only what concerns this node")
       .action(async (id: string, options: SessionOptions & { node?: string }) =>

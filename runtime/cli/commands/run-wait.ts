@@ -12,7 +12,7 @@ import type { SessionOptions } from "../session.ts";
 import { awaitDone, isBusy, type Look, whereText } from "./wait.ts";
 
 /** What changes where a resource runs, and as what. */
-const MOVING = ["start", "stop", "promote", "demote", "migrate_to", "migrate_from"];
+export const MOVING = ["start", "stop", "promote", "demote", "migrate_to", "migrate_from"];
 
 /** Whether the cluster is about to start, stop or promote some of it. */
 function isMoving({ found, plan }: Look): boolean {
@@ -34,7 +34,8 @@ function notRunning({ cib, found }: Look, resources: readonly string[]): string[
   });
 }
 
-const isRunning = ({ role, failed }: Activity): boolean => role !== "Stopped" && !failed;
+/** Whether it runs there, and has not failed. */
+export const isRunning = ({ role, failed }: Activity): boolean => role !== "Stopped" && !failed;
 
 /** Waits until all of the resources run; `said` begins the sentence if they do not. `isDue`: something has still to begin. */
 export function awaitRunning(

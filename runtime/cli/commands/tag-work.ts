@@ -4,7 +4,8 @@ import { addToTag, findTag, removeFromTag, tagsOf } from "../../model/edits/tag.
 import { refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { columns, span } from "../render/text.ts";
-import { type ChangeOptions, changeAndTell, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { type ChangeOptions, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { changeAndTell } from "../tell-change.ts";
 
 /** Prints the tags. */
 export async function listTags(io: CliIo, options: SessionOptions, name: string | undefined): Promise<void> {

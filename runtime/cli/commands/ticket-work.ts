@@ -5,7 +5,8 @@ import { formatInstant } from "../../model/iso8601.ts";
 import { askForName } from "../confirm.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { columns, span } from "../render/text.ts";
-import { type ChangeOptions, changeAndTell, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { type ChangeOptions, queryCib, type SessionOptions, withClient } from "../session.ts";
+import { changeAndTell } from "../tell-change.ts";
 
 /** Prints the tickets. */
 export async function listTickets(io: CliIo, options: SessionOptions): Promise<void> {

@@ -3,14 +3,14 @@
 import type { Command } from "commander";
 import type { TicketWish } from "../../model/edits/ticket.ts";
 import type { CliIo } from "../io.ts";
-import { family, nodeVerb, planVerb } from "../options.ts";
+import { family, nodeVerb, waitVerb } from "../options.ts";
 import type { ChangeOptions, SessionOptions } from "../session.ts";
 
 /** The commands. */
 export function ticketCommand(io: CliIo): Command {
   const work = () => import("./ticket-work.ts");
   const verb = (wish: TicketWish, description: string) =>
-    planVerb(wish, description, [`systole ticket ${wish} paris`])
+    waitVerb(wish, description, [`systole ticket ${wish} paris`])
       .argument("<ticket>", "its name")
       .action(async (name: string, options: ChangeOptions) => (await work()).changeTicket(io, options, name, wish));
   return family("ticket", "tickets: which site of several may run a service", [

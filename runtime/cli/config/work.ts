@@ -29,6 +29,7 @@ import {
   tell,
   withClient,
 } from "../session.ts";
+import { tellAndWait } from "../tell-change.ts";
 import { ConfigurationFault } from "./bundle.ts";
 import { agentsBelow, agentsOfParts, knownAgents } from "./known-agents.ts";
 import { type ReadConfiguration, readConfigurationFile } from "./read.ts";
@@ -54,6 +55,8 @@ export async function exportConfiguration(io: CliIo, options: SessionOptions): P
 interface Prepared {
   readonly version: CibVersion;
   readonly configuration: Element;
+  /** The whole CIB with that configuration. */
+  readonly next: Element;
   /** What would change and follow, without secrets. */
   readonly preview: Preview;
   readonly warnings: readonly string[];
@@ -85,7 +88,7 @@ async function prepare(io: CliIo, client: ApiClient, file: string, force: boolea
     lines: [...clean(lines), ...times.map(interruptionText)],
     data: { ...data, changes: clean(data.changes) },
   };
-  return { version, configuration, preview, warnings: [...read.notes, ...warnings] };
+  return { version, configuration, next, preview, warnings: [...read.notes, ...warnings] };
 }
 
 function invalid(message: string, details: readonly string[] = []): CliFailure {
@@ -142,11 +145,14 @@ export interface ApplyFlags extends ChangeOptions {
 /** Makes the cluster what the file says. */
 export async function applyConfiguration(io: CliIo, options: ApplyFlags, file: string): Promise<void> {
   await withClient(io, options, async (client) => {
-    const { preview, warnings, version, configuration } = await prepare(io, client, file, options.force === true);
+    const { preview, warnings, version, configuration, next } = await prepare(io, client, file, options.force === true);
     const report = { ...preview.data, warnings };
     if (preview.data.changes.length === 0) {
       const text = `Nothing to change: the cluster is as ${file} says.`;
-      return tell(io, options, { ...report, changed: false, version }, text, warnings);
+      return tellAndWait(io, options, client, {
+        data: { ...report, changed: false, version },
+        lines: [...warnings, text],
+      });
     }
     if (!options.json) io.out(`${[...warnings, ...preview.lines].join("\n")}\n`);
     await askAbout(io, options, interruptedBy(preview.data.actions));
@@ -155,7 +161,8 @@ export async function applyConfiguration(io: CliIo, options: ApplyFlags, file: s
     const outcome = await requestChange(client, edits, version, record);
     if (outcome.outcome !== "done") throw changeFailure(outcome);
     const done = `Applied; the configuration is now ${formatVersion(outcome.version)}.`;
-    tell(io, options, { ...report, changed: true, version: outcome.version }, done);
+    const data = { ...report, changed: true, version: outcome.version };
+    await tellAndWait(io, options, client, { data, lines: [done], changed: next });
   });
 }
 

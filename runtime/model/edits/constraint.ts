@@ -1,6 +1,7 @@
 // `constraint remove`.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { constraintText } from "../constraint-words.ts";
 import { didYouMean } from "../nearest.ts";
 import { type EditResult, plan, stepTo } from "./plan.ts";
 
@@ -9,15 +10,27 @@ const WORDS: Readonly<Record<string, string>> = {
   ...{ rsc_location: "location", rsc_colocation: "colocation", rsc_order: "order", rsc_ticket: "ticket constraint" },
 };
 
-/** Deletes a constraint. */
-export function removeConstraint(cib: Element, id: string): EditResult {
+/** Deletes a constraint. `said` is its id, or the words that `constraint list` has for it; a score may be left out. */
+export function removeConstraint(cib: Element, said: string): EditResult {
   const constraints = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
-  const found = constraints.find(({ attributes }) => attributes["id"] === id);
+  const meant = constraints.filter((one) => namesOf(one).includes(said));
+  const [found] = meant;
   if (found === undefined) {
-    const ids = constraints.flatMap(({ attributes }) => attributes["id"] ?? []);
-    const list = ids.length === 0 ? " None is configured." : didYouMean(id, ids);
-    return { refused: `There is no constraint "${id}".${list}` };
+    const names = constraints.flatMap(namesOf);
+    const list = names.length === 0 ? " None is configured." : didYouMean(said, names);
+    return { refused: `There is no constraint "${said}".${list}` };
   }
+  if (meant.length > 1) {
+    const ids = meant.map(({ attributes }) => attributes["id"]).join(", ");
+    return { refused: `Several constraints say "${said}": ${ids}. Name one by its id.`, code: "ambiguous" };
+  }
+  const { id } = found.attributes;
   const path = [{ name: "configuration" }, { name: "constraints" }, stepTo(found)];
   return plan([{ edit: "delete", path }], `The ${WORDS[found.name] ?? "constraint"} "${id}" is removed.`);
+}
+
+function namesOf(constraint: Element): string[] {
+  const text = constraintText(constraint);
+  const { id = "", score } = constraint.attributes;
+  return [id, text, ...(score === undefined ? [] : [text.replace(/ (\d+|INFINITY)$/, "")])];
 }

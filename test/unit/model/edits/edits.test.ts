@@ -11,6 +11,7 @@ import {
   standbyEdits,
 } from "../../../../runtime/model/edits/cluster.ts";
 import { removeConstraint } from "../../../../runtime/model/edits/constraint.ts";
+import { addConstraint } from "../../../../runtime/model/edits/constraint-add.ts";
 import { defaultEdits, defaultsThatAreSet, metaEdits } from "../../../../runtime/model/edits/meta.ts";
 import { clearEdits, moveEdits } from "../../../../runtime/model/edits/move.ts";
 import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
@@ -244,6 +245,16 @@ test("capacities of nodes stand apart from their attributes", () => {
     /<utilization id="nodes-1-utilization"><nvpair [^>]*name="memory" value="64000"\/>/,
   );
   assert.match(refusal(nodeAttributeEdits(CIB, "n1", "memory", "64 GB", "capacity")), /"64 GB" is none/);
+});
+
+test("a constraint is removed by its words, unless several say the same", () => {
+  const one = after(CIB, addConstraint(CIB, ["web", "prefers", "n2", "50"]));
+  for (const said of ["web prefers n2 50", "web prefers n2"])
+    assert.doesNotMatch(section(after(one, removeConstraint(one, said)), "constraints"), /rsc_location/);
+  assert.match(refusal(removeConstraint(one, "web prefers n1")), /Did you mean "web prefers n2"/);
+  const two = parseXml(`<cib><configuration><constraints><rsc_location id="a" rsc="web" node="n2" score="5"/>
+<rsc_location id="b" rsc="web" node="n2" score="7"/></constraints></configuration></cib>`);
+  assert.match(refusal(removeConstraint(two, "web prefers n2")), /^Several constraints say .*: a, b\./);
 });
 
 test("a constraint is removed by its id", () => {
