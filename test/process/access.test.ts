@@ -51,10 +51,11 @@ interface AuditLine {
   readonly outcome: string;
 }
 
+/** Whole lines only: a call is written down after it was answered, so the file may still be empty. */
 function linesOf(audit: string): AuditLine[] {
   return readFileSync(audit, "utf8")
-    .trim()
     .split("\n")
+    .slice(0, -1)
     .map((line): AuditLine => JSON.parse(line));
 }
 

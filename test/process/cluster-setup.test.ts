@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
 import { findProcesses, signalProcess } from "../../runtime/host/processes/find.ts";
-import { PROGRAM, type Said } from "./field.ts";
+import { PROGRAM, type Said, WAIT_MS } from "./field.ts";
 import { LINKS, makeNetworks, networksMissing } from "./networks.ts";
 
 const MARKER = "SYSTOLE_POWER_DOMAIN";
@@ -74,6 +74,12 @@ test("from empty directories to a running service", { skip }, async (t) => {
   // A new token ends the one before.
   await does(1, "cluster", "invite", "--for", "10min");
   assert.notEqual((await run(3, "cluster", "join", token, "--dir", join(folder(3), "new"), ...addresses(3))).code, 0);
+
+  const { token: short } = JSON.parse(await does(1, "cluster", "invite", "--for", "1s", "--json"));
+  // Without its addresses, the machine is not taken while the token holds, either.
+  const late = () => run(3, "cluster", "join", short, "--dir", join(folder(3), "late"), "--node", "late");
+  const deadlineMs = performance.now() + WAIT_MS;
+  while (!/the token has run out/.test((await late()).err)) assert.ok(performance.now() < deadlineMs);
 });
 
 test("a cluster of two becomes one of one while its service runs on, and the machine that left can come back", {
@@ -94,6 +100,9 @@ test("a cluster of two becomes one of one while its service runs on, and the mac
   const needed = await run(1, "member", "remove", "n2");
   assert.match(needed.err, /its vote does not count any more\. Run "systole stop" there now/);
   await does(2, "stop");
+  // n2 ends when its farewell was heard. n1 forms its new view after that.
+  const deadlineMs = performance.now() + WAIT_MS;
+  while (!/quorum \(1 of 1 votes\) /.test(await does(1, "status"))) assert.ok(performance.now() < deadlineMs);
   assert.match(await does(1, "status"), /quorum \(1 of 1 votes\)[\s\S]*web .*Started n1/);
   await does(1, "member", "remove", "n2");
   assert.match((await run(2, ...join)).err, /belongs to a cluster.* delete /);

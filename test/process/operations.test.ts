@@ -64,6 +64,11 @@ async function done(field: Field, node: FieldNode, ...words: readonly string[]):
   return said.out;
 }
 
+/** A cleanup returns when all is forgotten. Until the cluster has looked again, it does not know where a service runs. */
+async function seenAgain(field: Field, node: FieldNode, ...resources: readonly string[]): Promise<void> {
+  await done(field, node, "resource", "start", ...resources, "--wait");
+}
+
 /** `resource` runs as a process of `node` and nowhere else. */
 async function processOf(field: Field, node: FieldNode): Promise<number> {
   const [pid, ...more] = (
@@ -125,6 +130,7 @@ test("an operator's day: stop, standby, maintenance, moves, a dying service, cle
   const first = await processOf(field, two);
 
   await done(field, one, "resource", "cleanup", "app");
+  await seenAgain(field, one, "app");
   const failures = field.watch.events.length;
   process.kill(await processOf(field, two), "SIGKILL");
   await field.event("app recovered", failures, (event) => event.code === "start-done" && event.resource === "app");
@@ -204,6 +210,7 @@ test("mistakes: unknown agents, mistyped parameters, a plugin that throws; a fai
   const power = { pcmk_delay_base: "2s" };
   await field.give(one, configuration(field, { power, resources: dummy("app") + own(marks(field)) }));
   await done(field, one, "resource", "cleanup");
+  await seenAgain(field, one, "app", "own");
   await field.runs(one, "app");
 
   const victim = field.node(await field.runs(one, "own"));

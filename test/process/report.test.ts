@@ -135,6 +135,8 @@ test("a report has everything but secrets, and can be read on another machine", 
   await field.event("the reason", since, ({ text }) => text.startsWith("light is restarted on"));
   await field.powerOff(three);
   await field.together(...field.nodes.slice(0, 2));
+  // A report that is made while services move has those moves in its plan.
+  await run(one, "resource", "manage", "light", "--wait");
 
   const said = await run(one, "report", "all.tar.gz");
   assert.match(said, /^Warning: no answer from n3\./);

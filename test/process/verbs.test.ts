@@ -61,6 +61,8 @@ test("with --wait, a change returns when all that follows is done, and fails whe
   assert.match(await run("resource", "create", "db", ...slow, "--wait"), /"db" runs on n2 now/);
   assert.match(await run("standby", "n2", "--wait"), /The cluster has done all that follows\.\n$/);
   assert.match(await run("resource", "list"), /db .*Started n3\n/);
+  const [standby = ""] = /^\d+/.exec(await run("cib", "history", "--limit", "1")) ?? [];
+  assert.match(await run("cib", "undo", standby, "--plan"), /^db is interrupted for /m);
   await run("constraint", "add", "db never-on n3", "--wait");
   assert.match(await run("resource", "list"), /db .*Stopped/);
   assert.equal(JSON.parse(await run("constraint", "remove", "db", "never-on", "n3", "--wait", "--json")).ok, true);
