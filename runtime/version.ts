@@ -9,6 +9,6 @@ export const SYSTOLE_VERSION = "0.1.0";
  *
  * 1: the first release. 2: a node learns that it counts as off (`fence-survived`), and the members judge `cib recover --accept-loss` with
  * confirmed fences as a quorum (`kernel/quorum/recovery.ts`). 3: a node that was away takes the list of nodes from a member (`host/settings/latecomers.ts`),
- * and a node repeats its heartbeat when it is asked for it (`kernel/membership/silence.ts`).
+ * long messages are packed (`host/codec-message.ts`), and a node repeats its heartbeat when it is asked for it (`kernel/membership/silence.ts`).
  */
 export const FEATURE_LEVEL = 3;

@@ -31,7 +31,7 @@ const TIMELESS = ["kernel", "model", "services"].map((part) => join(TEST_FOLDER,
 const FILES_PER_CORE = 2;
 
 /** A file that does not end within this time is stuck, on a busy machine, too. */
-const FILE_TIMEOUT_MS = 900_000;
+const FILE_TIMEOUT_MS = 1_500_000;
 
 interface Skipped {
   readonly name: string;

@@ -17,6 +17,7 @@ import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/members.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
+import { recounted } from "../services/judgement.ts";
 import type { Caller } from "./access.ts";
 import { testAlert } from "./alert-test.ts";
 import { fencingBoard } from "./fencing-board.ts";
@@ -210,7 +211,7 @@ function statusOf(parts: NodeApiParts, report: TransportReport): StatusReport {
     node: identity,
     epochMs: epochMs(),
     nodes: config.nodes.map(({ id, name, votes }) => ({ id, name, votes })),
-    ...given({ standing }),
+    ...given({ standing: standing && recounted(standing, host.cib, config.quorum) }),
     cib: host.cib,
     changedAt: changedAt(
       host,

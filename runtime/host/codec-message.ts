@@ -1,7 +1,9 @@
 // Messages between kernels and services as bytes. Used in the main thread.
 //
-// What goes to one node at a time is one message, or a bundle: an array of the bytes of several.
+// What goes to one node at a time is one message, or a bundle: an array of the bytes of several. Either may be packed: a byte string with
+// its bytes, deflated (RFC 1951). Each datagram costs both ends time, and a status shrinks to a tenth of them.
 
+import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Message } from "../services/messages.ts";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
 import { type Codec, createCodec, type Rejection } from "./codec.ts";
@@ -21,6 +23,11 @@ const BOUNDS = { maxBytes: 64 * 1024 * 1024, maxDepth: 2 * MAX_ELEMENT_DEPTH + 1
 const BUNDLE_BOUNDS = { maxBytes: 1024 * 1024, maxDepth: 1, maxItems: 65_536 } as const;
 /** The first byte of an array in CBOR: major type 4. A message is a map. */
 const ARRAY = 4;
+const BYTE_STRING = 2;
+/** What is shorter fits into one datagram. */
+const PACKED_FROM_BYTES = 1_200;
+/** Nodes of an earlier level cannot unpack. */
+export const LEVEL_OF_PACKING = 3;
 
 /** Everything that goes from main thread to main thread. */
 export type WireMessage = Message | HostMessage;
@@ -63,7 +70,9 @@ export function createMessageCodec(): MessageCodec {
   let last: { readonly message: WireMessage; readonly bytes: Uint8Array } | undefined;
   return {
     decode: codec.decode,
-    decodeAll(bytes) {
+    decodeAll(received) {
+      const bytes = (received[0] ?? 0) >> 5 === BYTE_STRING ? unpacked(received) : received;
+      if (typeof bytes === "string") return [unusable(bytes)];
       if ((bytes[0] ?? 0) >> 5 !== ARRAY) return [codec.decode(bytes)];
       const decoded = decodeCbor(bytes, BUNDLE_BOUNDS);
       if (typeof decoded === "string") return [unusable(decoded)];
@@ -81,6 +90,25 @@ export function createMessageCodec(): MessageCodec {
 export function bundle(messages: readonly Uint8Array[]): Uint8Array {
   const [first] = messages;
   return messages.length === 1 && first !== undefined ? first : encodeCbor(messages);
+}
+
+/** A message or a bundle in fewer bytes, where that pays. */
+export function packed(bytes: Uint8Array): Uint8Array {
+  if (bytes.length < PACKED_FROM_BYTES || bytes.length > BOUNDS.maxBytes) return bytes;
+  const short = encodeCbor(deflateRawSync(bytes, { level: constants.Z_BEST_SPEED }));
+  return short.length < bytes.length ? short : bytes;
+}
+
+function unpacked(bytes: Uint8Array): Uint8Array | Rejection["code"] {
+  const decoded = decodeCbor(bytes, BOUNDS);
+  if (typeof decoded === "string") return decoded;
+  if (!(decoded.value instanceof Uint8Array)) return "not-plain";
+  try {
+    const { buffer, byteOffset, length } = inflateRawSync(decoded.value, { maxOutputLength: BOUNDS.maxBytes });
+    return new Uint8Array(buffer, byteOffset, length);
+  } catch (error) {
+    return error instanceof RangeError ? "too-large" : "invalid";
+  }
 }
 
 function unusable(code: Rejection["code"]): { readonly rejection: Rejection } {

@@ -99,7 +99,7 @@ export class NodeHost {
     this.#parts = parts;
     const { machine, pulse } = parts;
     const submit: OutboxOptions["submit"] = (messages) => pulse.submit(messages);
-    this.#outbox = new Outbox({ codec: this.#codec, submit, soon: realTimers.soon });
+    this.#outbox = new Outbox({ codec: this.#codec, submit, timers: realTimers, machine });
     this.exchanges = new HostExchanges({
       ...parts,
       send: (to, message) => this.#outbox.send(to, message),

@@ -9,7 +9,13 @@ type Given<T> = { [K in keyof T as undefined extends T[K] ? never : K]: T[K] } &
 /** The members that are not undefined, to be spread: `{ name, ...given({ node, reason }) }`. */
 export function given<T extends object>(members: T): Given<T>;
 export function given(members: object): object {
-  return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined));
+  // A loop: this is on the way of every message and call.
+  const defined: Record<string, unknown> = {};
+  for (const name in members) {
+    const value: unknown = Reflect.get(members, name);
+    if (value !== undefined) defined[name] = value;
+  }
+  return defined;
 }
 
 /** Whether it is an object with members, and no list. */

@@ -2,9 +2,10 @@
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/members.ts";
-import type { ConfigurationProblem } from "../kernel/messages.ts";
+import type { ConfigurationProblem, Standing } from "../kernel/messages.ts";
 import type { QuorumConfig, QuorumNode } from "../kernel/quorum/terms.ts";
-import { refuseImpossible, refuseLossy } from "../kernel/quorum/votes.ts";
+import { judgeQuorum, refuseImpossible, refuseLossy } from "../kernel/quorum/votes.ts";
+import { overCapacity } from "../model/capacity.ts";
 import { propertiesOf } from "../model/status/options.ts";
 import { parseBoolean } from "../model/text.ts";
 import { createConfigurationCheck, problemText } from "../model/validate.ts";
@@ -49,6 +50,27 @@ export function quorumUnder(cib: Element, settings: VoteSettings): QuorumConfig 
   const expected = committed !== undefined && /^\d{1,5}$/.test(committed) ? { expectedVotes: Number(committed) } : {};
   const arbiter = given({ arbiter: committedArbiter(cib) });
   return { ...settings, nodes: votersUnder(cib, settings), ...expected, fencing: hasFencing(cib), ...arbiter };
+}
+
+/** For people: votes are counted when a view forms, and a node that has just been added gets its vote afterwards. */
+export function recounted(standing: Standing, cib: Element, settings: VoteSettings): Standing {
+  if (!standing.primary) return standing;
+  // In a primary view, every member has the whole log.
+  const whole = {
+    promisedPrimary: standing.primaryNumber,
+    promisedMembers: standing.view.members,
+    intact: true,
+    empty: false,
+  };
+  const states = standing.view.members.map(({ id, incarnation }) => ({
+    id,
+    incarnation,
+    ...whole,
+    fenced: [],
+    startOverride: false,
+  }));
+  const { primary, votes, expectedVotes, reason } = judgeQuorum(quorumUnder(cib, settings), standing.view, states);
+  return primary && expectedVotes !== standing.expectedVotes ? { ...standing, votes, expectedVotes, reason } : standing;
 }
 
 /** Whose votes are to count, by this node's configuration; `arbiter`: in which cluster one is to have a vote, if it names one. */
@@ -158,10 +180,12 @@ function problemsOf(
   const configuration = childNamed(next, "configuration");
   if (configuration === undefined)
     return [{ code: "empty", text: "There is no <configuration> in it. Give a whole CIB." }];
+  const tooMany = overCapacity(next, previous, settings.nodes.length);
   const problems = check(configuration, childNamed(previous, "configuration")).map((problem) => ({
     code: problem.code,
     text: problemText(problem),
   }));
+  if (tooMany !== undefined) return [...problems, { code: "too-large", text: tooMany }];
   const impossible = impossibleVotes(next, settings);
   if (impossible !== undefined) return [...problems, { code: "invalid-option", text: impossible }];
   const voters = refusedVoters(next, previous, settings) ?? refusedArbiter(next, previous, settings);

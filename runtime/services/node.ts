@@ -6,22 +6,21 @@
 
 import { readable } from "../kernel/cib/content.ts";
 import type { Element } from "../kernel/cib/element.ts";
-import type { KernelConfig, KernelInitial } from "../kernel/kernel.ts";
+import type { KernelInitial } from "../kernel/kernel.ts";
 import { earliest, type Machine } from "../kernel/machine.ts";
 import { given } from "../kernel/members.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { LogSnapshot, Standing } from "../kernel/messages.ts";
-import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
-import type { ZoneOffset } from "../model/iso8601.ts";
+import { faultPlanted } from "../kernel/planted-fault.ts";
 import type { ArbiterStatus } from "./arbiter/arbiter-watch.ts";
 import { unfitAttribute } from "./attributes/unfit.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { notRebootedWords } from "./controller/cut-off.ts";
-import type { Scheduler, WantedVoters } from "./controller/effects.ts";
 import type { TransitionStatus } from "./controller/moves.ts";
 import type { FenceRecord } from "./fencer/fencer.ts";
 import { type Departure, Leaving, STOPPED_TOGETHER_MS } from "./leaving.ts";
 import type { Message, NodeEffect, NodeInput, RequestOutcome, ServiceMessage, ServiceRequest } from "./messages.ts";
+import type { NodeMachineConfig } from "./node-config.ts";
 import { standingEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
 import { Parts } from "./parts.ts";
 import { RemoteCalls } from "./remote-calls.ts";
@@ -33,39 +32,6 @@ export const MAX_ASKED_REQUESTS = 1024;
 
 /** The process ends with this when its configuration is wrong (EXIT.config of the host, after sysexits.h). */
 const CONFIG_EXIT = 78;
-
-/** How a node is set up. */
-export interface NodeMachineConfig extends Plantable {
-  readonly self: NodeId;
-  readonly incarnation: Incarnation;
-  /** All configured nodes, this one among them. Who changes this list does it in place, between two steps. */
-  readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
-  readonly kernel: Omit<KernelConfig, "self" | "mergeNodeState">;
-  /** The scheduler (runtime/services/scheduler/schedule.ts). */
-  readonly voters?: WantedVoters;
-  readonly schedule: Scheduler;
-  readonly md5Hex: (text: string) => string;
-  /** The cluster's name, for alerts. */
-  readonly cluster?: string;
-  /** A number from 0 up to 1, for random fencing delays. */
-  readonly random: () => number;
-  /** After which a silent node counts as lost. */
-  readonly detectionTimeoutMs: number;
-  /** Identifies this life of the node in transition keys: a UUID, 36 characters. */
-  readonly runId: string;
-  /**
-   * MACHINE.BOOT: names the machine and this boot of it. A later life on the same machine with another boot proves that nothing of the earlier one runs any
-   * more. Absent: not known.
-   */
-  readonly boot?: string | undefined;
-  /** The release that this node runs, for the others' status. */
-  readonly version?: string | undefined;
-  /** Wall clock at the start, epoch milliseconds; afterwards the input `wall-clock` keeps it right. */
-  readonly epochMs: number;
-  readonly timeZoneOffsetMinutes?: ZoneOffset;
-  /** Whether recurring monitors that are due at nearly the same time start together. */
-  readonly gatherMonitors?: boolean;
-}
 
 /** Something that is under way, for `status`: hung calls have names. */
 export interface OperationInFlight {
@@ -87,6 +53,8 @@ export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   readonly transition: TransitionStatus | undefined;
   /** What this node is doing itself, and what it waits for as the coordinator; oldest first. */
   readonly inFlight: readonly OperationInFlight[];
+  /** So many operations are under way that nobody waits for a single one. */
+  readonly isCrowded: boolean;
   /** Recipients of alerts that cannot be told from here, in sentences. */
   readonly alertProblems: readonly string[];
   /** In sentences: fence devices that are not believed any more (on the coordinator), nodes that have to reboot, what this node's watchdog lacks. */
@@ -187,6 +155,10 @@ class ClusterNode implements NodeMachine {
     const fences = fencer.underWay(this.#nowMs);
     const all = [...executor.inFlight, ...elsewhere.map(({ what, sinceMs }) => ({ what, sinceMs })), ...fences];
     return all.sort((a, b) => a.sinceMs - b.sinceMs);
+  }
+
+  get isCrowded(): boolean {
+    return this.#parts.controller.isCrowded || this.#parts.executor.isCrowded;
   }
 
   get alertProblems(): readonly string[] {

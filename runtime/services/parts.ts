@@ -5,13 +5,12 @@
 
 import { assert } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
-import { createKernel, type Kernel, type KernelConfig, type KernelInitial } from "../kernel/kernel.ts";
+import { createKernel, type Kernel, type KernelInitial } from "../kernel/kernel.ts";
 import { earliest } from "../kernel/machine.ts";
 import { given } from "../kernel/members.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, KernelEffect, KernelInput, Standing } from "../kernel/messages.ts";
-import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
-import type { ZoneOffset } from "../model/iso8601.ts";
+import { faultPlanted } from "../kernel/planted-fault.ts";
 import { hasServices } from "../model/watchdog.ts";
 import { Alerts, type AlertsEffect, type AlertsInput } from "./alerts/alerts.ts";
 import { ArbiterWatch, type ArbiterWatchEffect, type ArbiterWatchInput } from "./arbiter/arbiter-watch.ts";
@@ -19,7 +18,6 @@ import { callOfArbiter } from "./arbiter/call.ts";
 import { Attributes, type AttributesEffect, type AttributesInput } from "./attributes/attributes.ts";
 import { callNumbersBegin, type DeviceOutcome, type PluginOutcome } from "./calls.ts";
 import { Controller, type ControllerEffect } from "./controller/controller.ts";
-import type { Scheduler, WantedVoters } from "./controller/effects.ts";
 import type { ControllerInput } from "./controller/inputs.ts";
 import { Executor, type ExecutorEffect, type ExecutorInput } from "./executor/executor.ts";
 import { rememberingDigest } from "./executor/operation-digest.ts";
@@ -27,6 +25,7 @@ import { ownNodeState, withOwnWord } from "./executor/own-word.ts";
 import { type FenceRecord, Fencer, type FencerEffect, type FencerInput } from "./fencer/fencer.ts";
 import { duelWaits } from "./fencer/head-start.ts";
 import type { NodeEffect, RequestOutcome, ServiceMessage } from "./messages.ts";
+import type { NodeMachineConfig } from "./node-config.ts";
 import { fenceEvent, type UntimedEvent } from "./node-events.ts";
 import { Watchdogs, type WatchdogsEffect, type WatchdogsInput } from "./watchdog/watchdogs.ts";
 
@@ -35,27 +34,6 @@ export const MAX_HANDOVERS_PER_STEP = 1_000_000;
 
 /** Members of this level end when they learn that they have survived their fence; others stay, and are looked at like newcomers. */
 const LEVEL_OF_SURVIVORS = 2;
-
-/** What the parts are made from (see NodeMachineConfig). */
-export interface PartsConfig extends Plantable {
-  readonly self: NodeId;
-  readonly incarnation: Incarnation;
-  readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
-  readonly kernel: Omit<KernelConfig, "self" | "mergeNodeState">;
-  readonly voters?: WantedVoters;
-  readonly schedule: Scheduler;
-  readonly md5Hex: (text: string) => string;
-  readonly random: () => number;
-  readonly detectionTimeoutMs: number;
-  readonly runId: string;
-  readonly cluster?: string;
-  /** See NodeMachineConfig. */
-  readonly boot?: string | undefined;
-  readonly version?: string | undefined;
-  readonly timeZoneOffsetMinutes?: ZoneOffset;
-  /** See ExecutorConfig. */
-  readonly gatherMonitors?: boolean;
-}
 
 /** What the parts need of the node around them. */
 export interface Surroundings {
@@ -92,7 +70,7 @@ export class Parts {
   readonly alerts: Alerts;
   readonly arbiter: ArbiterWatch;
   readonly watchdogs: Watchdogs;
-  readonly #config: PartsConfig;
+  readonly #config: NodeMachineConfig;
   readonly #around: Surroundings;
   readonly #name: string;
   #handovers: Handover[] = [];
@@ -104,7 +82,7 @@ export class Parts {
   /** Lives that were read as off and live, and do not know it yet. */
   readonly #survivors = new Map<NodeId, { readonly incarnation: Incarnation; readonly device: string }>();
 
-  constructor(config: PartsConfig, initial: KernelInitial, around: Surroundings) {
+  constructor(config: NodeMachineConfig, initial: KernelInitial, around: Surroundings) {
     const { self, nodes, runId, incarnation, schedule, md5Hex, planted } = config;
     this.#config = config;
     this.#around = around;

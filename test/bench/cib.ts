@@ -68,8 +68,8 @@ async function sequential(client: ApiClient, count: number): Promise<number[]> {
   return took;
 }
 
-/** Changes a second of so many writers, spread over the nodes. */
-async function parallel(clients: readonly ApiClient[], writers: number, seconds: number): Promise<number> {
+/** Changes a second of many writers, spread over the nodes. */
+export async function changesPerSecond(clients: readonly ApiClient[], seconds: number): Promise<number> {
   const began = performance.now();
   const end = began + seconds * 1000;
   let done = 0;
@@ -80,7 +80,7 @@ async function parallel(clients: readonly ApiClient[], writers: number, seconds:
       done += 1;
     }
   };
-  await Promise.all(Array.from({ length: writers }, (_, writer) => write(writer)));
+  await Promise.all(Array.from({ length: WRITERS }, (_, writer) => write(writer)));
   return done / ((performance.now() - began) / 1000);
 }
 
@@ -127,7 +127,7 @@ async function measureRound(cluster: DemoCluster, clients: readonly ApiClient[],
   const began = await processorMs(cluster);
   const took = await sequential(first, options.sequential);
   const between = await processorMs(cluster);
-  const rate = await parallel(clients, WRITERS, options.seconds);
+  const rate = await changesPerSecond(clients, options.seconds);
   const ended = await processorMs(cluster);
   const singleMs = (between - began) / took.length;
   const parallelMs = (ended - between) / (rate * options.seconds);

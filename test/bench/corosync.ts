@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
 import { benchCorosyncFailover } from "./corosync-failover.ts";
 import { median, percentile } from "./figures.ts";
+import { numberOption } from "./options.ts";
 
 const OURS = fileURLToPath(new URL("./corosync-ours.ts", import.meta.url));
 const BESIDE = fileURLToPath(new URL("./corosync-beside.c", import.meta.url));
@@ -41,11 +42,6 @@ function inWords(who: string, rounds: readonly Figures[]): string {
   return `${who}: ${middle("perSecond")} messages/s, round trip ${middle("medianUs")} us, slowest 5 % ${middle("slowUs")} us\n`;
 }
 
-function numberAfter(options: readonly string[], name: string, otherwise: number): number {
-  const at = options.indexOf(name);
-  return at < 0 ? otherwise : Number(options[at + 1]);
-}
-
 /** Messages beside C, then failover beside Pacemaker. */
 export async function benchCorosync(options: readonly string[]): Promise<void> {
   const missing = corosyncMissing();
@@ -53,9 +49,9 @@ export async function benchCorosync(options: readonly string[]): Promise<void> {
     process.stdout.write(`Corosync cannot be measured here: ${missing}\n`);
     return;
   }
-  const rounds = numberAfter(options, "--rounds", DEFAULT_ROUNDS);
+  const rounds = numberOption(options, "rounds", DEFAULT_ROUNDS);
   if (rounds > 0) benchMessages(rounds);
-  const runs = numberAfter(options, "--runs", DEFAULT_RUNS);
+  const runs = numberOption(options, "runs", DEFAULT_RUNS);
   if (runs > 0) await benchCorosyncFailover(runs);
 }
 

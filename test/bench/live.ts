@@ -21,7 +21,7 @@ const DEFAULT_LIMIT_SECONDS = 300;
 /** Of each resource: a probe on each node, a start and the first monitor. */
 const ACTIONS = 5;
 /** Between two small questions, which show whether the main thread turns. */
-const TOUCH_EVERY_MS = 40;
+const TOUCH_EVERY_MS = 50;
 /** So that a failover moves only what was lost. */
 const STICKY = `<rsc_defaults><meta_attributes id="all">${pairs("all", { "resource-stickiness": "1" })}</meta_attributes></rsc_defaults>`;
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
@@ -57,7 +57,7 @@ async function follow(client: ApiClient, phase: Phase, resources: number, limitM
   let running: number;
   let isOver: boolean;
   do {
-    await wait(Math.min(1_000, Math.max(100, resources / 4)));
+    await wait(Math.min(1_000, Math.max(100, resources / 2)));
     const askedMs = performance.now();
     status = await readStatus(client, limitMs);
     took.push(performance.now() - askedMs);

@@ -60,6 +60,10 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
       "processor time of a monitor in a whole node with 100 resources every 10 s, gathered and each by itself [--seconds N]",
     run: async (options) => (await import("./monitors.ts")).benchMonitors(options),
   },
+  nodes: {
+    summary: "views, changes and bytes on the wire by the number of nodes [--nodes N,N]",
+    run: async (options) => (await import("./nodes.ts")).benchNodes(options),
+  },
   overload: {
     summary:
       "members given up, monitors that fail and time to fail over beside 2, 4 and 10 busy loops a processor; Pacemaker beside it [--loops N,N] [--seconds N]",

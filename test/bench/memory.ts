@@ -7,17 +7,17 @@ import { configure, settledCoordinator, settledWeb } from "../../runtime/cli/dem
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import { findProcesses } from "../../runtime/host/processes/find.ts";
 import { PROGRAM } from "../process/field.ts";
+import { family, proportionalMebibytes } from "./processes.ts";
 
 const WAIT_MS = 30_000;
 /** Long enough for what starting has left behind to be collected. */
 const QUIET_MS = 20_000;
 
-function proportionalKib(pid: number): number {
-  const text = readFileSync(`/proc/${pid}/smaps_rollup`, "utf8");
-  return Number(/^Pss:\s+(\d+) kB$/m.exec(text)?.[1] ?? "NaN");
+function isPlugin(pid: number): boolean {
+  return /deno|guest/.test(readFileSync(`/proc/${pid}/cmdline`, "latin1").slice(0, 4_000));
 }
 
-/** Prints the proportional set size of each node's own process. */
+/** Prints the proportional set size of each node's own process, and of the processes of its plugins. */
 export async function benchMemory(): Promise<void> {
   const cluster = await DemoCluster.create({ program: PROGRAM });
   const watch = new ClusterWatch(cluster.nodes);
@@ -33,9 +33,13 @@ export async function benchMemory(): Promise<void> {
     await wait(QUIET_MS);
     for (const node of cluster.nodes) {
       const [leader] = await findProcesses({ marker: `${POWER_MARKER}=${node.directory}` });
-      const mebibytes = leader === undefined ? Number.NaN : proportionalKib(leader.pid) / 1024;
+      const mebibytes = leader === undefined ? Number.NaN : proportionalMebibytes(leader.pid);
+      const plugins = leader === undefined ? [] : family(leader.pid).filter(isPlugin);
+      const theirs = plugins.reduce((sum, pid) => sum + proportionalMebibytes(pid), 0);
       const role = node.name === coordinator.node.name ? "coordinator" : "member";
-      process.stdout.write(`${node.name} (${role}): ${mebibytes.toFixed(1)} MiB\n`);
+      process.stdout.write(
+        `${node.name} (${role}): ${mebibytes.toFixed(1)} MiB, and its plugins ${theirs.toFixed(1)} MiB\n`,
+      );
     }
   } finally {
     watch.close();

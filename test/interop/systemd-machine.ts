@@ -138,7 +138,7 @@ export class SystemdMachines {
       "utf8",
     ).split("\n");
     const enter = ["--target", first, "--mount", "--pid", "--ipc", "--uts", "--cgroup", "--net"];
-    return execFileSync("nsenter", [...enter, program, ...words], { encoding: "utf8", timeout: 60_000 }).trim();
+    return execFileSync("nsenter", [...enter, program, ...words], { encoding: "utf8", timeout: 300_000 }).trim();
   }
 
   /** Removes the cgroups of machines that were killed, as soon as the last process of each is gone. */

@@ -67,6 +67,7 @@ test("from empty directories to a running service", { skip }, async (t) => {
 
   await does(3, "property", "set", "stonith-enabled", "false");
   assert.match(await does(2, "resource", "create", "web", "dummy"), /runs on n\d now/);
+  assert.match(await does(1, "status"), /quorum \(3 of 3 votes\)/);
   const files = [1, 2, 3].map((id) => readFileSync(join(folder(id), "node.json"), "utf8"));
   for (const [at, text] of files.entries())
     assert.equal(text.replace(`"node": "n${at + 1}"`, `"node": "n1"`), files[0]);

@@ -181,7 +181,9 @@ export class Field {
 
   /** Runs `systole` as an operator logged in on this node. */
   async systole(node: FieldNode | undefined, ...words: readonly string[]): Promise<Said> {
-    const child = spawn(process.execPath, [PROGRAM, ...words], {
+    const enter = (node && this.networks?.enter(node.id)) ?? [];
+    const [command = "", ...rest] = [...enter, process.execPath, PROGRAM, ...words];
+    const child = spawn(command, rest, {
       cwd: this.directory,
       stdio: ["ignore", "pipe", "pipe"],
       env: { ...process.env, NO_COLOR: "1", ...(node === undefined ? {} : { SYSTOLE_SOCKET: node.socketPath }) },

@@ -7,6 +7,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { readStatus } from "../../runtime/api/read-status.ts";
 import { configuration, dummy, Field, type FieldNode, PROGRAM } from "./field.ts";
 import { SteadyChanges } from "./steady-changes.ts";
 
@@ -41,6 +42,7 @@ async function failOver(field: Field, victim: FieldNode, coordinator: FieldNode,
   const prefer = `<rsc_location id="prefer" rsc="app" node="${victim.name}" score="50"/>`;
   await field.give(coordinator, configuration(field, { resources: dummy("app"), constraints: prefer }));
   await field.runs(coordinator, "app", (on) => on === victim.name);
+  assert.equal((await readStatus(field.client(coordinator))).localNode, coordinator.name);
   const since = field.watch.events.length;
   await field.powerOff(victim);
   await field.event(`${victim.name} is fenced`, since, ({ code, node }) => code === "fenced" && node === victim.name);

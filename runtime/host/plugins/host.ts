@@ -60,9 +60,12 @@ function tellProblems(found: readonly FoundPlugin[], onEvent: PluginHostOptions[
   }
 }
 
-function warmSoon(log: PluginHostOptions["log"]): NodeJS.Timeout {
+let warming: NodeJS.Timeout | undefined;
+
+/** Only where a plugin may need it: it takes memory. */
+function warmSoon(log: PluginHostOptions["log"]): void {
   const fail = (error: unknown): void => log({ level: "error", text: `ctx.fetch is not available: ${String(error)}` });
-  return setTimeout(() => void warmFetch().catch(fail), WARM_AFTER_MS).unref();
+  warming ??= setTimeout(() => void warmFetch().catch(fail), WARM_AFTER_MS).unref();
 }
 
 /** What a plugin of this node says of itself; it is started for that. */
@@ -94,6 +97,7 @@ export function openSurroundings(options: SurroundingsOptions, folder: string) {
     ...{ nodeName, states, daemons, childEnvironment, log, onEvent, onAttribute },
     ...given({ cluster }),
     limits: openLimits(onEvent),
+    onNetworkUser: () => warmSoon(log),
     ...(audit === undefined ? {} : { onUse: (use) => audit.write(use) }),
   };
   return { around, daemons };
@@ -168,7 +172,7 @@ function residentsOf(options: PluginHostOptions, folder: string): ReturnType<typ
 export function createPluginHost(options: PluginHostOptions): PluginHost {
   const folder = join(options.stateDirectory, "plugins");
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const { log, onEvent } = options;
+  const { onEvent } = options;
   const { around: quiet, daemons } = openSurroundings(options, folder);
   const watch = new CallWatch();
   const around = { ...quiet, onWish: (wish: PluginWish) => watch.wish(wish), looksOn: () => watch.looksOn };
@@ -201,7 +205,6 @@ export function createPluginHost(options: PluginHostOptions): PluginHost {
   );
 
   plugins.configured().then((found) => tellProblems(found, onEvent));
-  const warming = warmSoon(log);
 
   return {
     call(kind, call) {
@@ -221,7 +224,6 @@ export function createPluginHost(options: PluginHostOptions): PluginHost {
     status: () => plugins.status(),
     trust: agreed,
     async close({ stopDaemons = false } = {}) {
-      clearTimeout(warming);
       await calls.close(CLOSE_GRACE_MS);
       closing.abort();
       await agreed.close();

@@ -3,14 +3,13 @@
 import { readdirSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
 import type { ProcessIdentity, ProcessQuery } from "../../../sdk/mod.ts";
-import { turns } from "../turns.ts";
-import { type Mark, markOf, nodeOf, nodesWith } from "./marks.ts";
+import { markOf, nodeOf, nodesWith } from "./marks.ts";
 import { allPids, bootId, lives, type ProcessFacts, procBytes, processFacts, procText } from "./proc.ts";
 
 export { bootId, lives, processFacts } from "./proc.ts";
 
 /** After this many processes a scan lets other work go first. */
-const SCAN_SLICE = 256;
+export const SCAN_SLICE = 256;
 /** A process this young may be in the midst of exec, when its environment cannot be read for a moment. */
 const YOUNG_TICKS = 100;
 /** Pid of the kernel's thread that has all others as children, where it can be seen (not in a container). */
@@ -55,7 +54,7 @@ function environmentOfThreads(pid: number): Buffer | undefined {
  * The value of a process's variable; undefined without it. When its environment cannot be read (which is so for kernel
  * threads, for zombies and for what belongs to others) but it is young, it may be in the midst of exec: look again.
  */
-async function markerOf(pid: number, name: string, nowTicks: number): Promise<string | undefined> {
+export async function markerOf(pid: number, name: string, nowTicks: number): Promise<string | undefined> {
   for (let look = 1; ; look += 1) {
     const environment = procBytes(`${pid}/environ`);
     if (environment !== undefined && environment.length > 0) return variableIn(environment, name);
@@ -69,7 +68,7 @@ async function markerOf(pid: number, name: string, nowTicks: number): Promise<st
 }
 
 /** Clock ticks since boot. Linux shows times to programs at 100 ticks a second on every architecture that Node runs on. */
-function ticksSinceBoot(): number {
+export function ticksSinceBoot(): number {
   return Number(procText("uptime")?.split(" ")[0] ?? "0") * 100;
 }
 
@@ -139,84 +138,4 @@ export async function findProcesses(query: ProcessQuery): Promise<ProcessIdentit
   const split = query.marker.indexOf("=");
   const found = await marked(query.marker.slice(0, split), query.marker.slice(split + 1));
   return found.map(({ pid, startTicks }) => ({ pid, startTicks, bootId: boot })).sort((a, b) => a.pid - b.pid);
-}
-
-/** By what a service's processes are known: a variable of their environment, and a mark where there is one. */
-export interface ServiceSigns {
-  readonly variable: string;
-  readonly token: string;
-  readonly mark?: Mark | undefined;
-}
-
-/** Somebody looks for the processes of a service. */
-interface Search {
-  readonly signs: ServiceSigns;
-  /** Older processes are none of them. */
-  readonly sinceTicks: number;
-  /** Of a process that says nothing of itself. */
-  readonly isRelated: (facts: ProcessFacts) => boolean;
-  readonly found: ProcessFacts[];
-}
-
-const oneScanAtATime = turns(1);
-
-/** The scan that has not begun yet. When thousands of services stop, one scan for each would take longer than a stop may. */
-let nextScan: { readonly searches: Search[]; readonly done: Promise<void> } | undefined;
-
-async function search(wanted: Omit<Search, "found">): Promise<ProcessFacts[]> {
-  if (nextScan === undefined) {
-    const searches: Search[] = [];
-    const done = oneScanAtATime(async () => {
-      await nextTurn();
-      nextScan = undefined;
-      await scan(searches);
-    });
-    nextScan = { searches, done };
-  }
-  const found: ProcessFacts[] = [];
-  nextScan.searches.push({ ...wanted, found });
-  await nextScan.done;
-  return found;
-}
-
-async function scan(searches: readonly Search[]): Promise<void> {
-  const nowTicks = ticksSinceBoot();
-  for (const [index, pid] of allPids().entries()) {
-    if (index % SCAN_SLICE === SCAN_SLICE - 1) await nextTurn();
-    const facts = processFacts(pid);
-    if (facts === undefined || facts.ended) continue;
-    const asking = searches.filter(({ sinceTicks }) => facts.startTicks >= sinceTicks);
-    const mark = asking.length === 0 ? undefined : markOf(pid);
-    const tokens = new Map<string, string | undefined>();
-    for (const { signs, isRelated, found } of asking) {
-      if (!tokens.has(signs.variable)) tokens.set(signs.variable, await markerOf(pid, signs.variable, nowTicks));
-      const token = tokens.get(signs.variable);
-      const isMarked = mark !== undefined && mark === signs.mark;
-      if (isMarked || (token === undefined ? isRelated(facts) : token === signs.token)) found.push(facts);
-    }
-  }
-}
-
-/** The first process of a service that may have been started, when nobody wrote down which it is; undefined if none lives. */
-export async function findService(signs: ServiceSigns): Promise<ProcessIdentity | undefined> {
-  const boot = bootId();
-  if (boot === undefined) return undefined;
-  const found = await search({ signs, sinceTicks: 0, isRelated: () => false });
-  const pids = new Set(found.map(({ pid }) => pid));
-  const [first] = found
-    .filter(({ parent }) => !pids.has(parent))
-    .sort((one, other) => one.startTicks - other.startTicks || one.pid - other.pid);
-  return first === undefined ? undefined : { pid: first.pid, startTicks: first.startTicks, bootId: boot };
-}
-
-/** Processes that belonged to a service whose leader has ended: by its signs, its group or its session. */
-export async function findLeftBehind(leader: ProcessIdentity, signs: ServiceSigns): Promise<ProcessIdentity[]> {
-  if (leader.bootId !== bootId()) return [];
-  // While a group or session has members, the kernel gives its number to no new process; so if the pid is in use by
-  // another process now, nothing of the old group is left.
-  const isRelated = ({ group, session }: ProcessFacts): boolean =>
-    (group === leader.pid || session === leader.pid) &&
-    (processFacts(leader.pid)?.startTicks ?? leader.startTicks) === leader.startTicks;
-  const left = await search({ signs, sinceTicks: leader.startTicks, isRelated });
-  return left.map(({ pid, startTicks }) => ({ pid, startTicks, bootId: leader.bootId })).sort((a, b) => a.pid - b.pid);
 }

@@ -34,16 +34,15 @@ const SECTIONS = ["configuration", "status"];
 /** More edits than this in one request are refused. */
 export const MAX_EDITS = 10_000;
 
+/** An edit passes through several hands, and each checks it. */
+const fitting = new WeakSet<CibEdit>();
+
 /** Applies the edits in order; all or none. */
 export function applyEdits(cib: Element, edits: readonly CibEdit[]): Edited {
   const fit = fitEdits(edits);
-  return fit.ok ? applyFitEdits(cib, fit.edits) : fit;
-}
-
-/** The same for what `fitEdits` has given. */
-export function applyFitEdits(cib: Element, edits: readonly CibEdit[]): Edited {
+  if (!fit.ok) return fit;
   let next = cib;
-  for (const edit of edits) {
+  for (const edit of fit.edits) {
     const problem = objection(next, edit);
     if (problem !== undefined) return refused(problem);
     next = applyEdit(next, edit);
@@ -63,9 +62,14 @@ export function fitEdits(
   }
   const fit: CibEdit[] = [];
   for (const edit of edits) {
+    if (fitting.has(edit)) {
+      fit.push(edit);
+      continue;
+    }
     const said = isStatusEdit(edit) ? readableEdit(edit) : edit;
     const problem = objectionToContent(said);
     if (problem !== undefined) return refused(problem);
+    fitting.add(said);
     fit.push(said);
   }
   return { ok: true, edits: fit };

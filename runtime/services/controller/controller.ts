@@ -30,7 +30,7 @@ import { type ControllerOptions, controllerOptions } from "./options.ts";
 import { PlanPace } from "./plan-pace.ts";
 import { cleanUp } from "./requests.ts";
 import { forgetOldPlaces, startWhenAllAreBack } from "./standstill.ts";
-import { StatusWriter } from "./status-writer.ts";
+import { MANY_RESULTS, StatusWriter } from "./status-writer.ts";
 import { keepVoters } from "./voters.ts";
 import { leftWords, placeWords } from "./words.ts";
 
@@ -86,6 +86,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   get transition(): TransitionStatus | undefined {
     const { walk } = this.#conductor;
     return walk === undefined ? undefined : progressOf(walk);
+  }
+
+  /** Many results are still to come. */
+  get isCrowded(): boolean {
+    return this.#conductor.flights.size >= MANY_RESULTS;
   }
 
   /** Nothing is left to be stopped on the node: it may go. Also where that cannot be committed, because too few are here. */

@@ -9,7 +9,7 @@
 // done, and report again what was not noted; so reports that were not committed by then are dropped, or they would put something older
 // in the place of something newer, or say of a node's new life what an earlier one did.
 
-import { applyFitEdits, fitEdits } from "../../kernel/cib/edits.ts";
+import { applyEdits, fitEdits, isStatusEdit } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../../kernel/messages.ts";
 import { unexpectedChange } from "./unexpected.ts";
@@ -20,7 +20,7 @@ export const MAX_EDITS_PER_CHANGE = 2000;
 export const MAX_WRITE_ATTEMPTS = 5;
 /** While so many results are still to come, reports wait this long for one another: each change costs every member time. */
 export const MANY_RESULTS = 24;
-export const GATHER_MS = 50;
+export const GATHER_MS = 100;
 
 interface Item {
   readonly edits: readonly CibEdit[];
@@ -88,7 +88,7 @@ export class StatusWriter {
     const { edits } = fit;
     if (edits.length > 0) {
       if (this.#hopeless.size > 0 && this.#hopeless.has(JSON.stringify(edits))) return;
-      const edited = applyFitEdits(this.#workingTree, edits);
+      const edited = applyEdits(this.#workingTree, edits);
       // An edit that makes no sense in this tree makes none in the committed one.
       if (!edited.ok) return;
       this.#workingTree = edited.cib;
@@ -122,7 +122,9 @@ export class StatusWriter {
     }
     const items = this.#waiting.splice(0, taken);
     this.#batch = { id: `${this.#idPrefix}:${this.#count}`, items, attempts: this.#attempts + 1 };
-    return { id: this.#batch.id, edits: editsOf(items), who: this.#who, why: "operation results and node states" };
+    const edits = editsOf(items);
+    const why = edits.every(isStatusEdit) ? "operation results and node states" : "the cluster keeps its own records";
+    return { id: this.#batch.id, edits, who: this.#who, why };
   }
 
   /** The kernel has committed a CIB. Returns where it differs from what was to be expected; undefined when it does not. */
@@ -186,11 +188,11 @@ function editsOf(items: readonly Item[]): CibEdit[] {
 
 /** Edits that no longer fit (what they were about is gone) are left out. */
 function withEdits(cib: Element, edits: readonly CibEdit[]): Element {
-  const all = applyFitEdits(cib, edits);
+  const all = applyEdits(cib, edits);
   if (all.ok) return all.cib;
   let tree = cib;
   for (const edit of edits) {
-    const one = applyFitEdits(tree, [edit]);
+    const one = applyEdits(tree, [edit]);
     if (one.ok) tree = one.cib;
   }
   return tree;

@@ -42,6 +42,7 @@ export const MAX_QUEUED = 64;
 export const MAX_UNNOTED_RESULTS = 8192;
 /** How long the next operation of a resource waits for a call that was aborted to come back. */
 export const ABORT_GRACE_MS = 5000;
+const MANY_BUSY = 8;
 
 export interface ExecutorConfig extends Plantable {
   readonly self: NodeId;
@@ -192,6 +193,11 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     for (const { active, running, aborted } of this.#resources.values())
       if (active || running !== undefined || aborted !== undefined) return false;
     return true;
+  }
+
+  /** Many results are still to come. */
+  get isCrowded(): boolean {
+    return this.#busy.size >= MANY_BUSY;
   }
 
   /** Operations under way here. */

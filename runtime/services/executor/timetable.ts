@@ -26,6 +26,8 @@ export class Timetable {
   readonly #gathers: boolean;
   /** Who is due first stands first. */
   readonly #waiting: Recurring[] = [];
+  /** Asked after every step; undefined: to be worked out. */
+  #startMs: number | undefined;
 
   constructor(gathers: boolean) {
     this.#gathers = gathers;
@@ -39,6 +41,7 @@ export class Timetable {
   }
 
   remove(recurring: Recurring): void {
+    this.#startMs = undefined;
     const { dueMs } = recurring;
     for (let at = this.#dueBy(dueMs) - 1; at >= 0 && this.#waiting[at]?.dueMs === dueMs; at -= 1) {
       if (this.#waiting[at] === recurring) this.#waiting.splice(at, 1);
@@ -47,6 +50,11 @@ export class Timetable {
 
   /** When some are to start; infinity when there are none. The first waits no longer than for the last one that becomes due while it can wait. */
   get startMs(): number {
+    this.#startMs ??= this.#findStart();
+    return this.#startMs;
+  }
+
+  #findStart(): number {
     let startMs = Number.POSITIVE_INFINITY;
     let latestMs = Number.POSITIVE_INFINITY;
     for (const one of this.#waiting.slice(0, this.#gathers ? MOST_TOGETHER : 1)) {
@@ -60,6 +68,7 @@ export class Timetable {
   /** Takes out those that start now: all that are due once one can wait no longer, and of those that may be early as many as fit in. */
   take(nowMs: number): readonly Recurring[] {
     if (this.startMs > nowMs) return [];
+    this.#startMs = undefined;
     const due = this.#waiting.splice(0, this.#dueBy(nowMs));
     if (!this.#gathers || due.length >= MOST_TOGETHER) return due;
     const soon = this.#waiting.slice(0, this.#dueBy(nowMs + SLACK_MOST_MS));

@@ -104,6 +104,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       alertProblems: [],
       fencingProblems: [],
       arbiter: undefined,
+      isCrowded: false,
       pendingAttribute: () => undefined,
     },
     pulse,

@@ -17,6 +17,8 @@ const MAXIMUM_HUNG_CALLS = 8;
 /** A timer holds no more. */
 const LONGEST_TIMER_MS = 2_147_483_647;
 const CLOSE_LOOK_MS = 5;
+/** Made once: an error takes a trace of the stack, and every call ends. */
+const ENDED = new Error("The call has ended.");
 
 /** How a call is made, and how each of its ends reads as an outcome. */
 export interface CallPlan<Outcome> {
@@ -96,7 +98,7 @@ class Call<Outcome> {
     this.#watchDeadline(runClock.nowMs() + this.asked.timeoutMs);
     const outcome = await perform(this.plan, this.#controller.signal, turn);
     clearTimeout(this.#hangTimer);
-    this.#answer(outcome, "The call has ended.");
+    this.#answer(outcome, ENDED);
   }
 
   /** Counts the time in which this node could run: what it did not notice is not the plugin's fault. */
@@ -121,16 +123,16 @@ class Call<Outcome> {
   }
 
   #giveUp(outcome: Outcome, why: string): void {
-    this.#answer(outcome, why);
+    this.#answer(outcome, new Error(why));
     const text = `${this.#name} was aborted and answered, but the plugin has not come back: it does not obey ctx.signal.`;
     this.#hangTimer = setTimeout(() => this.#onHang(this.plan.subject, text), HANG_REPORT_MS).unref();
   }
 
-  #answer(outcome: Outcome, why: string): void {
+  #answer(outcome: Outcome, why: Error): void {
     if (this.answered) return;
     this.answered = true;
     clearTimeout(this.#deadlineTimer);
-    this.#controller.abort(new Error(why));
+    this.#controller.abort(why);
     this.#caller.resolve(outcome);
   }
 }

@@ -65,17 +65,14 @@ export class StartedResources {
     const state = this.#states.of(resource);
     if (!this.#known.has(resource)) this.#known.set(resource, read(state));
     const as = this.#known.get(resource);
-    const write = (next: RunsAs): void => {
-      state.set(RECORD_KEY, JSON.stringify(next));
+    const write = (next: RunsAs, more?: Readonly<Record<string, string>>): void => {
+      state.set(RECORD_KEY, JSON.stringify(next), more);
       this.#known.set(resource, next);
     };
     return {
       as,
       mayRun: as !== undefined || state.get(SINCE_KEY) !== undefined,
-      begin: (next) => {
-        state.set(SINCE_KEY, new Date().toISOString());
-        write(next);
-      },
+      begin: (next) => write(next, { [SINCE_KEY]: new Date().toISOString() }),
       found: (next) => {
         this.#known.set(resource, next);
         try {

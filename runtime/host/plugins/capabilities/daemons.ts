@@ -25,16 +25,15 @@ import {
 } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/members.ts";
 import { startAs } from "../../precedence.ts";
+import { bootId, lives, processFacts, signalProcess } from "../../processes/find.ts";
+import { freeMark, markProcess, newMark, startMarked } from "../../processes/marks.ts";
 import {
-  bootId,
   findLeftBehind,
   findService,
-  lives,
-  processFacts,
+  noteService,
   type ServiceSigns,
-  signalProcess,
-} from "../../processes/find.ts";
-import { freeMark, markProcess, newMark, startMarked } from "../../processes/marks.ts";
+  TOKEN_NAME,
+} from "../../processes/service-search.ts";
 import { environmentFor } from "../../programs/environment.ts";
 import { startError } from "../../programs/run.ts";
 import { startAsUser } from "../../programs/user.ts";
@@ -43,7 +42,6 @@ import { lastOutput, OutputGuard, openOutput } from "./daemon-output.ts";
 import type { InstanceState, StateStore } from "./state.ts";
 
 const RECORD_KEY = "host:daemon";
-const TOKEN_NAME = "SYSTOLE_DAEMON";
 const DEFAULT_GRACE_MS = 5_000;
 /** A daemon that is being ended is looked at after 1, 2, 4, ... ms, at most this. */
 const LONGEST_LOOK_MS = 20;
@@ -104,7 +102,7 @@ function readRecord(state: InstanceState): DaemonRecord | Intention | undefined 
 }
 
 function signsOf({ token, mark }: DaemonRecord | Intention): ServiceSigns {
-  return { variable: TOKEN_NAME, token, mark };
+  return { token, mark };
 }
 
 /** The daemon that was started and not stopped; one of which only the intention is known is looked for among all processes. */
@@ -210,6 +208,7 @@ function launch(
       process.kill(-identity.pid, "SIGKILL");
       throw error;
     }
+    noteService(child, identity.pid, token);
     return { child, identity };
   } finally {
     if (readRecord(state)?.mark !== mark) freeMark(mark);

@@ -1,10 +1,13 @@
-// What an instance of a plugin remembers on this node: one small JSON file each, replaced atomically. It is not fsynced:
-// it has to survive a restart of Systole, and a crash of the machine ends everything that it could speak of.
+// What an instance of a plugin remembers on this node: one small JSON file each, replaced atomically. What the host keeps there need not reach the
+// disk: a crash of the machine ends everything that it could speak of. What a plugin keeps may speak of its data, so it is sent to the disk at once. Nobody waits
+// for that: a disk that hangs must not hold up a failover.
 
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { open as openFile } from "node:fs/promises";
 import { join } from "node:path";
 import { AgentError } from "../../../../sdk/errors.ts";
 import { systemCode } from "../../errors.ts";
+import { turns } from "../../turns.ts";
 
 /** All values that a plugin keeps for an instance. */
 const STATE_LIMIT_BYTES = 64 * 1024;
@@ -12,8 +15,8 @@ const STATE_LIMIT_BYTES = 64 * 1024;
 /** Values of one instance: the plugin's own, and those that the host keeps beside them under `host:` names. */
 export interface InstanceState {
   get(key: string): string | undefined;
-  /** Throws AgentError `generic` when the plugin would hold too much, or the file cannot be written. */
-  set(key: string, value: string): void;
+  /** Throws AgentError `generic` when the plugin would hold too much, or the file cannot be written. `more` is written with it. */
+  set(key: string, value: string, more?: Readonly<Record<string, string>>): void;
   /** Never throws. */
   remove(key: string): void;
   /** Removes what a plugin has written, not what is the host's. A state that is not kept needs no such thing. */
@@ -33,6 +36,8 @@ export interface StateStore {
 
 function readRecord(file: string): Map<string, string> {
   const record = new Map<string, string>();
+  // Most resources have none on most nodes, and an error costs more than a question.
+  if (!existsSync(file)) return record;
   try {
     const parsed: unknown = JSON.parse(readFileSync(file, "utf8"));
     if (typeof parsed === "object" && parsed !== null) {
@@ -42,6 +47,22 @@ function readRecord(file: string): Map<string, string> {
     // No file yet, or not one of ours: the instance remembers nothing, and its monitor finds the truth.
   }
   return record;
+}
+
+const oneAtATime = turns(1);
+const unsynced = new Set<string>();
+
+/** One at a time, because the store needs the same few threads. */
+function syncSoon(path: string): void {
+  if (unsynced.has(path)) return;
+  unsynced.add(path);
+  oneAtATime(async () => {
+    unsynced.delete(path);
+    const handle = await openFile(path);
+    await handle.sync().finally(() => handle.close());
+  }).catch(() => {
+    // It was removed meanwhile. Of a broken disk, the store tells.
+  });
 }
 
 function written(record: Iterable<readonly [string, string]>): string {
@@ -60,9 +81,9 @@ export function ownedState(state: InstanceState, plugin: string): InstanceState 
   };
   return {
     get: (key) => (isForeign() ? undefined : state.get(key)),
-    set(key, value) {
+    set(key, value, more) {
       take();
-      state.set(key, value);
+      state.set(key, value, more);
     },
     remove(key) {
       if (!isForeign()) state.remove(key);
@@ -77,7 +98,7 @@ export function openStateStore(folder: string): StateStore {
 
   const openInstance = (instance: string): InstanceState => {
     const file = fileOf(instance);
-    const record = readRecord(file);
+    let record = readRecord(file);
     const write = (changed: ReadonlyMap<string, string>): void => {
       const text = written(changed);
       const own = [...changed].filter(([key]) => !key.startsWith(HOST_KEYS));
@@ -97,12 +118,14 @@ export function openStateStore(folder: string): StateStore {
           `The state of ${instance} cannot be written (${systemCode(error)}): check ${folder}.`,
         );
       }
+      if (own.length > 0) for (const path of [file, folder]) syncSoon(path);
     };
     return {
       get: (key) => record.get(key),
-      set(key, value) {
-        write(new Map(record).set(key, value));
-        record.set(key, value);
+      set(key, value, more = {}) {
+        const changed = new Map([...record, ...Object.entries(more), [key, value]]);
+        write(changed);
+        record = changed;
       },
       remove(key) {
         if (!record.has(key)) return;

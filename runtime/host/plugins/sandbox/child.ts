@@ -165,6 +165,9 @@ export class GuestChild {
     // The kernel's limit for programs that run before others; behind a wall the signal arrives as a code.
     const ranAway = signal === "SIGXCPU" || code === 128 + constants.signals.SIGXCPU;
     if (ranAway) this.#verdict ??= "computed without any pause, as in an endless loop";
+    // V8 may find that out before the node does.
+    if (this.#stderr.includes("<--- Last few GCs --->"))
+      this.#verdict ??= "ran out of memory: it used more than its memoryLimitMiB";
     const how = signal === null ? `ended with exit code ${code ?? -1}` : `was ended by ${signal}`;
     this.#listener.ended(this.#verdict ?? `${how}${said === "" ? "" : `: ${said}`}`);
   }

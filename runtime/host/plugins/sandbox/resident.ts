@@ -22,6 +22,9 @@ import { GuestFailure, GuestGone, GuestSession } from "./session.ts";
 import { watchGuest } from "./watch-guest.ts";
 import type { CallRequest, LoadAnswer } from "./wire.ts";
 
+/** Made once: an error takes a trace of the stack, and every attempt ends. */
+const ATTEMPT_ENDED = new Error("The process that began this is gone, or has answered.");
+
 /**
  * Functions that only look, or bring about what may be so already: when nobody knows how far one came, it is called again. All others
  * are, when the last process certainly did not begin them.
@@ -355,7 +358,7 @@ async function attempt(session: GuestSession, wanted: CallRequest, context: Host
     return await session.call(request, context.under(own.signal));
   } finally {
     context.signal.removeEventListener("abort", end);
-    own.abort(new Error("The process that began this is gone, or has answered."));
+    own.abort(ATTEMPT_ENDED);
   }
 }
 

@@ -85,6 +85,7 @@ export class AgreedPlugins implements PluginTrust {
   readonly #warned = new Set<string>();
   readonly #known = new KnownVersions();
   readonly #candidates: Candidates;
+  #lockText: string | undefined;
   #config: Element | undefined;
   #resources: Element | undefined;
   #retry: NodeJS.Timeout | undefined;
@@ -102,6 +103,10 @@ export class AgreedPlugins implements PluginTrust {
     if (config === this.#config) return;
     this.#config = config;
     const lock = readPluginLock(cib);
+    // Most changes are of other properties, and what follows reads and writes the disk.
+    const lockText = JSON.stringify(lock);
+    if (lockText === this.#lockText) return;
+    this.#lockText = lockText;
     const keys = new Set<string>();
     for (const locked of lock.plugins) {
       const key = keyOf(locked.kind, locked.name);

@@ -166,7 +166,9 @@ function forgetful(state: InstanceState): InstanceState {
   const written = new Map<string, string | undefined>();
   return {
     get: (key) => (written.has(key) ? written.get(key) : state.get(key)),
-    set: (key, value) => void written.set(key, value),
+    set(key, value, more) {
+      for (const [name, text] of Object.entries({ ...more, [key]: value })) written.set(name, text);
+    },
     remove: (key) => void written.set(key, undefined),
   };
 }

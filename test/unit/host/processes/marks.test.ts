@@ -15,6 +15,7 @@ import {
   nodesWith,
   startMarked,
 } from "../../../../runtime/host/processes/marks.ts";
+import { findService, TOKEN_NAME } from "../../../../runtime/host/processes/service-search.ts";
 
 process.env["SYSTOLE_TEST_NODE"] = `${process.pid}`;
 const node = claimNode();
@@ -61,4 +62,21 @@ test("what a program starts through runuser, which resets all limits, is marked 
   } finally {
     process.kill(service, "SIGKILL");
   }
+});
+
+test("services that are looked for at the same time are told apart, again and again", { skip }, async (t) => {
+  const services = ["a", "b", "c"].map((name) => {
+    const signs = { token: `${name}${process.pid}`, mark: newMark() };
+    const env = name === "c" ? process.env : { ...process.env, [TOKEN_NAME]: signs.token };
+    const child = startMarked(signs.mark, () => spawn("sleep", ["1000"], { env, stdio: "ignore" }));
+    t.after(() => child.kill("SIGKILL"));
+    return { signs, child };
+  });
+  const found = () => Promise.all(services.map(async ({ signs }) => (await findService(signs))?.pid));
+  const [first, second, third] = services.map(({ child }) => child);
+  assert.ok(first && second && third);
+  assert.deepEqual(await found(), [first.pid, second.pid, third.pid]);
+  first.kill("SIGKILL");
+  await once(first, "exit");
+  assert.deepEqual(await found(), [undefined, second.pid, third.pid]);
 });

@@ -1,0 +1,41 @@
+// How many resources a running cluster takes. The status has a history of each resource on each node, and is part of the CIB. If it outgrew what a CIB
+// may hold, results could not be written down any more: so the resources are refused before.
+
+import { childNamed, type Element } from "../kernel/cib/element.ts";
+import { bytesOf, MAX_CIB_BYTES } from "../kernel/cib/size.ts";
+import { propertiesOf } from "./status/options.ts";
+import { parseBoolean } from "./text.ts";
+
+/** The most that was measured: docs/performance.md. */
+const MAX_PRIMITIVES = 10_000;
+/** Of a probe or a start on one node, and of a monitor. */
+const HISTORY_BYTES = 700;
+
+/** Why the cluster cannot take the resources that a change adds; undefined when it can. What is there already may stay. */
+export function overCapacity(next: Element, previous: Element, nodes: number): string | undefined {
+  const configuration = childNamed(next, "configuration");
+  const resources = childNamed(configuration, "resources");
+  const before = childNamed(childNamed(previous, "configuration"), "resources");
+  if (configuration === undefined || resources === before) return undefined;
+  const count = primitivesIn(resources);
+  if (count <= primitivesIn(before)) return undefined;
+  const histories = 1 + (probesEverywhere(next) ? nodes : 1);
+  const eachBytes = bytesOf(configuration) / count + histories * HISTORY_BYTES;
+  const most = Math.min(MAX_PRIMITIVES, Math.floor(MAX_CIB_BYTES / eachBytes));
+  if (count <= most) return undefined;
+  return `This change leads to ${count} resources. A cluster of ${nodes} nodes can run ${most} like these. Put the others into a second cluster.`;
+}
+
+function primitivesIn(parent: Element | undefined): number {
+  return (parent?.children ?? []).reduce(
+    (sum, child) => sum + (child.name === "primitive" ? 1 : primitivesIn(child)),
+    0,
+  );
+}
+
+/** Otherwise only a plan could say how many histories there will be. */
+function probesEverywhere(cib: Element): boolean {
+  if (parseBoolean(propertiesOf(cib).get("enable-startup-probes")) === false) return false;
+  const constraints = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
+  return constraints.every(({ attributes }) => (attributes["resource-discovery"] ?? "always") === "always");
+}

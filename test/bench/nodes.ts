@@ -1,0 +1,86 @@
+// What more nodes cost: views, changes and bytes on the wire. Up to 16 as processes in network namespaces, and the pulses of up to 64 in virtual
+// time. Two links, and the default times.
+
+import { readFileSync } from "node:fs";
+import { setTimeout as wait } from "node:timers/promises";
+import { change } from "../../runtime/cli/demo/operator.ts";
+import { parseXml } from "../../runtime/compat/xml.ts";
+import { createDatagramCodec } from "../../runtime/host/codec-datagram.ts";
+import { SEAL_BYTES } from "../../runtime/host/seal.ts";
+import { configuration, type Field } from "../process/field.ts";
+import { networksMissing } from "../process/networks.ts";
+import { PulseNet } from "../sim/pulse-net.ts";
+import { changesPerSecond } from "./cib.ts";
+import { numbersOption } from "./options.ts";
+import { comeFirst, type Member, withField } from "./with-field.ts";
+
+const SECONDS = 5;
+const TIMES = { detectionTimeoutMs: 1_000, heartbeatIntervalMs: 200 };
+/** Sixteen nodes that share two cores wait for one another longer than a second. */
+const PATIENT = { ...TIMES, detectionTimeoutMs: 5_000, persistTimeoutMs: 30_000 };
+/** Ethernet, IPv4, UDP. */
+const HEADER_BYTES = 42;
+/** A real node numbers its lives by the clock, which takes so many bytes more than a simulated one. */
+const INCARNATION_BYTES = 8;
+
+/** Bytes that all have sent, as their network interfaces count them. */
+function sentBytes(members: readonly Member[]): number {
+  const lines = members.flatMap(({ client }) => readFileSync(`/proc/${client.hello.pid}/net/dev`, "utf8").split("\n"));
+  return lines
+    .filter((line) => line.includes("link"))
+    .reduce((sum, line) => sum + Number(line.trim().split(/[:\s]+/)[9]), 0);
+}
+
+async function measure(field: Field, members: readonly [Member, ...Member[]]): Promise<string> {
+  const [{ client }] = members;
+  const text = configuration(field, { fencing: "", resources: "", options: { "stonith-enabled": "false" } });
+  await change(client, [{ edit: "replace-configuration", element: parseXml(text) }], "fence nobody");
+  const clients = members.map((member) => member.client);
+  await changesPerSecond(clients, SECONDS);
+  const [beganMs, began] = [performance.now(), sentBytes(members)];
+  const rate = await changesPerSecond(clients, SECONDS);
+  const [seconds, between] = [(performance.now() - beganMs) / 1_000, sentBytes(members)];
+  await wait(SECONDS * 1_000);
+  const idle = (sentBytes(members) - between) / SECONDS;
+  const each = ((between - began) / seconds - idle) / rate;
+  const viewMs = await new Promise<number>((resolve, reject) => {
+    let silentMs = Number.NaN;
+    const listening = client.subscribe(0, (push) => {
+      if (push.push !== "event") return;
+      if (push.event.code === "peer-silent") silentMs = push.event.epochMs;
+      if (push.event.kind === "standing") resolve(push.event.epochMs - silentMs);
+    });
+    listening.then(() => field.signal((members.at(-1) ?? members[0]).node, "SIGKILL"), reject);
+  });
+  return `an idle node sends ${(idle / members.length / 1e3).toFixed(0)} kB/s; ${rate.toFixed(0)} changes/s of ${(each / 1e3).toFixed(1)} kB each; able to act ${viewMs} ms after a death was noticed`;
+}
+
+function simulate(nodes: number): string {
+  const net = new PulseNet({ nodes, links: 2, ...TIMES });
+  const codec = createDatagramCodec();
+  net.startAll();
+  net.run(2_100);
+  let bytes = 0;
+  net.filter = (_from, _to, _link, datagram) => {
+    const lives = 1 + (datagram.type === "heartbeat" ? datagram.heard.length : 0);
+    bytes += codec.encode(datagram).length + lives * INCARNATION_BYTES + SEAL_BYTES + HEADER_BYTES;
+    return true;
+  };
+  net.run(1_000);
+  net.filter = () => true;
+  net.crash(nodes);
+  if (!net.runUntil(() => net.agree(net.ids.slice(0, -1)), 5_000)) throw new Error("No view was formed.");
+  const noticed = net.events.find(({ effect }) => effect.type === "note" && effect.code === "peer-silent");
+  const viewMs = net.nowMs - (noticed?.atMs ?? Number.NaN);
+  return `an idle node sends ${(bytes / nodes / 1e3).toFixed(0)} kB/s; a view ${viewMs.toFixed(1)} ms after a death was noticed`;
+}
+
+/** Prints a line for each number of nodes. */
+export async function benchNodes(options: readonly string[]): Promise<void> {
+  for (const nodes of [3, 8, 16, 32, 64]) process.stdout.write(`${nodes} simulated nodes: ${simulate(nodes)}\n`);
+  const lacking = networksMissing();
+  if (lacking !== undefined) throw new Error(lacking);
+  comeFirst();
+  for (const nodes of numbersOption(options, "nodes", [3, 8, 16]))
+    process.stdout.write(`${nodes} nodes: ${await withField({ nodes, networks: true, config: PATIENT }, measure)}\n`);
+}
