@@ -60,12 +60,14 @@ function tellProblems(found: readonly FoundPlugin[], onEvent: PluginHostOptions[
   }
 }
 
-let warming: NodeJS.Timeout | undefined;
+let isWarming = false;
 
 /** Only where a plugin may need it: it takes memory. */
 function warmSoon(log: PluginHostOptions["log"]): void {
+  if (isWarming) return;
+  isWarming = true;
   const fail = (error: unknown): void => log({ level: "error", text: `ctx.fetch is not available: ${String(error)}` });
-  warming ??= setTimeout(() => void warmFetch().catch(fail), WARM_AFTER_MS).unref();
+  setTimeout(() => void warmFetch().catch(fail), WARM_AFTER_MS).unref();
 }
 
 /** What a plugin of this node says of itself; it is started for that. */

@@ -83,7 +83,7 @@ class Conversation {
       const words = `hears ${heard}, is in ${idText(datagram.view)}`;
       if (this.#said.get(from) !== words) this.#say(`${from} ${words}`);
       this.#said.set(from, words);
-    } else if (link === 0 || lost) {
+    } else if (datagram.type !== "hail" && (link === 0 || lost)) {
       this.#say(`${from} -> ${to} ${datagramText(datagram)}${lost ? " (lost)" : ""}`);
     }
     return !lost;

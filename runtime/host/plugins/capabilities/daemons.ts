@@ -273,6 +273,13 @@ function tellLeader(signal: string, { identity, ended }: DaemonState): void {
   );
 }
 
+/** How it ends, as a clause. */
+function endOf(child: ChildProcess): Promise<string> {
+  return new Promise((resolve) => {
+    child.once("exit", (code, by) => resolve(by === null ? `with exit code ${code}` : `by ${by}`));
+  });
+}
+
 /** Opens the daemons of a node. */
 export function openDaemons(surroundings: DaemonSurroundings): Daemons {
   const { states, outputFolder } = surroundings;
@@ -312,10 +319,7 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
         child.once("error", (error) => resolve(startError(program, options.directory ?? "/", error)));
       });
     }
-    const how = new Promise<string>((resolve) => {
-      child.once("exit", (code, by) => resolve(by === null ? `with exit code ${code}` : `by ${by}`));
-    });
-    endings.set(instance, { pid: identity.pid, how });
+    endings.set(instance, { pid: identity.pid, how: endOf(child) });
     guardOutput(instance);
     child.unref();
     return identity;

@@ -91,66 +91,64 @@ export function ownedState(state: InstanceState, plugin: string): InstanceState 
   };
 }
 
+function openInstance(folder: string, instance: string): InstanceState {
+  const file = join(folder, `${encodeURIComponent(instance)}.json`);
+  let record = readRecord(file);
+  const write = (changed: ReadonlyMap<string, string>): void => {
+    const text = written(changed);
+    const own = [...changed].filter(([key]) => !key.startsWith(HOST_KEYS));
+    if (Buffer.byteLength(written(own)) > STATE_LIMIT_BYTES) {
+      throw new AgentError(
+        "generic",
+        `The state of ${instance} would exceed ${STATE_LIMIT_BYTES} bytes; nothing was changed. Keep less in ctx.state.`,
+      );
+    }
+    try {
+      mkdirSync(folder, { recursive: true, mode: 0o700 });
+      writeFileSync(`${file}.new`, text, { mode: 0o600 });
+      renameSync(`${file}.new`, file);
+    } catch (error) {
+      throw new AgentError(
+        "generic",
+        `The state of ${instance} cannot be written (${systemCode(error)}): check ${folder}.`,
+      );
+    }
+    if (own.length > 0) for (const path of [file, folder]) syncSoon(path);
+  };
+  return {
+    get: (key) => record.get(key),
+    set(key, value, more = {}) {
+      const changed = new Map([...record, ...Object.entries(more), [key, value]]);
+      write(changed);
+      record = changed;
+    },
+    remove(key) {
+      if (!record.has(key)) return;
+      const rest = new Map(record);
+      rest.delete(key);
+      record.delete(key);
+      try {
+        if (rest.size === 0) rmSync(file, { force: true });
+        else write(rest);
+      } catch {
+        // A full disk must not make a stop fail. What stays in the file is proven against the world by whoever reads it.
+      }
+    },
+    forgetPlugin() {
+      const rest = new Map([...record].filter(([key]) => key.startsWith(HOST_KEYS)));
+      if (rest.size === record.size) return;
+      write(rest);
+      for (const key of [...record.keys()]) if (!rest.has(key)) record.delete(key);
+    },
+  };
+}
+
 /** Opens the store in a folder, which is made when it is first written to. */
 export function openStateStore(folder: string): StateStore {
   const open = new Map<string, InstanceState>();
-  const fileOf = (instance: string): string => join(folder, `${encodeURIComponent(instance)}.json`);
-
-  const openInstance = (instance: string): InstanceState => {
-    const file = fileOf(instance);
-    let record = readRecord(file);
-    const write = (changed: ReadonlyMap<string, string>): void => {
-      const text = written(changed);
-      const own = [...changed].filter(([key]) => !key.startsWith(HOST_KEYS));
-      if (Buffer.byteLength(written(own)) > STATE_LIMIT_BYTES) {
-        throw new AgentError(
-          "generic",
-          `The state of ${instance} would exceed ${STATE_LIMIT_BYTES} bytes; nothing was changed. Keep less in ctx.state.`,
-        );
-      }
-      try {
-        mkdirSync(folder, { recursive: true, mode: 0o700 });
-        writeFileSync(`${file}.new`, text, { mode: 0o600 });
-        renameSync(`${file}.new`, file);
-      } catch (error) {
-        throw new AgentError(
-          "generic",
-          `The state of ${instance} cannot be written (${systemCode(error)}): check ${folder}.`,
-        );
-      }
-      if (own.length > 0) for (const path of [file, folder]) syncSoon(path);
-    };
-    return {
-      get: (key) => record.get(key),
-      set(key, value, more = {}) {
-        const changed = new Map([...record, ...Object.entries(more), [key, value]]);
-        write(changed);
-        record = changed;
-      },
-      remove(key) {
-        if (!record.has(key)) return;
-        const rest = new Map(record);
-        rest.delete(key);
-        record.delete(key);
-        try {
-          if (rest.size === 0) rmSync(file, { force: true });
-          else write(rest);
-        } catch {
-          // A full disk must not make a stop fail. What stays in the file is proven against the world by whoever reads it.
-        }
-      },
-      forgetPlugin() {
-        const rest = new Map([...record].filter(([key]) => key.startsWith(HOST_KEYS)));
-        if (rest.size === record.size) return;
-        write(rest);
-        for (const key of [...record.keys()]) if (!rest.has(key)) record.delete(key);
-      },
-    };
-  };
-
   return {
     of(instance) {
-      const known = open.get(instance) ?? openInstance(instance);
+      const known = open.get(instance) ?? openInstance(folder, instance);
       open.set(instance, known);
       return known;
     },
