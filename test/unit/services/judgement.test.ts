@@ -127,3 +127,11 @@ test("an arbiter is named in the node's configuration, in the place of two_node 
   assert.throws(() => config({ arbiter: { plugin: "x", parameters: { port: 1 } } }), /quorum\.arbiter/);
   assert.throws(() => config({ device: {} }), /called an arbiter here/);
 });
+
+test("a change with more resources than the cluster can hold is refused", () => {
+  const primitives = Array.from({ length: 10_001 }, (_, at) => `<primitive id="r${at}" class="lsb" type="x"/>`);
+  const resources = `<resources>${primitives.join("")}</resources>`;
+  const next = parseXml(`<cib><configuration><crm_config/><nodes/>${resources}<constraints/></configuration></cib>`);
+  const codes = createJudge(config().quorum)(next, cib()).map(({ code }) => code);
+  assert.deepEqual(codes, ["too-large"]);
+});
