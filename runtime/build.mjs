@@ -1,4 +1,4 @@
-// Builds what ships into dist/: the program, the pulse's worker, the SDK that configured plugins are bundled against, and
+// Builds what ships into dist/: the program, its threads, the SDK that configured plugins are bundled against, and
 // each plugin of the release. Everything is bundled but esbuild itself. Does nothing when no source is newer than the last build.
 
 import {
@@ -136,6 +136,7 @@ if (changed >= built) {
   const programs = {
     systole: join(ROOT, "runtime/cli/main.ts"),
     pulse: join(ROOT, "runtime/host/pulse-worker.ts"),
+    planner: join(ROOT, "runtime/host/planner/worker.ts"),
     "demo-web": join(ROOT, "runtime/cli/demo/web-server.ts"),
   };
   const started = new Date();

@@ -3,7 +3,7 @@
 //   configuration -> log, state directory, key -> store -> node machine (kernel and services) -> pulse (own thread)
 //                 -> plugins -> the host that drives it all -> control API
 
-import { createHash, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { type Access, OWNER } from "./api/access.ts";
 import { Invitations } from "./api/invitations.ts";
@@ -13,8 +13,9 @@ import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { accountOf } from "./host/account.ts";
 import { STORE_FOLDER } from "./host/backup.ts";
 import { bootOfThisMachine } from "./host/boot.ts";
-import { epochMs, nowMs } from "./host/clock.ts";
+import { epochMs } from "./host/clock.ts";
 import type { NodeConfig } from "./host/config.ts";
+import { sha256Hex } from "./host/digests.ts";
 import { Discretion } from "./host/discretion.ts";
 import { EventHistory } from "./host/event-history.ts";
 import { examine } from "./host/examination.ts";
@@ -22,6 +23,8 @@ import { type Log, openLog } from "./host/log.ts";
 import { md5Hex } from "./host/md5.ts";
 import { nativeProblem } from "./host/native.ts";
 import { type NodeEnd, NodeHost } from "./host/node-host.ts";
+import { Planner } from "./host/planner/planner.ts";
+import { timedSchedule } from "./host/planner/plans.ts";
 import { type Audit, openAudit } from "./host/plugins/capabilities/audit.ts";
 import { createPluginHost } from "./host/plugins/host.ts";
 import type { ClusterView } from "./host/plugins/types.ts";
@@ -37,17 +40,12 @@ import { openStore, type StoreInitial } from "./host/store.ts";
 import { findGroups } from "./host/system-names.ts";
 import { localZone } from "./host/time-zone.ts";
 import { refuseBeforeReset } from "./host/watchdog-device.ts";
-import type { Element } from "./kernel/cib/element.ts";
 import { foundingCib } from "./kernel/cib/version.ts";
 import { given } from "./kernel/members.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { createJudge, quorumUnder, wantedVoters } from "./services/judgement.ts";
-import type { DisturbingPlan } from "./services/messages.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
-import { type Disturbance, disturbances } from "./services/scheduler/explain/disturbances.ts";
-import type { Schedule, ScheduleOptions } from "./services/scheduler/result.ts";
-import { schedule } from "./services/scheduler/schedule.ts";
 import { FEATURE_LEVEL, SYSTOLE_VERSION } from "./version.ts";
 
 /** A node that runs in this process. */
@@ -89,7 +87,7 @@ function childEnvironment(): Readonly<Record<string, string>> {
   return domain === undefined ? {} : { [POWER_DOMAIN]: domain };
 }
 
-function createMachine(config: NodeConfig, life: Life, initial: StoreInitial): NodeMachine {
+function createMachine(config: NodeConfig, life: Life, initial: StoreInitial, planner: Planner): NodeMachine {
   return createNode(
     {
       self: config.self.id,
@@ -98,12 +96,13 @@ function createMachine(config: NodeConfig, life: Life, initial: StoreInitial): N
       voters: wantedVoters(config.quorum, config.arbiter && { cluster: config.cluster }),
       kernel: {
         quorum: (cib) => quorumUnder(cib, config.quorum),
-        hash: (text) => createHash("sha256").update(text).digest("hex"),
+        hash: sha256Hex,
         validateConfiguration: createJudge(config.quorum),
         persistTimeoutMs: config.persistTimeoutMs,
         mainSilenceMs: config.mainSilenceMs,
       },
       schedule: timedSchedule,
+      plansAside: (cib) => planner.takes(cib),
       md5Hex,
       cluster: config.cluster,
       random: Math.random,
@@ -126,19 +125,6 @@ function clusterView(machine: NodeMachine): ClusterView {
     instances: (resource) => runningInstances(machine.cib, resource, machine.standing),
     attribute: (node, name) => nodeAttribute(machine.cib, node, name),
   };
-}
-
-/** The coordinator's plans, with the time that they take. */
-function timedSchedule(cib: Element, options: ScheduleOptions): Schedule & { readonly tookMs: number } {
-  const beganMs = nowMs();
-  const plan = schedule(cib, options);
-  return { ...plan, tookMs: nowMs() - beganMs };
-}
-
-/** The reasons of a plan that was made without them. */
-function explainPlan({ cib, epochMs: madeEpochMs }: DisturbingPlan): readonly Disturbance[] {
-  const nowEpochSeconds = Math.floor(madeEpochMs / 1000);
-  return disturbances(schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone, explain: true }));
 }
 
 /**
@@ -248,7 +234,9 @@ async function assemble(
   const store = await openStore(join(stateDirectory, STORE_FOLDER));
   closers.push(() => store.close());
   for (const { code, text } of store.initial.notes) log.write("warn", text, { code });
-  const machine = createMachine(config, life, store.initial);
+  const planner = new Planner((text) => log.write("warn", text, { code: "planner" }));
+  closers.push(() => void planner.rest());
+  const machine = createMachine(config, life, store.initial, planner);
   const tellOfRival = (level: "warn" | "error", text: string) => log.write(level, text, { code: "other-cluster" });
   closers.push(watchRivals(() => machine.cib, tellOfRival));
   const pulse = await startPulse(pulseStart(config, keys.read(), life.incarnation, FEATURE_LEVEL, machine.chain));
@@ -276,7 +264,7 @@ async function assemble(
   });
   closers.push(() => settings.close());
   const host: NodeHost = new NodeHost({
-    ...{ machine, pulse, store, plugins, log, history, explainPlan, nodes, mainSilenceMs, onEnd },
+    ...{ machine, pulse, store, plugins, log, history, planner, nodes, mainSilenceMs, onEnd },
     self: self.id,
     version: SYSTOLE_VERSION,
     examine: (cib) => examine(config, cib),

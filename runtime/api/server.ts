@@ -311,6 +311,11 @@ class Client implements EventListener, CrowdMember {
 
   #send(line: unknown): void {
     if (this.#ended || this.#socket.writableEnded) return;
+    // The answers to a round of changes go out in one write.
+    if (this.#inFlight > 1 && this.#socket.writableCorked === 0) {
+      this.#socket.cork();
+      process.nextTick(() => this.#socket.uncork());
+    }
     this.#socket.write(`${JSON.stringify(line)}\n`);
     if (this.#socket.writableLength > API_LIMITS.replyBacklogBytes) this.end();
   }

@@ -2,11 +2,13 @@
 //
 // What goes to one node at a time is one message, or a bundle: an array of the bytes of several. Either may be packed: a byte string with
 // its bytes, deflated (RFC 1951). Each datagram costs both ends time, and a status shrinks to a tenth of them.
+//
+// A message itself is JSON, which Node.js reads and writes several times as fast as CBOR. It is CBOR for earlier releases, and between hosts, which send bytes.
 
 import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Message } from "../services/messages.ts";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
-import { type Codec, createCodec, type Rejection } from "./codec.ts";
+import { type Codec, createCodec, type Decoded, type Rejection } from "./codec.ts";
 import { type AccountMessage, accountMessageSchemas } from "./schema/account.ts";
 import { type BundleMessage, bundleMessageSchemas } from "./schema/bundle.ts";
 import { type CheckupMessage, checkupMessageSchemas } from "./schema/checkup.ts";
@@ -28,6 +30,9 @@ const BYTE_STRING = 2;
 const PACKED_FROM_BYTES = 1_200;
 /** Nodes of an earlier level cannot unpack. */
 export const LEVEL_OF_PACKING = 3;
+const LEVEL_OF_JSON = 4;
+/** In CBOR, a text of more than 4 GiB would begin so. */
+const JSON_BEGINS = "{".charCodeAt(0);
 
 /** Everything that goes from main thread to main thread. */
 export type WireMessage = Message | HostMessage;
@@ -50,15 +55,19 @@ const hostMessageSchemas = [
   ...settingsMessageSchemas,
 ];
 
+const HOST_TYPES: ReadonlySet<string> = new Set(hostMessageSchemas.map((schema) => schema.properties.type.const));
+
 /** Whether it is for the host, and not for the machine. */
 export function isHostMessage(message: WireMessage): message is HostMessage {
-  return hostMessageSchemas.some((schema) => schema.properties.type.const === message.type);
+  return HOST_TYPES.has(message.type);
 }
 
 /** The codec of messages. */
-export interface MessageCodec extends Codec<WireMessage> {
+export interface MessageCodec extends Pick<Codec<WireMessage>, "decode"> {
+  /** For a node of this feature level. Without one: for any. */
+  encode(message: WireMessage, featureLevel?: number): Uint8Array;
   /** What a message or a bundle holds, in order; what is wrong in it does not touch the rest. Never throws. */
-  decodeAll(bytes: Uint8Array): readonly ReturnType<Codec<WireMessage>["decode"]>[];
+  decodeAll(bytes: Uint8Array): readonly Decoded<WireMessage>[];
 }
 
 /** Bytes <-> messages. Encoding the message of the call before costs nothing: most messages go to several members. */
@@ -67,23 +76,39 @@ export function createMessageCodec(): MessageCodec {
     [...kernelMessageSchemas, ...serviceMessageSchemas, ...hostMessageSchemas],
     BOUNDS,
   );
-  let last: { readonly message: WireMessage; readonly bytes: Uint8Array } | undefined;
+  let last: { readonly message: WireMessage; readonly isJson: boolean; readonly bytes: Uint8Array } | undefined;
+  const decode = (bytes: Uint8Array): Decoded<WireMessage> => {
+    if (bytes[0] !== JSON_BEGINS) return codec.decode(bytes);
+    const parsed = parseJson(bytes);
+    return typeof parsed === "string" ? unusable(parsed) : codec.check(parsed.value);
+  };
   return {
-    decode: codec.decode,
+    decode,
     decodeAll(received) {
       const bytes = (received[0] ?? 0) >> 5 === BYTE_STRING ? unpacked(received) : received;
       if (typeof bytes === "string") return [unusable(bytes)];
-      if ((bytes[0] ?? 0) >> 5 !== ARRAY) return [codec.decode(bytes)];
+      if ((bytes[0] ?? 0) >> 5 !== ARRAY) return [decode(bytes)];
       const decoded = decodeCbor(bytes, BUNDLE_BOUNDS);
       if (typeof decoded === "string") return [unusable(decoded)];
       const parts = Array.isArray(decoded.value) ? decoded.value : [];
-      return parts.map((part: unknown) => (part instanceof Uint8Array ? codec.decode(part) : unusable("not-plain")));
+      return parts.map((part: unknown) => (part instanceof Uint8Array ? decode(part) : unusable("not-plain")));
     },
-    encode(message) {
-      if (last?.message !== message) last = { message, bytes: codec.encode(message) };
+    encode(message, featureLevel = 1) {
+      const isJson = featureLevel >= LEVEL_OF_JSON && !isHostMessage(message);
+      if (last?.message !== message || last.isJson !== isJson)
+        last = { message, isJson, bytes: isJson ? Buffer.from(JSON.stringify(message)) : codec.encode(message) };
       return last.bytes;
     },
   };
+}
+
+function parseJson({ buffer, byteOffset, length }: Uint8Array): { readonly value: unknown } | Rejection["code"] {
+  if (length > BOUNDS.maxBytes) return "too-large";
+  try {
+    return { value: JSON.parse(Buffer.from(buffer, byteOffset, length).toString()) };
+  } catch {
+    return "invalid";
+  }
 }
 
 /** Several messages as one; one stays as it is. */
@@ -112,5 +137,5 @@ function unpacked(bytes: Uint8Array): Uint8Array | Rejection["code"] {
 }
 
 function unusable(code: Rejection["code"]): { readonly rejection: Rejection } {
-  return { rejection: { code, text: `the bytes of a bundle of messages are unusable (${code})` } };
+  return { rejection: { code, text: `its bytes are unusable (${code})` } };
 }

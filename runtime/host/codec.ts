@@ -11,11 +11,16 @@ export interface Rejection {
   readonly text: string;
 }
 
+/** A value, or why there is none. */
+export type Decoded<Value> = { readonly value: Value } | { readonly rejection: Rejection };
+
 /** One way of turning values into bytes and back. */
 export interface Codec<Value> {
   encode(value: Value): Uint8Array;
   /** Never throws. */
-  decode(bytes: Uint8Array): { readonly value: Value } | { readonly rejection: Rejection };
+  decode(bytes: Uint8Array): Decoded<Value>;
+  /** The same for what has come in another form than CBOR. */
+  check(value: unknown): Decoded<Value>;
 }
 
 type Tagged = TSchema & { readonly properties: { readonly type: { readonly const: string } } };
@@ -42,17 +47,20 @@ export function createCodec<Value extends { readonly type: string }>(
     checks.set(type, check);
     return check;
   };
+  const check = (value: unknown): Decoded<Value> => {
+    const type = typeOf(value);
+    const fits = type === undefined ? undefined : checkFor(type);
+    if (fits === undefined) return reject("unknown-type", `it is of a type that is not known here (${type})`);
+    return fits(value) ? { value } : reject("invalid", `it is not a valid "${type}"`);
+  };
   return {
     encode: encodeCbor,
+    check,
     decode(bytes) {
       const decoded = decodeCbor(bytes, bounds);
-      if (typeof decoded === "string") return reject(decoded, `its bytes are unusable (${decoded})`);
-      const { value } = decoded;
-      const type = typeOf(value);
-      const check = type === undefined ? undefined : checkFor(type);
-      if (check === undefined) return reject("unknown-type", `it is of a type that is not known here (${type})`);
-      if (!check(value)) return reject("invalid", `it is not a valid "${type}"`);
-      return { value };
+      return typeof decoded === "string"
+        ? reject(decoded, `its bytes are unusable (${decoded})`)
+        : check(decoded.value);
     },
   };
 }

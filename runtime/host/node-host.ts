@@ -10,7 +10,14 @@ import { isFencingEnabled, propertiesOf } from "../model/status/options.ts";
 import type { ArbiterStatus } from "../services/arbiter/arbiter-watch.ts";
 import { mustReadOn } from "../services/fencer/cutting.ts";
 import type { FenceRecord } from "../services/fencer/fencer.ts";
-import type { ClusterEvent, NodeEffect, RequestOutcome, ServiceRequest } from "../services/messages.ts";
+import type {
+  ClusterEvent,
+  NodeEffect,
+  NodeInput,
+  PlanWish,
+  RequestOutcome,
+  ServiceRequest,
+} from "../services/messages.ts";
 import type { NodeMachine, OperationInFlight } from "../services/node.ts";
 import { NodeDriver } from "../services/node-driver.ts";
 import { epochMs, runClock, SuspendDetector } from "./clock.ts";
@@ -18,14 +25,15 @@ import type { Rejection } from "./codec.ts";
 import { createMessageCodec, isHostMessage } from "./codec-message.ts";
 import { EXIT, errorText, SystoleError, systemCode } from "./errors.ts";
 import type { EventAnswer } from "./event-exchange.ts";
-import type { EventHistory } from "./event-history.ts";
 import { EventLog } from "./event-log.ts";
 import { type ExchangeOptions, HostExchanges } from "./exchanges.ts";
-import type { Log } from "./log.ts";
 import { isThisMachine } from "./machine.ts";
+import { NodeEvents, type NodeEventsParts } from "./node-events.ts";
 import { Outbox, type OutboxOptions } from "./outbox.ts";
 import { rebootNow } from "./panic.ts";
-import { PlanCauses, type PlanExplainer } from "./plan-causes.ts";
+import { PlanCauses } from "./planner/causes.ts";
+import type { Planner } from "./planner/planner.ts";
+import { Readiness } from "./planner/readiness.ts";
 import { resourcesOf, usedPlugins } from "./plugins/catalogue/used.ts";
 import { outcomeOf } from "./plugins/outcome.ts";
 import type { PluginHost } from "./plugins/types.ts";
@@ -44,18 +52,15 @@ import { UnfencingDevices } from "./unfencing-devices.ts";
 import { Waiters } from "./waiters.ts";
 
 /** What a node is made of. */
-export interface NodeParts extends Pick<ExchangeOptions, "account" | "examine"> {
+export interface NodeParts extends NodeEventsParts, Pick<ExchangeOptions, "account" | "examine"> {
   readonly machine: NodeMachine;
   readonly pulse: PulseLink;
   readonly store: Store;
   readonly plugins: PluginHost;
-  readonly log: Log;
-  readonly history: Pick<EventHistory, "add" | "find">;
-  readonly explainPlan: PlanExplainer;
+  readonly planner: Planner;
   readonly version: string;
   readonly settings: Settings;
   readonly self: NodeId;
-  readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly mainSilenceMs: number;
   /** The process is to end now, with this code; everything here has stopped. */
   readonly onEnd: (end: NodeEnd) => void;
@@ -81,6 +86,8 @@ export class NodeHost {
   readonly #powerWatch: PowerWatch;
   readonly #unfencing: UnfencingDevices;
   readonly #causes: PlanCauses;
+  readonly #readiness: Readiness;
+  readonly #told: NodeEvents;
   readonly #watch: PulseWatch;
   readonly #changes = new Waiters<ChangeOutcome>();
   readonly #requests = new Waiters<RequestOutcome>();
@@ -97,7 +104,9 @@ export class NodeHost {
 
   constructor(parts: NodeParts) {
     this.#parts = parts;
-    const { machine, pulse } = parts;
+    const { machine, pulse, planner, self } = parts;
+    const onBug = (error: unknown) => this.bug(error);
+    this.#told = new NodeEvents(parts, this.events);
     const submit: OutboxOptions["submit"] = (messages) => pulse.submit(messages);
     this.#outbox = new Outbox({ codec: this.#codec, submit, timers: realTimers, machine });
     this.exchanges = new HostExchanges({
@@ -108,16 +117,16 @@ export class NodeHost {
       plans: () => this.#causes.latest,
     });
     this.#powerWatch = new PowerWatch({
-      self: this.#nameOf(parts.self),
+      self: this.#told.nameOf(parts.self),
       timers: realTimers,
       isNeeded: () => this.standing?.primary === true && isFencingEnabled(propertiesOf(this.cib)),
       isOn: (name, device) => {
-        const member = this.standing?.view.members.find(({ id }) => this.#nameOf(id) === name);
+        const member = this.standing?.view.members.find(({ id }) => this.#told.nameOf(id) === name);
         return member !== undefined && mustReadOn(this.cib, device, member.id);
       },
       isOwn: isThisMachine,
       read: this.exchanges.readPowers,
-      tell: (event) => this.#event(event),
+      tell: (event) => this.#told.add(event),
     });
     this.#unfencing = new UnfencingDevices({
       plugins: parts.plugins,
@@ -125,11 +134,12 @@ export class NodeHost {
       isMine: () => this.standing?.primary === true && this.standing.coordinator === parts.self,
       change: (request) => this.change(request),
     });
-    this.#causes = new PlanCauses(parts.explainPlan, (event) => this.#event(event));
+    this.#causes = new PlanCauses({ planner, tell: (event) => this.#told.add(event), onBug });
+    this.#readiness = new Readiness({ self, machine, planner, timers: realTimers, onBug });
     this.#driver = new NodeDriver({
       machine,
       perform: (effect) => this.#perform(effect),
-      onBug: (error) => this.bug(error),
+      onBug,
       timers: realTimers,
       clock: runClock,
       mainSilenceMs: parts.mainSilenceMs,
@@ -228,7 +238,7 @@ export class NodeHost {
 
   /** The operator accepts that acknowledged changes may be missing: the cluster may start with the stores that are here. */
   startOverride(who: string): void {
-    this.#note(
+    this.#told.note(
       "start-override",
       `${who} has told this node to start without a majority of intact stores; acknowledged changes may be missing.`,
     );
@@ -270,7 +280,7 @@ export class NodeHost {
 
   /** A plugin has something to say, or a person has done something. */
   tell(event: Omit<ClusterEvent, "epochMs">): void {
-    this.#event({ ...event, epochMs: epochMs() });
+    this.#told.add({ ...event, epochMs: epochMs() });
   }
 
   #perform(effect: NodeEffect): void {
@@ -284,12 +294,15 @@ export class NodeHost {
         this.#persist(effect);
         break;
       case "slot-write":
-        void sendReset(effect, this.#nameOf(this.#parts.self)).then((problem) =>
+        void sendReset(effect, this.#told.nameOf(this.#parts.self)).then((problem) =>
           this.#driver.input({ type: "slot-written", callId: effect.callId, ...given({ problem }) }),
         );
         break;
       case "plugin-call":
         this.#report(outcomeOf(plugins, effect));
+        break;
+      case "plan":
+        this.#report(this.#planned(effect));
         break;
       case "plugin-abort":
         plugins.abort(effect.kind, effect.id, effect.why);
@@ -302,6 +315,7 @@ export class NodeHost {
         break;
       case "cib":
         this.#keepPluginsReady();
+        this.#readiness.changed();
         plugins.trust.lockChanged(effect.cib);
         this.events.changed();
         break;
@@ -310,7 +324,7 @@ export class NodeHost {
         this.events.changed();
         break;
       case "event":
-        this.#event(effect.event);
+        this.#told.add(effect.event);
         break;
       case "disturbing-plan":
         this.#causes.add(effect);
@@ -359,8 +373,12 @@ export class NodeHost {
     );
   }
 
-  /** A plugin host that rejects has a bug: it promised to answer everything. */
-  #report(call: ReturnType<typeof outcomeOf>): void {
+  async #planned({ id, cib, nowEpochSeconds }: PlanWish): Promise<NodeInput> {
+    return { type: "planned", id, plan: await this.#parts.planner.plan(cib, nowEpochSeconds) };
+  }
+
+  /** Who rejects has a bug: plugin host and planner promise to answer everything. */
+  #report(call: Promise<NodeInput>): void {
     call.then(
       (outcome) => this.#driver.input(outcome),
       (error: unknown) => this.bug(error),
@@ -387,10 +405,10 @@ export class NodeHost {
         this.#parts.settings.taught(message.nodes);
         break;
       case "note":
-        this.#note(message.code, message.text, message.node);
+        this.#told.note(message.code, message.text, message.node);
         break;
       case "hung":
-        this.#note(
+        this.#told.note(
           "main-hung",
           `The main thread was blocked for ${Math.round(message.silenceMs)} ms, so this node stopped answering the others.`,
         );
@@ -418,8 +436,8 @@ export class NodeHost {
     const count = (this.#unreadable.get(from) ?? 0) + 1;
     this.#unreadable.set(from, count);
     if (!Number.isInteger(Math.log10(count))) return;
-    const text = `A message of ${this.#nameOf(from)} was dropped: ${rejection.text}; ${count} such so far. It runs a release that is too different, or has a bug.`;
-    this.#note(`message-${rejection.code}`, text, from);
+    const text = `A message of ${this.#told.nameOf(from)} was dropped: ${rejection.text}; ${count} such so far. It runs a release that is too different, or has a bug.`;
+    this.#told.note(`message-${rejection.code}`, text, from);
   }
 
   #gap(gapMs: number): void {
@@ -439,32 +457,6 @@ export class NodeHost {
       return;
     }
     this.#driver.turn(epochMs());
-  }
-
-  #note(code: string, text: string, node?: NodeId): void {
-    const name = node === undefined ? {} : { node: this.#nameOf(node) };
-    const severity = ORDINARY_NOTES.has(code) ? "info" : "warning";
-    this.#event({ epochMs: epochMs(), kind: "note", code, text, severity, ...name });
-  }
-
-  #event(told: ClusterEvent): void {
-    const event = told.kind === "note" ? { ...told, text: this.#withNames(told.text) } : told;
-    const level = event.severity === "warning" ? "warn" : event.severity;
-    const { kind, code, node: about, resource, durationMs } = event;
-    this.#parts.log.write(level, event.text, { kind, code, about, resource, durationMs });
-    this.events.add(event);
-    this.#parts.history.add(event);
-  }
-
-  /** The kernel knows nodes by their numbers, people by their names. */
-  #withNames(text: string): string {
-    return text.replace(/\b[Nn]ode (\d+)\b/g, (words, id) => {
-      return this.#parts.nodes.find((node) => `${node.id}` === id)?.name ?? words;
-    });
-  }
-
-  #nameOf(id: NodeId): string {
-    return this.#parts.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
   }
 
   /** Something that cannot be is so: the process ends, and the peers fence this node. */
@@ -488,12 +480,10 @@ export class NodeHost {
     this.#watch.stop();
     this.#powerWatch.stop();
     this.#causes.stop();
+    this.#readiness.stop();
     this.#parts.onEnd(end);
   }
 }
 
 /** The pulse itself stops waiting for an echo of its farewell long before. */
 const FAREWELL_TIMEOUT_MS = 5_000;
-
-/** Notes of the pulse on what happens in every healthy cluster. */
-const ORDINARY_NOTES: ReadonlySet<string> = new Set(["peer-heard", "peer-left", "peer-restarted", "replayed", "woke"]);

@@ -47,7 +47,7 @@ export class Outbox {
       this.#isDue = true;
       timers.soon(() => this.flush());
     }
-    const bytes = this.#options.codec.encode(message);
+    const bytes = this.#options.codec.encode(message, this.#levelOf(to));
     const others = this.#waiting.get(to);
     if (others === undefined) this.#waiting.set(to, [bytes]);
     else others.push(bytes);
@@ -80,10 +80,13 @@ export class Outbox {
     this.#options.submit(messages);
   }
 
+  #levelOf(node: NodeId): number {
+    return this.#options.machine.standing?.view.members.find(({ id }) => id === node)?.featureLevel ?? 1;
+  }
+
   #wrap(to: NodeId, parts: readonly Uint8Array[]): Uint8Array {
     const bytes = bundle(parts);
-    const member = this.#options.machine.standing?.view.members.find(({ id }) => id === to);
-    if (member === undefined || member.featureLevel < LEVEL_OF_PACKING) return bytes;
+    if (this.#levelOf(to) < LEVEL_OF_PACKING) return bytes;
     const short = this.#packed.get(bytes) ?? packed(bytes);
     this.#packed.set(bytes, short);
     return short;

@@ -1,12 +1,12 @@
 // The main thread's end of the pulse: starts the worker, carries messages, and tells it regularly that the main thread turns.
 
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import type { ChainPosition, Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { WatchdogOrder } from "../kernel/watchdog/terms.ts";
 import type { NodeList } from "./config-schema.ts";
 import { isErrorCode, SystoleError } from "./errors.ts";
-import { startThread } from "./precedence.ts";
 import type { FromPulse, PulseSettings, PulseStart, ToPulse, TransportReport } from "./pulse-protocol.ts";
+import { startWorker } from "./threads.ts";
 
 /** A transport that has not opened by then hangs; it may be slow where the node does not come before ordinary work. */
 const OPEN_TIMEOUT_MS = 60_000;
@@ -66,7 +66,7 @@ export interface PulseLink {
  * @throws SystoleError when the transport cannot be opened (`port-used`, `other-cluster`, `address-missing`, …).
  */
 export async function startPulse(start: PulseStart): Promise<PulseLink> {
-  const worker = startThread(() => createWorker(start));
+  const worker = startWorker("pulse", { workerData: start, resourceLimits: WORKER_MEMORY });
   const link = new Link(worker);
   try {
     await link.opened();
@@ -75,16 +75,6 @@ export async function startPulse(start: PulseStart): Promise<PulseLink> {
     throw error;
   }
   return link;
-}
-
-/** From source, Node 20 cannot start a worker in TypeScript, so tsx is registered in it first; what is built is plain. */
-function createWorker(start: PulseStart): Worker {
-  const options = { workerData: start, resourceLimits: WORKER_MEMORY, execArgv: [], name: "pulse" };
-  if (!import.meta.url.endsWith(".ts")) return new Worker(new URL("./pulse.mjs", import.meta.url), options);
-  const file = new URL("./pulse-worker.ts", import.meta.url).href;
-  const register = import.meta.resolve("tsx/esm/api");
-  const code = `import(${JSON.stringify(register)}).then(({ register }) => { register(); return import(${JSON.stringify(file)}); });`;
-  return new Worker(code, { ...options, eval: true });
 }
 
 /** The `threadId` of a worker that has ended. */

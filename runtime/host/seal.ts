@@ -203,7 +203,7 @@ function unsealWith(bytes: Buffer, key: Buffer): Uint8Array | undefined {
 
 /** 96 bits: zeroes and the counter. The key belongs to one session, so no nonce is ever used twice with it. */
 function nonceOf(header: Buffer): Buffer {
-  const nonce = Buffer.alloc(12);
+  const nonce = Buffer.allocUnsafe(12).fill(0);
   header.copy(nonce, 4, 36, 44);
   return nonce;
 }

@@ -26,7 +26,6 @@
 import { assert, unreachable } from "./assert.ts";
 import { type Carried, noteFenced } from "./cib/carried.ts";
 import { Clients, fitRequest } from "./cib/clients.ts";
-import { readableElement } from "./cib/content.ts";
 import { createDigest } from "./cib/digest.ts";
 import { EarlyMessages } from "./cib/early.ts";
 import type { Element } from "./cib/element.ts";
@@ -170,7 +169,7 @@ class NodeKernel implements Kernel {
     this.#effects = [];
     this.#take(input);
     this.#handleOwn();
-    this.#replication?.flush();
+    this.#replication?.flush(nowMs);
     this.#handleOwn();
     if (!this.#stopped) {
       const write = this.#log.flush(nowMs);
@@ -217,7 +216,7 @@ class NodeKernel implements Kernel {
         this.#reconsider();
         break;
       case "node-state":
-        this.#carried.nodeState = readableElement(input.element);
+        this.#carried.nodeState = input.element;
         break;
       case "wall-clock":
         this.#wallClock = { epochMs: input.epochMs, atMs: this.#nowMs };
@@ -340,13 +339,13 @@ class NodeKernel implements Kernel {
     const fromCoordinator = from === this.#coordinator;
     const replication = this.#replication;
     if (message.type === "append") {
-      if (fromCoordinator) replication?.append(message, this.#nowMs);
+      if (fromCoordinator) replication?.append(message);
     } else if (message.type === "commit") {
       if (fromCoordinator) replication?.commit(message.sequence);
     } else if (message.type === "stored") {
       if (leads) replication?.stored(from, message.sequence);
     } else if (message.type === "change") {
-      if (leads) replication?.change(from, message.request, this.#nowMs, this.#epochMs());
+      if (leads) replication?.change(from, message.request, this.#epochMs());
     } else if (message.type === "change-answer") {
       if (fromCoordinator) this.#answered(message.requestId, message.outcome);
     } else if (message.type === "fenced") {

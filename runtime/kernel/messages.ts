@@ -188,7 +188,11 @@ export type KernelMessage =
       readonly startOverride: boolean;
       /** This node's own <node_state> as its services know it (the refresh after a merge); absent when nothing ran yet. */
       readonly nodeState?: Element;
+      /** `nodeState` is without its children: they add nothing to the status with that digest. Since feature level 4. */
+      readonly brief?: true;
     }
+  /** The coordinator goes on with another status, so a brief state is not enough. */
+  | { readonly type: "state-wanted"; readonly view: ViewId }
   /** Asks for the log after `after`, for the status section, or both. */
   | { readonly type: "fetch"; readonly view: ViewId; readonly after?: LogPosition; readonly status: boolean }
   | { readonly type: "fetched"; readonly view: ViewId; readonly log?: LogDifference; readonly status?: Element }
@@ -220,6 +224,8 @@ export type KernelMessage =
       readonly sequence: number;
       readonly entry: LogEntry;
       readonly committed: number;
+      /** Another entry follows at once, and goes to the disk with this one. Since feature level 4. */
+      readonly more?: true;
       readonly digest?: string;
     }
   /** Every durable entry up to this sequence is on the sender's disk. */

@@ -10,6 +10,8 @@ import { parseBoolean } from "./text.ts";
 const MAX_PRIMITIVES = 10_000;
 /** Of a probe or a start on one node, and of a monitor. */
 const HISTORY_BYTES = 700;
+/** Resources times nodes. */
+const LARGE_FROM = 1_200;
 
 /** Why the cluster cannot take the resources that a change adds; undefined when it can. What is there already may stay. */
 export function overCapacity(next: Element, previous: Element, nodes: number): string | undefined {
@@ -24,6 +26,13 @@ export function overCapacity(next: Element, previous: Element, nodes: number): s
   const most = Math.min(MAX_PRIMITIVES, Math.floor(MAX_CIB_BYTES / eachBytes));
   if (count <= most) return undefined;
   return `This change leads to ${count} resources. A cluster of ${nodes} nodes can run ${most} like these. Put the others into a second cluster.`;
+}
+
+/** Whether a plan takes so long that other work should not wait for it. */
+export function isLarge(cib: Element): boolean {
+  const configuration = childNamed(cib, "configuration");
+  const nodes = childNamed(configuration, "nodes")?.children.length ?? 0;
+  return primitivesIn(childNamed(configuration, "resources")) * nodes >= LARGE_FROM;
 }
 
 function primitivesIn(parent: Element | undefined): number {

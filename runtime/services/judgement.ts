@@ -29,23 +29,12 @@ export const EXPECTED_VOTES = "systole-expected-votes";
 /** What a node's own configuration says of votes. Whether there is a fence device, and which votes are committed, is in the CIB. */
 export type VoteSettings = Omit<QuorumConfig, "fencing" | "arbiter">;
 
-/** Each change is judged by several options of the document before it and of the one after it. */
-const knownOptions = new WeakMap<Element, ReadonlyMap<string, string>>();
-
-function optionsOf(cib: Element): ReadonlyMap<string, string> {
-  const section = childNamed(childNamed(cib, "configuration"), "crm_config");
-  if (section === undefined) return propertiesOf(cib);
-  const known = knownOptions.get(section) ?? propertiesOf(cib);
-  knownOptions.set(section, known);
-  return known;
-}
-
 /**
  * How votes are counted under this CIB: by the node's configuration, with the expected votes and the arbiter that the CIB has committed, and
  * with fencing when the CIB has a device and uses it.
  */
 export function quorumUnder(cib: Element, settings: VoteSettings): QuorumConfig {
-  const committed = optionsOf(cib).get(EXPECTED_VOTES);
+  const committed = propertiesOf(cib).get(EXPECTED_VOTES);
   // What is no number was refused when it came; one that came with an old store counts as not set.
   const expected = committed !== undefined && /^\d{1,5}$/.test(committed) ? { expectedVotes: Number(committed) } : {};
   const arbiter = given({ arbiter: committedArbiter(cib) });
@@ -132,14 +121,14 @@ function refusedArbiter(next: Element, previous: Element, settings: VoteSettings
 
 /** What is wrong with the expected votes that a CIB wants to commit. */
 function impossibleVotes(cib: Element, settings: VoteSettings): string | undefined {
-  const wanted = optionsOf(cib).get(EXPECTED_VOTES);
+  const wanted = propertiesOf(cib).get(EXPECTED_VOTES);
   if (wanted === undefined) return undefined;
   if (!/^\d{1,5}$/.test(wanted)) return `${EXPECTED_VOTES} is "${wanted}". Use a whole number of at least 1.`;
   return refuseImpossible(quorumUnder(cib, settings));
 }
 
 function hasFencing(cib: Element): boolean {
-  if (parseBoolean(optionsOf(cib).get("stonith-enabled")) === false) return false;
+  if (parseBoolean(propertiesOf(cib).get("stonith-enabled")) === false) return false;
   if (watchdogUse(cib) !== undefined) return true;
   const resources = childNamed(childNamed(cib, "configuration"), "resources");
   return resources !== undefined && hasDevice(resources);

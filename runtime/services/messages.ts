@@ -8,6 +8,7 @@ import type { ChangeOutcome, ChangeRequest, KernelMessage, Standing, StoreRecord
 import type { SlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/terms.ts";
 import type { DeviceCall, DeviceOutcome, PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "./calls.ts";
 import type { FenceRecord } from "./fencer/fence.ts";
+import type { Schedule } from "./scheduler/result.ts";
 
 /** An operation that the coordinator wants run on a node. */
 export interface Operation {
@@ -138,8 +139,30 @@ export interface ClusterEvent {
 /** Everything that goes between the main threads of two nodes. */
 export type Message = KernelMessage | ServiceMessage;
 
+/** What the coordinator needs of the scheduler's answer. */
+export interface Plan extends Pick<Schedule, "graph" | "problems"> {
+  /** How long it took, where that is measured: plans are not to take all the time there is. */
+  readonly tookMs?: number;
+}
+
+/** Another thread is to make a plan. */
+export interface PlanWish {
+  readonly type: "plan";
+  readonly id: number;
+  readonly cib: Element;
+  readonly nowEpochSeconds: number;
+}
+
+/** Its answer. Without a plan: it could not. */
+export interface Planned {
+  readonly type: "planned";
+  readonly id: number;
+  readonly plan: Plan | undefined;
+}
+
 export type NodeInput =
   | Tick
+  | Planned
   | { readonly type: "view"; readonly view: View; readonly detectedAfterMs: Readonly<Record<string, number>> }
   | { readonly type: "message"; readonly from: NodeId; readonly incarnation: Incarnation; readonly message: Message }
   | { readonly type: "persisted"; readonly id: number }
@@ -188,6 +211,7 @@ export type NodeEffect =
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "standing"; readonly standing: Standing }
   | { readonly type: "event"; readonly event: ClusterEvent }
+  | PlanWish
   | DisturbingPlan
   /** Reboot the machine at once: the others count it as off. */
   | { readonly type: "panic"; readonly text: string }

@@ -1,5 +1,6 @@
 // What a node and its parts are made from.
 
+import type { Element } from "../kernel/cib/element.ts";
 import type { KernelConfig } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { Plantable } from "../kernel/planted-fault.ts";
@@ -15,6 +16,8 @@ export interface NodeMachineConfig extends Plantable {
   readonly kernel: Omit<KernelConfig, "self" | "mergeNodeState">;
   /** The scheduler (runtime/services/scheduler/schedule.ts). */
   readonly schedule: Scheduler;
+  /** Whether plans of this CIB are asked for by the effect `plan` instead. Absent: never. */
+  readonly plansAside?: (cib: Element) => boolean;
   readonly voters?: WantedVoters;
   readonly md5Hex: (text: string) => string;
   /** The cluster's name, for alerts. */

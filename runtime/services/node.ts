@@ -230,6 +230,9 @@ class ClusterNode implements NodeMachine {
       case "plugin-outcome":
         this.#pluginOutcome(input);
         break;
+      case "planned":
+        this.#parts.hand({ part: "controller", input });
+        break;
       case "watched":
         this.#parts.hand({ part: "fencer", input });
         break;

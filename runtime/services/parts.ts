@@ -118,6 +118,7 @@ export class Parts {
       nodes,
       ...given({ voters: config.voters }),
       schedule,
+      plansAside: config.plansAside,
       md5Hex,
       digest,
       runId,
@@ -322,6 +323,7 @@ export class Parts {
         this.#around.answer(effect.to, effect.requestId, effect.outcome);
         break;
       case "event":
+      case "plan":
       case "disturbing-plan":
         this.#around.emit(effect);
         break;

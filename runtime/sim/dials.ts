@@ -33,4 +33,8 @@ export interface LifeDials {
   readonly fragmentBytes: number;
   /** Between the two threads of a node. */
   readonly threadDelayMs: number;
+  /** Plans are made in a thread of their own, and take so long in the mean. Absent: they take no time. */
+  readonly planAsideMs?: number;
+  /** What the first nodes say that they can do. The others have the level of this release. */
+  readonly featureLevels?: readonly number[];
 }

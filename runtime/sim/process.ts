@@ -13,16 +13,20 @@ import { createPulse, type PulseEffect, type PulseInput } from "../kernel/pulse.
 import { RunClock } from "../kernel/run-clock.ts";
 import type { WatchdogOrder } from "../kernel/watchdog/terms.ts";
 import type { AgentCall, AlertCall, PluginCall, PluginCalls } from "../services/calls.ts";
-import type { Message, NodeEffect, NodeInput } from "../services/messages.ts";
+import type { Message, NodeEffect, NodeInput, PlanWish } from "../services/messages.ts";
 import { NodeDriver } from "../services/node-driver.ts";
+import { schedule } from "../services/scheduler/schedule.ts";
+import { FEATURE_LEVEL } from "../version.ts";
+import { md5Hex } from "./hashes.ts";
 import type { LifeFacts } from "./observations.ts";
 import { baseName, type Home, type Surroundings } from "./surroundings.ts";
 import { Thread } from "./thread.ts";
 import { timersOf } from "./timers.ts";
 
-const FEATURE_LEVEL = 2;
 /** Of an exception's stack, so many lines are reported. */
 const STACK_LINES = 5;
+/** How often the planner's thread has no plan. */
+const FAILED_PLANS = 0.02;
 
 /** Thrown through a step when the process ends in the middle of its effects. */
 class Ended extends Error {}
@@ -61,7 +65,7 @@ export class Process implements LifeFacts {
       machine: createPulse({
         self: computer.id,
         incarnation,
-        featureLevel: FEATURE_LEVEL,
+        featureLevel: dials.featureLevels?.[computer.id - 1] ?? FEATURE_LEVEL,
         peers: world.nodes.filter((node) => node.id !== computer.id).map((node) => node.id),
         links: dials.network.links,
         heartbeatIntervalMs: dials.heartbeatIntervalMs,
@@ -282,6 +286,9 @@ export class Process implements LifeFacts {
       case "event":
         world.note(this.#computer.name, `${effect.event.kind} ${effect.event.code}: ${effect.event.text}`);
         return;
+      case "plan":
+        this.#plan(effect);
+        return;
       case "disturbing-plan":
         return;
       case "leave":
@@ -296,6 +303,13 @@ export class Process implements LifeFacts {
         if (!this.#leaving) this.#computer.processEnds(false, effect.text);
         return;
     }
+  }
+
+  #plan({ id, cib, nowEpochSeconds }: PlanWish): void {
+    const { random } = this.#computer;
+    const tookMs = random.exponential(this.#world.dials.planAsideMs ?? 0);
+    const plan = random.chance(FAILED_PLANS) ? undefined : { ...schedule(cib, { nowEpochSeconds, md5Hex }), tookMs };
+    this.#world.queue.after(tookMs, () => this.input({ type: "planned", id, plan }));
   }
 
   /** Once a second, as in production. */

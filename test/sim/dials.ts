@@ -131,6 +131,13 @@ export function fewestOfMajority({ nodes, arbiter, votesIntervalMs, rings }: Dia
   return (arbiter === undefined ? Math.floor(nodes / 2) + 1 : Math.ceil(nodes / 2)) - one;
 }
 
+function drawProcesses(random: Random): Pick<Dials, "planAsideMs" | "featureLevels"> {
+  return {
+    ...(random.chance(0.4) ? { planAsideMs: random.between(1, 300) } : {}),
+    ...(random.chance(0.2) ? { featureLevels: [random.pick([2, 3]), random.pick([2, 3])] } : {}),
+  };
+}
+
 /** Draws a world. `nodes` fixes its size. */
 export function drawDials(random: Random, nodes: number | undefined): Dials {
   const weights: Record<string, number> = {};
@@ -187,6 +194,7 @@ export function drawDials(random: Random, nodes: number | undefined): Dials {
     ...(views.chance(0.1) ? { rings: drawRings(views) } : {}),
     ...(services.chance(0.3) ? { alerts: drawAlerts(services) } : {}),
     gatherMonitors: services.chance(0.5),
+    ...drawProcesses(random.fork("processes")),
     heartbeatIntervalMs: 200,
     detectionTimeoutMs: 1000,
     mainSilenceMs: 3000,

@@ -6,6 +6,7 @@ import { createMessageCodec, isHostMessage } from "../../runtime/host/codec-mess
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
 import type { Message } from "../../runtime/services/messages.ts";
 import type { Post } from "../../runtime/sim/mailbag.ts";
+import { FEATURE_LEVEL } from "../../runtime/version.ts";
 
 /** Both codecs. Throws where production would drop and count: in a simulation nobody sends rubbish. */
 export class Wire implements Post {
@@ -23,7 +24,7 @@ export class Wire implements Post {
   }
 
   wrap(message: Message): Uint8Array {
-    return this.#messages.encode(message);
+    return this.#messages.encode(message, FEATURE_LEVEL);
   }
 
   unwrap(bytes: Uint8Array): Message {

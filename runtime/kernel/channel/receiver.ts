@@ -18,7 +18,7 @@ const MAX_EARLY_MESSAGES = 1024;
 const MAX_EARLY_BYTES = 16 * 1024 * 1024;
 
 /** An acknowledgement that nothing hurries waits this long, or for so many pieces. */
-const ACKNOWLEDGE_DELAY_MS = 2;
+const ACKNOWLEDGE_DELAY_MS = 8;
 const ACKNOWLEDGE_EVERY = 8;
 
 /** Receives one stream. */

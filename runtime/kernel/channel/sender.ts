@@ -28,7 +28,8 @@ const STALL_REPEATS = 5;
 const STALL_GRACE_MS = 1_000;
 
 const FIRST_TIMEOUT_MS = 50;
-const MIN_TIMEOUT_MS = 10;
+/** Well above the time for which a receiver keeps an acknowledgement back. */
+const MIN_TIMEOUT_MS = 20;
 const MAX_TIMEOUT_MS = 500;
 /** A piece is lost when one this much later has arrived. */
 const REORDER_FRAGMENTS = 3;

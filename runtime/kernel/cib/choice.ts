@@ -50,6 +50,13 @@ export function holderOfNewestStatus(coordinator: NodeId, states: States): NodeI
   return newest;
 }
 
+/** Members that have left out their history, although the view does not go on with the status that has it. */
+export function tooBrief(coordinator: NodeId, states: States): NodeId[] {
+  const digest = states.get(holderOfNewestStatus(coordinator, states))?.statusDigest;
+  const isKnown = (state: State) => state.statusDigest === digest && cameAlong(coordinator, states, state);
+  return byNode(states).flatMap(([id, state]) => (state.brief === true && !isKnown(state) ? [id] : []));
+}
+
 function cameAlong(coordinator: NodeId, states: States, state: State): boolean {
   const view = states.get(coordinator)?.lastView;
   const other = state.lastView;
@@ -73,7 +80,7 @@ export function mergedStatus(
   const children = [...status.children];
   for (const [, state] of byNode(states)) {
     const own = state.nodeState;
-    if (own === undefined) continue;
+    if (own === undefined || state.brief === true) continue;
     const at = children.findIndex((child) => child.attributes["id"] === own.attributes["id"]);
     const recorded = children[at];
     if (recorded === undefined) {

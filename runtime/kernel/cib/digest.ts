@@ -36,3 +36,11 @@ export function createDigest(hash: (text: string) => string): (element: Element)
   };
   return digestOf;
 }
+
+/** The elements of a tree whose digest is not remembered, each after its children. */
+export function* undigested(hash: (text: string) => string, root: Element): Generator<Element> {
+  const known = tableOf(hash);
+  if (known.has(root)) return;
+  for (const child of root.children) if (!known.has(child)) yield* undigested(hash, child);
+  yield root;
+}

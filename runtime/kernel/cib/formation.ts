@@ -17,13 +17,17 @@ import { findMisfits, misfitElsewhereText, misfitText } from "../quorum/names.ts
 import type { QuorumNode, QuorumVerdict } from "../quorum/terms.ts";
 import { noteFenced } from "./carried.ts";
 import { judgeStates, NOTHING, type State, sharingShown } from "./choice.ts";
-import type { Element } from "./element.ts";
+import { readableElement } from "./content.ts";
+import { childNamed, type Element, withChildren } from "./element.ts";
 import { differenceFor, extendLog, type LogState, type LogWork, livesOf } from "./log.ts";
 import { withNodeList, withoutNodeList } from "./node-list.ts";
-import { mismatch, type Offer, Offering, type OfferingParts, toAll } from "./offering.ts";
+import { mismatch, type Offer, Offering, type OfferingParts } from "./offering.ts";
 import { composeCib, statusOf, versionOf } from "./version.ts";
 
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
+
+/** Earlier ones cannot read a brief state. */
+const LEVEL_OF_BRIEF_STATES = 4;
 
 /** What formation needs. */
 export interface FormationParts extends OfferingParts {
@@ -59,7 +63,8 @@ export class Formation {
   /** What the members' configuration files say of the nodes. */
   readonly #lists = new Map<NodeId, readonly Pick<QuorumNode, "id" | "name">[]>();
   #listsCompared = false;
-  #stateSent = false;
+  /** All that this node has to say of itself, once it has spoken. */
+  #own: State | undefined;
   /** The coordinator's. */
   readonly #offering: Offering | undefined;
   #accepted: Accepted | undefined;
@@ -78,11 +83,10 @@ export class Formation {
 
   /** Tells the others where this node stands, as soon as no write is under way: only then is that certain. */
   start(): void {
-    const { log, carried, view, digestOf, quorum } = this.#parts;
-    if (this.#stateSent || log.busy) return;
-    this.#stateSent = true;
+    const { log, carried, view, digestOf, quorum, coordinator } = this.#parts;
+    if (this.#own !== undefined || log.busy) return;
     const own = carried.nodeState;
-    toAll(this.#parts, {
+    const state: State = {
       type: "state",
       view: view.id,
       position: log.position,
@@ -93,6 +97,26 @@ export class Formation {
       fenced: carried.fenced,
       startOverride: carried.startOverride,
       ...(own === undefined ? {} : { nodeState: withNodeList(own, quorum(log.document).nodes) }),
+    };
+    this.#own = state;
+    // Histories are by far the longest part of a state. Only the coordinator reads them, and in a quiet cluster it has them.
+    const short = { ...state, ...given({ nodeState: state.nodeState && withChildren(state.nodeState, []) }) };
+    const forCoordinator: State = this.#mayBeBrief() ? { ...short, brief: true } : state;
+    for (const { id } of view.members) this.#tellState(id, id === coordinator ? forCoordinator : short);
+  }
+
+  #mayBeBrief(): boolean {
+    const { carried, view, self, mergeNodeState } = this.#parts;
+    const recorded = childNamed(statusOf(carried.shown), "node_state", `${self}`);
+    if (recorded === undefined || carried.nodeState === undefined) return false;
+    if (view.members.some(({ featureLevel }) => featureLevel < LEVEL_OF_BRIEF_STATES)) return false;
+    return mergeNodeState(recorded, carried.nodeState) === recorded;
+  }
+
+  #tellState(to: NodeId, state: State): void {
+    this.#parts.outlet.send(to, {
+      ...state,
+      ...given({ nodeState: state.nodeState && readableElement(state.nodeState) }),
     });
   }
 
@@ -104,6 +128,7 @@ export class Formation {
     else if (message.type === "synced") this.#offering?.synced(from, message.primaryNumber);
     else if (message.type === "adopted") this.#offering?.adopted(from, message.primaryNumber);
     else if (from !== this.#parts.coordinator) return;
+    else if (message.type === "state-wanted" && this.#own !== undefined) this.#tellState(from, this.#own);
     else if (message.type === "catch-up") this.#catchUp(message);
     else if (message.type === "adopt") this.#adopt(message.primaryNumber);
     else if (message.type === "established") this.#established(message.primaryNumber);
@@ -281,7 +306,7 @@ export class Formation {
   /** The disk has confirmed something: tells what follows from it. */
   persisted(): void {
     const { log } = this.#parts;
-    if (!this.#stateSent) this.start();
+    this.start();
     const primaryNumber = this.#accepted?.offer.primaryNumber;
     if (primaryNumber === undefined) return;
     const promised = primaryNumber === 0 || log.position.promisedPrimary === primaryNumber;

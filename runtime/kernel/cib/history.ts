@@ -17,6 +17,9 @@ export const HISTORY_CHANGE_CHARACTERS = 2_000_000;
 /** So many go at once, so that forgetting is rare. */
 const FORGOTTEN_AT_ONCE = 50;
 
+/** The kernel and the store each keep a history of the same entries. */
+const lines = new WeakMap<LogEntry, PastChange>();
+
 /** The history with one more change. `before` and `after` are the durable documents around the entry. */
 export function withChange(
   history: readonly PastChange[],
@@ -24,7 +27,8 @@ export function withChange(
   before: Element,
   after: Element,
 ): readonly PastChange[] {
-  const change = pastChange(entry, before, after);
+  const change = lines.get(entry) ?? pastChange(entry, before, after);
+  lines.set(entry, change);
   const next = [...history, change];
   let characters = charactersOf(history) + change.characters;
   let forgotten = 0;

@@ -19,6 +19,7 @@ import type {
 import type { Element } from "./element.ts";
 import { withChange } from "./history.ts";
 import { applyPatchset } from "./patchset.ts";
+import { remember } from "./recent.ts";
 import { durableDocument } from "./version.ts";
 
 /** How many requests are remembered, so that one asked again is not carried out again. Part of the replicated state. */
@@ -50,15 +51,6 @@ export interface LogWork {
 /** Better means: has everything that was ever acknowledged, if any of the two has. Positive when `a` is better. */
 export function compareLogs(a: LogPosition, b: LogPosition): number {
   return a.adoptedPrimary - b.adoptedPrimary || a.index - b.index;
-}
-
-/** Adds what an entry completes, forgetting the oldest beyond the bound. */
-function remember(recent: Map<string, CibVersion>, id: string, version: CibVersion): void {
-  recent.delete(id);
-  recent.set(id, version);
-  if (recent.size <= RECENT_REQUESTS) return;
-  const oldest = recent.keys().next();
-  if (!oldest.done) recent.delete(oldest.value);
 }
 
 /** Everything of a log, for a node that has nothing in common with it. */
@@ -109,7 +101,7 @@ export function extendLog(
     history = withChange(history, entry, document, patched.cib);
     document = patched.cib;
     index = entry.index;
-    remember(recent, entry.requestId, entry.patchset.target);
+    remember(recent, entry.requestId, entry.patchset.target, RECENT_REQUESTS);
     work.push({ record: { record: "entry", entry }, after: document });
   }
   const last = difference.entries[difference.entries.length - 1];
@@ -212,7 +204,7 @@ export class DurableLog implements LogState {
     this.position = { ...this.position, primaryNumber: entry.primaryNumber, index: entry.index, adoptedPrimary };
     this.entries.push(entry);
     this.#weight += weightOf(entry);
-    remember(this.recent, entry.requestId, entry.patchset.target);
+    remember(this.recent, entry.requestId, entry.patchset.target, RECENT_REQUESTS);
     this.#forget();
   }
 

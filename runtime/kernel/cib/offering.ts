@@ -19,6 +19,7 @@ import {
   type States,
   sharingShown,
   statusForAll,
+  tooBrief,
   whatIsKnown,
 } from "./choice.ts";
 import type { Element } from "./element.ts";
@@ -59,6 +60,7 @@ export class Offering {
   #offered: { readonly primaryNumber: number; readonly synced: Set<NodeId>; readonly adopted: Set<NodeId> } | undefined;
   /** Everything is put together, and the arbiter may answer any moment. */
   #waiting = false;
+  #statesAsked = false;
 
   /** @param states what the members say of themselves, as it comes. */
   constructor(parts: OfferingParts, states: States) {
@@ -76,6 +78,10 @@ export class Offering {
   begin(): void {
     const { view, self, log, carried, outlet } = this.#parts;
     if (this.#fetching !== undefined) return;
+    const lacking = tooBrief(self, this.#states);
+    if (!this.#statesAsked) for (const id of lacking) outlet.send(id, { type: "state-wanted", view: view.id });
+    this.#statesAsked = true;
+    if (lacking.length > 0) return;
     const own = faultPlanted(this.#parts, "coordinators-log-wins");
     const best = own ? self : holderOfBestLog(self, this.#states);
     const newest = holderOfNewestStatus(self, this.#states);
@@ -245,7 +251,7 @@ export class Offering {
 }
 
 /** To every member of the view, this node among them. */
-export function toAll({ view, outlet }: Pick<OfferingParts, "view" | "outlet">, message: KernelMessage): void {
+function toAll({ view, outlet }: Pick<OfferingParts, "view" | "outlet">, message: KernelMessage): void {
   for (const member of view.members) outlet.send(member.id, message);
 }
 

@@ -25,8 +25,10 @@ import { readableWords } from "./content.ts";
 import { diffElements } from "./diff.ts";
 import { applyEdits, isStatusEdit } from "./edits.ts";
 import { childNamed, type Element, withAttributes } from "./element.ts";
-import type { DurableLog } from "./log.ts";
+import type { DurableLog, LogWork } from "./log.ts";
 import { applyPatchset, durablePart, isDurableChange, stampPatchset } from "./patchset.ts";
+import { remember } from "./recent.ts";
+import { type Append, Rounds } from "./rounds.ts";
 import { bytesOf, bytesOfChanges, MAX_CIB_BYTES, MEASURED_EVERY_BYTES } from "./size.ts";
 import { durableDocument, formatLastWritten, formatVersion, statusOf, versionOf, withVersion } from "./version.ts";
 
@@ -73,7 +75,6 @@ interface PendingEntry {
   readonly entry: LogEntry;
   /** The whole CIB after the entry. */
   readonly tree: Element;
-  readonly sinceMs: number;
 }
 
 interface WaitingAnswer {
@@ -99,7 +100,10 @@ export class Replication {
   #storedTold = 0;
   /** Something of the view is missing here, so nothing after it counts; the next view brings all of it. */
   #behind = false;
+  /** Of a round that is not whole yet. */
+  readonly #unwritten: LogWork[] = [];
   // The coordinator's.
+  readonly #rounds: Rounds;
   readonly #storedBy = new Map<NodeId, number>();
   readonly #openIds = new Map<string, PendingEntry>();
   #waiting: WaitingAnswer[] = [];
@@ -113,6 +117,7 @@ export class Replication {
     start: { readonly tree: Element; readonly index: number; readonly shown: Element },
   ) {
     this.#parts = parts;
+    this.#rounds = new Rounds(parts.view.members);
     this.#head = start.tree;
     this.#index = start.index;
     this.committed = start.shown;
@@ -151,7 +156,7 @@ export class Replication {
   // --- the coordinator: a change comes in -------------------------------------------------------------------------------
 
   /** A change that a member's client asks for. Only the coordinator is asked. */
-  change(from: NodeId, request: ChangeRequest, nowMs: number, epochMs: number): void {
+  change(from: NodeId, request: ChangeRequest, epochMs: number): void {
     if (this.#knownRequest(from, request)) return;
     const previous = this.#head;
     const judged = this.#judge(previous, request);
@@ -178,7 +183,7 @@ export class Replication {
       patchset: stampPatchset(previous, next, changes),
       durable,
     };
-    this.#order(from, entry, nowMs);
+    this.#order(from, entry);
   }
 
   /** The configuration's next version, with the stamps that Pacemaker puts on it. */
@@ -265,26 +270,15 @@ export class Replication {
     return false;
   }
 
-  #order(from: NodeId, entry: LogEntry, nowMs: number): void {
-    const { view, self, digestOf, outlet } = this.#parts;
-    const pending = this.#accept(this.#sequence + 1, entry, nowMs);
+  #order(from: NodeId, entry: LogEntry): void {
+    const { view, digestOf } = this.#parts;
+    const pending = this.#accept(this.#sequence + 1, entry);
     if (pending === undefined) return;
     this.#openIds.set(entry.requestId, pending);
     this.#answerAt(pending.sequence, from, entry.requestId, entry.patchset.target);
     this.#commitWhatIsStored();
     const digest = pending.sequence % DIGEST_EVERY_ENTRIES === 0 ? digestOf(durableDocument(pending.tree)) : undefined;
-    const message: KernelMessage = {
-      type: "append",
-      view: view.id,
-      sequence: pending.sequence,
-      entry,
-      committed: this.committedSequence,
-      ...given({ digest }),
-    };
-    for (const member of view.members) {
-      if (member.id !== self) outlet.send(member.id, message);
-    }
-    this.#commitTold = this.committedSequence;
+    this.#rounds.add({ type: "append", view: view.id, sequence: pending.sequence, entry, ...given({ digest }) });
   }
 
   #answer(to: NodeId, requestId: string, told: ChangeOutcome): void {
@@ -299,7 +293,7 @@ export class Replication {
   // --- every member: entries come in, are stored, are committed --------------------------------------------------------
 
   /** An entry from the coordinator. */
-  append(message: Extract<KernelMessage, { type: "append" }>, nowMs: number): void {
+  append(message: Append): void {
     const { digestOf } = this.#parts;
     if (this.#behind) return;
     if (message.sequence !== this.#sequence + 1) {
@@ -308,13 +302,18 @@ export class Replication {
       );
       return;
     }
-    const pending = this.#accept(message.sequence, message.entry, nowMs);
+    const pending = this.#accept(message.sequence, message.entry);
     if (pending === undefined) return;
     if (message.digest !== undefined && message.digest !== digestOf(durableDocument(pending.tree))) {
       this.#fallBehind("The configuration here differs from the coordinator's.");
       return;
     }
+    if (message.more !== true) this.#write();
     this.commit(message.committed);
+  }
+
+  #write(): void {
+    for (const work of this.#unwritten.splice(0)) this.#parts.log.enqueue(work);
   }
 
   #fallBehind(text: string): void {
@@ -322,21 +321,20 @@ export class Replication {
     this.#parts.outlet.fallBehind(text);
   }
 
-  #accept(sequence: number, entry: LogEntry, nowMs: number): PendingEntry | undefined {
-    const { log } = this.#parts;
+  #accept(sequence: number, entry: LogEntry): PendingEntry | undefined {
     const patched = applyPatchset(this.#head, entry.patchset);
     if (!patched.ok) {
       this.#fallBehind(`A change does not fit the configuration here. ${patched.reason}`);
       return undefined;
     }
-    const pending = { sequence, entry, tree: patched.cib, sinceMs: nowMs };
+    const pending = { sequence, entry, tree: patched.cib };
     this.#sequence = sequence;
     this.#head = patched.cib;
     this.#pending.push(pending);
     if (entry.durable) {
       this.#index = entry.index;
       const stripped = { ...entry, patchset: durablePart(entry.patchset) };
-      log.enqueue({ record: { record: "entry", entry: stripped }, after: durableDocument(patched.cib) });
+      this.#unwritten.push({ record: { record: "entry", entry: stripped }, after: durableDocument(patched.cib) });
       if (faultPlanted(this.#parts, "ack-before-persist")) this.#tellStored(sequence);
     }
     return pending;
@@ -397,25 +395,22 @@ export class Replication {
     this.#show(last.tree);
   }
 
-  #rememberStatus(entry: LogEntry): void {
-    const { recentStatus } = this.#parts;
-    recentStatus.set(entry.requestId, entry.patchset.target);
-    const oldest = recentStatus.keys().next();
-    if (recentStatus.size > RECENT_STATUS_REQUESTS && !oldest.done) recentStatus.delete(oldest.value);
+  #rememberStatus({ requestId, patchset }: LogEntry): void {
+    remember(this.#parts.recentStatus, requestId, patchset.target, RECENT_STATUS_REQUESTS);
   }
 
   // --- the end of a step -------------------------------------------------------------------------------------------------
 
-  /** Tells the members of new commits, then the clients: who hears "done" can see it. */
-  flush(): void {
-    const { view, self, outlet } = this.#parts;
-    if (this.#commitTold < this.committedSequence && self === this.#parts.coordinator) {
-      this.#commitTold = this.committedSequence;
-      for (const member of view.members) {
-        if (member.id !== self)
-          outlet.send(member.id, { type: "commit", view: view.id, sequence: this.committedSequence });
-      }
-    }
+  /** Tells the members of new entries and commits, then the clients: who hears "done" can see it. */
+  flush(nowMs: number): void {
+    const { view, self, outlet, coordinator } = this.#parts;
+    if (self !== coordinator) return;
+    const sequence = this.committedSequence;
+    const news: KernelMessage[] = [...this.#rounds.next(sequence, nowMs)];
+    if (news.length > 0) this.#write();
+    else if (this.#commitTold < sequence) news.push({ type: "commit", view: view.id, sequence });
+    this.#commitTold = sequence;
+    for (const message of news) for (const { id } of view.members) if (id !== self) outlet.send(id, message);
     if (this.#waiting.length === 0) return;
     const ready = this.#waiting.filter((waiting) => waiting.sequence <= this.committedSequence);
     if (ready.length === 0) return;
@@ -428,7 +423,7 @@ export class Replication {
     const [first] = this.#pending;
     if (first === undefined || this.#parts.self !== this.#parts.coordinator || first.sequence <= this.#stallTold)
       return undefined;
-    return first.sinceMs + this.#parts.patienceMs;
+    return this.#rounds.beganMs + this.#parts.patienceMs;
   }
 
   /**
@@ -442,7 +437,7 @@ export class Replication {
     this.#stallTold = first.sequence;
     const late = this.#parts.view.members.filter((member) => (this.#storedBy.get(member.id) ?? 0) < first.sequence);
     const text =
-      `A change has waited ${Math.round(nowMs - first.sinceMs)} ms until node ${late.map((member) => member.id).join(", ")} has stored it. ` +
+      `A change has waited ${Math.round(nowMs - this.#rounds.beganMs)} ms until node ${late.map((member) => member.id).join(", ")} has stored it. ` +
       `Changes are acknowledged when all members have stored them, so the view is formed anew without it. Look at its log and its disk.`;
     this.#parts.outlet.emit({ type: "note", code: "commit-stalled", text, ...(late[0] ? { node: late[0].id } : {}) });
     for (const { id } of late) if (id !== this.#parts.self) this.#parts.outlet.emit({ type: "shun", node: id });

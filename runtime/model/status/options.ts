@@ -17,10 +17,17 @@ export function pairsOf(owner: Element | undefined, set: string): Map<string, st
   return values;
 }
 
+/** Many parts of a node ask for them after each change. */
+const knownProperties = new WeakMap<Element, ReadonlyMap<string, string>>();
+
 /** Cluster properties; the names of Pacemaker 3 count as those of before. */
-export function propertiesOf(cib: Element): Map<string, string> {
-  const values = pairsOf(childNamed(childNamed(cib, "configuration"), "crm_config"), "cluster_property_set");
-  for (const [name, value] of [...values]) {
+export function propertiesOf(cib: Element): ReadonlyMap<string, string> {
+  const section = childNamed(childNamed(cib, "configuration"), "crm_config");
+  const known = section && knownProperties.get(section);
+  if (known !== undefined) return known;
+  const values = pairsOf(section, "cluster_property_set");
+  if (section !== undefined) knownProperties.set(section, values);
+  for (const [name, value] of values) {
     if (name.startsWith("fencing-")) values.set(name.replace("fencing-", "stonith-"), value);
   }
   return values;

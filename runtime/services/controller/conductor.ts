@@ -120,7 +120,6 @@ export class Conductor {
   /** Starts everything that may start now, as far as it is wanted. */
   advance(desk: Desk, isWanted: Wanted = () => true): void {
     const { walk } = this;
-    this.#rollCall.expire(desk.nowMs);
     if (walk === undefined) return;
     if (this.#rollCall.isOver) this.#finishOld(desk);
     this.#held = this.flights.setsOfOthers(walk.number, this.#related);
@@ -482,6 +481,7 @@ export class Conductor {
 
   /** An operation without a result in its time and more counts as one that timed out. */
   dropLate(desk: Desk): void {
+    this.#rollCall.expire(desk.nowMs);
     for (const flight of this.flights.dropLate(desk.nowMs)) {
       // As young as what stands in the history, so that it is written, and older than whatever is reported still.
       const callId = lastCallId(desk.writer.working, `${flight.node}`, flight.operation.resource.id);

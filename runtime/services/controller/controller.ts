@@ -14,7 +14,6 @@ import { nodeState } from "../attributes/edits.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import type { RequestOutcome, ServiceRequest } from "../messages.ts";
-import type { Synapse, TransitionGraph } from "../transition.ts";
 import { Conductor } from "./conductor.ts";
 import { cutOffBefore, notRebootedWords } from "./cut-off.ts";
 import { type ControllerConfig, type ControllerEffect, type Desk, nodeName } from "./effects.ts";
@@ -22,31 +21,28 @@ import { Fences, lastLife } from "./fences.ts";
 import { activeResources } from "./history.ts";
 import type { ControllerInput } from "./inputs.ts";
 import { Lives } from "./lives.ts";
-import { progressOf, type TransitionStatus } from "./moves.ts";
+import type { TransitionStatus } from "./moves.ts";
 import { NewPlugins } from "./new-plugins.ts";
-import { INCARNATION, isLeaving, missingNodes, nodeStateUpdate, stayEdits } from "./node-states.ts";
-import { isProbe } from "./operations.ts";
+import { INCARNATION, isLeaving, missingNodes, nodeStateUpdate } from "./node-states.ts";
 import { type ControllerOptions, controllerOptions } from "./options.ts";
-import { PlanPace } from "./plan-pace.ts";
+import type { Report } from "./plan-aside.ts";
+import { Planning } from "./planning.ts";
 import { cleanUp } from "./requests.ts";
-import { forgetOldPlaces, startWhenAllAreBack } from "./standstill.ts";
+import { startWhenAllAreBack } from "./standstill.ts";
 import { MANY_RESULTS, StatusWriter } from "./status-writer.ts";
 import { keepVoters } from "./voters.ts";
 import { leftWords, placeWords } from "./words.ts";
 
 export type { ControllerConfig, ControllerEffect } from "./effects.ts";
 
-/** Plans made in one step; more are left to the next, so that a plan that fails at once cannot hold the node up. */
-export const MAX_PLANS_PER_STEP = 8;
-/** How soon the next plan is made after that. */
-export const PLAN_AGAIN_MS = 100;
-/** With so many operations under way, a surprising result waits for others. So it does when plans take this long. */
-const MANY_FLIGHTS = 8;
-const LONG_PLAN_MS = 100;
-/** Plans in a row that followed from nothing but the end of the one before; then it is a fault, and a change from outside is awaited. */
-export const MAX_FOLLOW_UP_PLANS = 20;
-/** The soonest a recheck asked for by the scheduler happens. */
-export const MIN_RECHECK_MS = 1000;
+/** Inputs after which a plan that is being made is stale. Whether a new CIB matters shows later. */
+const INTERRUPTING: ReadonlySet<string> = new Set<ControllerInput["type"]>([
+  "standing",
+  "fence-outcome",
+  "fence-dropped",
+  "still-alive",
+  "request",
+]);
 
 /** The coordinator's decisions. */
 export class Controller implements Machine<ControllerInput, ControllerEffect> {
@@ -58,19 +54,12 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   /** Present while this node is the coordinator, across views. */
   #writer: StatusWriter | undefined;
   #tenure = 0;
-  readonly #pace = new PlanPace();
-  #planTookMs = 0;
-  #planCount = 0;
-  #followUps = 0;
-  #recheckAtMs: number | undefined;
-  #planAgainMs: number | undefined;
+  readonly #planning: Planning;
   /** When this life of the node met its first view. */
   #startedMs: number | undefined;
-  #waitsForNodes = false;
   readonly #lives = new Lives();
   readonly #fences: Fences;
   readonly #newPlugins = new NewPlugins();
-  #toldProblems = new Set<string>();
   #epochOffsetMs = 0;
   #nowMs = 0;
   #effects: ControllerEffect[] = [];
@@ -80,12 +69,18 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#cib = cib;
     this.#options = controllerOptions(cib);
     this.#fences = new Fences(config, this.#lives, (effect) => this.#effects.push(effect));
+    this.#planning = new Planning({
+      conductor: this.#conductor,
+      fences: this.#fences,
+      options: () => this.#options,
+      startupUntilMs: () => this.#startupUntilMs,
+      hear: (report) => this.#withDesk((desk) => this.#hear(report, desk)),
+    });
   }
 
   /** The plan that is being carried out. */
   get transition(): TransitionStatus | undefined {
-    const { walk } = this.#conductor;
-    return walk === undefined ? undefined : progressOf(walk);
+    return this.#planning.transition;
   }
 
   /** Many results are still to come. */
@@ -109,16 +104,16 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   deadlineMs(): number | undefined {
     if (!this.#isActing()) return undefined;
-    const planAt = this.#pace.reason === undefined ? undefined : (this.#planAgainMs ?? this.#startupUntilMs);
-    return earliest(this.#conductor.deadlineMs(this.#nowMs), this.#recheckAtMs, planAt, this.#writer?.deadlineMs);
+    return earliest(this.#planning.deadlineMs(this.#nowMs), this.#writer?.deadlineMs);
   }
 
   step(input: ControllerInput, nowMs: number): ControllerEffect[] {
     this.#effects = [];
     this.#nowMs = nowMs;
+    if (INTERRUPTING.has(input.type)) this.#planning.interrupt();
     switch (input.type) {
       case "tick":
-        this.#recheck();
+        this.#planning.tick(nowMs);
         break;
       case "wall-clock":
         this.#epochOffsetMs = input.epochMs - nowMs;
@@ -133,13 +128,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         this.#answered(input.requestId, input.outcome);
         break;
       case "operation-result":
-        this.#withDesk((desk) =>
-          this.#conductor.result(input.result, { ...desk, replan: (reason) => this.#surprised(reason) }),
-        );
-        break;
       case "operations-under-way":
-        if (input.viewNumber === this.#standing?.view.id.number)
-          this.#withDesk((desk) => this.#conductor.heard(input.node, input.operations, desk));
+        this.#planning.report(input);
+        break;
+      case "planned":
+        this.#planning.planned(input.id, input.plan, this.#desk());
         break;
       case "fence-outcome":
         this.#fenceEnded(input.record, input.ok, input.life);
@@ -147,11 +140,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       case "fence-dropped":
         this.#fences.dropped(input.target);
         this.#conductor.fenceDropped(input.target);
-        this.#replan(`${input.target} is here again`);
+        this.#planning.atOnce(`${input.target} is here again`);
         break;
       case "still-alive":
         this.#fences.stillAlive(input.node, input.incarnation);
-        this.#replan(`${nodeName(this.#config, input.node)} is not off`);
+        this.#planning.atOnce(`${nodeName(this.#config, input.node)} is not off`);
         break;
       case "request":
         this.#request(input.from, input.request);
@@ -166,10 +159,16 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   }
 
   #withDesk(act: (desk: Desk) => void): void {
+    const desk = this.#desk();
+    if (desk !== undefined) act(desk);
+  }
+
+  /** Undefined unless this node is the coordinator of an established view. */
+  #desk(): Desk | undefined {
     const writer = this.#writer;
     const standing = this.#standing;
-    if (writer === undefined || standing?.established !== true) return;
-    act({
+    if (writer === undefined || standing?.established !== true) return undefined;
+    return {
       config: this.#config,
       writer,
       nowMs: this.#nowMs,
@@ -182,20 +181,18 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
           event: { epochMs: Math.round(this.#nowMs + this.#epochOffsetMs), ...event },
         }),
       lifeOf: (id) => this.#lifeOf(id),
-      replan: (reason) => this.#replan(reason),
-    });
+      replan: (reason) => this.#planning.atOnce(reason),
+    };
   }
 
-  #replan(reason: string): void {
-    this.#pace.atOnce(reason);
-    this.#followUps = 0;
-  }
-
-  #surprised(reason: string): void {
-    const isFlood = this.#conductor.flights.size >= (this.#pace.gathers ? 1 : MANY_FLIGHTS);
-    if (isFlood || this.#planTookMs >= LONG_PLAN_MS) this.#pace.afterResult(reason, this.#nowMs);
-    else this.#pace.atOnce(reason);
-    this.#followUps = 0;
+  #hear(report: Report, desk: Desk): void {
+    if (report.type === "operation-result")
+      this.#conductor.result(report.result, {
+        ...desk,
+        replan: (reason) => this.#planning.surprised(reason, this.#nowMs),
+      });
+    else if (report.viewNumber === this.#standing?.view.id.number)
+      this.#conductor.heard(report.node, report.operations, desk);
   }
 
   #lifeOf(id: NodeId): Incarnation | undefined {
@@ -228,22 +225,20 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     if (this.#writer === undefined) this.#takeOver(this.#cib);
     else if (!sameView) this.#writer.viewChanged(this.#cib);
     if (!sameView) this.#conductor.viewChanged(standing.view.members, this.#nowMs);
-    this.#replan(sameView ? "the quorum has changed" : "the view has changed");
+    this.#planning.atOnce(sameView ? "the quorum has changed" : "the view has changed");
   }
 
   #takeOver(cib: Element): void {
     this.#tenure += 1;
     const who = `coordinator ${nodeName(this.#config, this.#config.self)}`;
     this.#writer = new StatusWriter(`${this.#config.runId}:status-${this.#tenure}`, who, cib);
-    this.#waitsForNodes = false;
   }
 
   #stepDown(): void {
     if (this.#writer === undefined) return;
     this.#writer = undefined;
     this.#conductor.clear();
-    this.#pace.clear();
-    this.#recheckAtMs = undefined;
+    this.#planning.clear();
     this.#fences.giveUpRequests();
   }
 
@@ -259,8 +254,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const difference = this.#writer?.committed(cib);
     if (difference === undefined) return;
     const place = placeWords(difference, (id) => nodeName(this.#config, Number(id)));
-    this.#pace.afterChange(`${place} has changed`, this.#nowMs);
-    this.#followUps = 0;
+    this.#planning.afterChange(`${place} has changed`, this.#nowMs);
   }
 
   #answered(requestId: string, outcome: ChangeOutcome): void {
@@ -268,15 +262,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     if (written?.written !== "mine" || written.warning === undefined) return;
     const { warning } = written;
     this.#withDesk((desk) => desk.tell({ kind: "disk", code: "status-lost", text: warning, severity: "error" }));
-    this.#replan("a part of the status could not be written");
-    // The next plan may want to write the same.
-    this.#pace.pausesUntilMs = this.#nowMs + MIN_RECHECK_MS;
-  }
-
-  #recheck(): void {
-    if (this.#recheckAtMs === undefined || this.#recheckAtMs > this.#nowMs) return;
-    this.#recheckAtMs = undefined;
-    this.#replan("a regular check was due");
+    this.#planning.later("a part of the status could not be written", this.#nowMs);
   }
 
   // --- fencing and requests ---------------------------------------------------------------------------------------------------
@@ -338,20 +324,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#newPlugins.welcome(desk);
       this.#fences.spareNewcomers(desk.lifeOf);
       this.#conductor.dropLost(desk);
-      this.#conductor.dropLate(desk);
-      this.#planAgainMs = undefined;
-      for (let plans = 0; plans < MAX_PLANS_PER_STEP; plans++) {
-        if (this.#pace.pausesUntilMs !== undefined && (!isTick || this.#pace.pausesUntilMs > this.#nowMs)) {
-          this.#planAgainMs = this.#pace.pausesUntilMs;
-          if (this.#pace.gathers) this.#conductor.advance(desk, isProbe);
-          return;
-        }
-        if (this.#pace.reason !== undefined) this.#plan(this.#pace.reason, desk);
-        this.#conductor.advance(desk);
-        if (this.#conductor.isOver) this.#finish(desk);
-        if (this.#pace.reason === undefined || this.#waitsForNodes) break;
-      }
-      if (this.#pace.reason !== undefined && !this.#waitsForNodes) this.#planAgainMs = this.#nowMs + PLAN_AGAIN_MS;
+      this.#planning.advance(desk, isTick);
     });
     this.#fences.noteTargets(this.#effects, (id) => this.#lastLifeOf(id));
     const request = this.#isActing() ? this.#writer?.flush(this.#nowMs, this.#conductor.flights.size) : undefined;
@@ -377,7 +350,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       const edits = believed ? update.edits.filter((edit) => edit.edit !== "delete") : update.edits;
       if (edits.length === 0) continue;
       desk.writer.write(edits);
-      this.#replan(`${node.name} is ${became ?? "different"}`);
+      this.#planning.atOnce(`${node.name} is ${became ?? "different"}`);
       if (became !== undefined) this.#tellNode(node.name, node.id, became, standing, desk);
     }
   }
@@ -409,86 +382,4 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   get #startupUntilMs(): number {
     return (this.#startedMs ?? this.#nowMs) + this.#options.deadtimeMs;
   }
-
-  /** Nodes that were never seen may run something: they get some time to appear before anything is decided about them. */
-  #missesUnseenNodes(cib: Element): boolean {
-    if (this.#nowMs >= this.#startupUntilMs) return false;
-    return this.#config.nodes.some(
-      (node) => this.#lifeOf(node.id) === undefined && nodeState(cib, `${node.id}`) === undefined,
-    );
-  }
-
-  #plan(reason: string, desk: Desk): void {
-    const cib = desk.writer.working;
-    this.#waitsForNodes = this.#missesUnseenNodes(cib);
-    if (this.#waitsForNodes) return;
-    this.#planCount += 1;
-    const schedule = this.#config.schedule(cib, {
-      nowEpochSeconds: Math.floor(desk.epochMs / 1000),
-      md5Hex: this.#config.md5Hex,
-      timeZoneOffsetMinutes: this.#config.timeZoneOffsetMinutes,
-    });
-    this.#planTookMs = schedule.tookMs ?? 0;
-    this.#pace.made(this.#nowMs, this.#planTookMs);
-    const graph = withoutDone(schedule.graph, cib);
-    this.#fences.timeoutMs = graph.stonithTimeoutMs;
-    desk.writer.write(stayEdits(graph, cib, this.#config.nodes));
-    this.#conductor.begin(graph, this.#planCount, reason, desk);
-    this.#planRecheck(graph.recheckAtEpochSeconds);
-    this.#tellProblems(schedule.problems, desk);
-    if (graph.synapses.length === 0) forgetOldPlaces(desk);
-    else {
-      const text = `transition ${this.#planCount}: ${graph.synapses.length} actions, because ${reason}`;
-      desk.tell({ kind: "transition", code: "begins", text, severity: "info" });
-    }
-    if (disturbs(graph)) desk.emit({ type: "disturbing-plan", cib, epochMs: Math.round(desk.epochMs) });
-  }
-
-  #planRecheck(atEpochSeconds: number | undefined): void {
-    const { recheckIntervalMs } = this.#options;
-    const regular = recheckIntervalMs > 0 ? this.#nowMs + recheckIntervalMs : undefined;
-    const asked = atEpochSeconds === undefined ? undefined : atEpochSeconds * 1000 - this.#epochOffsetMs;
-    this.#recheckAtMs = earliest(
-      regular,
-      asked === undefined ? undefined : Math.max(asked, this.#nowMs + MIN_RECHECK_MS),
-    );
-  }
-
-  #tellProblems(problems: readonly { severity: "error" | "warning"; code: string; text: string }[], desk: Desk): void {
-    const now = new Set(problems.map((problem) => problem.text));
-    for (const problem of problems) {
-      if (this.#toldProblems.has(problem.text)) continue;
-      desk.tell({ kind: "note", code: problem.code, text: problem.text, severity: problem.severity });
-    }
-    this.#toldProblems = now;
-  }
-
-  /** The plan is carried out as far as it goes. One look more shows whether that was all. */
-  #finish(desk: Desk): void {
-    const { walk } = this.#conductor;
-    if (walk === undefined || this.#pace.reason !== undefined) return;
-    this.#conductor.walk = undefined;
-    if (walk.size === 0) return;
-    if (this.#followUps >= MAX_FOLLOW_UP_PLANS) {
-      const text = `${MAX_FOLLOW_UP_PLANS} plans in a row have led to another one; waiting for a change. This is a fault of Systole: please report it with the CIB`;
-      desk.tell({ kind: "transition", code: "restless", text, severity: "error" });
-      return;
-    }
-    this.#followUps += 1;
-    this.#pace.reason = `transition ${walk.number} is done`;
-  }
 }
-
-/** A node that was let go stays in the plan until it is gone; when that is all, there is nothing to do. */
-function withoutDone(graph: TransitionGraph, cib: Element): TransitionGraph {
-  const isDone = ({ action }: Synapse) =>
-    action.kind === "pseudo" || (action.operation === "do_shutdown" && isLeaving(nodeState(cib, action.nodeId ?? "")));
-  return graph.synapses.every(isDone) ? { ...graph, synapses: [] } : graph;
-}
-
-/** Whether anything that runs is stopped. */
-function disturbs(graph: TransitionGraph): boolean {
-  return graph.synapses.some(({ action }) => DISTURBING.has(action.operation));
-}
-
-const DISTURBING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to", "stonith"]);

@@ -7,19 +7,13 @@ import type { Plantable } from "../../kernel/planted-fault.ts";
 import type { ZoneOffset } from "../../model/iso8601.ts";
 import type { OperationDigest } from "../executor/history.ts";
 import type { FenceOrder, FenceRecord } from "../fencer/fence.ts";
-import type { ClusterEvent, DisturbingPlan, RequestOutcome, ServiceMessage } from "../messages.ts";
+import type { ClusterEvent, DisturbingPlan, Plan, PlanWish, RequestOutcome, ServiceMessage } from "../messages.ts";
 import type { Schedule, ScheduleOptions } from "../scheduler/result.ts";
 import type { ConfiguredNode } from "./node-states.ts";
 import type { StatusWriter } from "./status-writer.ts";
 
 /** The scheduler, as its caller provides it. */
-export type Scheduler = (
-  cib: Element,
-  options: ScheduleOptions,
-) => Schedule & {
-  /** How long it took, where that is measured: plans are not to take all the time there is. */
-  readonly tookMs?: number;
-};
+export type Scheduler = (cib: Element, options: ScheduleOptions) => Schedule & Plan;
 
 /** Whose votes are to count, by the configuration of this node; absent: that is nobody's business here. */
 export interface WantedVoters {
@@ -35,6 +29,7 @@ export interface ControllerConfig extends Plantable {
   readonly nodes: readonly ConfiguredNode[];
   readonly voters?: WantedVoters;
   readonly schedule: Scheduler;
+  readonly plansAside?: ((cib: Element) => boolean) | undefined;
   readonly md5Hex: (text: string) => string;
   readonly digest: OperationDigest;
   readonly runId: string;
@@ -58,6 +53,7 @@ export type ControllerEffect =
       readonly outcome: RequestOutcome;
     }
   | { readonly type: "event"; readonly event: ClusterEvent }
+  | PlanWish
   | DisturbingPlan;
 
 /** What the parts of the controller have in common during one step. */

@@ -54,6 +54,16 @@ export class PlanPace {
   /** A plan was begun at that time. */
   made(nowMs: number, tookMs: number): void {
     this.clear();
+    this.#count(nowMs, tookMs);
+  }
+
+  /** The same for one that was stale. The next one is still wanted. */
+  inVain(nowMs: number, tookMs: number): void {
+    this.#count(nowMs, tookMs);
+    if (this.reason !== undefined) this.afterChange(this.reason, this.pausesUntilMs ?? nowMs);
+  }
+
+  #count(nowMs: number, tookMs: number): void {
     this.#plannedUpToMs = Math.max(nowMs, this.#plannedUpToMs) + CHANGES_PAUSE_MS;
     this.#restsUntilMs = nowMs + Math.min(tookMs * PLAN_TIME_PARTS, MAX_CHANGES_PAUSE_MS);
   }

@@ -181,7 +181,8 @@ function messageText(message: KernelMessage): string {
     case "fenced":
       return `fenced ${message.node}`;
     case "start-override":
-      return "start-override";
+    case "state-wanted":
+      return message.type;
     default:
       return `${message.type} ${message.primaryNumber}`;
   }

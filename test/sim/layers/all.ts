@@ -29,6 +29,7 @@ export const allLayers: Layer = {
       voters: wantedVoters(computer.voteFile, world.dials.arbiter && { cluster: "sim" }),
       planted: world.planted,
       schedule,
+      plansAside: () => world.dials.planAsideMs !== undefined,
       gatherMonitors: world.dials.gatherMonitors,
       md5Hex,
       random: () => random.fraction(),

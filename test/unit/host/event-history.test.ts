@@ -9,7 +9,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { createMessageCodec } from "../../../runtime/host/codec-message.ts";
 import { EventExchange } from "../../../runtime/host/event-exchange.ts";
 import { EventHistory } from "../../../runtime/host/event-history.ts";
-import { PlanCauses } from "../../../runtime/host/plan-causes.ts";
+import { PlanCauses } from "../../../runtime/host/planner/causes.ts";
 import type { EventQuestion } from "../../../runtime/host/schema/events.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import type { ClusterEvent } from "../../../runtime/services/messages.ts";
@@ -119,25 +119,30 @@ test("all members are asked, what several say is told once, and who is silent is
   assert.deepEqual(answer?.silent, [3]);
 });
 
-test("the reasons of a plan are told a moment later, with the time of the plan; of too many plans the latest", (t) => {
+test("the reasons of a plan are told a moment later, with the time of the plan; of too many plans the latest", async (t) => {
   mock.timers.enable({ apis: ["setTimeout"] });
   t.after(() => mock.timers.reset());
   const told: ClusterEvent[] = [];
-  const causes = new PlanCauses(
-    ({ epochMs }) => [{ text: `because ${epochMs}`, resource: "web" }],
-    (one) => told.push(one),
-  );
-  for (let epochMs = 1; epochMs <= 12; epochMs += 1)
+  const causes = new PlanCauses({
+    planner: { explain: async (_, seconds) => [{ text: `because ${seconds}`, resource: "web" }] },
+    tell: (one) => told.push(one),
+    onBug: assert.ifError,
+  });
+  for (let epochMs = 1_000; epochMs <= 12_000; epochMs += 1_000)
     causes.add({ type: "disturbing-plan", cib: element("cib"), epochMs });
   assert.equal(told.length, 0);
-  for (let seconds = 0; seconds < 20; seconds += 1) mock.timers.tick(1_000);
+  for (let seconds = 0; seconds < 20; seconds += 1) {
+    mock.timers.tick(1_000);
+    await new Promise(setImmediate);
+  }
   assert.equal(told.length, 10);
   assert.deepEqual(told[0], {
-    ...{ epochMs: 3, kind: "transition", code: "because", text: "because 3", severity: "info", resource: "web" },
+    ...{ epochMs: 3_000, kind: "transition", code: "because", text: "because 3", severity: "info", resource: "web" },
   });
   causes.add({ type: "disturbing-plan", cib: element("cib"), epochMs: 13 });
   causes.stop();
   mock.timers.tick(2_000);
+  await new Promise(setImmediate);
   assert.equal(told.length, 10);
 });
 

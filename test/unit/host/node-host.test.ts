@@ -6,6 +6,7 @@ import { type TestContext, test } from "node:test";
 import { createMessageCodec } from "../../../runtime/host/codec-message.ts";
 import type { LogLevel } from "../../../runtime/host/log.ts";
 import { NodeHost, type NodeParts } from "../../../runtime/host/node-host.ts";
+import { Planner } from "../../../runtime/host/planner/planner.ts";
 import type { PluginHost } from "../../../runtime/host/plugins/types.ts";
 import type { PulseEvents, PulseLink } from "../../../runtime/host/pulse-link.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
@@ -123,7 +124,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       reopen: () => {},
     },
     history: { add: () => {}, find: () => Promise.resolve([]) },
-    explainPlan: () => [],
+    planner: new Planner(assert.fail),
     version: "1",
     account: async () => [],
     settings: { take: () => Promise.resolve(undefined), taught: () => undefined, close: () => undefined },

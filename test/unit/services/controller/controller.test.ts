@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
-import { MAX_FOLLOW_UP_PLANS } from "../../../../runtime/services/controller/controller.ts";
 import {
   CHANGES_AT_ONCE,
   CHANGES_PAUSE_MS,
   MAX_CHANGES_PAUSE_MS,
   PLAN_TIME_PARTS,
 } from "../../../../runtime/services/controller/plan-pace.ts";
+import { MAX_FOLLOW_UP_PLANS } from "../../../../runtime/services/controller/planning.ts";
 import { Bench, fence, resource, started } from "./bench.ts";
 
 test("plans are made without reasons and scores, which cost time; who asks why has one made with them", () => {

@@ -1,8 +1,8 @@
 // Tells why resources were stopped, restarted or moved. The reasons cost more than the plan, so they are worked out a moment later,
 // when its first actions are on their way.
 
-import type { ClusterEvent, DisturbingPlan } from "../services/messages.ts";
-import type { Disturbance } from "../services/scheduler/explain/disturbances.ts";
+import type { ClusterEvent, DisturbingPlan } from "../../services/messages.ts";
+import type { Planner } from "./planner.ts";
 
 const DELAY_MS = 1_000;
 /** Of a cluster that makes plans faster than this, only the latest are explained. */
@@ -10,20 +10,22 @@ const MAX_WAITING = 10;
 /** Plans that are remembered for a report. They share most of their elements. */
 const KEPT_PLANS = 5;
 
-/** What a plan did to whom, and why. */
-export type PlanExplainer = (plan: DisturbingPlan) => readonly Disturbance[];
+/** What it needs. */
+export interface PlanCausesParts {
+  readonly planner: Pick<Planner, "explain">;
+  readonly tell: (event: ClusterEvent) => void;
+  readonly onBug: (error: unknown) => void;
+}
 
 /** See the head of the file. */
 export class PlanCauses {
-  readonly #explain: PlanExplainer;
-  readonly #tell: (event: ClusterEvent) => void;
+  readonly #parts: PlanCausesParts;
   #waiting: DisturbingPlan[] = [];
   #latest: readonly DisturbingPlan[] = [];
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(explain: PlanExplainer, tell: (event: ClusterEvent) => void) {
-    this.#explain = explain;
-    this.#tell = tell;
+  constructor(parts: PlanCausesParts) {
+    this.#parts = parts;
   }
 
   /** The last ones, oldest first. */
@@ -34,21 +36,27 @@ export class PlanCauses {
   add(plan: DisturbingPlan): void {
     this.#latest = [...this.#latest.slice(1 - KEPT_PLANS), plan];
     this.#waiting = [...this.#waiting.slice(1 - MAX_WAITING), plan];
-    this.#timer ??= setTimeout(() => this.#next(), DELAY_MS).unref();
+    this.#wait();
   }
 
   /** Nothing is told any more. */
   stop(): void {
     clearTimeout(this.#timer);
+    this.#waiting = [];
   }
 
-  #next(): void {
-    const [plan, ...rest] = this.#waiting;
-    this.#waiting = rest;
-    this.#timer = rest.length === 0 ? undefined : setTimeout(() => this.#next(), DELAY_MS).unref();
+  #wait(): void {
+    this.#timer ??= setTimeout(() => this.#next().catch(this.#parts.onBug), DELAY_MS).unref();
+  }
+
+  async #next(): Promise<void> {
+    const { planner, tell } = this.#parts;
+    const plan = this.#waiting.shift();
     if (plan === undefined) return;
-    for (const disturbance of this.#explain(plan)) {
-      this.#tell({ ...disturbance, epochMs: plan.epochMs, kind: "transition", code: "because", severity: "info" });
-    }
+    const { cib, epochMs } = plan;
+    for (const disturbance of await planner.explain(cib, Math.floor(epochMs / 1000)))
+      tell({ ...disturbance, epochMs, kind: "transition", code: "because", severity: "info" });
+    this.#timer = undefined;
+    if (this.#waiting.length > 0) this.#wait();
   }
 }

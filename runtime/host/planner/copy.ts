@@ -1,0 +1,54 @@
+// Brings another thread's copy of the CIB up to date, in small steps between which the main thread can do other work. A patchset would have to be
+// made in one piece.
+
+import { assert } from "../../kernel/assert.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { placeOf } from "../../kernel/cib/places.ts";
+
+/** The tree in the order of its text. Places are those in the last version, among the children of the element that is open. */
+export type CopyStep =
+  /** The child at this place, as it is. */
+  | number
+  /** An element begins. -1: it is new. */
+  | readonly [name: string, attributes: Element["attributes"], place: number]
+  /** It ends. */
+  | null;
+
+/** What leads from one version to the next. What both share is named, not sent. */
+export function* copySteps(before: Element | undefined, after: Element, place = 0): Generator<CopyStep> {
+  yield [after.name, after.attributes, place];
+  const old = before?.children ?? [];
+  let at = -1;
+  for (const child of after.children) {
+    at = old[at + 1] === child ? at + 1 : placeOf(old, child.name, child.attributes["id"]);
+    const known = at < 0 ? undefined : old[at];
+    if (known === child) yield at;
+    else yield* copySteps(known, child, at);
+  }
+  yield null;
+}
+
+/** The other end. */
+export class Copy {
+  /** The last version that is whole. */
+  root: Element | undefined;
+  readonly #open: { readonly made: Element & { readonly children: Element[] }; readonly old: Element | undefined }[] =
+    [];
+
+  take(step: CopyStep): void {
+    const parent = this.#open.at(-1);
+    if (step === null) {
+      this.#open.pop();
+      if (this.#open.length === 0) this.root = parent?.made;
+    } else if (typeof step === "number") {
+      const kept = parent?.old?.children[step];
+      assert(kept !== undefined, "the copy of the CIB lacks an element");
+      parent?.made.children.push(kept);
+    } else {
+      const [name, attributes, place] = step;
+      const made = { name, attributes, children: [] };
+      parent?.made.children.push(made);
+      this.#open.push({ made, old: parent === undefined ? this.root : parent.old?.children[place] });
+    }
+  }
+}

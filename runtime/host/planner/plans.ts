@@ -1,0 +1,27 @@
+// The scheduler with the hash, the time zone and the clock of this machine. Both threads plan through this.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { Scheduler } from "../../services/controller/effects.ts";
+import { type Disturbance, disturbances } from "../../services/scheduler/explain/disturbances.ts";
+import type { ScheduleOptions } from "../../services/scheduler/result.ts";
+import { schedule } from "../../services/scheduler/schedule.ts";
+import { nowMs } from "../clock.ts";
+import { md5Hex } from "../md5.ts";
+import { localZone } from "../time-zone.ts";
+
+/** For a plan at that moment. */
+export function optionsAt(nowEpochSeconds: number): ScheduleOptions {
+  return { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone };
+}
+
+/** A plan, with the time that it took. */
+export const timedSchedule: Scheduler = (cib, options) => {
+  const beganMs = nowMs();
+  const plan = schedule(cib, options);
+  return { ...plan, tookMs: nowMs() - beganMs };
+};
+
+/** The reasons of a plan that was made without them. */
+export function reasonsOf(cib: Element, nowEpochSeconds: number): readonly Disturbance[] {
+  return disturbances(schedule(cib, { ...optionsAt(nowEpochSeconds), explain: true }));
+}
