@@ -77,6 +77,9 @@ const OPTIONS = {
   logLevel: "warning",
 };
 
+/** A node keeps its source in memory. Names stay, for the traces of bugs. */
+const SHORT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
+
 /** Plugins and the program that they run in import nothing but what is pure computation (`node:crypto`). */
 const CLOSED = { ...OPTIONS, platform: "neutral", banner: {}, external: ["node:*"] };
 
@@ -142,7 +145,7 @@ if (changed >= built) {
   const started = new Date();
   try {
     // Programs share what they have in common, and load late what they import late (undici). A plugin is one closed file.
-    await build({ ...OPTIONS, entryPoints: programs, splitting: true });
+    await build({ ...OPTIONS, ...SHORT, entryPoints: programs, splitting: true });
     await build({ ...CLOSED, entryPoints: pluginEntries() });
     await build({
       ...CLOSED,

@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import { EXIT, errorText } from "./host/errors.ts";
 import { forgetLastWords, leaveLastWords } from "./host/last-words.ts";
+import { tendMemory } from "./host/memory.ts";
 import { endProcess } from "./host/native.ts";
 import { adoptOrphans } from "./host/orphans.ts";
 import { takePrecedence } from "./host/precedence.ts";
@@ -36,6 +37,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   forgetLastWords(config.socket);
   handleSignals(node);
   handleBugs(node);
+  tendMemory();
   const { code, text, withServices } = await node.ended;
   node.log.write(code === EXIT.ok ? "info" : "error", text, { code: "ended", exit: code });
   if (code === EXIT.config) leaveLastWords(config.socket, text);

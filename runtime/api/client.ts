@@ -5,7 +5,7 @@ import { connect, type Socket } from "node:net";
 import { Compile } from "typebox/schema";
 import { type ErrorCode, errorText, isErrorCode, SystoleError, systemCode } from "../host/errors.ts";
 import { groupName } from "../host/system-names.ts";
-import { LineReader } from "./lines.ts";
+import { LineReader, writeLine } from "./lines.ts";
 import {
   API,
   API_LIMITS,
@@ -241,7 +241,7 @@ class Connection implements ApiClient {
       });
       if (options.signal?.aborted) return onAbort();
       options.signal?.addEventListener("abort", onAbort);
-      this.#socket.write(`${JSON.stringify({ id, method, params })}\n`);
+      writeLine(this.#socket, { id, method, params }, this.#waiting.size > 1);
     });
 
     function isResult(validator: { Check(value: unknown): boolean }, value: unknown): value is ApiResult<Method> {

@@ -1,6 +1,8 @@
-// Bytes of a stream -> lines, with a bound on the length of one. Used on both ends of the control API.
+// Bytes of a stream <-> lines, with a bound on the length of one. Used on both ends of the control API.
 
 /// <reference lib="es2024.arraybuffer" />
+
+import type { Writable } from "node:stream";
 
 const NEWLINE = 0x0a;
 /** Room for the first part of a line that did not come whole. */
@@ -65,4 +67,13 @@ export class LineReader {
     this.#bytes = bytes;
     return this.#part;
   }
+}
+
+/** Writes a value as a line. `moreMayFollow`: all lines of this turn go out in one write, and wake the other end once. */
+export function writeLine(socket: Writable, value: unknown, moreMayFollow: boolean): void {
+  if (moreMayFollow && socket.writableCorked === 0) {
+    socket.cork();
+    process.nextTick(() => socket.uncork());
+  }
+  socket.write(`${JSON.stringify(value)}\n`);
 }

@@ -11,7 +11,7 @@ import type { ClusterEvent } from "../services/messages.ts";
 import { type Access, type Caller, callerOf, OWNER, refuseUnlessAllowed } from "./access.ts";
 import { type CallRecord, objectOf, outcomeOf } from "./call-record.ts";
 import { Crowd, type CrowdMember } from "./crowd.ts";
-import { LineReader } from "./lines.ts";
+import { LineReader, writeLine } from "./lines.ts";
 import { listenFor } from "./listen.ts";
 import {
   API,
@@ -311,12 +311,7 @@ class Client implements EventListener, CrowdMember {
 
   #send(line: unknown): void {
     if (this.#ended || this.#socket.writableEnded) return;
-    // The answers to a round of changes go out in one write.
-    if (this.#inFlight > 1 && this.#socket.writableCorked === 0) {
-      this.#socket.cork();
-      process.nextTick(() => this.#socket.uncork());
-    }
-    this.#socket.write(`${JSON.stringify(line)}\n`);
+    writeLine(this.#socket, line, this.#inFlight > 1);
     if (this.#socket.writableLength > API_LIMITS.replyBacklogBytes) this.end();
   }
 }

@@ -71,6 +71,8 @@ interface CLibrary {
   readonly setAttribute: (path: string, name: string, value: Uint8Array, size: number, flags: number) => number;
   readonly close: (descriptor: number) => number;
   readonly end: (code: number) => void;
+  /** Only glibc has it. */
+  readonly trim: ((keptBytes: number) => number) | undefined;
   readonly errno: () => number;
 }
 
@@ -120,11 +122,25 @@ function load(): CLibrary | { readonly problem: string } {
       ),
       close: c.func("int close(int descriptor)"),
       end: c.func("void _exit(int code)"),
+      trim: ifThere(() => c.func("int malloc_trim(size_t keptBytes)")),
       errno: () => koffi.errno(),
     };
   } catch (error) {
     return { problem: `the package koffi cannot be loaded (${errorText(error)})` };
   }
+}
+
+function ifThere<Found>(find: () => Found): Found | undefined {
+  try {
+    return find();
+  } catch {
+    return undefined;
+  }
+}
+
+/** Gives back to the system what the C library keeps of freed memory. Compiling leaves some MiB there. */
+export function releaseFreeMemory(): void {
+  library()?.trim?.(0);
 }
 
 /** Why there are no native calls here, as a clause; undefined when there are. */

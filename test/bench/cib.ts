@@ -17,6 +17,7 @@ import { PROGRAM } from "../process/field.ts";
 import { median, percentile } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { benchPacemaker } from "./pacemaker.ts";
+import { comeFirst } from "./with-field.ts";
 
 const WAIT_MS = 120_000;
 const LARGE_RESOURCES = 1_000;
@@ -196,6 +197,7 @@ export async function benchCib(given: readonly string[]): Promise<void> {
     seconds: number("seconds", DEFAULT_SECONDS),
     rounds: number("rounds", DEFAULT_ROUNDS),
   };
+  comeFirst();
   await measure(0, options);
   await measure(number("resources", LARGE_RESOURCES), options);
   if (!given.includes("--alone")) benchPacemaker({ exists: existsSync, run: spawnSync });

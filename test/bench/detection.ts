@@ -1,6 +1,9 @@
 // How short a silence can be taken for death: healthy nodes that are given up, with each detection time and each loss, idle and beside busy loops. Each
-// cluster has three nodes in network namespaces, and one link that works. All clusters of one load run at the same time.
+// cluster has three nodes in network namespaces, and one link that works. Only a few clusters run at a time: all nodes have the same
+// precedence, and with 36 of them on two cores a pulse waited up to 0.9 s in a second for the others.
 
+import { readdirSync } from "node:fs";
+import { setScheduling } from "../../runtime/host/native.ts";
 import { availableParallelism } from "node:os";
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
@@ -12,7 +15,9 @@ import { numberOption, numbersOption } from "./options.ts";
 import { comeFirst, type Member, withField } from "./with-field.ts";
 
 /** The clusters that started last have disturbed the others until then. */
-const SETTLE_MS = 10_000;
+const SETTLE_MS = 30_000;
+/** Above the nodes of tests, which may run beside a long measurement. A real machine has one node. */
+const PRIORITY = 12;
 
 interface Trial {
   readonly detectionTimeoutMs: number;
@@ -31,6 +36,8 @@ async function prepare(field: Field, members: readonly [Member, ...Member[]], tr
   for (const { node, client } of members) {
     field.networks?.cable(node.id, 1, false);
     if (trial.percent > 0) field.networks?.sieve(node.id, losses);
+    for (const thread of readdirSync(`/proc/${client.hello.pid}/task`))
+      setScheduling(Number(thread), { policy: "real-time", priority: PRIORITY, inherited: false });
     await client.subscribe(0, (push) => {
       if (push.push === "event" && push.event.code === "peer-silent") counted.falseAlarms += 1;
     });
@@ -57,7 +64,7 @@ export async function benchDetection(options: readonly string[]): Promise<void> 
     numbersOption(options, "loss", [0, 5, 20]).map((percent) => ({ detectionTimeoutMs, percent })),
   );
   comeFirst();
-  await withAll(trials, async (all) => {
+  const measure = async (all: Counted[]): Promise<void> => {
     await wait(SETTLE_MS);
     for (const loops of numbersOption(options, "loops", [0, 10])) {
       for (const one of all) one.falseAlarms = 0;
@@ -69,5 +76,6 @@ export async function benchDetection(options: readonly string[]): Promise<void> 
         process.stdout.write(`${how}: ${falseAlarms} false alarms in ${minutes} minutes\n`);
       }
     }
-  });
+  };
+  while (trials.length > 0) await withAll(trials.splice(0, numberOption(options, "together", 3)), measure);
 }

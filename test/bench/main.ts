@@ -34,7 +34,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   detection: {
     summary:
-      "healthy nodes that are taken for dead, by detection time, loss and load [--detection MS,MS] [--loss N,N] [--loops N,N] [--minutes N]",
+      "healthy nodes that are taken for dead, by detection time, loss and load [--detection MS,MS] [--loss N,N] [--loops N,N] [--minutes N] [--together N]",
     run: async (options) => (await import("./detection.ts")).benchDetection(options),
   },
   failover: {
@@ -57,7 +57,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   monitors: {
     summary:
-      "processor time of a monitor in a whole node with 100 resources every 10 s, gathered and each by itself [--seconds N]",
+      "processor time of a monitor in a whole node with 100 resources every 10 s, gathered and each by itself [--seconds N] [--gathered]",
     run: async (options) => (await import("./monitors.ts")).benchMonitors(options),
   },
   nodes: {
@@ -68,6 +68,10 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     summary:
       "members given up, monitors that fail and time to fail over beside 2, 4 and 10 busy loops a processor; Pacemaker beside it [--loops N,N] [--seconds N]",
     run: async (options) => (await import("./overload.ts")).benchOverload(options),
+  },
+  "power-cut": {
+    summary: "the steps of a failover after the detection, with a simulated BMC [--runs N] [--detection MS]",
+    run: async (options) => (await import("./power-cut.ts")).benchPowerCut(options),
   },
   sandbox: {
     summary:
@@ -81,7 +85,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 };
 
 /** These measure the built program alone. The others measure code that they import. */
-const PAIRED = ["cib", "detection", "failover", "live", "memory", "monitors", "overload"];
+const PAIRED = ["cib", "detection", "failover", "live", "memory", "monitors", "overload", "power-cut"];
 
 const [name = "", ...options] = process.argv.slice(2);
 const chosen = BENCHMARKS[name];

@@ -120,5 +120,6 @@ async function measure(gatherMonitors: boolean, seconds: number): Promise<void> 
 export async function benchMonitors(options: readonly string[]): Promise<void> {
   const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);
   process.stdout.write(`A node that watches ${RESOURCES} resources every ${INTERVAL_MS / 1_000} s\n`);
-  for (const gatherMonitors of [false, true]) await measure(gatherMonitors, seconds);
+  for (const gatherMonitors of options.includes("--gathered") ? [true] : [false, true])
+    await measure(gatherMonitors, seconds);
 }

@@ -58,7 +58,7 @@ export function processFacts(pid: number): ProcessFacts | undefined {
   const stat = procText(`${pid}/stat`);
   if (stat === undefined) return undefined;
   // The name stands in brackets and may contain anything, brackets and blanks too.
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ", 21);
   const field = (index: number): number => Number(fields[index] ?? "NaN");
   return {
     pid,

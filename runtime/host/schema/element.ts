@@ -7,6 +7,7 @@
 
 import { isName, MAX_DEPTH, MAX_VALUE_CHARACTERS } from "../../kernel/cib/content.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { isRecord } from "../../kernel/members.ts";
 
 /** Deepest nesting of elements; CIBs have some eleven levels. Above the bound of the XML reader nothing is lost. */
 export const MAX_ELEMENT_DEPTH = MAX_DEPTH;
@@ -27,8 +28,9 @@ function isElementAt(value: unknown, depthLeft: number): boolean {
 }
 
 function isAttributes(attributes: unknown): boolean {
-  if (typeof attributes !== "object" || attributes === null || Array.isArray(attributes)) return false;
-  for (const [key, value] of Object.entries(attributes)) {
+  if (!isRecord(attributes) || Array.isArray(attributes)) return false;
+  for (const key in attributes) {
+    const value = attributes[key];
     if (!isName(key) || typeof value !== "string" || value.length > MAX_VALUE_CHARACTERS) return false;
   }
   return true;

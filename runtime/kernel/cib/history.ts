@@ -20,38 +20,36 @@ const FORGOTTEN_AT_ONCE = 50;
 /** The kernel and the store each keep a history of the same entries. */
 const lines = new WeakMap<LogEntry, PastChange>();
 
-/** The history with one more change. `before` and `after` are the durable documents around the entry. */
-export function withChange(
-  history: readonly PastChange[],
-  entry: LogEntry,
-  before: Element,
-  after: Element,
-): readonly PastChange[] {
-  const change = lines.get(entry) ?? pastChange(entry, before, after);
-  lines.set(entry, change);
-  const next = [...history, change];
-  let characters = charactersOf(history) + change.characters;
-  let forgotten = 0;
-  if (next.length > HISTORY_CHANGES || characters > HISTORY_CHARACTERS) {
-    for (; forgotten < next.length - 1; forgotten += 1) {
-      if (forgotten >= FORGOTTEN_AT_ONCE && characters <= HISTORY_CHARACTERS) break;
-      characters -= next[forgotten]?.characters ?? 0;
-    }
+/** A history that goes on. */
+export class History {
+  readonly #changes: PastChange[];
+  #characters = 0;
+
+  constructor(changes: readonly PastChange[]) {
+    this.#changes = [...changes];
+    for (const { characters } of changes) this.#characters += characters;
   }
-  const kept = forgotten === 0 ? next : next.slice(forgotten);
-  lengths.set(kept, characters);
-  return kept;
-}
 
-/** Lengths of whole histories, so that one more change costs no look at all the others. */
-const lengths = new WeakMap<readonly PastChange[], number>();
+  /** Oldest first. */
+  get changes(): readonly PastChange[] {
+    return [...this.#changes];
+  }
 
-function charactersOf(history: readonly PastChange[]): number {
-  const known = lengths.get(history);
-  if (known !== undefined) return known;
-  let characters = 0;
-  for (const change of history) characters += change.characters;
-  return characters;
+  /** `before` and `after` are the durable documents around the entry. */
+  add(entry: LogEntry, before: Element, after: Element): void {
+    const change = lines.get(entry) ?? pastChange(entry, before, after);
+    lines.set(entry, change);
+    const all = this.#changes;
+    all.push(change);
+    this.#characters += change.characters;
+    if (all.length <= HISTORY_CHANGES && this.#characters <= HISTORY_CHARACTERS) return;
+    let forgotten = 0;
+    for (; forgotten < all.length - 1; forgotten += 1) {
+      if (forgotten >= FORGOTTEN_AT_ONCE && this.#characters <= HISTORY_CHARACTERS) break;
+      this.#characters -= all[forgotten]?.characters ?? 0;
+    }
+    all.splice(0, forgotten);
+  }
 }
 
 function pastChange(entry: LogEntry, before: Element, after: Element): PastChange {

@@ -17,7 +17,7 @@ import type {
   StoreRecord,
 } from "../messages.ts";
 import type { Element } from "./element.ts";
-import { withChange } from "./history.ts";
+import { History } from "./history.ts";
 import { applyPatchset } from "./patchset.ts";
 import { remember } from "./recent.ts";
 import { durableDocument } from "./version.ts";
@@ -92,13 +92,13 @@ export function extendLog(
   let document = log.document;
   let index = log.position.index;
   const recent = new Map(log.recent);
-  let history = log.history;
+  const history = new History(log.history);
   const work: LogWork[] = [];
   for (const entry of difference.entries) {
     if (entry.index !== index + 1) return `Entry ${entry.index} came after ${index}.`;
     const patched = applyPatchset(document, entry.patchset);
     if (!patched.ok) return patched.reason;
-    history = withChange(history, entry, document, patched.cib);
+    history.add(entry, document, patched.cib);
     document = patched.cib;
     index = entry.index;
     remember(recent, entry.requestId, entry.patchset.target, RECENT_REQUESTS);
@@ -107,7 +107,10 @@ export function extendLog(
   const last = difference.entries[difference.entries.length - 1];
   const primaryNumber = last?.primaryNumber ?? log.position.primaryNumber;
   const position = { ...log.position, primaryNumber, index };
-  return { log: { document, position, entries: [...log.entries, ...difference.entries], recent, history }, work };
+  return {
+    log: { document, position, entries: [...log.entries, ...difference.entries], recent, history: history.changes },
+    work,
+  };
 }
 
 /** The disk's log, and the writes that lead it on. */
@@ -116,7 +119,7 @@ export class DurableLog implements LogState {
   position: LogPosition;
   entries: LogEntry[];
   recent: Map<string, CibVersion>;
-  history: readonly PastChange[];
+  #history: History;
   #waiting: LogWork[] = [];
   #flight: { readonly id: number; readonly work: readonly LogWork[]; readonly sinceMs: number } | undefined;
   #lastId = 0;
@@ -133,9 +136,13 @@ export class DurableLog implements LogState {
     this.position = initial.position;
     this.entries = [...initial.entries];
     this.recent = new Map(initial.recentRequests.map((request) => [request.id, request.version]));
-    this.history = initial.history;
+    this.#history = new History(initial.history);
     for (const entry of this.entries) this.#weight += weightOf(entry);
     this.#forget();
+  }
+
+  get history(): readonly PastChange[] {
+    return this.#history.changes;
   }
 
   /** Whether a write is under way: until it has ended nobody can say where the log ends. */
@@ -190,7 +197,7 @@ export class DurableLog implements LogState {
       this.entries = [];
       this.#weight = 0;
       this.recent = new Map(recentRequests.map((request) => [request.id, request.version]));
-      this.history = history;
+      this.#history = new History(history);
     } else {
       this.#append(record.entry, after);
     }
@@ -198,7 +205,7 @@ export class DurableLog implements LogState {
 
   #append(entry: LogEntry, after: Element | undefined): void {
     assert(after !== undefined && entry.index === this.position.index + 1, `log entry ${entry.index} out of order`);
-    this.history = withChange(this.history, entry, this.document, after);
+    this.#history.add(entry, this.document, after);
     this.document = after;
     const adoptedPrimary = Math.max(this.position.adoptedPrimary, entry.primaryNumber);
     this.position = { ...this.position, primaryNumber: entry.primaryNumber, index: entry.index, adoptedPrimary };

@@ -28,7 +28,7 @@ export function bytesOf(element: Element): number {
     bytes += ATTRIBUTE_BYTES + name.length + textBytes(element.attributes[name] ?? "");
   }
   for (const child of element.children) bytes += bytesOf(child);
-  known.set(element, bytes);
+  if (element.children.length > 0) known.set(element, bytes);
   return bytes;
 }
 

@@ -134,19 +134,19 @@ export class Conductor {
     const attempt = (action: GraphAction): void => {
       if (isWanted(action) && this.#tryStart(walk, action, members, desk)) progress = true;
     };
-    for (const action of this.#rollCall.isOver ? walk.candidates() : []) {
+    // Fencing never waits.
+    for (const action of walk.clusterCandidates()) if (action.operation === "stonith") attempt(action);
+    if (!this.#rollCall.isOver) return progress;
+    for (const action of walk.candidates()) {
       // Thousands may wait for their turn: they are not looked at for each result.
       if (this.flights.isFull(walk.graph, members)) break;
       attempt(action);
     }
     // What is taken over needs no room.
-    for (const { transition, operation } of this.#rollCall.isOver && this.#held.size > 0 ? this.flights.all : []) {
+    for (const { transition, operation } of this.#held.size > 0 ? this.flights.all : []) {
       if (transition !== walk.number) for (const action of walk.candidatesOf(operation.resource.id)) attempt(action);
     }
-    // Fencing never waits.
-    for (const action of walk.clusterCandidates()) {
-      if (this.#rollCall.isOver || action.operation === "stonith") attempt(action);
-    }
+    for (const action of walk.clusterCandidates()) attempt(action);
     return progress;
   }
 
@@ -182,6 +182,9 @@ export class Conductor {
     const { flights } = this;
     if (this.#isHeld(resource) || flights.isFull(walk.graph, members)) return false;
     if (flights.hasMigrations(walk.graph, action, node.id)) return false;
+    // The start of a fence device logs in to it. On a device that takes one login at a time, that would break the fence.
+    const logsIn = action.primitive.class === "stonith" && action.operation === "start";
+    if (logsIn && [...this.#fences.values()].flat().some(({ isOn }) => !isOn)) return false;
     const mayActivate = desk.primary || faultPlanted(desk.config, "action-without-quorum");
     if (ACTIVATING.has(action.operation)) {
       if (!mayActivate || this.#probes?.lookFor(resource) || this.#runsElsewhere(action, desk)) return false;

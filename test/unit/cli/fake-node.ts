@@ -19,7 +19,7 @@ import { checkUse } from "../../../runtime/host/plugins/catalogue/use-check.ts";
 import type { PowerView } from "../../../runtime/host/power-exchange.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element, withAttributes } from "../../../runtime/kernel/cib/element.ts";
-import { withChange } from "../../../runtime/kernel/cib/history.ts";
+import { History } from "../../../runtime/kernel/cib/history.ts";
 import { makePatchset } from "../../../runtime/kernel/cib/patchset.ts";
 import { durableDocument, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { ChangeOutcome, ChangeRequest, LogSnapshot, PastChange } from "../../../runtime/kernel/messages.ts";
@@ -312,7 +312,9 @@ export class FakeNode {
     const { why, id: requestId } = change;
     const at = { index: this.history.length + 1, primaryNumber: 1, epochMs: NOON_EPOCH_MS, durable: true };
     const entry = { ...at, requestId, who: "anna@desk", why, patchset: makePatchset(before, after) };
-    this.history = withChange(this.history, entry, before, after);
+    const history = new History(this.history);
+    history.add(entry, before, after);
+    this.history = history.changes;
     this.events.changed();
     return { outcome: "done", version: versionOf(this.cib) };
   }

@@ -33,7 +33,7 @@ export interface InstanceSurroundings {
   readonly onWish?: (wish: PluginWish) => void;
   /** Whether somebody hears it now; always, if not given. */
   readonly looksOn?: () => boolean;
-  /** Hears that an instance may use the network. */
+  /** Hears that an instance may ask for URLs. */
   readonly onNetworkUser?: () => void;
   /** Hears of every use of a permission, where that is wanted. */
   readonly onUse?: (use: PluginUse) => void;
@@ -124,7 +124,7 @@ export function createInstance(
   read: typeof readParameters = readParameters,
 ): Instance {
   const { name, permissions } = plugin;
-  if (permissions.net !== undefined) around.onNetworkUser?.();
+  if (permissions.net?.some((line) => !/\/(udp|tcp)$/.test(line))) around.onNetworkUser?.();
   const path = pluginPath(plugin.kind, name);
   const who = `${resource} (${referenceOf(plugin.kind, name)})`;
   // Whoever reads what can be used refuses nothing.

@@ -23,6 +23,8 @@ export interface MemoryWatched {
 export interface MemoryWatch {
   /** The guest is given work: it is looked at soon. */
   stir(): void;
+  /** Its work is done. Most is done before that look, which would cost more than the work. */
+  rest(): void;
   stop(): void;
 }
 
@@ -31,6 +33,12 @@ export function watchMemory({ look, limitBytes, busy, excess }: MemoryWatched): 
   let timer: NodeJS.Timeout | undefined;
   let stepMs = BUSY_LOOK_MS;
   let last = 0;
+  let stopped = false;
+  let stirred: NodeJS.Timeout | undefined;
+  const rest = (): void => {
+    clearTimeout(stirred);
+    stirred = undefined;
+  };
   const arm = (delayMs: number): void => {
     clearTimeout(timer);
     timer = setTimeout(turn, delayMs).unref();
@@ -38,8 +46,11 @@ export function watchMemory({ look, limitBytes, busy, excess }: MemoryWatched): 
   /** The next of the moments at which all look. */
   const armNext = (): void => arm(stepMs - (Date.now() % stepMs));
   const turn = (): void => {
+    rest();
+    clearTimeout(timer);
     const bytes = look();
     if (bytes > limitBytes) {
+      stopped = true;
       excess(bytes);
       return;
     }
@@ -48,15 +59,15 @@ export function watchMemory({ look, limitBytes, busy, excess }: MemoryWatched): 
     armNext();
   };
   arm(BUSY_LOOK_MS);
-  let stopped = false;
   return {
     stir() {
       if (stopped || stepMs === BUSY_LOOK_MS) return;
-      stepMs = BUSY_LOOK_MS;
-      armNext();
+      stirred ??= setTimeout(turn, BUSY_LOOK_MS).unref();
     },
+    rest,
     stop() {
       stopped = true;
+      rest();
       clearTimeout(timer);
     },
   };

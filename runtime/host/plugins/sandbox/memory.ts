@@ -1,21 +1,13 @@
 // How much memory a guest has of its own, as /proc tells. Behind a wall the guest is the child of a child.
 
-import { readFileSync } from "node:fs";
+import { procText } from "../../processes/proc.ts";
 
 const PAGE_BYTES = 4_096;
 const MAXIMUM_GENERATIONS = 4;
 
-function procText(path: string): string {
-  try {
-    return readFileSync(`/proc/${path}`, "latin1");
-  } catch {
-    return "";
-  }
-}
-
 /** A process and its descendants. */
 export function familyOf(pid: number, generations = MAXIMUM_GENERATIONS): number[] {
-  const children = generations === 0 ? "" : procText(`${pid}/task/${pid}/children`);
+  const children = generations === 0 ? "" : (procText(`${pid}/task/${pid}/children`) ?? "");
   const pids = children.split(" ").filter((child) => child !== "");
   return [pid, ...pids.flatMap((child) => familyOf(Number(child), generations - 1))];
 }
@@ -24,7 +16,7 @@ export function familyOf(pid: number, generations = MAXIMUM_GENERATIONS): number
 export function privateBytes(pids: readonly number[]): number {
   let pages = 0;
   for (const pid of pids) {
-    const [, resident = "0", shared = "0"] = procText(`${pid}/statm`).split(" ");
+    const [, resident = "0", shared = "0"] = procText(`${pid}/statm`)?.split(" ") ?? [];
     pages += Number(resident) - Number(shared);
   }
   return pages * PAGE_BYTES;

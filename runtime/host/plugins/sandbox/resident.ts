@@ -163,6 +163,7 @@ export class Resident {
       }
     } finally {
       this.#calls -= 1;
+      if (this.#calls === 0) this.#watch?.rest();
     }
   }
 
@@ -175,8 +176,9 @@ export class Resident {
   #remember(resource: string, redact: (text: string) => string): void {
     this.#redactors.delete(resource);
     this.#redactors.set(resource, redact);
+    if (this.#redactors.size <= REMEMBERED_INSTANCES) return;
     const [oldest] = this.#redactors.keys();
-    if (this.#redactors.size > REMEMBERED_INSTANCES && oldest !== undefined) this.#redactors.delete(oldest);
+    if (oldest !== undefined) this.#redactors.delete(oldest);
   }
 
   #log(level: LogLevel, text: string): void {

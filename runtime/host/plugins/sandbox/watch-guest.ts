@@ -30,7 +30,7 @@ export function watchGuest(session: GuestSession, limitMiB: number, busy: () => 
       session.end(`used ${Math.ceil(bytes / MEBIBYTE)} MiB of memory, more than its memoryLimitMiB of ${limitMiB}`),
   });
   return {
-    stir: () => watch.stir(),
+    ...watch,
     stop: () => {
       watch.stop();
       void group?.remove();

@@ -147,6 +147,7 @@ export class AgreedPlugins implements PluginTrust {
 
   /** The plugin that runs under this kind and name; undefined when the lock has none. Throws PluginError. */
   load(kind: PluginKind, name: string, signal?: AbortSignal): Promise<RunningPlugin | undefined> {
+    if (!this.has({ kind, name })) return Promise.resolve(undefined);
     return patiently(() => this.#loadOnce(kind, name), signal);
   }
 

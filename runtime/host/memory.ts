@@ -1,0 +1,13 @@
+// What a node that runs for months keeps in memory, and what it gives back.
+
+import { setFlagsFromString } from "node:v8";
+import { releaseFreeMemory } from "./native.ts";
+
+const RELEASE_EVERY_MS = 15_000;
+
+/** For the whole process, from now on. */
+export function tendMemory(): void {
+  // V8 forgets code that has not run for a while: that of a failover, for example.
+  setFlagsFromString("--no-flush-bytecode");
+  setInterval(releaseFreeMemory, RELEASE_EVERY_MS).unref();
+}

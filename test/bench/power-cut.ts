@@ -1,0 +1,90 @@
+// What a failover takes besides the detection, step by step. A node of three loses its power, and its BMC goes on answering. The service is a dummy, so its
+// own start takes next to no time. Each run has a new cluster: it is the first failover that these nodes see.
+
+import { setTimeout as wait } from "node:timers/promises";
+import { change } from "../../runtime/cli/demo/operator.ts";
+import { parseXml } from "../../runtime/compat/xml.ts";
+import type { ClusterEvent } from "../../runtime/services/messages.ts";
+import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
+import { type ServedDevice, serveUdp } from "../../runtime/testing/devices/serve.ts";
+import { configuration, dummy, type Field, pairs, WAIT_MS } from "../process/field.ts";
+import { median } from "./figures.ts";
+import { numberOption } from "./options.ts";
+import { comeFirst, type Member, withField } from "./with-field.ts";
+
+/** The cluster is left alone for so long before the cut. */
+const QUIET_MS = 5_000;
+/** Each step ends with an event of this code. */
+const STEPS = { view: "view", quorum: "primary", fence: "fenced", start: "start-done" };
+
+/** The first of these events of `app` from now on, with all others until then. */
+function eventsUntil({ client }: Member, code: string, act: () => Promise<void>): Promise<readonly ClusterEvent[]> {
+  return new Promise((resolve, reject) => {
+    const events: ClusterEvent[] = [];
+    setTimeout(() => reject(new Error(`No ${code}: ${JSON.stringify(events)}`)), WAIT_MS).unref();
+    const listening = client.subscribe(0, (push) => {
+      if (push.push !== "event") return;
+      events.push(push.event);
+      if (push.event.code === code && push.event.resource === "app") resolve(events);
+    });
+    listening.then(act).catch(reject);
+  });
+}
+
+function withBmc(field: Field, victim: string, { address, port }: ServedDevice): string {
+  const login = { username: "admin", password: "secret", cipherSuite: "3" };
+  const parameters = pairs("bmc", {
+    addresses: address,
+    port: `${port}`,
+    ...login,
+    pcmk_host_map: `${victim}:${address}`,
+  });
+  return configuration(field, {
+    fencing: `<primitive id="bmc" class="stonith" type="systole:ipmi"><instance_attributes id="bmc-parameters">${parameters}</instance_attributes></primitive>`,
+    resources: dummy("app", "10s"),
+    constraints: `<rsc_location id="first" rsc="app" node="${victim}" score="100"/>`,
+  });
+}
+
+/** Milliseconds, by what they were spent on. */
+async function measure(field: Field, members: readonly Member[], who: string): Promise<Record<string, number>> {
+  const [first, next, last] = members;
+  if (first === undefined || next === undefined || last === undefined) throw new Error("Three nodes are needed.");
+  const [victim, survivor] = who === "coordinator" ? [first, next] : [last, first];
+  const bmc = await serveUdp(new FakeBmc());
+  try {
+    const element = parseXml(withBmc(field, victim.node.name, bmc));
+    await eventsUntil(first, STEPS.start, () =>
+      change(first.client, [{ edit: "replace-configuration", element }], "start"),
+    );
+    await wait(QUIET_MS);
+    const cutMs = Date.now();
+    const events = await eventsUntil(survivor, STEPS.start, () => {
+      field.signal(victim.node, "SIGKILL");
+      return field.powerOff(victim.node);
+    });
+    const whenMs = (code: string) => events.findLast((event) => event.code === code)?.epochMs ?? Number.NaN;
+    const figures: Record<string, number> = {};
+    let beforeMs = whenMs("peer-silent");
+    for (const [name, code] of Object.entries(STEPS)) {
+      figures[name] = whenMs(code) - beforeMs;
+      beforeMs = whenMs(code);
+    }
+    return { ...figures, "after the detection": beforeMs - whenMs("peer-silent"), "after the cut": beforeMs - cutMs };
+  } finally {
+    await bmc.close();
+  }
+}
+
+/** Prints medians for the death of a member, and for that of the coordinator. */
+export async function benchPowerCut(options: readonly string[]): Promise<void> {
+  const config = { detectionTimeoutMs: numberOption(options, "detection", 1_000) };
+  comeFirst();
+  for (const who of ["member", "coordinator"]) {
+    const runs: Record<string, number>[] = [];
+    while (runs.length < numberOption(options, "runs", 5))
+      runs.push(await withField({ config }, (field, members) => measure(field, members, who)));
+    const medians = Object.keys(runs[0] ?? {}).map((name) => `${name} ${median(runs.map((run) => run[name] ?? 0))}`);
+    process.stdout.write(`the ${who} loses its power, in ms: ${medians.join(", ")}\n`);
+  }
+}
