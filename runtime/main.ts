@@ -43,10 +43,10 @@ import { refuseBeforeReset } from "./host/watchdog-device.ts";
 import { foundingCib } from "./kernel/cib/version.ts";
 import { given } from "./kernel/members.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
+import { FEATURE_LEVEL, SYSTOLE_VERSION } from "./kernel/release.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { createJudge, quorumUnder, wantedVoters } from "./services/judgement.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
-import { FEATURE_LEVEL, SYSTOLE_VERSION } from "./version.ts";
 
 /** A node that runs in this process. */
 export interface RunningNode {

@@ -16,8 +16,8 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { errorText, SystoleError } from "../host/errors.ts";
 import { isRecord } from "../kernel/members.ts";
+import { SYSTOLE_VERSION } from "../kernel/release.ts";
 import { PLUGIN_KINDS } from "../model/plugin-kinds.ts";
-import { SYSTOLE_VERSION } from "../version.ts";
 
 /** What there is a template for: plugins, and the configuration of a cluster. */
 export const PROJECT_KINDS = [...PLUGIN_KINDS, "cluster"] as const;

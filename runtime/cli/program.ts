@@ -3,7 +3,7 @@
 
 import { Command, CommanderError } from "commander";
 import { EXIT } from "../host/errors.ts";
-import { SYSTOLE_VERSION } from "../version.ts";
+import { SYSTOLE_VERSION } from "../kernel/release.ts";
 import { agentCommand } from "./agent/command.ts";
 import { alertCommand } from "./commands/alert.ts";
 import { arbiterCommand } from "./commands/arbiter.ts";

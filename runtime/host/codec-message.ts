@@ -96,10 +96,16 @@ export function createMessageCodec(): MessageCodec {
     encode(message, featureLevel = 1) {
       const isJson = featureLevel >= LEVEL_OF_JSON && !isHostMessage(message);
       if (last?.message !== message || last.isJson !== isJson)
-        last = { message, isJson, bytes: isJson ? Buffer.from(JSON.stringify(message)) : codec.encode(message) };
+        last = { message, isJson, bytes: (isJson ? asJson(message) : undefined) ?? codec.encode(message) };
       return last.bytes;
     },
   };
+}
+
+/** Undefined when it is too long: JSON doubles quotes and line ends, and the limit of a CIB does not count that. */
+function asJson(message: WireMessage): Uint8Array | undefined {
+  const bytes = Buffer.from(JSON.stringify(message));
+  return bytes.length > BOUNDS.maxBytes / 2 ? undefined : bytes;
 }
 
 function parseJson({ buffer, byteOffset, length }: Uint8Array): { readonly value: unknown } | Rejection["code"] {

@@ -1,11 +1,12 @@
 // Another cluster manager on this machine. Beside Systole it may run services of its own; one service that both manage is started twice
 // as soon as they disagree about who is alive, and its data is lost.
 
-import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { parseXml, XmlError } from "../compat/xml.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { Problem } from "../model/validate.ts";
 import { SystoleError, systemCode } from "./errors.ts";
+import { allPids, procText } from "./processes/proc.ts";
 import { thingsIn, thingsInHaresources } from "./rival-things.ts";
 
 /** Where Pacemaker keeps its configuration, and Heartbeat its services. */
@@ -36,11 +37,9 @@ const thisMachine: RivalLook = {
   processOf: (name) => {
     // Looking at all processes takes a while, and most machines have no Pacemaker.
     if (name === "pacemakerd" && !existsSync(PACEMAKER_FOLDER)) return undefined;
-    const found = readdirSync("/proc").find(
-      (pid) =>
-        /^\d+$/.test(pid) && textOf(`/proc/${pid}/comm`).trim() === name && runsHere(textOf(`/proc/${pid}/status`)),
+    return allPids().find(
+      (pid) => procText(`${pid}/comm`)?.trim() === name && runsHere(procText(`${pid}/status`) ?? ""),
     );
-    return found === undefined ? undefined : Number(found);
   },
   read: textOf,
   resolve(path) {

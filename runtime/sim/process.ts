@@ -10,13 +10,13 @@ import type { BackendView } from "../kernel/membership/ring.ts";
 import type { Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { Standing } from "../kernel/messages.ts";
 import { createPulse, type PulseEffect, type PulseInput } from "../kernel/pulse.ts";
+import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { RunClock } from "../kernel/run-clock.ts";
 import type { WatchdogOrder } from "../kernel/watchdog/terms.ts";
 import type { AgentCall, AlertCall, PluginCall, PluginCalls } from "../services/calls.ts";
 import type { Message, NodeEffect, NodeInput, PlanWish } from "../services/messages.ts";
 import { NodeDriver } from "../services/node-driver.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
-import { FEATURE_LEVEL } from "../version.ts";
 import { md5Hex } from "./hashes.ts";
 import type { LifeFacts } from "./observations.ts";
 import { baseName, type Home, type Surroundings } from "./surroundings.ts";
@@ -296,13 +296,17 @@ export class Process implements LifeFacts {
         this.pulseThread.post(() => this.#pulse.input({ type: "leave" }));
         return;
       case "exit":
-        world.note(this.#computer.name, `exit ${effect.code}: ${effect.text}`);
-        if (effect.withServices === true) this.#computer.agents.killed();
-        if (effect.code === 0 && this.#isIdle) this.#computer.watchdog?.disarm();
-        // With a leave under way the pulse has the last word.
-        if (!this.#leaving) this.#computer.processEnds(false, effect.text);
+        this.#exit(effect);
         return;
     }
+  }
+
+  #exit({ code, text, withServices }: Extract<NodeEffect, { type: "exit" }>): void {
+    this.#world.note(this.#computer.name, `exit ${code}: ${text}`);
+    if (withServices === true) this.#computer.agents.killed();
+    if (code === 0 && this.#isIdle) this.#computer.watchdog?.disarm();
+    // With a leave under way the pulse has the last word.
+    if (!this.#leaving) this.#computer.processEnds(false, text);
   }
 
   #plan({ id, cib, nowEpochSeconds }: PlanWish): void {

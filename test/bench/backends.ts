@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { loadConfig } from "../../runtime/host/config.ts";
 import { readKeyFile } from "../../runtime/host/key.ts";
 import { pulseStart } from "../../runtime/host/pulse-start.ts";
-import { FEATURE_LEVEL } from "../../runtime/version.ts";
+import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { CorosyncLab, corosyncMissing } from "../interop/corosync-lab.ts";
 import { Field, type FieldNode, processesOf } from "../process/field.ts";
 import type { Talk } from "./backends-talker.ts";

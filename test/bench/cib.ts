@@ -21,7 +21,7 @@ import { comeFirst } from "./with-field.ts";
 
 const WAIT_MS = 120_000;
 const LARGE_RESOURCES = 1_000;
-const WRITERS = 32;
+export const WRITERS = 32;
 const DEFAULT_SEQUENTIAL = 300;
 const DEFAULT_SECONDS = 5;
 const DEFAULT_ROUNDS = 3;

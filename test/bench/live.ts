@@ -12,7 +12,7 @@ import { configuration, type Field, pairs } from "../process/field.ts";
 import { percentile } from "./figures.ts";
 import { dummies, startUnderPacemaker } from "./live-pacemaker.ts";
 import { numberOption, numbersOption } from "./options.ts";
-import { proportionalMebibytes, ranMs } from "./processes.ts";
+import { proportionalMebibytes, ranMs, threadMs } from "./processes.ts";
 import { comeFirst, type Member, withField } from "./with-field.ts";
 
 const SIZES = [100, 1_000, 3_000, 10_000];
@@ -22,20 +22,27 @@ const DEFAULT_LIMIT_SECONDS = 300;
 const ACTIONS = 5;
 /** Between two small questions, which show whether the main thread turns. */
 const TOUCH_EVERY_MS = 50;
+/** Before the coordinator dies. Most deaths hit a quiet cluster. */
+const REST_MS = 8_000;
 /** So that a failover moves only what was lost. */
 const STICKY = `<rsc_defaults><meta_attributes id="all">${pairs("all", { "resource-stickiness": "1" })}</meta_attributes></rsc_defaults>`;
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
 
-/** The longest time that the node needed for a small answer, until it is over. */
-async function longestAwayMs(client: ApiClient, over: AbortSignal): Promise<number> {
-  let longestMs = 0;
+/**
+ * The longest time that the node needed for a small answer, until it is over. Three nodes share the cores here, so the most that its main thread has
+ * computed before such an answer stands beside it.
+ */
+async function longestAway(client: ApiClient, over: AbortSignal): Promise<string> {
+  const { pid } = client.hello;
+  let [longestMs, busyMs] = [0, 0];
   while (!over.aborted) {
-    const askedMs = performance.now();
+    const [askedMs, beforeMs] = [performance.now(), threadMs(pid, pid)];
     await client.call("cib-history", { limit: 1 });
     longestMs = Math.max(longestMs, performance.now() - askedMs);
+    busyMs = Math.max(busyMs, threadMs(pid, pid) - beforeMs);
     await wait(TOUCH_EVERY_MS);
   }
-  return longestMs;
+  return `${longestMs.toFixed(0)} ms at most (computing ${busyMs.toFixed(0)})`;
 }
 
 /** Something is done to the cluster; it is over when so many resources run on so many nodes. */
@@ -50,7 +57,7 @@ async function follow(client: ApiClient, phase: Phase, resources: number, limitM
   const over = new AbortController();
   const beganMs = performance.now();
   const acted = phase.act();
-  const away = longestAwayMs(client, over.signal);
+  const away = longestAway(client, over.signal);
   await acted;
   const took: number[] = [];
   let status: ClusterStatus;
@@ -67,7 +74,7 @@ async function follow(client: ApiClient, phase: Phase, resources: number, limitM
   } while (!isOver && performance.now() - beganMs < limitMs);
   const seconds = (performance.now() - beganMs) / 1_000;
   over.abort();
-  const answers = `main thread away ${(await away).toFixed(0)} ms at most; status p95 ${percentile(took, 95).toFixed(0)} ms`;
+  const answers = `main thread away ${await away}; status p95 ${percentile(took, 95).toFixed(0)} ms`;
   return `${running} run after ${seconds.toFixed(1)} s${isOver ? "" : " (NOT DONE)"}; ${answers}; ${status.failedOperations.length} failed`;
 }
 
@@ -88,6 +95,7 @@ async function measure(field: Field, members: readonly Member[], resources: numb
   const memory = members.map(({ client }) => proportionalMebibytes(client.hello.pid).toFixed(0));
   say("", `${eachMs.toFixed(2)} ms of processor an action; memory ${memory.join(", ")} MiB`);
 
+  await wait(REST_MS);
   const cut = () => {
     field.signal(first.node, "SIGKILL");
     return field.powerOff(first.node);

@@ -14,6 +14,7 @@ import { parseXml } from "../../runtime/compat/xml.ts";
 import { createKeyFile } from "../../runtime/host/key.ts";
 import { PROGRAM } from "../process/field.ts";
 import { numberOption } from "./options.ts";
+import { threadMs } from "./processes.ts";
 
 const RESOURCES = 100;
 const INTERVAL_MS = 10_000;
@@ -24,11 +25,6 @@ const SETTLE_MS = 10_000;
 /** Rounds of monitors in which they find together, and the garbage of the change is collected. */
 const GATHER_MS = 45_000;
 const PORT = 47_311;
-
-/** Milliseconds that a thread has run. */
-function threadMs(pid: number, thread: number | string): number {
-  return Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(" ")[0]) / 1e6;
-}
 
 function children(pid: number): number[] {
   const text = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8");

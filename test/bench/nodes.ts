@@ -1,20 +1,26 @@
-// What more nodes cost: views, changes and bytes on the wire. Up to 16 as processes in network namespaces, and the pulses of up to 64 in virtual
+// What more nodes cost: views, changes and bytes on the wire. Up to 16 as processes in network namespaces, and the pulses and kernels of up to 64 in virtual
 // time. Two links, and the default times.
 
+import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { createDatagramCodec } from "../../runtime/host/codec-datagram.ts";
+import { bundle, createMessageCodec, packed } from "../../runtime/host/codec-message.ts";
 import { SEAL_BYTES } from "../../runtime/host/seal.ts";
+import type { KernelMessage } from "../../runtime/kernel/messages.ts";
+import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { configuration, type Field } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { PulseNet } from "../sim/pulse-net.ts";
-import { changesPerSecond } from "./cib.ts";
+import { Cluster, property } from "../unit/kernel/cluster.ts";
+import { changesPerSecond, WRITERS } from "./cib.ts";
 import { numbersOption } from "./options.ts";
 import { comeFirst, type Member, withField } from "./with-field.ts";
 
 const SECONDS = 5;
+const SIMULATED_CHANGES = 1_000;
 const TIMES = { detectionTimeoutMs: 1_000, heartbeatIntervalMs: 200 };
 /** Sixteen nodes that share two cores wait for one another longer than a second. */
 const PATIENT = { ...TIMES, detectionTimeoutMs: 5_000, persistTimeoutMs: 30_000 };
@@ -75,9 +81,36 @@ function simulate(nodes: number): string {
   return `an idle node sends ${(bytes / nodes / 1e3).toFixed(0)} kB/s; a view ${viewMs.toFixed(1)} ms after a death was noticed`;
 }
 
+/** The kernels alone, all on one core, with disks that take a millisecond. What one says to another in a millisecond is packed together. */
+function simulateChanges(nodes: number): string {
+  const cluster = new Cluster({ nodes, featureLevel: FEATURE_LEVEL, wire: (message) => message });
+  cluster.view([...cluster.nodes.keys()]);
+  cluster.run(20);
+  const said = new Map<string, KernelMessage[]>();
+  let done = 0;
+  cluster.onEffect = ({ id }, effect) => {
+    if (effect.type === "answer" && effect.outcome.outcome === "done") done += 1;
+    if (effect.type !== "send") return;
+    const key = `${cluster.nowMs} ${id} ${effect.to}`;
+    said.set(key, [...(said.get(key) ?? []), effect.message]);
+  };
+  const beganMs = performance.now();
+  for (let asked = 0; done < SIMULATED_CHANGES; cluster.run(1)) {
+    for (; asked < done + WRITERS; asked += 1)
+      cluster.ask(1 + (asked % nodes), { id: randomUUID(), edits: [property(`bench-${asked % WRITERS}`, `${asked}`)] });
+  }
+  const rate = done / ((performance.now() - beganMs) / 1_000);
+  const codec = createMessageCodec();
+  let bytes = 0;
+  for (const messages of said.values())
+    bytes += packed(bundle(messages.map((message) => codec.encode(message, FEATURE_LEVEL)))).length;
+  return `${rate.toFixed(0)} changes/s of ${(bytes / done / 1e3).toFixed(1)} kB each, without headers`;
+}
+
 /** Prints a line for each number of nodes. */
 export async function benchNodes(options: readonly string[]): Promise<void> {
-  for (const nodes of [3, 8, 16, 32, 64]) process.stdout.write(`${nodes} simulated nodes: ${simulate(nodes)}\n`);
+  for (const nodes of [3, 8, 16, 32, 64])
+    process.stdout.write(`${nodes} simulated nodes: ${simulate(nodes)}; ${simulateChanges(nodes)}\n`);
   const lacking = networksMissing();
   if (lacking !== undefined) throw new Error(lacking);
   comeFirst();

@@ -10,15 +10,19 @@ export function family(pid: number): number[] {
   return [pid, ...children.flatMap((child) => family(Number(child)))];
 }
 
+/** Milliseconds that a thread has run. */
+export function threadMs(pid: number, thread: number | string): number {
+  return Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(" ")[0]) / 1e6;
+}
+
 /** Milliseconds that all threads of a process and its children have run. */
 export function ranMs(pid: number | undefined): number {
   if (pid === undefined) return 0;
-  let ranNs = 0;
+  let sumMs = 0;
   for (const member of family(pid)) {
-    for (const thread of readdirSync(`/proc/${member}/task`))
-      ranNs += Number(readFileSync(`/proc/${member}/task/${thread}/schedstat`, "utf8").split(" ")[0]);
+    for (const thread of readdirSync(`/proc/${member}/task`)) sumMs += threadMs(member, thread);
   }
-  return ranNs / 1e6;
+  return sumMs;
 }
 
 /** Memory of a process, with its share of what it has in common with others (PSS). */

@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { SYSTOLE_VERSION } from "../../runtime/version.ts";
+import { SYSTOLE_VERSION } from "../../runtime/kernel/release.ts";
 import { configuration, dummy, Field, PROGRAM } from "./field.ts";
 
 const SERVICES = ["a", "b", "c", "d"];

@@ -8,9 +8,9 @@ import type { Machine } from "../../runtime/kernel/machine.ts";
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
 import type { View } from "../../runtime/kernel/membership/view.ts";
 import { createPulse, type PulseConfig, type PulseEffect, type PulseInput } from "../../runtime/kernel/pulse.ts";
+import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
 import { Random } from "../../runtime/sim/random.ts";
-import { FEATURE_LEVEL } from "../../runtime/version.ts";
 
 /** How the network behaves. Times in milliseconds. */
 export interface PulseNetOptions {

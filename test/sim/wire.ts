@@ -4,9 +4,9 @@
 import { createDatagramCodec } from "../../runtime/host/codec-datagram.ts";
 import { createMessageCodec, isHostMessage } from "../../runtime/host/codec-message.ts";
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
+import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
 import type { Message } from "../../runtime/services/messages.ts";
 import type { Post } from "../../runtime/sim/mailbag.ts";
-import { FEATURE_LEVEL } from "../../runtime/version.ts";
 
 /** Both codecs. Throws where production would drop and count: in a simulation nobody sends rubbish. */
 export class Wire implements Post {

@@ -1,7 +1,7 @@
 // `cluster stop` and `cluster start`: everything down in its order, and up again where it was.
 
 import type { ApiClient } from "../../api/client.ts";
-import { statusOfReport } from "../../api/status-of-report.ts";
+import { readStatus } from "../../api/read-status.ts";
 import { EXIT } from "../../host/errors.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { findNode } from "../../model/edits/plan.ts";
@@ -72,7 +72,7 @@ export async function stopCluster(io: CliIo, options: StopFlags): Promise<void> 
 }
 
 async function statusOf(client: ApiClient): Promise<ClusterStatus> {
-  return statusOfReport(await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS }));
+  return await readStatus(client, STATUS_TIMEOUT_MS);
 }
 
 function isFenceDevice({ agent = "" }: ResourceStatus): boolean {

@@ -5,9 +5,9 @@ import { SystoleError } from "../../host/errors.ts";
 import { digestOf } from "../../host/plugins/package/bundler.ts";
 import { standaloneScript } from "../../host/plugins/package/standalone.ts";
 import { PluginError } from "../../host/plugins/plugin-error.ts";
+import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { loadAgent } from "../../ocf-agent/agent.ts";
 import type { runAgent } from "../../ocf-agent/main.ts";
-import { SYSTOLE_VERSION } from "../../version.ts";
 import type { CliIo } from "../io.ts";
 import { bundleOf, type ExportFlags, writeProgram } from "./export-file.ts";
 

@@ -10,7 +10,7 @@ import type { Manifest } from "../../host/plugins/catalogue/manifest.ts";
 import { digestOf } from "../../host/plugins/package/bundler.ts";
 import { standaloneScript } from "../../host/plugins/package/standalone.ts";
 import { PluginError } from "../../host/plugins/plugin-error.ts";
-import { SYSTOLE_VERSION } from "../../version.ts";
+import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import type { CliIo } from "../io.ts";
 import { bundleOf, type ExportFlags, writeProgram } from "./export-file.ts";
 

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import type { ApiClient } from "../../api/client.ts";
-import { statusOfReport } from "../../api/status-of-report.ts";
+import { readStatus } from "../../api/read-status.ts";
 import { EXIT } from "../../host/errors.ts";
 import { parseMilliseconds } from "../../model/duration.ts";
 import {
@@ -98,8 +98,8 @@ export async function stopNode(io: CliIo, options: StopNodeFlags): Promise<void>
     let told = "";
     const tellWhatRuns = async (): Promise<void> => {
       // The node may end while it is asked.
-      const report = await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS }).catch(() => undefined);
-      const runs = report === undefined ? [] : runningOn(statusOfReport(report).resources, node);
+      const status = await readStatus(client).catch(() => undefined);
+      const runs = status === undefined ? [] : runningOn(status.resources, node);
       const text = runs.length === 0 ? "" : `Waiting for ${runs.join(", ")}: still on ${node}.`;
       if (text !== "" && text !== told) io.err(`${text}\n`);
       told = text;
@@ -140,8 +140,7 @@ export async function getAttributes(
     if (name !== undefined) return printOne(io, options, pairs, name, `The capacity "${name}" of ${nodeName}`);
     return printPairs(io, options, pairs, `${nodeName} has no capacities.`);
   }
-  const report = await withClient(io, options, (client) => client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS }));
-  const { nodes } = statusOfReport(report);
+  const { nodes } = await withClient(io, options, (client) => readStatus(client));
   const wanted = nodeName.toLowerCase();
   const node = nodes.find((one) => one.name.toLowerCase() === wanted || one.id === nodeName);
   if (node === undefined) {

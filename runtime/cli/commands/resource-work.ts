@@ -1,7 +1,7 @@
 // What the resource commands do.
 
 import type { ApiClient } from "../../api/client.ts";
-import { statusOfReport } from "../../api/status-of-report.ts";
+import { readStatus } from "../../api/read-status.ts";
 import { EXIT } from "../../host/errors.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/members.ts";
@@ -30,12 +30,9 @@ import { changeAndTell } from "../tell-change.ts";
 import { awaitMove, type MoveWish, moveMeant } from "./move-wait.ts";
 import { awaitRunning, awaitStopped } from "./run-wait.ts";
 
-const STATUS_TIMEOUT_MS = 10_000;
-
 /** Prints the tree of resources. */
 export async function listResources(io: CliIo, options: SessionOptions): Promise<void> {
-  const report = await withClient(io, options, (client) => client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS }));
-  const status = statusOfReport(report);
+  const status = await withClient(io, options, (client) => readStatus(client));
   if (options.json) io.out(`${JSON.stringify(status.resources)}\n`);
   else io.out(`${renderResources(status, renderOptions(io)).join("\n")}\n`);
 }

@@ -56,6 +56,7 @@ export async function awaitDone(io: CliIo, options: SessionOptions, client: ApiC
   const troubles = new Set<string>();
   let held = 0;
   for (;;) {
+    const askedMs = performance.now();
     const look = lookAt(await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS }), wait.resources);
     const done = wait.done(look);
     if (done !== undefined) return done;
@@ -71,7 +72,8 @@ export async function awaitDone(io: CliIo, options: SessionOptions, client: ApiC
     if (io.interrupted().aborted || performance.now() > untilMs) {
       throw new CliFailure(wait.unfinished.code, EXIT.unavailable, wait.unfinished.text);
     }
-    await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
+    // A look at a large CIB costs the node time that it needs for the work.
+    await new Promise((resolve) => setTimeout(resolve, Math.max(LOOK_EVERY_MS, performance.now() - askedMs)));
   }
 }
 

@@ -17,7 +17,7 @@ import { recover } from "../../host/store/recover.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
 import { snapshotOf } from "../../kernel/cib/log.ts";
-import { SYSTOLE_VERSION } from "../../version.ts";
+import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { findingsWithoutNode } from "../commands/doctor-work.ts";
 import { type ReportFacts, type ReportTime, toldChanges } from "./facts.ts";
 

@@ -3,7 +3,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { SYSTOLE_VERSION } from "../../version.ts";
+import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { nameThread } from "../precedence.ts";
 import { Copy, type CopyStep } from "./copy.ts";
 import { optionsAt, reasonsOf, timedSchedule } from "./plans.ts";

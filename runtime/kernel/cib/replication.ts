@@ -7,6 +7,7 @@
 // A client is answered by the coordinator when the sequence at which its request was carried out is committed. That holds too for a
 // request that changes nothing, or that was carried out before: what it relies on may itself still be on its way to the disks.
 
+import { earliest } from "../machine.ts";
 import { given } from "../members.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type {
@@ -418,12 +419,16 @@ export class Replication {
     for (const { to, requestId, outcome } of ready) this.#answer(to, requestId, outcome);
   }
 
-  /** When the coordinator should look whether a member's disk holds everybody up. */
   get deadlineMs(): number | undefined {
+    return earliest(this.#rounds.deadlineMs, this.#stallMs);
+  }
+
+  /** When the coordinator should look whether a member's disk holds everybody up. */
+  get #stallMs(): number | undefined {
     const [first] = this.#pending;
-    if (first === undefined || this.#parts.self !== this.#parts.coordinator || first.sequence <= this.#stallTold)
-      return undefined;
-    return this.#rounds.beganMs + this.#parts.patienceMs;
+    const sinceMs = this.#rounds.oldestSinceMs;
+    if (first === undefined || sinceMs === undefined || first.sequence <= this.#stallTold) return undefined;
+    return sinceMs + this.#parts.patienceMs;
   }
 
   /**
@@ -432,12 +437,12 @@ export class Replication {
    */
   tick(nowMs: number): void {
     const [first] = this.#pending;
-    const deadlineMs = this.deadlineMs;
+    const deadlineMs = this.#stallMs;
     if (first === undefined || deadlineMs === undefined || deadlineMs > nowMs) return;
     this.#stallTold = first.sequence;
     const late = this.#parts.view.members.filter((member) => (this.#storedBy.get(member.id) ?? 0) < first.sequence);
     const text =
-      `A change has waited ${Math.round(nowMs - this.#rounds.beganMs)} ms until node ${late.map((member) => member.id).join(", ")} has stored it. ` +
+      `A change has waited ${Math.round(nowMs - deadlineMs + this.#parts.patienceMs)} ms until node ${late.map((member) => member.id).join(", ")} has stored it. ` +
       `Changes are acknowledged when all members have stored them, so the view is formed anew without it. Look at its log and its disk.`;
     this.#parts.outlet.emit({ type: "note", code: "commit-stalled", text, ...(late[0] ? { node: late[0].id } : {}) });
     for (const { id } of late) if (id !== this.#parts.self) this.#parts.outlet.emit({ type: "shun", node: id });

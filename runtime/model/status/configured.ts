@@ -1,11 +1,11 @@
 // What a status needs of the configured resources, and the histories read by it. People and monitoring systems ask again and again, and of
-// thousands of resources few have changed in between: so this is remembered with the configuration, and with each history.
+// thousands of resources few have changed in between: so this is remembered with the resources, and with each history.
 
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { parseIntervalMs } from "../duration.ts";
 import { type HistoryContext, type ResourceOnNode, readHistory } from "./history.ts";
 import { plainId } from "./instances.ts";
-import { MetaReader } from "./options.ts";
+import { isFencingEnabled, MetaReader, propertiesOf } from "./options.ts";
 import { isPromotable, stoppedTree } from "./resources.ts";
 import type { ResourceStatus } from "./schema.ts";
 
@@ -26,6 +26,10 @@ export interface Connection {
 
 const known = new WeakMap<Element, Configured>();
 
+function defaultsOf(cib: Element): Element | undefined {
+  return childNamed(childNamed(cib, "configuration"), "rsc_defaults");
+}
+
 /** The resources of one configuration. */
 export class Configured {
   readonly meta: MetaReader;
@@ -37,8 +41,13 @@ export class Configured {
   /** How many fence devices there are. */
   devices = 0;
   readonly #histories = new WeakMap<Element, ResourceOnNode>();
+  /** All that it depends on besides the resources. */
+  readonly #defaults: Element | undefined;
+  readonly #fencing: boolean;
 
   private constructor(cib: Element) {
+    this.#defaults = defaultsOf(cib);
+    this.#fencing = isFencingEnabled(propertiesOf(cib));
     this.meta = new MetaReader(cib);
     this.tree = stoppedTree(this.meta);
     this.#collect(childNamed(childNamed(cib, "configuration"), "resources"), []);
@@ -46,9 +55,17 @@ export class Configured {
 
   static of(cib: Element): Configured {
     const configuration = childNamed(cib, "configuration") ?? cib;
-    // Without the status, which would be kept as long as the configuration.
-    const configured = known.get(configuration) ?? new Configured(withChildren(cib, [configuration]));
-    known.set(configuration, configured);
+    const resources = childNamed(configuration, "resources") ?? configuration;
+    const before = known.get(resources);
+    if (
+      before !== undefined &&
+      before.#defaults === defaultsOf(cib) &&
+      before.#fencing === isFencingEnabled(propertiesOf(cib))
+    )
+      return before;
+    // Without the status, which would be kept as long as the resources.
+    const configured = new Configured(withChildren(cib, [configuration]));
+    known.set(resources, configured);
     return configured;
   }
 

@@ -222,6 +222,7 @@ export function fencingWords(record: FencingRecord): Words {
 
 export function transitionText({ number, confirmed, actions, reason }: TransitionStatus): string {
   const because = reason === "" ? "" : ` because ${reason.replace(/\.$/, "")}`;
+  if (actions === 0) return `transition ${number} is being planned${because}`;
   return `transition ${number}, ${confirmed} of ${actions} actions done${because}`;
 }
 

@@ -94,13 +94,13 @@ test("every datagram comes out as it went in", () => {
 
 test("a message with any CIB in it comes out as it went in", () => {
   fc.assert(
-    fc.property(anyElement, counter, (tree, number) => {
+    fc.property(anyElement, counter, fc.constantFrom(3, 4), (tree, number, featureLevel) => {
       const message: Message = {
         type: "fetched",
         view: { number, proposer: 1 },
         status: tree,
       };
-      const decoded = messages.decode(messages.encode(message));
+      const decoded = messages.decode(messages.encode(message, featureLevel));
       assert.ok("value" in decoded, JSON.stringify(decoded));
       assert.deepEqual(decoded.value, message);
     }),
@@ -111,6 +111,31 @@ test("a message with any CIB in it comes out as it went in", () => {
 test("the same message for several members is encoded once", () => {
   const message: Message = { type: "commit", view: { number: 1, proposer: 1 }, sequence: 4 };
   assert.equal(messages.encode(message), messages.encode(message));
+});
+
+test("JSON goes only to those who read it, and bytes never go as JSON", () => {
+  const message: Message = { type: "commit", view: { number: 1, proposer: 1 }, sequence: 4 };
+  assert.deepEqual(JSON.parse(Buffer.from(messages.encode(message, 4)).toString()), message);
+  assert.deepEqual(decodeCbor(messages.encode(message, 3), BOUNDS), { value: message });
+  const bundle = { type: "bundle-given", sha512: "0".repeat(128), bytes: Uint8Array.of(1, 2) } as const;
+  assert.deepEqual(messages.encode(bundle, 4), encodeCbor(bundle));
+});
+
+test("a CIB that JSON would make too long still arrives", () => {
+  const quotes = element("nvpair", { value: '"'.repeat(1024 * 1024) });
+  const status = element("status", {}, new Array(32).fill(quotes));
+  assert.ok(
+    "value" in messages.decode(messages.encode({ type: "fetched", view: { number: 1, proposer: 1 }, status }, 4)),
+  );
+});
+
+test("JSON that is broken, too deep or no message is refused and never thrown", () => {
+  const fetched = (status: string) => `{"type":"fetched","view":{"number":1,"proposer":1},"status":${status}}`;
+  const nested = (depth: number) => '{"name":"a","attributes":{},"children":['.repeat(depth) + "]}".repeat(depth);
+  assert.ok("value" in messages.decode(Buffer.from(fetched(nested(3)))));
+  const prototype = '{"name":"a","attributes":{"__proto__":"x"},"children":[]}';
+  for (const text of ["{", "{}", '{"type":"commit"}', fetched(nested(100_000)), fetched(prototype), fetched("null")])
+    assert.ok("rejection" in messages.decode(Buffer.from(text)), text.slice(0, 100));
 });
 
 test("garbage is refused and never thrown", () => {

@@ -85,6 +85,8 @@ export interface FakeNode {
 
 export interface ClusterOptions {
   readonly nodes: number;
+  /** Of all nodes; 1 if absent. */
+  readonly featureLevel?: number;
   readonly quorum?: Partial<QuorumConfig>;
   readonly random?: () => number;
   readonly persistMs?: (node: NodeId) => number;
@@ -213,7 +215,7 @@ export class Cluster {
       .sort((a, b) => a - b)
       .map((id) => {
         const { kernel, incarnation } = this.node(id);
-        return { id, incarnation, featureLevel: 1, ...kernel.chain };
+        return { id, incarnation, featureLevel: this.#options.featureLevel ?? 1, ...kernel.chain };
       });
     const view: View = {
       id: { number: this.#viewNumber, proposer: members[0]?.id ?? 0 },

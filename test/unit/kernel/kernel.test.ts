@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ROUND_WAIT_MS } from "../../../runtime/kernel/cib/rounds.ts";
 import { elementAt, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import { Cluster, nodeState, property, sha256 } from "./cluster.ts";
 
@@ -302,7 +303,9 @@ function withTailOnNode1(persistMs: (node: number) => number): Cluster {
   for (const id of ["t1", "t2", "t3"]) {
     cluster.ask(1, { id, edits: [property(id)] });
     cluster.nowMs += 5;
+    cluster.nowMs += ROUND_WAIT_MS;
     cluster.confirmWrites();
+    cluster.tick();
   }
   assert.equal(cluster.node(1).disk.log.position.index, 3);
   return cluster;

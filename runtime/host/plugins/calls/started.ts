@@ -82,8 +82,7 @@ export class StartedResources {
         }
       },
       end: () => {
-        state.remove(SINCE_KEY);
-        state.remove(RECORD_KEY);
+        state.remove(SINCE_KEY, RECORD_KEY);
         this.#known.set(resource, undefined);
       },
     };

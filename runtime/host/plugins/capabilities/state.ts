@@ -18,7 +18,7 @@ export interface InstanceState {
   /** Throws AgentError `generic` when the plugin would hold too much, or the file cannot be written. `more` is written with it. */
   set(key: string, value: string, more?: Readonly<Record<string, string>>): void;
   /** Never throws. */
-  remove(key: string): void;
+  remove(...keys: readonly string[]): void;
   /** Removes what a plugin has written, not what is the host's. A state that is not kept needs no such thing. */
   forgetPlugin?(): void;
 }
@@ -85,8 +85,8 @@ export function ownedState(state: InstanceState, plugin: string): InstanceState 
       take();
       state.set(key, value, more);
     },
-    remove(key) {
-      if (!isForeign()) state.remove(key);
+    remove(...keys) {
+      if (!isForeign()) state.remove(...keys);
     },
   };
 }
@@ -122,14 +122,12 @@ function openInstance(folder: string, instance: string): InstanceState {
       write(changed);
       record = changed;
     },
-    remove(key) {
-      if (!record.has(key)) return;
-      const rest = new Map(record);
-      rest.delete(key);
-      record.delete(key);
+    remove(...keys) {
+      if (!keys.some((key) => record.has(key))) return;
+      for (const key of keys) record.delete(key);
       try {
-        if (rest.size === 0) rmSync(file, { force: true });
-        else write(rest);
+        if (record.size === 0) rmSync(file, { force: true });
+        else write(record);
       } catch {
         // A full disk must not make a stop fail. What stays in the file is proven against the world by whoever reads it.
       }

@@ -169,7 +169,9 @@ function forgetful(state: InstanceState): InstanceState {
     set(key, value, more) {
       for (const [name, text] of Object.entries({ ...more, [key]: value })) written.set(name, text);
     },
-    remove: (key) => void written.set(key, undefined),
+    remove(...keys) {
+      for (const key of keys) written.set(key, undefined);
+    },
   };
 }
 

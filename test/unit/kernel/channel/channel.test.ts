@@ -182,7 +182,7 @@ describe("channel", () => {
     wire.loss = 1;
     wire.submit(1, message(10, 99));
     wire.loss = 0;
-    wire.run(15);
+    wire.run(30);
     assert.equal(wire.got.get(2)?.length, 21);
   });
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Membership } from "../../../../runtime/kernel/membership/membership.ts";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
-import { FEATURE_LEVEL } from "../../../../runtime/version.ts";
+import { FEATURE_LEVEL } from "../../../../runtime/kernel/release.ts";
 import { PulseNet, type PulseNetOptions } from "../../../sim/pulse-net.ts";
 
 /** Two round trips of the slowest datagram, and as much again for timers that fire a little apart. */

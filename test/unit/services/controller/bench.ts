@@ -9,7 +9,7 @@ import type { Standing } from "../../../../runtime/kernel/messages.ts";
 import { Controller, type ControllerEffect } from "../../../../runtime/services/controller/controller.ts";
 import type { Scheduler, WantedVoters } from "../../../../runtime/services/controller/effects.ts";
 import type { ControllerInput } from "../../../../runtime/services/controller/inputs.ts";
-import type { Operation, OperationResult } from "../../../../runtime/services/messages.ts";
+import type { Operation, OperationResult, PlanWish } from "../../../../runtime/services/messages.ts";
 import type { ScheduleOptions } from "../../../../runtime/services/scheduler/result.ts";
 import type { GraphAction, Synapse } from "../../../../runtime/services/transition.ts";
 
@@ -55,6 +55,8 @@ export class Bench {
   planOptions: ScheduleOptions | undefined;
   changes = 0;
   planTookMs = 0;
+  plansAside = false;
+  readonly #schedule: Scheduler;
   batchLimit = 0;
   recheckAtEpochSeconds: number | undefined;
   readonly effects: ControllerEffect[] = [];
@@ -85,10 +87,12 @@ export class Bench {
       const { planTookMs: tookMs } = this;
       return { graph, placements: [], summary: [], assignment: [], problems: [], quorate: true, tookMs };
     };
+    this.#schedule = schedule;
+    const plansAside = () => this.plansAside;
     const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}` }));
     const shared = { md5Hex: () => "0", digest: () => "0", runId: RUN_ID, timeZoneOffsetMinutes: 0 };
     const wanted = voters === undefined ? {} : { voters };
-    this.controller = new Controller({ self: 1, nodes, ...wanted, schedule, ...shared }, this.cib);
+    this.controller = new Controller({ self: 1, nodes, ...wanted, schedule, plansAside, ...shared }, this.cib);
     this.give({ type: "wall-clock", epochMs: 1_700_000_000_000 });
   }
 
@@ -128,6 +132,18 @@ export class Bench {
     };
     this.give({ type: "standing", standing });
     for (const id of ids) if (!this.silent.has(id)) this.underWay(id, ...(this.busy.get(id) ?? []));
+  }
+
+  /** Plans that were asked of the other thread. */
+  get wishes(): readonly PlanWish[] {
+    return this.effects.filter((effect) => effect.type === "plan");
+  }
+
+  /** The other thread answers the last wish with this plan. */
+  planArrives(...steps: readonly Step[]): void {
+    const { id, cib, nowEpochSeconds } = this.wishes.at(-1) ?? assert.fail("no plan was asked for");
+    this.plans.unshift(steps);
+    this.give({ type: "planned", id, plan: this.#schedule(cib, { nowEpochSeconds, md5Hex: () => "0" }) });
   }
 
   /** A member's answer to the roll call. */

@@ -222,3 +222,13 @@ test("who makes a change does not pay for the plan: that is made by the next tic
   bench.view([1, 2, 3]);
   assert.deepEqual(bench.operations, ["n3 start a"], "what a view asks for waits for nothing");
 });
+
+test("a fence device is not started while a fence is under way: it may take one login only", () => {
+  const device = resource(1, "start", "bmc", 2, { primitive: { id: "bmc", class: "stonith", type: "systole:ipmi" } });
+  const bench = started();
+  bench.plans.push([device, fence(2, 3), resource(3, "start", "c", 1)], [device]);
+  bench.configurationChanges();
+  assert.deepEqual([bench.fences, bench.operations], [["n3"], ["n1 start c"]]);
+  bench.fenced("n3", false);
+  assert.deepEqual(bench.operations, ["n1 start c", "n2 start bmc"]);
+});

@@ -1,0 +1,92 @@
+// What the kernels spare one another: syncs by rounds, and histories that the coordinator has.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Element, element, sameElements } from "../../../runtime/kernel/cib/element.ts";
+import { remember } from "../../../runtime/kernel/cib/recent.ts";
+import { statusOf } from "../../../runtime/kernel/cib/version.ts";
+import type { CibVersion } from "../../../runtime/kernel/messages.ts";
+import { Cluster, property } from "./cluster.ts";
+
+/** How many entries a member writes at a time, when ten changes come at once. */
+function writesAt(featureLevel: number): number[] {
+  const cluster = new Cluster({ nodes: 3, featureLevel });
+  cluster.view([1, 2, 3]);
+  cluster.run(20);
+  const writes: number[] = [];
+  cluster.onEffect = ({ id }, effect) => {
+    if (id === 2 && effect.type === "persist") writes.push(effect.records.length);
+  };
+  for (let at = 0; at < 10; at += 1) cluster.ask(1, { id: `c${at}`, edits: [property(`p${at}`)] });
+  cluster.run(10);
+  assert.equal(cluster.node(1).answers.get("c9")?.[0]?.outcome, "done");
+  return writes;
+}
+
+test("the first change waits for nothing, and those after it go together", () => {
+  assert.deepEqual(writesAt(4), [1, 9]);
+  assert.deepEqual(writesAt(3), [1, 1, 8], "an earlier release is not told that more follows");
+});
+
+test("of recent requests, the one that was done longest ago is forgotten", () => {
+  const recent = new Map<string, CibVersion>();
+  for (const id of "abcdbef") remember(recent, id, { adminEpoch: 0, epoch: 0, numUpdates: 0 }, 3);
+  assert.deepEqual([...recent.keys()], ["b", "e", "f"]);
+});
+
+const ofThird = (text: string): Element => element("node_state", { id: "3" }, [element("lrm", { text })]);
+
+/** Node 3 has a history, which stands in the status. Afterwards, `told` has those whom it sends a history. */
+function withHistory(featureLevel: number) {
+  const mergeNodeState = (recorded: Element, own: Element) =>
+    sameElements(recorded.children, own.children) ? recorded : own;
+  const cluster = new Cluster({ nodes: 3, featureLevel, config: { mergeNodeState } });
+  const form = (...ids: number[]): void => {
+    cluster.view(ids);
+    cluster.run(20);
+    for (const id of ids) assert.equal(cluster.node(id).kernel.standing?.established, true);
+  };
+  cluster.input(3, { type: "node-state", element: ofThird("old") });
+  form(1, 2, 3);
+  const told: number[] = [];
+  cluster.onEffect = (_, effect) => {
+    if (effect.type === "send" && effect.message.type === "state" && effect.message.nodeState?.children.length)
+      told.push(effect.to);
+  };
+  const history = () => statusOf(cluster.node(2).kernel.cib).children[0]?.children[0]?.attributes["text"];
+  const forget = () =>
+    cluster.ask(1, {
+      id: "x",
+      edits: [{ edit: "delete", path: [{ name: "status" }, { name: "node_state", id: "3" }, { name: "lrm" }] }],
+    });
+  return { cluster, form, told, history, forget };
+}
+
+test("a history that the status has is not sent, but to an earlier release", () => {
+  for (const featureLevel of [3, 4]) {
+    const { form, told, history } = withHistory(featureLevel);
+    form(2, 3);
+    assert.deepEqual([told, history()], [featureLevel === 4 ? [] : [2], "old"]);
+  }
+});
+
+test("a history with something new goes to the coordinator alone", () => {
+  const { cluster, form, told, history } = withHistory(4);
+  cluster.input(3, { type: "node-state", element: ofThird("new") });
+  form(1, 2, 3);
+  assert.deepEqual([told, history()], [[1], "new"]);
+});
+
+test("the coordinator asks for the history when the member has missed a change of the status", () => {
+  const { form, told, history, forget } = withHistory(4);
+  forget();
+  form(1, 2, 3);
+  assert.deepEqual([told, history()], [[1], "old"]);
+});
+
+test("it asks, too, when the member was away", () => {
+  const { form, told, history } = withHistory(4);
+  form(1, 2);
+  form(1, 2, 3);
+  assert.deepEqual([told, history()], [[1], "old"]);
+});
