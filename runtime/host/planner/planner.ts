@@ -6,7 +6,6 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Worker } from "node:worker_threads";
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { isLarge } from "../../model/capacity.ts";
 import type { Plan } from "../../services/messages.ts";
 import type { Disturbance } from "../../services/scheduler/explain/disturbances.ts";
@@ -15,11 +14,15 @@ import { errorText } from "../errors.ts";
 import { startWorker } from "../threads.ts";
 import { turns } from "../turns.ts";
 import { type CopyStep, copySteps } from "./copy.ts";
-import { optionsAt, reasonsOf, timedSchedule } from "./plans.ts";
+import { BUILD, optionsAt, reasonsOf, timedSchedule } from "./plans.ts";
 import type { FromPlanner, ToPlanner } from "./protocol.ts";
 
 /** They take some milliseconds. */
 const STEPS_AT_ONCE = 4_000;
+/** A thread that needs longer for an answer is ended. Soon after, the system would end the whole node for it (precedence.ts). */
+export const ANSWER_TIMEOUT_MS = 25_000;
+/** After a failure, no thread is started for so long. */
+export const BROKEN_MS = 600_000;
 
 /** One life of the thread. Once it has failed, everything rejects. */
 class Thread {
@@ -48,7 +51,14 @@ class Thread {
   async ask(question: ToPlanner): Promise<FromPlanner> {
     const { signal } = this.#failed;
     this.#tell(question);
-    const [answer] = await once(this.#worker, "message", { signal }).finally(() => signal.throwIfAborted());
+    const timer = setTimeout(
+      () => this.#failed.abort(new Error(`it did not answer within ${ANSWER_TIMEOUT_MS} ms`)),
+      ANSWER_TIMEOUT_MS,
+    );
+    const [answer] = await once(this.#worker, "message", { signal }).finally(() => {
+      clearTimeout(timer);
+      signal.throwIfAborted();
+    });
     // Node.js would hand over the next answer in the same turn.
     await nextTurn();
     return answer;
@@ -71,7 +81,7 @@ export class Planner {
   #thread: Thread | undefined;
   #isBroken = false;
 
-  constructor(warn: (text: string) => void, start = () => startWorker("planner", { workerData: SYSTOLE_VERSION })) {
+  constructor(warn: (text: string) => void, start = () => startWorker("planner", { workerData: BUILD })) {
     this.#warn = warn;
     this.#start = start;
   }
@@ -83,7 +93,7 @@ export class Planner {
 
   /** Undefined when the thread has failed. */
   async plan(cib: Element, nowEpochSeconds: number): Promise<Plan | undefined> {
-    if (!this.takes(cib)) return timedSchedule(cib, optionsAt(nowEpochSeconds));
+    if (!isLarge(cib)) return timedSchedule(cib, optionsAt(nowEpochSeconds));
     return await this.#withCopy(cib, async (thread) => {
       const synapses: Synapse[] = [];
       let answer = await thread.ask({ type: "plan", nowEpochSeconds });
@@ -94,9 +104,9 @@ export class Planner {
     });
   }
 
-  /** What the plan of that moment did to whom, and why. */
+  /** What the plan of that moment did to whom, and why. Nothing when the thread has failed. */
   async explain(cib: Element, nowEpochSeconds: number): Promise<readonly Disturbance[]> {
-    if (!this.takes(cib)) return reasonsOf(cib, nowEpochSeconds);
+    if (!isLarge(cib)) return reasonsOf(cib, nowEpochSeconds);
     const answer = await this.#withCopy(cib, (thread) => thread.ask({ type: "explain", nowEpochSeconds }));
     return answer?.type === "reasons" ? answer.reasons : [];
   }
@@ -117,12 +127,20 @@ export class Planner {
         await this.#thread.copy(cib);
         return await work(this.#thread);
       } catch (error) {
-        this.#isBroken = true;
-        this.#warn(
-          `The thread that makes plans has failed: ${errorText(error)}. This node goes on without it, and answers more slowly. Restart the node when you can.`,
-        );
+        this.#giveUp(error);
         return undefined;
       }
     });
+  }
+
+  #giveUp(error: unknown): void {
+    void this.rest();
+    this.#isBroken = true;
+    setTimeout(() => {
+      this.#isBroken = false;
+    }, BROKEN_MS).unref();
+    this.#warn(
+      `The thread that makes plans has failed: ${errorText(error)}. For ${BROKEN_MS / 60_000} minutes this node plans without it, answers more slowly, and notes no reasons for moves. Restart the node if this comes back.`,
+    );
   }
 }

@@ -1,6 +1,7 @@
 // The scheduler with the hash, the time zone and the clock of this machine. Both threads plan through this.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import type { Scheduler } from "../../services/controller/effects.ts";
 import { type Disturbance, disturbances } from "../../services/scheduler/explain/disturbances.ts";
 import type { ScheduleOptions } from "../../services/scheduler/result.ts";
@@ -8,6 +9,9 @@ import { schedule } from "../../services/scheduler/schedule.ts";
 import { nowMs } from "../clock.ts";
 import { md5Hex } from "../md5.ts";
 import { localZone } from "../time-zone.ts";
+
+/** The same in both threads, unless another build was installed between their starts: built files are named by their content. */
+export const BUILD = `${SYSTOLE_VERSION} ${new URL(import.meta.url).pathname}`;
 
 /** For a plan at that moment. */
 export function optionsAt(nowEpochSeconds: number): ScheduleOptions {

@@ -3,10 +3,9 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { nameThread } from "../precedence.ts";
 import { Copy, type CopyStep } from "./copy.ts";
-import { optionsAt, reasonsOf, timedSchedule } from "./plans.ts";
+import { BUILD, optionsAt, reasonsOf, timedSchedule } from "./plans.ts";
 import type { FromPlanner, ToPlanner } from "./protocol.ts";
 
 /** The main thread reads so many in a few milliseconds. */
@@ -15,7 +14,7 @@ const SYNAPSES_AT_ONCE = 1_000;
 nameThread("planner");
 assert(parentPort !== null, "the planner runs in a worker thread");
 // This file is read long after the start of the node.
-if (workerData !== SYSTOLE_VERSION) throw new Error("another release was installed while this node runs");
+if (workerData !== BUILD) throw new Error("another release was installed while this node runs");
 const port = parentPort;
 const copy = new Copy();
 let answers: FromPlanner[] = [];

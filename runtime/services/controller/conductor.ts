@@ -171,7 +171,7 @@ export class Conductor {
     if (running !== undefined) {
       const wanted = running.transition === walk.number ? undefined : this.#operationOf(walk, action, desk);
       const same = wanted === undefined ? undefined : this.flights.same(node.id, wanted);
-      if (same === undefined) return false;
+      if (same === undefined || same.holds === walk.number) return false;
       this.#unfinished.ended(same, false);
       same.transition = walk.number;
       same.actionId = action.id;
@@ -447,8 +447,7 @@ export class Conductor {
     const { resource, action } = flight.operation;
     this.#unfinished.ended(flight, !failed);
     this.#finishOld(desk);
-    const others = this.walk === undefined ? 0 : this.walk.number;
-    const stillHeld = this.flights.setsOfOthers(others, this.#related).has(this.#related.setOf(resource.id));
+    const stillHeld = this.flights.hold(this.walk?.number ?? 0, resource.id, this.#related);
     if (failed || !stillHeld) desk.replan(`${action} of ${resource.id}, which was still running, has ended`);
   }
 

@@ -28,6 +28,8 @@ export interface Flight {
   actionId: number;
   /** Sent in this view, or its node has said in this view that it knows of it. */
   confirmed: boolean;
+  /** This transition must not take it over: it is what keeps that plan from acting on a result that it does not know. */
+  holds?: number;
 }
 
 /** All operations in flight. */
@@ -114,6 +116,16 @@ export class Flights {
       if (flight.transition !== transition) sets.add(related.setOf(flight.operation.resource.id));
     }
     return sets;
+  }
+
+  /** What other transitions have in flight for related resources holds this one until it ends. False when there is nothing. */
+  hold(transition: number, resource: string, related: Related): boolean {
+    const set = related.setOf(resource);
+    const others = this.all.filter(
+      (one) => one.transition !== transition && related.setOf(one.operation.resource.id) === set,
+    );
+    for (const flight of others) flight.holds = transition;
+    return others.length > 0;
   }
 
   /** As many as may be at once. */

@@ -1,6 +1,7 @@
 // The planner's thread, its copy of the CIB, and what a node prepares for a failover.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
@@ -8,21 +9,20 @@ import fc from "fast-check";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { sha256Hex } from "../../../runtime/host/digests.ts";
 import { Copy, copySteps } from "../../../runtime/host/planner/copy.ts";
-import { Planner } from "../../../runtime/host/planner/planner.ts";
-import { optionsAt, reasonsOf } from "../../../runtime/host/planner/plans.ts";
+import { ANSWER_TIMEOUT_MS, BROKEN_MS, Planner } from "../../../runtime/host/planner/planner.ts";
+import { BUILD, optionsAt, reasonsOf } from "../../../runtime/host/planner/plans.ts";
 import { Readiness } from "../../../runtime/host/planner/readiness.ts";
+import { startWorker } from "../../../runtime/host/threads.ts";
 import { undigested } from "../../../runtime/kernel/cib/digest.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { type Element, element, withAttributes } from "../../../runtime/kernel/cib/element.ts";
 import { undecided } from "../../../runtime/kernel/cib/formation.ts";
 import { statusOf } from "../../../runtime/kernel/cib/version.ts";
-import { SYSTOLE_VERSION } from "../../../runtime/kernel/release.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { scaleCib } from "../../bench/scale-cib.ts";
 
 const NOW = 1_700_000_000;
 const LARGE = parseXml(scaleCib(4, 600));
-const BUILT = new URL("../../../dist/planner.mjs", import.meta.url);
 
 test("a copy follows any row of versions, with elements that are shared, moved, or cannot be told apart", () => {
   const recipe = fc.tuple(
@@ -57,7 +57,7 @@ test("the thread makes the same plans and finds the same reasons, also after a c
   let starts = 0;
   const planner = new Planner(assert.fail, () => {
     starts += 1;
-    return new Worker(BUILT, { workerData: SYSTOLE_VERSION, execArgv: [] });
+    return startWorker("planner", { workerData: BUILD });
   });
   t.after(() => planner.rest());
   const isSame = async (cib: Element): Promise<number> => {
@@ -81,12 +81,30 @@ test("when the thread fails, that is said once, and plans are made without it", 
   const warnings: string[] = [];
   const planner = new Planner(
     (text) => warnings.push(text),
-    () => new Worker(BUILT, { workerData: "0.0.0", execArgv: [] }),
+    () => startWorker("planner", { workerData: "another" }),
   );
   assert.deepEqual(await Promise.all([planner.plan(LARGE, NOW), planner.plan(LARGE, NOW)]), [undefined, undefined]);
   assert.equal(warnings.length, 1);
   assert.match(String(warnings), /another release was installed/);
   assert.equal(planner.takes(LARGE), false);
+});
+
+test("a silent thread is ended, and later another one is tried", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const listens = `const { parentPort } = require("node:worker_threads");
+    parentPort.on("message", ({ type }) => type === "plan" && console.log("asked"));`;
+  const silent = new Worker(listens, { eval: true, stdout: true, execArgv: [] });
+  const planner = new Planner(
+    () => {},
+    () => silent,
+  );
+  const plan = planner.plan(LARGE, NOW);
+  await once(silent.stdout, "data");
+  t.mock.timers.tick(ANSWER_TIMEOUT_MS);
+  await once(silent, "exit");
+  assert.deepEqual([await plan, planner.takes(LARGE)], [undefined, false]);
+  t.mock.timers.tick(BROKEN_MS);
+  assert.equal(planner.takes(LARGE), true);
 });
 
 test("a quiet node has its digests; the coordinator and its heir have planned once for the death of the other", async () => {

@@ -232,3 +232,12 @@ test("a fence device is not started while a fence is under way: it may take one 
   bench.fenced("n3", false);
   assert.deepEqual(bench.operations, ["n1 start c", "n2 start bmc"]);
 });
+
+test("a plan that does not know of a start never starts the same elsewhere, also when it could take over all that still runs", () => {
+  const [startB, startC] = [resource(2, "start", "b", 3), resource(3, "start", "c", 3)];
+  const bench = started([resource(1, "start", "a", 2), startB, startC]);
+  bench.plans.push([resource(1, "start", "a", 1), { ...startB, after: [3] }, startC], [resource(1, "stop", "a", 2)]);
+  bench.configurationChanges();
+  for (const at of [0, 2, 1]) bench.result(at);
+  assert.deepEqual(bench.operations, ["n2 start a", "n3 start b", "n3 start c", "n2 stop a"]);
+});
