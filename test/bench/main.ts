@@ -70,7 +70,8 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     run: async (options) => (await import("./overload.ts")).benchOverload(options),
   },
   "power-cut": {
-    summary: "the steps of a failover after the detection, with a simulated BMC [--runs N] [--detection MS]",
+    summary:
+      "the steps of a failover after the detection, with a simulated BMC [--runs N] [--detection MS] [--quiet SECONDS]",
     run: async (options) => (await import("./power-cut.ts")).benchPowerCut(options),
   },
   sandbox: {

@@ -12,8 +12,8 @@ import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { comeFirst, type Member, withField } from "./with-field.ts";
 
-/** The cluster is left alone for so long before the cut. */
-const QUIET_MS = 5_000;
+/** The cluster is left alone for so long before the cut. After a minute, each node has read the power once. */
+const QUIET_SECONDS = 65;
 /** Each step ends with an event of this code. */
 const STEPS = { view: "view", quorum: "primary", fence: "fenced", start: "start-done" };
 
@@ -47,7 +47,12 @@ function withBmc(field: Field, victim: string, { address, port }: ServedDevice):
 }
 
 /** Milliseconds, by what they were spent on. */
-async function measure(field: Field, members: readonly Member[], who: string): Promise<Record<string, number>> {
+async function measure(
+  field: Field,
+  members: readonly Member[],
+  who: string,
+  quietMs: number,
+): Promise<Record<string, number>> {
   const [first, next, last] = members;
   if (first === undefined || next === undefined || last === undefined) throw new Error("Three nodes are needed.");
   const [victim, survivor] = who === "coordinator" ? [first, next] : [last, first];
@@ -57,7 +62,7 @@ async function measure(field: Field, members: readonly Member[], who: string): P
     await eventsUntil(first, STEPS.start, () =>
       change(first.client, [{ edit: "replace-configuration", element }], "start"),
     );
-    await wait(QUIET_MS);
+    await wait(quietMs);
     const cutMs = Date.now();
     const events = await eventsUntil(survivor, STEPS.start, () => {
       field.signal(victim.node, "SIGKILL");
@@ -79,11 +84,12 @@ async function measure(field: Field, members: readonly Member[], who: string): P
 /** Prints medians for the death of a member, and for that of the coordinator. */
 export async function benchPowerCut(options: readonly string[]): Promise<void> {
   const config = { detectionTimeoutMs: numberOption(options, "detection", 1_000) };
+  const quietMs = numberOption(options, "quiet", QUIET_SECONDS) * 1_000;
   comeFirst();
   for (const who of ["member", "coordinator"]) {
     const runs: Record<string, number>[] = [];
-    while (runs.length < numberOption(options, "runs", 5))
-      runs.push(await withField({ config }, (field, members) => measure(field, members, who)));
+    while (runs.length < numberOption(options, "runs", 3))
+      runs.push(await withField({ config }, (field, members) => measure(field, members, who, quietMs)));
     const medians = Object.keys(runs[0] ?? {}).map((name) => `${name} ${median(runs.map((run) => run[name] ?? 0))}`);
     process.stdout.write(`the ${who} loses its power, in ms: ${medians.join(", ")}\n`);
   }

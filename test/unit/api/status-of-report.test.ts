@@ -81,3 +81,10 @@ test("a sink of alerts that there is not is told once: by its recipient", () => 
   const { problems } = shown({ confinement: "sandboxed", held: "Deno", used: [...used] }, [recipient]);
   assert.deepEqual(problems, [recipient, "ocf:systole:mine cannot be used on n1: It throws when it is loaded."]);
 });
+
+test("advice is shown, and is no problem", () => {
+  const plain = report({ confinement: "sandboxed", held: "Deno", used: [] });
+  const status = statusOfReport({ ...plain, advice: "Take 300." });
+  assert.match(renderStatus(status, { width: 100, colour: false, unicode: false }).join(" "), /Advice\W+Take 300\./);
+  assert.deepEqual(status.problems, statusOfReport(plain).problems);
+});

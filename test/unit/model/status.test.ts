@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../runtime/kernel/membership/view.ts";
 import type { Standing } from "../../../runtime/kernel/messages.ts";
@@ -193,4 +194,15 @@ test("a degraded service runs, and its reason is shown", () => {
   assert.ok(web);
   assert.deepEqual(status.failedOperations, []);
   assert.equal(resourceLook(web).text, "Started n1 (degraded on n1: half full)");
+});
+
+test("what is remembered of the resources does not outlive their defaults", () => {
+  const before = cib(node(1, ONLINE));
+  assert.equal(web(before)?.managed, true);
+  const element = parseXml(
+    '<rsc_defaults><meta_attributes id="d"><nvpair id="m" name="is-managed" value="false"/></meta_attributes></rsc_defaults>',
+  );
+  const after = applyEdits(before, [{ edit: "put", parent: [{ name: "configuration" }], element }]);
+  assert.ok(after.ok);
+  assert.equal(web(after.cib)?.managed, false);
 });

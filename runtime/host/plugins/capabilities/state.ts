@@ -1,8 +1,20 @@
-// What an instance of a plugin remembers on this node: one small JSON file each, replaced atomically. What the host keeps there need not reach the
+// What an instance of a plugin remembers on this node: one small JSON file each, written in one step. What the host keeps there need not reach the
 // disk: a crash of the machine ends everything that it could speak of. What a plugin keeps may speak of its data, so it is sent to the disk at once. Nobody waits
 // for that: a disk that hangs must not hold up a failover.
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
 import { open as openFile } from "node:fs/promises";
 import { join } from "node:path";
 import { AgentError } from "../../../../sdk/errors.ts";
@@ -91,6 +103,27 @@ export function ownedState(state: InstanceState, plugin: string): InstanceState 
   };
 }
 
+/** The end of a process cannot tear a write of so many bytes. */
+const PAGE_BYTES = 4_096;
+
+/**
+ * Writes over a short file, with blanks for the rest of the old text. False when that was not done. If a new file took its place, ext4 would send
+ * that to the disk at once, and the next change of it would wait for the disk.
+ */
+function overwrite(file: string, text: string): boolean {
+  let descriptor: number | undefined;
+  try {
+    descriptor = openSync(file, "r+");
+    const bytes = Buffer.alloc(Math.max(fstatSync(descriptor).size, Buffer.byteLength(text)), " ");
+    bytes.write(text);
+    return bytes.length <= PAGE_BYTES && writeSync(descriptor, bytes) === bytes.length;
+  } catch {
+    return false;
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+}
+
 function openInstance(folder: string, instance: string): InstanceState {
   const file = join(folder, `${encodeURIComponent(instance)}.json`);
   let record = readRecord(file);
@@ -103,6 +136,8 @@ function openInstance(folder: string, instance: string): InstanceState {
         `The state of ${instance} would exceed ${STATE_LIMIT_BYTES} bytes; nothing was changed. Keep less in ctx.state.`,
       );
     }
+    // A power cut can tear it, so this is not for what a plugin keeps.
+    if (own.length === 0 && record.size > 0 && !record.has(OWNER_KEY) && overwrite(file, text)) return;
     try {
       mkdirSync(folder, { recursive: true, mode: 0o700 });
       writeFileSync(`${file}.new`, text, { mode: 0o600 });

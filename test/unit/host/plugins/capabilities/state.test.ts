@@ -1,7 +1,7 @@
 // What an instance remembers: kept over a restart, bounded, one file each whatever the instance is called.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -35,4 +35,19 @@ test("too much is refused, and nothing is changed", () => {
 test("a damaged file is not a state", () => {
   writeFileSync(join(folder, "torn.json"), '{"a": "1');
   assert.equal(openStateStore(folder).of("torn").get("a"), undefined);
+});
+
+test("the host's own notes are written in place, longer or shorter; what a plugin keeps gets a new file", () => {
+  const state = openStateStore(folder).of("web");
+  const inode = () => statSync(join(folder, "web.json")).ino;
+  state.set("host:daemon", "first");
+  const first = inode();
+  for (const value of ["ä longer one", "x"]) {
+    state.set("host:daemon", value);
+    assert.deepEqual([openStateStore(folder).of("web").get("host:daemon"), inode()], [value, first]);
+  }
+  state.set("role", "promoted");
+  assert.notEqual(inode(), first);
+  state.remove("role", "host:daemon");
+  assert.ok(!openStateStore(folder).instances().includes("web"));
 });

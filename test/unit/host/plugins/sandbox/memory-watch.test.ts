@@ -87,3 +87,16 @@ test("all watches look at the same moments, and a stopped one no more", (t) => {
     [0, 0, 0],
   );
 });
+
+test("short calls cost no look, and put off none", (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
+  const guest = new Guest();
+  const watch = watchMemory(guest);
+  for (let ms = 0; ms < 11_000; ms += 10) {
+    if (ms === 1_000) guest.looks = 0;
+    watch.stir();
+    t.mock.timers.tick(10);
+    watch.rest();
+  }
+  assert.equal(guest.looks, 10_000 / QUIET_LOOK_MS);
+});
