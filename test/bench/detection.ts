@@ -3,11 +3,11 @@
 // precedence, and with 36 of them on two cores a pulse waited up to 0.9 s in a second for the others.
 
 import { readdirSync } from "node:fs";
-import { setScheduling } from "../../runtime/host/native.ts";
 import { availableParallelism } from "node:os";
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
+import { setScheduling } from "../../runtime/host/native.ts";
 import { configuration, type Field } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { busyLoops } from "../soak/chaos/faults.ts";
