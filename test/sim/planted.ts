@@ -257,7 +257,6 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   },
   "missing-incarnation-check": {
     ...all,
-    from: 4,
     text: "what an earlier life of a node has reported counts for the present one",
   },
 };
