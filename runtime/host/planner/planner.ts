@@ -10,6 +10,7 @@ import { isLarge } from "../../model/capacity.ts";
 import type { Plan } from "../../services/messages.ts";
 import type { Disturbance } from "../../services/scheduler/explain/disturbances.ts";
 import type { Synapse } from "../../services/transition.ts";
+import { withDeadline } from "../deadline.ts";
 import { errorText } from "../errors.ts";
 import { startWorker } from "../threads.ts";
 import { turns } from "../turns.ts";
@@ -49,16 +50,10 @@ class Thread {
   }
 
   async ask(question: ToPlanner): Promise<FromPlanner> {
-    const { signal } = this.#failed;
     this.#tell(question);
-    const timer = setTimeout(
-      () => this.#failed.abort(new Error(`it did not answer within ${ANSWER_TIMEOUT_MS} ms`)),
-      ANSWER_TIMEOUT_MS,
-    );
-    const [answer] = await once(this.#worker, "message", { signal }).finally(() => {
-      clearTimeout(timer);
-      signal.throwIfAborted();
-    });
+    const hear = (signal: AbortSignal) =>
+      once(this.#worker, "message", { signal }).finally(() => signal.throwIfAborted());
+    const [answer] = await withDeadline(ANSWER_TIMEOUT_MS, hear, this.#failed.signal);
     // Node.js would hand over the next answer in the same turn.
     await nextTurn();
     return answer;
@@ -140,7 +135,7 @@ export class Planner {
       this.#isBroken = false;
     }, BROKEN_MS).unref();
     this.#warn(
-      `The thread that makes plans has failed: ${errorText(error)}. For ${BROKEN_MS / 60_000} minutes this node plans without it, answers more slowly, and notes no reasons for moves. Restart the node if this comes back.`,
+      `The thread that makes plans has failed (${errorText(error)}). For ${BROKEN_MS / 60_000} minutes this node plans without it, answers more slowly, and notes no reasons for moves. Restart the node if this comes back.`,
     );
   }
 }
