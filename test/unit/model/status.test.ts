@@ -206,3 +206,13 @@ test("what is remembered of the resources does not outlive their defaults", () =
   assert.ok(after.ok);
   assert.equal(web(after.cib)?.managed, false);
 });
+
+test("a failed stop counts as blocked as soon as fencing is switched off", () => {
+  const before = cib(node(1, ONLINE, history("web", operation("stop", 1))));
+  assert.equal(web(before)?.activities[0]?.blocked, false);
+  const parent = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "o" }];
+  const element = parseXml('<nvpair id="f" name="stonith-enabled" value="false"/>');
+  const after = applyEdits(before, [{ edit: "put", parent, element }]);
+  assert.ok(after.ok);
+  assert.equal(web(after.cib)?.activities[0]?.blocked, true);
+});
