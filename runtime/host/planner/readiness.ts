@@ -1,7 +1,7 @@
 // What a node does beforehand, so that a failover need not wait for it.
 //
 // The coordinator, and the member that would follow it, plan once for the death of the other. That plan is thrown away: by the time of a death, it
-// would be out of date. But the scheduler is compiled then, and the planner's thread has its copy of a large CIB. Both cost more than a plan.
+// would be out of date. But the scheduler is compiled then, and the planner's thread has its copy of a large CIB.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";

@@ -186,7 +186,7 @@ function entryOf(id: string, result: OperationResult, nodeName: string, digest: 
   const { task, key } = historyName(result);
   const status = statusNumber(result.status);
   const migration = task === "migrate_to" || task === "migrate_from";
-  // As a literal, which takes half the memory of what is put together name by name. Most of a large CIB is these.
+  // As a literal, so that all share one shape in memory. Most of a large CIB is these.
   const attributes = {
     id,
     operation_key: key,
