@@ -1,11 +1,11 @@
-// What a monitor costs a whole node at the pace of a cluster: one node of its own that watches 100 resources every 10 seconds, evenly
-// spread, once with monitors gathered (timetable.ts) and once without. Counted is what the kernel says that the node's main
-// thread and the plugin's process have run, less what both take while the same resources run unwatched.
+// What a monitor costs a whole node at the pace of a cluster: a node of its own that watches 100 resources every 10 seconds, evenly
+// spread, with monitors gathered (timetable.ts) and without. Counted is what the kernel says that the node's main thread and the plugin's
+// process have run, less what they take in the same seconds on a node of the same age whose monitors are not due.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
@@ -13,15 +13,14 @@ import { type ApiClient, connectApi } from "../../runtime/api/client.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { createKeyFile } from "../../runtime/host/key.ts";
 import { PROGRAM } from "../process/field.ts";
+import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { threadMs } from "./processes.ts";
 
 const RESOURCES = 100;
 const INTERVAL_MS = 10_000;
-const DEFAULT_SECONDS = 40;
-const IDLE_SECONDS = 20;
-/** Everything has started and been compiled by then. */
-const SETTLE_MS = 10_000;
+const NEVER_MS = 86_400_000;
+const DEFAULT_SECONDS = 90;
 /** Rounds of monitors in which they find together, and the garbage of the change is collected. */
 const GATHER_MS = 45_000;
 const PORT = 47_311;
@@ -42,80 +41,102 @@ function pluginProcesses(pid: number): number[] {
   return children(pid).filter(isPlugin).flatMap(below);
 }
 
-function ranMs(pid: number): { readonly main: number; readonly plugin: number } {
+interface Ran {
+  readonly main: number;
+  readonly plugin: number;
+}
+
+function ranMs(pid: number): Ran {
   let plugin = 0;
   for (const process of pluginProcesses(pid))
     for (const thread of readdirSync(`/proc/${process}/task`)) plugin += threadMs(process, thread);
   return { main: threadMs(pid, pid), plugin };
 }
 
-async function perSecond(pid: number, seconds: number): Promise<{ readonly main: number; readonly plugin: number }> {
-  const before = ranMs(pid);
-  await wait(seconds * 1_000);
-  const after = ranMs(pid);
-  return { main: (after.main - before.main) / seconds, plugin: (after.plugin - before.plugin) / seconds };
-}
-
-function configurationText(watched: boolean): string {
+function configurationText(intervalMs: number): string {
   const monitor = (at: number): string =>
-    `<op id="r${at}-m" name="monitor" interval="${INTERVAL_MS}ms" timeout="20s" start-delay="${(at * INTERVAL_MS) / RESOURCES}ms"/>`;
+    `<op id="r${at}-m" name="monitor" interval="${intervalMs}ms" timeout="20s" start-delay="${(at * INTERVAL_MS) / RESOURCES}ms"/>`;
   const resources = Array.from(
     { length: RESOURCES },
     (_, at) =>
-      `<primitive id="r${at}" class="ocf" provider="systole" type="dummy"><operations>${watched ? monitor(at) : ""}</operations></primitive>`,
+      `<primitive id="r${at}" class="ocf" provider="systole" type="dummy"><operations>${monitor(at)}</operations></primitive>`,
   );
   return `<configuration><crm_config><cluster_property_set id="options"><nvpair id="options-1" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes><node id="1" uname="n1"/></nodes><resources>${resources.join("")}</resources><constraints/></configuration>`;
 }
 
-async function configure(client: ApiClient, watched: boolean): Promise<void> {
-  const edits = [{ edit: "replace-configuration" as const, element: parseXml(configurationText(watched)) }];
+async function configure(client: ApiClient, intervalMs: number): Promise<void> {
+  const edits = [{ edit: "replace-configuration" as const, element: parseXml(configurationText(intervalMs)) }];
   const outcome = await client.call("cib-change", { change: { id: randomUUID(), edits, who: "bench", why: "bench" } });
   if (outcome.outcome !== "done") throw new Error(`The configuration was not taken: ${JSON.stringify(outcome)}`);
 }
 
-async function begin(folder: string, gatherMonitors: boolean): Promise<ChildProcess> {
+const KINDS = [
+  { name: "without monitors", intervalMs: NEVER_MS, gatherMonitors: true },
+  { name: "gathered", intervalMs: INTERVAL_MS, gatherMonitors: true },
+  { name: "each by itself", intervalMs: INTERVAL_MS, gatherMonitors: false },
+];
+
+function begin(folder: string, port: number, gatherMonitors: boolean): ChildProcess {
+  mkdirSync(folder);
   const [socket, keyFile] = [join(folder, "socket"), join(folder, "key")];
   createKeyFile(keyFile);
-  const nodes = [{ id: 1, name: "n1", links: [{ address: "127.0.0.1", port: PORT }] }];
+  const nodes = [{ id: 1, name: "n1", links: [{ address: "127.0.0.1", port }] }];
   const own = { keyFile, stateDirectory: join(folder, "state"), socket, gatherMonitors };
   writeFileSync(join(folder, "node.json"), JSON.stringify({ cluster: "bench", node: "n1", nodes, ...own }));
-  const child = spawn(process.execPath, [PROGRAM, "node", join(folder, "node.json")], { stdio: "ignore" });
-  while (!existsSync(socket) && child.exitCode === null) await wait(50);
-  return child;
+  return spawn(process.execPath, [PROGRAM, "node", join(folder, "node.json")], { stdio: "ignore" });
 }
 
-async function measure(gatherMonitors: boolean, seconds: number): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "systole-bench-"));
-  const node = await begin(folder, gatherMonitors);
+/** What a node takes in each round of its monitors. */
+async function measure(node: ChildProcess, socket: string, intervalMs: number, seconds: number): Promise<Ran[]> {
   const { pid } = node;
-  try {
-    if (pid === undefined) throw new Error("The node did not start.");
-    const client = await connectApi(join(folder, "socket"), { timeoutMs: 60_000 });
-    await wait(1_000);
-    await configure(client, false);
-    await wait(SETTLE_MS);
-    const idle = await perSecond(pid, IDLE_SECONDS);
-    await configure(client, true);
-    await wait(GATHER_MS);
-    const busy = await perSecond(pid, seconds);
-    const each = (more: number): number => more / (RESOURCES / (INTERVAL_MS / 1_000));
-    const [host, plugin] = [each(busy.main - idle.main), each(busy.plugin - idle.plugin)];
-    const name = gatherMonitors ? "gathered" : "each by itself";
-    process.stdout.write(
-      `  ${name.padEnd(16)} ${(host + plugin).toFixed(2)} ms of processor a monitor (plugin ${plugin.toFixed(2)}, the node's main thread ${host.toFixed(2)}); without monitors ${(idle.main + idle.plugin).toFixed(1)} ms/s\n`,
-    );
-    client.close();
-  } finally {
-    node.kill("SIGTERM");
-    if (node.exitCode === null) await once(node, "exit");
-    rmSync(folder, { recursive: true, force: true });
+  if (pid === undefined) throw new Error("The node did not start.");
+  while (!existsSync(socket) && node.exitCode === null) await wait(50);
+  const client = await connectApi(socket, { timeoutMs: 60_000 });
+  await wait(1_000);
+  await configure(client, intervalMs).finally(() => client.close());
+  await wait(GATHER_MS);
+  const rounds: Ran[] = [];
+  while (rounds.length * INTERVAL_MS < seconds * 1_000) {
+    const before = ranMs(pid);
+    await wait(INTERVAL_MS);
+    const after = ranMs(pid);
+    rounds.push({ main: after.main - before.main, plugin: after.plugin - before.plugin });
   }
+  return rounds;
 }
 
-/** Prints what a monitor costs with and without gathering, in turn. */
+function costText(busy: readonly Ran[], idle: readonly Ran[]): string {
+  const each = (part: (ran: Ran) => number): number[] =>
+    busy.map((ran, at) => (part(ran) - part(idle[at] ?? ran)) / RESOURCES);
+  const all = each(({ main, plugin }) => main + plugin);
+  const [middle, least, most, main, plugin] = [
+    ...[median(all), Math.min(...all), Math.max(...all)],
+    ...[median(each(({ main }) => main)), median(each(({ plugin }) => plugin))],
+  ].map((ms) => ms.toFixed(3));
+  return `${middle} ms of processor a monitor (${least} to ${most}; plugin ${plugin}, the node's main thread ${main})`;
+}
+
+/** Prints what a monitor costs with and without gathering. */
 export async function benchMonitors(options: readonly string[]): Promise<void> {
   const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);
-  process.stdout.write(`A node that watches ${RESOURCES} resources every ${INTERVAL_MS / 1_000} s\n`);
-  for (const gatherMonitors of options.includes("--gathered") ? [true] : [false, true])
-    await measure(gatherMonitors, seconds);
+  process.stdout.write(
+    `A node that watches ${RESOURCES} resources every ${INTERVAL_MS / 1_000} s; medians of the rounds\n`,
+  );
+  const top = mkdtempSync(join(tmpdir(), "systole-bench-"));
+  const nodes = KINDS.filter((kind) => kind.gatherMonitors || !options.includes("--gathered")).map((kind, at) => {
+    const folder = join(top, String(at));
+    return { ...kind, socket: join(folder, "socket"), child: begin(folder, PORT + at, kind.gatherMonitors) };
+  });
+  try {
+    const all = await Promise.all(nodes.map((node) => measure(node.child, node.socket, node.intervalMs, seconds)));
+    const [idle = []] = all;
+    const idleMs = (median(idle.map(({ main, plugin }) => main + plugin)) * 1_000) / INTERVAL_MS;
+    for (const [at, rounds] of all.entries()) {
+      const text = rounds === idle ? `${idleMs.toFixed(1)} ms in a second` : costText(rounds, idle);
+      process.stdout.write(`  ${nodes[at]?.name.padEnd(18)}${text}\n`);
+    }
+  } finally {
+    for (const { child } of nodes) if (child.kill("SIGTERM")) await once(child, "exit");
+    rmSync(top, { recursive: true, force: true });
+  }
 }
