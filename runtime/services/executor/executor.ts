@@ -13,6 +13,7 @@ import { compareText } from "../../model/text.ts";
 import type { AgentOutcome, PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import { ownParameters } from "../fencer/devices.ts";
 import type { Operation, OperationResult } from "../messages.ts";
+import { Busy } from "./busy.ts";
 import {
   activates,
   activeAfter,
@@ -84,8 +85,7 @@ export type ExecutorEffect =
 export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   readonly #config: ExecutorConfig;
   readonly #resources = new Map<string, Managed>();
-  /** Those with an operation that runs, waits or was aborted: few of many, and only they have something due. */
-  readonly #busy = new Set<Managed>();
+  readonly #busy = new Busy();
   readonly #unnoted = new Map<number, OperationResult>();
   /** Call number to resource. */
   readonly #calls = new Map<number, Managed>();
@@ -101,13 +101,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   }
 
   deadlineMs(): number | undefined {
-    let first = this.#timetable.startMs;
-    for (const { running, aborted } of this.#busy) {
-      if (running !== undefined) {
-        first = Math.min(first, running.run.deadlineMs, running.pauseUntilMs ?? first);
-      }
-      if (aborted !== undefined) first = Math.min(first, aborted.untilMs);
-    }
+    const first = Math.min(this.#timetable.startMs, this.#busy.dueMs);
     return Number.isFinite(first) ? first : undefined;
   }
 
@@ -197,13 +191,13 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   /** Many results are still to come. */
   get isCrowded(): boolean {
-    return this.#busy.size >= MANY_BUSY;
+    return this.#busy.all.size >= MANY_BUSY;
   }
 
   /** Operations under way here. */
   get inFlight(): readonly { readonly what: string; readonly sinceMs: number }[] {
     const list: { what: string; sinceMs: number }[] = [];
-    for (const { running } of this.#busy) {
+    for (const { running } of this.#busy.all) {
       if (running === undefined) continue;
       const { action, resource } = running.run.operation;
       list.push({ what: `${action} of ${resource.id} on ${this.#config.name}`, sinceMs: running.run.startedMs });
@@ -234,7 +228,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       return;
     }
     managed.queue.push({ operation, arrivedMs: nowMs, recurring: false });
-    this.#busy.add(managed);
+    this.#busy.stir(managed);
   }
 
   /** The same request again: it runs, waits, or its result is on its way. */
@@ -299,6 +293,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const managed = this.#calls.get(id);
     if (managed === undefined) return;
     this.#calls.delete(id);
+    this.#busy.stir(managed);
     managed.notes = outcome.notes ?? managed.notes;
     if (managed.aborted?.id === id) {
       managed.aborted = undefined;
@@ -313,7 +308,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   /** Everything that is due: deadlines, pauses, recurring monitors, and the next of each queue. */
   #wake(nowMs: number): void {
     for (const recurring of this.#timetable.take(nowMs)) this.#queueRecurring(recurring, nowMs);
-    for (const managed of this.#busy) {
+    this.#busy.look(nowMs, (managed) => {
       const { running } = managed;
       if (managed.aborted !== undefined && managed.aborted.untilMs <= nowMs) managed.aborted = undefined;
       if (running !== undefined && running.run.deadlineMs <= nowMs) this.#expire(managed, nowMs);
@@ -322,9 +317,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         this.#proceed(managed, running.run.resume(nowMs), nowMs);
       }
       this.#startNext(managed, nowMs);
-      const { queue, aborted } = managed;
-      if (managed.running === undefined && aborted === undefined && queue.length === 0) this.#busy.delete(managed);
-    }
+    });
   }
 
   #queueRecurring(recurring: Recurring, nowMs: number): void {
@@ -335,7 +328,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       return;
     }
     managed.queue.push({ operation, arrivedMs: nowMs, recurring: true });
-    this.#busy.add(managed);
+    this.#busy.stir(managed);
   }
 
   #startNext(managed: Managed, nowMs: number): void {
@@ -394,6 +387,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       const held = running?.held;
       if (running === undefined || held === undefined) continue;
       running.held = undefined;
+      this.#busy.stir(managed);
       this.#proceed(managed, held, nowMs);
     }
   }

@@ -14,6 +14,9 @@ export const SLACK_MOST_MS = 500;
 /** So many are gathered: an agent may run programs, which are not all to start at one instant. */
 export const MOST_TOGETHER = 24;
 
+/** After a long pause, thousands may be due. So many start in one step, and other work gets its turn before the next. */
+export const MOST_AT_ONCE = 100;
+
 /** By how much this one may be early or late. The first result is waited for; and what is no plugin's call is a program each time. */
 function slackMs({ operation, last }: Recurring): number {
   if (last === undefined || !isNative(operation.resource)) return 0;
@@ -28,6 +31,7 @@ export class Timetable {
   readonly #waiting: Recurring[] = [];
   /** Asked after every step; undefined: to be worked out. */
   #startMs: number | undefined;
+  #notBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(gathers: boolean) {
     this.#gathers = gathers;
@@ -51,7 +55,7 @@ export class Timetable {
   /** When some are to start; infinity when there are none. The first waits no longer than for the last one that becomes due while it can wait. */
   get startMs(): number {
     this.#startMs ??= this.#findStart();
-    return this.#startMs;
+    return Math.max(this.#startMs, this.#notBeforeMs);
   }
 
   #findStart(): number {
@@ -69,7 +73,8 @@ export class Timetable {
   take(nowMs: number): readonly Recurring[] {
     if (this.startMs > nowMs) return [];
     this.#startMs = undefined;
-    const due = this.#waiting.splice(0, this.#dueBy(nowMs));
+    const due = this.#waiting.splice(0, Math.min(this.#dueBy(nowMs), MOST_AT_ONCE));
+    if (due.length === MOST_AT_ONCE) this.#notBeforeMs = nowMs + 1;
     if (!this.#gathers || due.length >= MOST_TOGETHER) return due;
     const soon = this.#waiting.slice(0, this.#dueBy(nowMs + SLACK_MOST_MS));
     const early = soon.filter((one) => one.dueMs - slackMs(one) <= nowMs).slice(0, MOST_TOGETHER - due.length);

@@ -1,8 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AgentCall } from "../../../../runtime/services/calls.ts";
+import { FEW_BUSY } from "../../../../runtime/services/executor/busy.ts";
 import { Executor, type ExecutorEffect } from "../../../../runtime/services/executor/executor.ts";
-import { MOST_TOGETHER, SLACK_MOST_MS, SLACK_SHARE } from "../../../../runtime/services/executor/timetable.ts";
+import {
+  MOST_AT_ONCE,
+  MOST_TOGETHER,
+  SLACK_MOST_MS,
+  SLACK_SHARE,
+} from "../../../../runtime/services/executor/timetable.ts";
 import type { Operation } from "../../../../runtime/services/messages.ts";
 
 const INTERVAL_MS = 10_000;
@@ -132,4 +138,38 @@ test("a short interval has a small slack", () => {
   clock.add(monitor("short", 0, "systole", 1_000));
   clock.runTo(20_000);
   for (const pauseMs of clock.pauses("short")) assert(Math.abs(pauseMs - 1_000) <= 50, `${pauseMs} ms`);
+});
+
+const callsIn = (effects: readonly ExecutorEffect[]): number[] =>
+  effects.flatMap((effect) => (effect.type === "plugin-call" ? [effect.call.id] : []));
+
+test("after a long pause, the monitors that are due start in portions", () => {
+  const clock = new Clock(true);
+  spread(clock, 2.5 * MOST_AT_ONCE);
+  const { executor } = clock;
+  const counts = [60_000, 60_000, 60_001].map((atMs) => callsIn(executor.step({ type: "tick" }, atMs)).length);
+  assert.deepEqual(counts, [MOST_AT_ONCE, 0, MOST_AT_ONCE]);
+  assert.equal(executor.deadlineMs(), 60_002);
+  assert.equal(callsIn(executor.step({ type: "tick" }, 60_002)).length, MOST_AT_ONCE / 2);
+});
+
+test("among many operations, the next of a resource begins at once, and each that hangs ends at its own time", () => {
+  const { executor } = new Clock(true);
+  const probe = (id: string, atMs: number): number[] => {
+    const operation = { ...monitor(id, 0, "systole", 0), transitionKey: `${atMs}:1:0:${id}` };
+    return callsIn(executor.step({ type: "operation", operation }, atMs));
+  };
+  const times = Array.from({ length: 3 * FEW_BUSY }, (_, at) => at);
+  const [id = 0] = times.flatMap((atMs) => probe(`r${atMs}`, atMs));
+  assert.deepEqual(probe("r0", 200), []);
+  const outcome = { outcome: "state", state: "running" } as const;
+  assert.equal(callsIn(executor.step({ type: "plugin-outcome", kind: "resource-agent", id, outcome }, 300)).length, 1);
+  const aborted: number[] = [];
+  for (let atMs = executor.deadlineMs(); atMs !== undefined; atMs = executor.deadlineMs()) {
+    for (const { type } of executor.step({ type: "tick" }, atMs))
+      if (type === "plugin-abort") aborted.push(atMs - 5_000);
+    assert.notEqual(executor.deadlineMs(), atMs);
+  }
+  assert.deepEqual(aborted, [...times.slice(1), 300]);
+  assert.equal(executor.isCrowded, false);
 });
