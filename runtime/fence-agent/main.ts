@@ -5,9 +5,10 @@ import { text as textOf } from "node:stream/consumers";
 import { setTimeout as wait } from "node:timers/promises";
 import { AgentError } from "../../sdk/mod.ts";
 import { errorText } from "../host/errors.ts";
-import { createInstance, type InstanceSurroundings } from "../host/plugins/calls/instance.ts";
+import { createInstance, type InstanceSurroundings, ownContext } from "../host/plugins/calls/instance.ts";
 import { openLimits } from "../host/plugins/capabilities/limits.ts";
 import type { Manifest } from "../host/plugins/catalogue/manifest.ts";
+import { Lifetime } from "../host/plugins/lifetime.ts";
 import { type LoadedDevice, loadDevice } from "./device.ts";
 import { allOptions, type Face, ownFace } from "./face.ts";
 import { FACES } from "./faces/all.ts";
@@ -85,7 +86,7 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
   const patience = patienceOf(values);
   const { parameters, targets = [] } = await face.wanted(values, { mayAsk: action !== "validate-all" });
   const instance = createInstance(manifest, name, parameters, surroundings(name, values.flag("verbose")));
-  const context = (signal: AbortSignal) => instance.context(signal);
+  const context = (signal: AbortSignal) => ownContext(instance.caller(Lifetime.until(signal)));
   const { spec } = plugin;
   const [target] = targets;
   const device: Device = {

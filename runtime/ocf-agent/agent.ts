@@ -2,6 +2,7 @@
 
 import { AgentError } from "../../sdk/mod.ts";
 import type { AgentSource } from "../host/plugins/calls/agents.ts";
+import { ownContext } from "../host/plugins/calls/instance.ts";
 import { API_VERSIONS } from "../host/plugins/catalogue/api-version.ts";
 import { checkManifest } from "../host/plugins/catalogue/manifest.ts";
 import { summarize } from "../host/plugins/catalogue/summary.ts";
@@ -19,13 +20,13 @@ export async function loadAgent(shown: string, bundle: string): Promise<LoadedAg
   return {
     manifest,
     resident: {
-      async call(member, args, contextAt, context) {
+      async call(member, args, contextAt, caller) {
         const path = member.split(".");
         const owner = path.slice(0, -1).reduce<unknown>((at, name) => (isRecord(at) ? at[name] : undefined), spec);
         const method = isRecord(owner) ? owner[path.at(-1) ?? ""] : undefined;
         if (typeof method !== "function") throw new AgentError("unimplemented", `${shown} has no ${member}.`);
         const all = [...args];
-        all.splice(contextAt, 0, context);
+        all.splice(contextAt, 0, ownContext(caller));
         const said: unknown = await Reflect.apply(method, owner, all);
         return said;
       },

@@ -16,6 +16,7 @@ import { openLimits } from "../host/plugins/capabilities/limits.ts";
 import { openStateStore } from "../host/plugins/capabilities/state.ts";
 import { carryOut } from "../host/plugins/carry-out.ts";
 import { readParameters } from "../host/plugins/catalogue/parameters.ts";
+import { Lifetime } from "../host/plugins/lifetime.ts";
 import { OCF_OK, verbOf } from "../services/executor/ocf.ts";
 import type { Operation } from "../services/messages.ts";
 import { type LoadedAgent, loadAgent } from "./agent.ts";
@@ -72,7 +73,9 @@ async function perform({ name, agent }: Exported, wanted: string): Promise<numbe
   // Whether it was promoted, the agent says with each look.
   const ending = await carryOut(operation, false, async (call) => {
     const plan = calls.plan(call);
-    return await withDeadline(call.timeoutMs, plan.perform).catch((error: unknown) => plan.failed(error));
+    return await withDeadline(call.timeoutMs, (signal) => plan.perform(Lifetime.until(signal))).catch(
+      (error: unknown) => plan.failed(error),
+    );
   });
   daemons.close();
   complain(ending.rc === OCF_OK ? "" : ending.reason);

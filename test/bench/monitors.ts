@@ -1,4 +1,4 @@
-// What a monitor costs a whole node at the pace of a cluster: a node of its own that watches 100 resources every 10 seconds, evenly
+// What a monitor costs a whole node at the pace of a cluster: a node of its own that watches its resources every 10 seconds, evenly
 // spread, with monitors gathered (timetable.ts) and without. Counted is what the kernel says that the node's main thread and the plugin's
 // process have run, less what they take in the same seconds on a node of the same age whose monitors are not due.
 
@@ -17,7 +17,7 @@ import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { threadMs } from "./processes.ts";
 
-const RESOURCES = 100;
+const DEFAULT_RESOURCES = 100;
 const INTERVAL_MS = 10_000;
 const NEVER_MS = 86_400_000;
 const DEFAULT_SECONDS = 90;
@@ -46,26 +46,32 @@ interface Ran {
   readonly plugin: number;
 }
 
-function ranMs(pid: number): Ran {
+function ranMs(pid: number, plugins: readonly number[]): Ran {
   let plugin = 0;
-  for (const process of pluginProcesses(pid))
+  for (const process of plugins)
     for (const thread of readdirSync(`/proc/${process}/task`)) plugin += threadMs(process, thread);
   return { main: threadMs(pid, pid), plugin };
 }
 
-function configurationText(intervalMs: number): string {
+/** How many resources a node has, and how often it looks at each. */
+interface Watch {
+  readonly count: number;
+  readonly intervalMs: number;
+}
+
+function configurationText({ intervalMs, count }: Watch): string {
   const monitor = (at: number): string =>
-    `<op id="r${at}-m" name="monitor" interval="${intervalMs}ms" timeout="20s" start-delay="${(at * INTERVAL_MS) / RESOURCES}ms"/>`;
+    `<op id="r${at}-m" name="monitor" interval="${intervalMs}ms" timeout="20s" start-delay="${Math.floor((at * INTERVAL_MS) / count)}ms"/>`;
   const resources = Array.from(
-    { length: RESOURCES },
+    { length: count },
     (_, at) =>
       `<primitive id="r${at}" class="ocf" provider="systole" type="dummy"><operations>${monitor(at)}</operations></primitive>`,
   );
   return `<configuration><crm_config><cluster_property_set id="options"><nvpair id="options-1" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes><node id="1" uname="n1"/></nodes><resources>${resources.join("")}</resources><constraints/></configuration>`;
 }
 
-async function configure(client: ApiClient, intervalMs: number): Promise<void> {
-  const edits = [{ edit: "replace-configuration" as const, element: parseXml(configurationText(intervalMs)) }];
+async function configure(client: ApiClient, watch: Watch): Promise<void> {
+  const edits = [{ edit: "replace-configuration" as const, element: parseXml(configurationText(watch)) }];
   const outcome = await client.call("cib-change", { change: { id: randomUUID(), edits, who: "bench", why: "bench" } });
   if (outcome.outcome !== "done") throw new Error(`The configuration was not taken: ${JSON.stringify(outcome)}`);
 }
@@ -87,27 +93,28 @@ function begin(folder: string, port: number, gatherMonitors: boolean): ChildProc
 }
 
 /** What a node takes in each round of its monitors. */
-async function measure(node: ChildProcess, socket: string, intervalMs: number, seconds: number): Promise<Ran[]> {
+async function measure(node: ChildProcess, socket: string, watch: Watch, seconds: number): Promise<Ran[]> {
   const { pid } = node;
   if (pid === undefined) throw new Error("The node did not start.");
   while (!existsSync(socket) && node.exitCode === null) await wait(50);
   const client = await connectApi(socket, { timeoutMs: 60_000 });
   await wait(1_000);
-  await configure(client, intervalMs).finally(() => client.close());
+  await configure(client, watch).finally(() => client.close());
   await wait(GATHER_MS);
+  const plugins = pluginProcesses(pid);
   const rounds: Ran[] = [];
   while (rounds.length * INTERVAL_MS < seconds * 1_000) {
-    const before = ranMs(pid);
+    const before = ranMs(pid, plugins);
     await wait(INTERVAL_MS);
-    const after = ranMs(pid);
+    const after = ranMs(pid, plugins);
     rounds.push({ main: after.main - before.main, plugin: after.plugin - before.plugin });
   }
   return rounds;
 }
 
-function costText(busy: readonly Ran[], idle: readonly Ran[]): string {
+function costText(busy: readonly Ran[], idle: readonly Ran[], count: number): string {
   const each = (part: (ran: Ran) => number): number[] =>
-    busy.map((ran, at) => (part(ran) - part(idle[at] ?? ran)) / RESOURCES);
+    busy.map((ran, at) => (part(ran) - part(idle[at] ?? ran)) / count);
   const all = each(({ main, plugin }) => main + plugin);
   const [middle, least, most, main, plugin] = [
     ...[median(all), Math.min(...all), Math.max(...all)],
@@ -118,21 +125,22 @@ function costText(busy: readonly Ran[], idle: readonly Ran[]): string {
 
 /** Prints what a monitor costs with and without gathering. */
 export async function benchMonitors(options: readonly string[]): Promise<void> {
+  const count = numberOption(options, "resources", DEFAULT_RESOURCES);
   const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);
   process.stdout.write(
-    `A node that watches ${RESOURCES} resources every ${INTERVAL_MS / 1_000} s; medians of the rounds\n`,
+    `A node that watches ${count} resources every ${INTERVAL_MS / 1_000} s; medians of the rounds\n`,
   );
   const top = mkdtempSync(join(tmpdir(), "systole-bench-"));
   const nodes = KINDS.filter((kind) => kind.gatherMonitors || !options.includes("--gathered")).map((kind, at) => {
     const folder = join(top, String(at));
-    return { ...kind, socket: join(folder, "socket"), child: begin(folder, PORT + at, kind.gatherMonitors) };
+    return { ...kind, count, socket: join(folder, "socket"), child: begin(folder, PORT + at, kind.gatherMonitors) };
   });
   try {
-    const all = await Promise.all(nodes.map((node) => measure(node.child, node.socket, node.intervalMs, seconds)));
+    const all = await Promise.all(nodes.map((node) => measure(node.child, node.socket, node, seconds)));
     const [idle = []] = all;
     const idleMs = (median(idle.map(({ main, plugin }) => main + plugin)) * 1_000) / INTERVAL_MS;
     for (const [at, rounds] of all.entries()) {
-      const text = rounds === idle ? `${idleMs.toFixed(1)} ms in a second` : costText(rounds, idle);
+      const text = rounds === idle ? `${idleMs.toFixed(1)} ms in a second` : costText(rounds, idle, count);
       process.stdout.write(`  ${nodes[at]?.name.padEnd(18)}${text}\n`);
     }
   } finally {

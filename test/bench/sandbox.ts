@@ -8,8 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import dummy from "../../plugins/agents/dummy.ts";
-import { createInstance } from "../../runtime/host/plugins/calls/instance.ts";
-import type { HostContext } from "../../runtime/host/plugins/capabilities/context.ts";
+import { createInstance, ownContext } from "../../runtime/host/plugins/calls/instance.ts";
 import { openDaemons } from "../../runtime/host/plugins/capabilities/daemons.ts";
 import { openLimits } from "../../runtime/host/plugins/capabilities/limits.ts";
 import { openStateStore } from "../../runtime/host/plugins/capabilities/state.ts";
@@ -18,6 +17,7 @@ import type { Loader, PluginSource } from "../../runtime/host/plugins/catalogue/
 import { createLoader } from "../../runtime/host/plugins/catalogue/loader.ts";
 import { checkManifest } from "../../runtime/host/plugins/catalogue/manifest.ts";
 import { summarize } from "../../runtime/host/plugins/catalogue/summary.ts";
+import { Lifetime } from "../../runtime/host/plugins/lifetime.ts";
 import { describeInSandbox } from "../../runtime/host/plugins/sandbox/describe.ts";
 import { findDeno, guestProgram, NOBODY } from "../../runtime/host/plugins/sandbox/program.ts";
 import { Resident } from "../../runtime/host/plugins/sandbox/resident.ts";
@@ -91,12 +91,12 @@ function instances(folder: string) {
     onAttribute: quiet,
   };
   const made = new Map<string, ReturnType<typeof createInstance>>();
-  const contextOf = (resource: string) => {
+  const instanceOf = (resource: string) => {
     const instance = made.get(resource) ?? createInstance(manifest, resource, {}, around);
     made.set(resource, instance);
-    return instance.context(new AbortController().signal);
+    return instance;
   };
-  return { contextOf, close: () => daemons.close() };
+  return { instanceOf, close: () => daemons.close() };
 }
 
 async function startIn(
@@ -163,7 +163,7 @@ async function measurePace(place: Place, seconds: number): Promise<void> {
 export async function benchSandbox(options: readonly string[]): Promise<void> {
   const seconds = numberOption(options, "seconds", DEFAULT_SECONDS);
   const folder = mkdtempSync(join(tmpdir(), "systole-bench-"));
-  const { contextOf, close } = instances(folder);
+  const { instanceOf, close } = instances(folder);
   const deno = findDeno();
   try {
     const source = await sourceOfDummy(folder);
@@ -187,12 +187,18 @@ export async function benchSandbox(options: readonly string[]): Promise<void> {
       );
       const { resident } = await startIn(source, folder, program, wall);
       const { pid } = resident;
-      const monitor = (resource: string) => resident.call("monitor", [], 0, contextOf(resource));
+      const monitor = (resource: string) =>
+        resident.call("monitor", [], 0, instanceOf(resource).caller(new Lifetime()));
       await measure({ monitor, ...(pid === undefined ? {} : { pid }) }, seconds);
       await resident.close();
     }
     process.stdout.write("in this process, trusted (how transports run)\n");
-    await measure({ monitor: (resource) => dummy.spec.monitor(inProcess(contextOf(resource))) }, seconds);
+    await measure(
+      {
+        monitor: (resource) => dummy.spec.monitor(inProcess(ownContext(instanceOf(resource).caller(new Lifetime())))),
+      },
+      seconds,
+    );
   } finally {
     close();
     rmSync(folder, { recursive: true, force: true });
@@ -200,7 +206,7 @@ export async function benchSandbox(options: readonly string[]): Promise<void> {
 }
 
 /** The host's context with the type that this agent wants. */
-function inProcess(context: HostContext) {
+function inProcess(context: ReturnType<typeof ownContext>) {
   const { daemon } = context;
   if (daemon === undefined) throw new Error("The agent dummy declares a daemon.");
   return { ...context, daemon, params: { delay: 0 } };

@@ -2,11 +2,12 @@
 
 import { join } from "node:path";
 import { openCorosync } from "../corosync/client.ts";
-import { createInstance } from "./calls/instance.ts";
+import { createInstance, ownContext } from "./calls/instance.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { openStateStore } from "./capabilities/state.ts";
 import { createLoader, importTransport } from "./catalogue/loader.ts";
+import { Lifetime } from "./lifetime.ts";
 import type { OpenedTransport, OpenTransportOptions } from "./types.ts";
 
 /**
@@ -41,7 +42,7 @@ export async function openTransport(options: OpenTransportOptions): Promise<Open
   const { self, peers } = options;
   const placeholders = { self: self.addresses, peers: peers.flatMap((peer) => peer.addresses) };
   const instance = createInstance(manifest, `transport-${options.name}`, options.parameters, around, placeholders);
-  const context = instance.context(options.signal);
+  const context = ownContext(instance.caller(Lifetime.until(options.signal)));
   const corosync = manifest.permissions.corosync === true ? { corosync: openCorosync(context.log.warn) } : {};
   const ctx = { ...context, ...corosync, self, peers };
   return { connection: await plugin.spec.open(options.sink, ctx), provides: plugin.spec.provides };

@@ -24,11 +24,13 @@ let page = Buffer.alloc(64 * 1024);
 
 /** A file below /proc as it is now; undefined if it cannot be read. Valid until the next call. */
 export function procBytes(path: string): Buffer | undefined {
+  // One line, which the kernel gives in one piece.
+  const isShort = path.endsWith("/stat");
   let descriptor: number | undefined;
   try {
     descriptor = openSync(`/proc/${path}`, "r");
     let size = 0;
-    for (let more = 1; more > 0; size += more) {
+    for (let more = 1; more > 0 && !(isShort && size > 0); size += more) {
       if (size === page.length) page = Buffer.concat([page, Buffer.alloc(page.length)]);
       more = readSync(descriptor, page, size, page.length - size, null);
     }

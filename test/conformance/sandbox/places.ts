@@ -4,6 +4,7 @@ import { spawn } from "node:child_process";
 import { hostCrypto } from "../../../runtime/host/plugins/capabilities/ciphers.ts";
 import type { HostContext } from "../../../runtime/host/plugins/capabilities/context.ts";
 import { API_VERSIONS } from "../../../runtime/host/plugins/catalogue/api-version.ts";
+import { Lifetime } from "../../../runtime/host/plugins/lifetime.ts";
 import { GuestChild } from "../../../runtime/host/plugins/sandbox/child.ts";
 import { type GuestProgram, guestProgram, NOBODY } from "../../../runtime/host/plugins/sandbox/program.ts";
 import { GuestSession } from "../../../runtime/host/plugins/sandbox/session.ts";
@@ -109,7 +110,14 @@ export async function inProcess(
 export function quietContext(params: Readonly<Record<string, unknown>>, signal: AbortSignal): HostContext {
   const quiet = (): void => undefined;
   return {
-    ...{ params, node: "n", resource: "r", signal, crypto: hostCrypto, redact: (text: string) => text },
+    ...{
+      params,
+      node: "n",
+      resource: "r",
+      lifetime: Lifetime.until(signal),
+      crypto: hostCrypto,
+      redact: (text: string) => text,
+    },
     refuseWithheld: () => undefined,
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
     state: { get: async () => undefined, set: async () => undefined, remove: async () => undefined },

@@ -8,6 +8,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { Lifetime } from "../../../runtime/host/plugins/lifetime.ts";
 import { findDeno } from "../../../runtime/host/plugins/sandbox/program.ts";
 import { Resident } from "../../../runtime/host/plugins/sandbox/resident.ts";
 import { quietContext, sandboxProgram } from "./places.ts";
@@ -70,8 +71,9 @@ test("memory by many workers ends the process that they are in", { skip, timeout
   });
   try {
     await resident.describe();
-    const context = quietContext({}, AbortSignal.timeout(30_000));
-    await assert.rejects(resident.call("monitor", [], 0, context), /The process of Plugin workers/);
+    const lifetime = Lifetime.until(AbortSignal.timeout(30_000));
+    const contextOf = ({ signal }: Lifetime) => quietContext({}, signal);
+    await assert.rejects(resident.call("monitor", [], 0, { lifetime, contextOf }), /The process of Plugin workers/);
     t.diagnostic(`process: ${ends.join(" ")}`);
     assert.match(ends.join(" "), /memory|SIGKILL|SIGTRAP|SIGABRT/);
   } finally {

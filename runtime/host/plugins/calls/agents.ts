@@ -9,10 +9,11 @@ import { oneLine } from "../../../model/one-line.ts";
 import type { AgentCall, AgentOutcome } from "../../../services/calls.ts";
 import { notificationOf } from "../../../services/notifications.ts";
 import { errorText } from "../../errors.ts";
-import type { HostContext } from "../capabilities/context.ts";
+import type { Caller } from "../capabilities/context.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters, readUsableParameters } from "../catalogue/parameters.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
+import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Resident } from "../sandbox/resident.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
@@ -25,7 +26,7 @@ export interface AgentSource {
   load(
     kind: "resource-agent",
     name: string,
-    signal?: AbortSignal,
+    lifetime?: Lifetime,
   ): Promise<{ readonly manifest: Manifest; readonly resident: Pick<Resident, "call"> }>;
 }
 
@@ -99,13 +100,13 @@ function functionOf(call: AgentCall): {
 async function performVerb(
   { manifest, resident }: Awaited<ReturnType<AgentSource["load"]>>,
   call: AgentCall,
-  ctx: HostContext,
+  caller: Caller,
 ): Promise<AgentOutcome> {
   const { path, args, what } = functionOf(call);
   const there = manifest.functions.includes(path);
   if (call.verb === "notify" && (!there || args[0] === undefined)) return { outcome: "done" };
   if (!there) return { outcome: "error", code: "unimplemented", reason: `Agent ${manifest.name} has no ${what}.` };
-  const said = await resident.call(path, args, 0, ctx);
+  const said = await resident.call(path, args, 0, caller);
   return call.verb === "monitor" ? stateOutcome(manifest, said) : { outcome: "done" };
 }
 
@@ -137,7 +138,9 @@ function withPermissions(manifest: Manifest, { permissions }: RunsAs): Manifest 
 }
 
 /** What can reload takes any change without a restart. */
-const RELOADS: Pick<AgentOutcome, "notes"> = { notes: { restart: [] } };
+function withNotes(outcome: AgentOutcome, reloads: boolean): AgentOutcome {
+  return reloads ? { notes: { restart: [] }, ...outcome } : outcome;
+}
 
 /** Refused for good, rather than tried in vain. */
 function isRefusal(outcome: AgentOutcome): boolean {
@@ -171,7 +174,7 @@ export class AgentCalls {
     return {
       subject: call.resource.id,
       plugin: reference(call),
-      perform: (signal) => this.#perform(call, signal, progress, performance.now() + call.timeoutMs),
+      perform: (lifetime) => this.#perform(call, lifetime, progress, performance.now() + call.timeoutMs),
       failed: failure,
       late: (reason) => untried(reason) ?? { outcome: "timeout", reason },
       givenUp: (reason) => untried(reason) ?? { outcome: "unknown", reason },
@@ -186,7 +189,7 @@ export class AgentCalls {
     return { outcome: "state", state: "stopped", reason };
   }
 
-  async #perform(call: AgentCall, signal: AbortSignal, progress: Progress, endsMs: number): Promise<AgentOutcome> {
+  async #perform(call: AgentCall, lifetime: Lifetime, progress: Progress, endsMs: number): Promise<AgentOutcome> {
     const { resource, verb } = call;
     if (resource.class !== "ocf" || resource.provider !== "systole") {
       return {
@@ -199,10 +202,10 @@ export class AgentCalls {
     const as = this.#runsAs(call, started);
     let instance: Instance | undefined;
     let outcome: AgentOutcome;
-    let notes: Pick<AgentOutcome, "notes"> = {};
+    let reloads = false;
     try {
-      const plugin = await this.#plugins.load("resource-agent", as.type, signal);
-      notes = plugin.manifest.functions.includes("reload") ? RELOADS : {};
+      const plugin = await this.#plugins.load("resource-agent", as.type, lifetime);
+      reloads = plugin.manifest.functions.includes("reload");
       instance = this.#instance(call, as, plugin.manifest);
       if (STARTING.has(verb)) {
         this.#ending.delete(resource.id);
@@ -210,10 +213,10 @@ export class AgentCalls {
       }
       if (verb === "stop" || verb === "demote") this.#ending.set(resource.id, { verb, as });
       progress.asked = true;
-      outcome = await performVerb(plugin, call, instance.context(signal, endsMs));
+      outcome = await performVerb(plugin, call, instance.caller(lifetime, endsMs));
       if (verb === "monitor" && call.intervalMs === 0 && outcome.outcome === "state") {
         const seen = this.#seen(call, started, { instance, manifest: plugin.manifest, as }, outcome);
-        if (seen === undefined) return await this.#perform(call, signal, progress, endsMs);
+        if (seen === undefined) return await this.#perform(call, lifetime, progress, endsMs);
         outcome = seen;
       }
       if (outcome.outcome === "done") this.#done(call, as, plugin.manifest);
@@ -223,7 +226,7 @@ export class AgentCalls {
     // What could do nothing in the world has started nothing.
     if (STARTING.has(verb) && outcome.outcome !== "done" && !started.mayRun && (instance?.deeds() ?? 0) === 0)
       started.end();
-    return { ...clean(this.#refused(call, started, outcome), instance), ...notes };
+    return withNotes(clean(this.#refused(call, started, outcome), instance), reloads);
   }
 
   /** As what this call concerns the resource. */
@@ -266,6 +269,8 @@ export class AgentCalls {
     if (outcome.state === "running" && ending?.verb === "demote") this.#ending.delete(resource.id);
     if (outcome.state === "stopped") {
       this.#ending.delete(resource.id);
+      // Most resources are probed once on most nodes, and never called again.
+      this.#made.delete(resource.id);
       if (started.mayRun) started.end();
       return change === undefined ? outcome : undefined;
     }

@@ -9,6 +9,7 @@ import { oneLine } from "../../../model/one-line.ts";
 import type { AlertCall, AlertOutcome } from "../../../services/calls.ts";
 import { errorText } from "../../errors.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
+import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Residents } from "../sandbox/residents.ts";
 import { GuestFailure } from "../sandbox/session.ts";
@@ -74,20 +75,21 @@ export class AlertCalls {
     return {
       subject: sink.id,
       plugin: sink.path,
-      perform: (signal) => (sink.path.startsWith(PREFIX) ? this.#deliver(call, signal) : this.#run(call, signal)),
+      perform: (lifetime) =>
+        sink.path.startsWith(PREFIX) ? this.#deliver(call, lifetime) : this.#run(call, lifetime.signal),
       failed: failure,
       late: (reason) => ({ outcome: "timeout", reason }),
       givenUp: (reason) => ({ outcome: "error", reason }),
     };
   }
 
-  async #deliver({ sink, alert, timeoutMs }: AlertCall, signal: AbortSignal): Promise<AlertOutcome> {
+  async #deliver({ sink, alert, timeoutMs }: AlertCall, lifetime: Lifetime): Promise<AlertOutcome> {
     const endsMs = performance.now() + timeoutMs;
-    const { manifest, resident } = await this.#plugins.load("alert", sink.path.slice(PREFIX.length), signal);
+    const { manifest, resident } = await this.#plugins.load("alert", sink.path.slice(PREFIX.length), lifetime);
     const instance = this.#instance(sink, manifest);
     if (alert === undefined) return { outcome: "done" };
     try {
-      const answer = await resident.call("deliver", [alert], 1, instance.context(signal, endsMs));
+      const answer = await resident.call("deliver", [alert], 1, instance.caller(lifetime, endsMs));
       return notDelivered(answer, instance) ?? { outcome: "done" };
     } catch (error) {
       const failed = failure(error);

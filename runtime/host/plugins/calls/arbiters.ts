@@ -5,6 +5,7 @@ import { given, isRecord } from "../../../kernel/members.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../../../kernel/messages.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { errorText } from "../../errors.ts";
+import type { Lifetime } from "../lifetime.ts";
 import type { Residents } from "../sandbox/residents.ts";
 import type { ArbiterSetting } from "../types.ts";
 import type { CallPlan } from "./calls.ts";
@@ -31,27 +32,27 @@ export class ArbiterCalls {
     return {
       subject: SUBJECT,
       plugin: this.#setting?.plugin ?? "",
-      perform: (signal) => this.#perform(call, signal),
+      perform: (lifetime) => this.#perform(call, lifetime),
       failed: (thrown) => error(oneLine(errorText(thrown))),
       late: (reason) => ({ outcome: "timeout", reason }),
       givenUp: error,
     };
   }
 
-  async #perform(call: ArbiterCall, signal: AbortSignal): Promise<ArbiterOutcome> {
+  async #perform(call: ArbiterCall, lifetime: Lifetime): Promise<ArbiterOutcome> {
     if (this.#setting === undefined) {
       const reason = `This node's configuration names no arbiter, although the cluster has one: add "arbiter" to its "quorum", as on the other nodes.`;
       return { outcome: "error", reason };
     }
     let instance: Instance | undefined;
     try {
-      const { manifest, resident } = await this.#plugins.load("arbiter", this.#setting.plugin, signal);
+      const { manifest, resident } = await this.#plugins.load("arbiter", this.#setting.plugin, lifetime);
       instance = createInstance(manifest, SUBJECT, this.#setting.parameters, this.#around);
-      const ctx = instance.context(signal);
-      if (call.verb === "read") return readOutcome(await resident.call("read", [], 0, ctx));
+      const caller = instance.caller(lifetime);
+      if (call.verb === "read") return readOutcome(await resident.call("read", [], 0, caller));
       const { text, expectedTag } = call;
       const wanted = { text, ...given({ expectedTag }) };
-      return replaceOutcome(await resident.call("replace", [wanted], 1, ctx));
+      return replaceOutcome(await resident.call("replace", [wanted], 1, caller));
     } catch (error) {
       const reason = oneLine(errorText(error));
       return { outcome: "error", reason: instance?.redact(reason) ?? reason };

@@ -5,6 +5,7 @@
 import { KINDS } from "../../../model/plugin-kinds.ts";
 import type { CalledKind, CallId, PluginCalls } from "../../../services/calls.ts";
 import { runClock } from "../../clock.ts";
+import { Lifetime } from "../lifetime.ts";
 import type { CallInFlight } from "../types.ts";
 
 /** A plugin that has not come back this long after its call was answered is reported. */
@@ -24,8 +25,8 @@ const ENDED = new Error("The call has ended.");
 export interface CallPlan<Outcome> {
   readonly subject: string;
   readonly plugin: string;
-  /** Does the work under the signal. */
-  perform(signal: AbortSignal): Promise<Outcome>;
+  /** Does the work, as long as it is wanted. */
+  perform(lifetime: Lifetime): Promise<Outcome>;
   /** It threw. */
   failed(error: unknown): Outcome;
   /** Its deadline has passed. `reason`: a sentence. */
@@ -71,16 +72,16 @@ class Call<Outcome> {
   /** What the caller waits for. */
   readonly outcome: Promise<Outcome>;
   answered = false;
-  readonly #controller = new AbortController();
-  readonly #onHang: HangListener;
+  readonly #lifetime = new Lifetime();
+  readonly #hung: HungCalls;
   readonly #caller: { resolve(outcome: Outcome): void };
   #deadlineTimer: NodeJS.Timeout | undefined;
   #hangTimer: NodeJS.Timeout | undefined;
 
-  constructor(asked: Asked, plan: CallPlan<Outcome>, onHang: HangListener) {
+  constructor(asked: Asked, plan: CallPlan<Outcome>, hung: HungCalls) {
     this.asked = asked;
     this.plan = plan;
-    this.#onHang = onHang;
+    this.#hung = hung;
     const caller: { resolve(outcome: Outcome): void } = { resolve: () => undefined };
     this.outcome = new Promise((resolve) => {
       caller.resolve = resolve;
@@ -93,11 +94,21 @@ class Call<Outcome> {
     return `${this.plan.subject} ${this.asked.verb} (${this.plan.plugin})`;
   }
 
-  /** Resolves when the plugin has come back, which may be long after the answer. `turn`: resolves when it may begin. */
-  async run(turn: (signal: AbortSignal) => Promise<void>): Promise<void> {
+  /** Resolves when the plugin has come back, which may be long after the answer. */
+  async run(): Promise<void> {
+    const { plan } = this;
     this.#watchDeadline(runClock.nowMs() + this.asked.timeoutMs);
-    const outcome = await perform(this.plan, this.#controller.signal, turn);
-    clearTimeout(this.#hangTimer);
+    let outcome: Outcome;
+    try {
+      // Also without a wait, the work begins after the step that has asked for it.
+      await this.#hung.roomFor(plan.subject, this.#lifetime);
+      this.#lifetime.throwIfOver();
+      outcome = await plan.perform(this.#lifetime);
+    } catch (error) {
+      outcome = plan.failed(error);
+    }
+    if (this.answered) this.#hung.cameBack(plan.subject);
+    this.forget();
     this.#answer(outcome, ENDED);
   }
 
@@ -123,56 +134,70 @@ class Call<Outcome> {
   }
 
   #giveUp(outcome: Outcome, why: string): void {
+    this.#hung.add(this.plan.subject);
     this.#answer(outcome, new Error(why));
     const text = `${this.#name} was aborted and answered, but the plugin has not come back: it does not obey ctx.signal.`;
-    this.#hangTimer = setTimeout(() => this.#onHang(this.plan.subject, text), HANG_REPORT_MS).unref();
+    this.#hangTimer = setTimeout(() => this.#hung.onHang(this.plan.subject, text), HANG_REPORT_MS).unref();
   }
 
   #answer(outcome: Outcome, why: Error): void {
     if (this.answered) return;
     this.answered = true;
     clearTimeout(this.#deadlineTimer);
-    this.#controller.abort(why);
+    this.#lifetime.end(why);
     this.#caller.resolve(outcome);
   }
 }
 
 type HangListener = (subject: string, text: string) => void;
 
+/** Counts the calls of each resource that were answered and have not come back. */
+class HungCalls {
+  readonly onHang: HangListener;
+  readonly #counts = new Map<string, number>();
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(onHang: HangListener) {
+    this.onHang = onHang;
+  }
+
+  add(subject: string): void {
+    this.#counts.set(subject, this.#countOf(subject) + 1);
+  }
+
+  cameBack(subject: string): void {
+    if (this.#countOf(subject) === 1) this.#counts.delete(subject);
+    else this.#counts.set(subject, this.#countOf(subject) - 1);
+    for (const look of this.#waiting.splice(0)) look();
+  }
+
+  /** Resolves when another call may begin, or is no longer wanted. */
+  async roomFor(subject: string, lifetime: Lifetime): Promise<void> {
+    while (this.#countOf(subject) >= MAXIMUM_HUNG_CALLS && !lifetime.isOver) {
+      await new Promise<void>((resolve) => {
+        this.#waiting.push(resolve);
+        lifetime.onEnd(resolve);
+      });
+    }
+  }
+
+  #countOf(subject: string): number {
+    return this.#counts.get(subject) ?? 0;
+  }
+}
+
 /** Keeps the calls of a node. `onHang` is told of a plugin that does not come back. */
 export function createCalls(onHang: HangListener): Calls {
   const calls = new Set<Call<unknown>>();
-  /** Of calls that wait until another one of their resource has come back. */
-  const waiting = new Set<() => void>();
-  const isFull = (subject: string): boolean =>
-    [...calls].filter((call) => call.answered && call.plan.subject === subject).length >= MAXIMUM_HUNG_CALLS;
-  const turnOf = async (subject: string, signal: AbortSignal): Promise<void> => {
-    while (isFull(subject) && !signal.aborted) {
-      await new Promise<void>((resolve) => {
-        waiting.add(resolve);
-        signal.addEventListener("abort", () => resolve(), { once: true });
-      });
-    }
-    signal.throwIfAborted();
-  };
-
+  const hung = new HungCalls(onHang);
   let made = 0;
-  const make = <Outcome>(asked: Asked, plan: CallPlan<Outcome>): Promise<Outcome> => {
-    const call = new Call(asked, plan, onHang);
-    calls.add(call);
-    const turn = (signal: AbortSignal): Promise<void> => turnOf(plan.subject, signal);
-    call.run(turn).finally(() => {
-      calls.delete(call);
-      for (const look of waiting) look();
-      waiting.clear();
-    });
-    return call.outcome;
-  };
-
   return {
     make(kind, { id, verb, timeoutMs }, plan) {
       made += 1;
-      return make({ number: made, kind, id, verb, timeoutMs }, plan);
+      const call = new Call({ number: made, kind, id, verb, timeoutMs }, plan, hung);
+      calls.add(call);
+      void call.run().then(() => calls.delete(call));
+      return call.outcome;
     },
     abort: (kind, id, why) => {
       for (const call of calls) if (call.asked.kind === kind && call.asked.id === id) call.abort(why);
@@ -196,18 +221,4 @@ export function createCalls(onHang: HangListener): Calls {
       for (const call of calls) call.forget();
     },
   };
-}
-
-/** The work, with whatever it throws made into an outcome. */
-async function perform<Outcome>(
-  plan: CallPlan<Outcome>,
-  signal: AbortSignal,
-  turn: (signal: AbortSignal) => Promise<void>,
-): Promise<Outcome> {
-  try {
-    await turn(signal);
-    return await plan.perform(signal);
-  } catch (error) {
-    return plan.failed(error);
-  }
 }

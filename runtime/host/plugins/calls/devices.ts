@@ -4,6 +4,7 @@ import { given, isRecord } from "../../../kernel/members.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import type { DeviceCall, DeviceOutcome } from "../../../services/calls.ts";
 import { errorText } from "../../errors.ts";
+import type { Lifetime } from "../lifetime.ts";
 import type { Residents } from "../sandbox/residents.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
@@ -17,13 +18,13 @@ export function planDeviceCall(
   plugins: Pick<Residents, "load">,
   around: InstanceSurroundings,
 ): CallPlan<DeviceOutcome> {
-  return devicePlan(call, (signal) => performDeviceCall(call, plugins, around, signal));
+  return devicePlan(call, (lifetime) => performDeviceCall(call, plugins, around, lifetime));
 }
 
 /** What becomes of a device call that fails, is late or is given up, whoever performs it. */
 export function devicePlan(
   call: DeviceCall,
-  perform: (signal: AbortSignal) => Promise<DeviceOutcome>,
+  perform: (lifetime: Lifetime) => Promise<DeviceOutcome>,
 ): CallPlan<DeviceOutcome> {
   const error = (reason: string): DeviceOutcome => ({ outcome: "error", reason });
   return {
@@ -48,7 +49,7 @@ async function performDeviceCall(
   call: DeviceCall,
   plugins: Pick<Residents, "load">,
   around: InstanceSurroundings,
-  signal: AbortSignal,
+  lifetime: Lifetime,
 ): Promise<DeviceOutcome> {
   const { device } = call;
   const endsMs = performance.now() + call.timeoutMs;
@@ -60,24 +61,24 @@ async function performDeviceCall(
   }
   let instance: Instance | undefined;
   try {
-    const { manifest, resident } = await plugins.load("fence-device", device.type.slice(PREFIX.length), signal);
+    const { manifest, resident } = await plugins.load("fence-device", device.type.slice(PREFIX.length), lifetime);
     instance = createInstance(manifest, device.id, device.parameters, around);
-    const ctx = instance.context(signal, endsMs);
+    const caller = instance.caller(lifetime, endsMs);
     if (call.verb === "check") {
-      if (manifest.functions.includes("check")) await resident.call("check", [], 0, ctx);
+      if (manifest.functions.includes("check")) await resident.call("check", [], 0, caller);
       return { outcome: "done" };
     }
     if (call.target === undefined) return { outcome: "error", reason: `${device.id}: ${call.verb} needs a target.` };
     if (call.verb === "setPower") {
       if (call.want === undefined) return { outcome: "error", reason: `${device.id}: setPower needs on or off.` };
-      await resident.call("setPower", [call.target, call.want], 2, ctx);
+      await resident.call("setPower", [call.target, call.want], 2, caller);
       return { outcome: "done" };
     }
     if (call.verb === "identity") {
       const known = manifest.functions.includes("identity");
-      return identityIn(known ? await resident.call("identity", [call.target], 1, ctx) : {});
+      return identityIn(known ? await resident.call("identity", [call.target], 1, caller) : {});
     }
-    const power = await resident.call("power", [call.target], 1, ctx);
+    const power = await resident.call("power", [call.target], 1, caller);
     if (power === "on" || power === "off" || power === "unknown") return { outcome: "power", power };
     return {
       outcome: "error",

@@ -56,7 +56,7 @@ export class FenceAgents {
   }
 
   plan(call: DeviceCall, childEnvironment: RunSurroundings["childEnvironment"]): CallPlan<DeviceOutcome> {
-    return devicePlan(call, (signal) => this.#perform(call, { signal, childEnvironment }));
+    return devicePlan(call, ({ signal }) => this.#perform(call, { signal, childEnvironment }));
   }
 
   async #perform(call: DeviceCall, around: RunSurroundings): Promise<DeviceOutcome> {

@@ -1,11 +1,10 @@
 // A plugin at work for one resource or device: parameters read, grants made, log marked, secrets kept out of every text.
 
 import type { Log, PluginKind } from "../../../../sdk/mod.ts";
-import { given as members } from "../../../kernel/members.ts";
 import { KINDS, referenceOf } from "../../../model/plugin-kinds.ts";
 import { plainId } from "../../../model/status/instances.ts";
 import { type PluginUse, withPlaceholders } from "../capabilities/audit.ts";
-import { type ContextParts, createContext, type HostContext } from "../capabilities/context.ts";
+import { type Caller, type ContextParts, createContext, type HostContext } from "../capabilities/context.ts";
 import type { Daemons } from "../capabilities/daemons.ts";
 import { createGrants, exactLine, type GrantRequest } from "../capabilities/grants.ts";
 import type { InstanceLimits, Limits } from "../capabilities/limits.ts";
@@ -15,6 +14,7 @@ import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters } from "../catalogue/parameters.ts";
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
+import type { Lifetime } from "../lifetime.ts";
 import type { PluginError } from "../plugin-error.ts";
 import type { ClusterView, PluginEvent, PluginLogLine } from "../types.ts";
 
@@ -43,12 +43,17 @@ export interface InstanceSurroundings {
 export interface Instance {
   /** The parameters as the plugin gets them. */
   readonly params: Readonly<Record<string, unknown>>;
-  /** `endsMs`: when the call is over, by `performance.now()`. */
-  readonly context: (signal: AbortSignal, endsMs?: number) => HostContext;
+  /** For a plugin in a process of its own. `endsMs`: when the call is over, by `performance.now()`. */
+  readonly caller: (lifetime: Lifetime, endsMs?: number) => Caller;
   /** How often it was allowed to do something in the world. What was allowed nothing has started nothing. */
   readonly deeds: () => number;
   /** Blots this instance's secrets out of a text. */
   readonly redact: (text: string) => string;
+}
+
+/** The `ctx` of a plugin that runs in this process. */
+export function ownContext({ lifetime, contextOf }: Caller): HostContext & { readonly signal: AbortSignal } {
+  return { signal: lifetime.signal, ...contextOf(lifetime) };
 }
 
 /** `agents/process` */
@@ -155,7 +160,7 @@ export function createInstance(
   };
   const limits = around.limits.of(path, resource);
   const tell = teller(around, limits);
-  const parts: Omit<ContextParts, "signal"> = {
+  const parts: ContextParts = {
     node: around.nodeName,
     resource,
     params: values,
@@ -175,8 +180,11 @@ export function createInstance(
   const tellWish = onWish && wishTeller(resource, clean, onWish);
   return {
     params: values,
-    context: (signal, endsMs) =>
-      createContext({ ...parts, signal, ...members({ endsMs, tellWish: looksOn() ? tellWish : undefined }) }),
+    caller: (lifetime, endsMs) => ({
+      lifetime,
+      contextOf: (attempt) =>
+        createContext(parts, { lifetime: attempt, endsMs, tellWish: looksOn() ? tellWish : undefined }),
+    }),
     deeds: () => deeds,
     redact: clean,
   };

@@ -92,7 +92,7 @@ export class ScriptAgents {
     return {
       subject: call.resource.id,
       plugin: nameOf(call.resource),
-      perform: (signal) => this.#perform(call, signal),
+      perform: ({ signal }) => this.#perform(call, signal),
       failed: (error) => this.#failed(call, error),
       late: (reason) => ({ outcome: "timeout", reason }),
       givenUp: (reason) => ({ outcome: "unknown", reason }),

@@ -26,6 +26,7 @@ import { AgentError } from "../../../../sdk/mod.ts";
 import { bootId, findProcesses, signalProcess } from "../../processes/find.ts";
 import { runCommand } from "../../programs/run.ts";
 import { steeringVariables } from "../../programs/steering.ts";
+import type { Lifetime } from "../lifetime.ts";
 import type { ClusterView } from "../types.ts";
 import { grantedAttributes } from "./attributes.ts";
 import { hostCrypto } from "./ciphers.ts";
@@ -43,7 +44,8 @@ import { grantedUdp } from "./udp.ts";
 import type { TellWish } from "./wishes.ts";
 
 /** A context as the host holds it: which capabilities there are depends on the manifest. */
-export interface HostContext extends BaseContext<Readonly<Record<string, unknown>>> {
+export interface HostContext extends Omit<BaseContext<Readonly<Record<string, unknown>>>, "signal"> {
+  readonly lifetime: Lifetime;
   /** Blots this instance's secrets out of a text. */
   readonly redact: (text: string) => string;
   readonly run?: Run;
@@ -59,21 +61,30 @@ export interface HostContext extends BaseContext<Readonly<Record<string, unknown
   /** Throws PluginError for a kind that is not here: withheld, or not declared, with the line that allows `example`. */
   readonly refuseWithheld: (kind: keyof Permissions, example?: string) => void;
   /** Hears of each wish, where somebody looks on. */
-  readonly tellWish?: TellWish;
-  /** The same for one attempt of several, under a signal of its own. */
-  readonly under?: (signal: AbortSignal) => HostContext;
+  readonly tellWish?: TellWish | undefined;
 }
 
-/** What a context is made of. */
+/** Who has a function of a plugin called. Each attempt gets a context of its own. */
+export interface Caller {
+  readonly lifetime: Lifetime;
+  readonly contextOf: (attempt: Lifetime) => HostContext;
+}
+
+/** What differs from call to call. */
+export interface CallParts {
+  readonly lifetime: Lifetime;
+  /** When the call is over, by `performance.now()`, where that is known. */
+  readonly endsMs?: number | undefined;
+  readonly tellWish?: TellWish | undefined;
+}
+
+/** What all contexts of an instance are made of. */
 export interface ContextParts {
   readonly node: string;
   readonly resource: string;
   readonly params: Readonly<Record<string, unknown>>;
   readonly permissions: Permissions;
   readonly grants: InstanceGrants;
-  readonly signal: AbortSignal;
-  /** When the call is over, by `performance.now()`, where that is known. */
-  readonly endsMs?: number;
   readonly log: Log;
   readonly redact: (text: string) => string;
   readonly state: InstanceState;
@@ -82,7 +93,6 @@ export interface ContextParts {
   readonly childEnvironment: Readonly<Record<string, string>>;
   /** Absent where nothing is known of the cluster: in a transport. */
   readonly cluster?: ClusterView;
-  readonly tellWish?: TellWish;
   /** Sets an attribute of this node; null takes it back. */
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
   /** Says the promotion score to the cluster; null takes it back. Both throw PluginError when an instance says too much. */
@@ -93,96 +103,78 @@ export interface ContextParts {
 const HIGHEST_SCORE = 1_000_000;
 
 /** Nothing may act after its deadline: neither begin, nor hand a result to a plugin that goes on. */
-function whileWanted(signal: AbortSignal): Guard {
+function whileWanted(lifetime: Lifetime): Guard {
   return (perform) =>
     async (...args) => {
-      signal.throwIfAborted();
+      lifetime.throwIfOver();
       const result = await perform(...args);
-      signal.throwIfAborted();
+      lifetime.throwIfOver();
       return result;
     };
 }
 
 /** The context of one call. */
-export function createContext(parts: ContextParts): HostContext {
-  const { permissions, grants, signal, daemons, limits, childEnvironment } = parts;
-  const guard = whileWanted(signal);
-  const reads = permissions.read !== undefined;
-  const writes = permissions.write !== undefined;
-  const files = grantedFiles(grants);
-  return {
+export function createContext(parts: ContextParts, call: CallParts): HostContext {
+  const { permissions, grants, limits, node, resource, cluster: view } = parts;
+  const { lifetime, endsMs = Number.POSITIVE_INFINITY } = call;
+  const guard = whileWanted(lifetime);
+  const context: { -readonly [Name in keyof HostContext]: HostContext[Name] } = {
     params: parts.params,
-    node: parts.node,
-    resource: parts.resource,
-    signal,
+    node,
+    resource,
+    lifetime,
     log: parts.log,
     redact: parts.redact,
-    ...(parts.tellWish === undefined ? {} : { tellWish: parts.tellWish }),
+    tellWish: call.tellWish,
     refuseWithheld: (kind, example) => grants.checkKind(kind, example),
-    under: (own) => createContext({ ...parts, signal: own }),
-    remainingMs: () =>
-      parts.endsMs === undefined ? Number.POSITIVE_INFINITY : Math.max(0, parts.endsMs - performance.now()),
-    sleep: guard(async (ms: number) => await wait(ms, undefined, { signal })),
+    remainingMs: () => Math.max(0, endsMs - performance.now()),
+    sleep: guard((ms: number) => wait(ms, undefined, { signal: lifetime.signal })),
     state: ownState(parts.state, limits, guard),
     crypto: hostCrypto,
-    ...(permissions.run === undefined
-      ? {}
-      : {
-          run: guard(async (program: string, args: readonly string[] = [], options: RunOptions = {}) => {
-            grants.check({ kind: "run", program, args });
-            checkSurroundings(grants, options);
-            await checkDirectory(parts, options.directory);
-            return await limits.during("run", () => runCommand(program, args, options, { signal, childEnvironment }));
-          }),
-        }),
-    ...(permissions.daemon === undefined
-      ? {}
-      : { daemon: grantedDaemon(daemons.of(parts.resource, signal), parts, guard) }),
-    ...(permissions.net === undefined
-      ? {}
-      : {
-          fetch: guard(async (url: string, options: FetchOptions = {}) => {
-            if (!URL.canParse(url) || !/^https?:/i.test(url))
-              throw new AgentError("arguments", `${url} is not an http or https URL.`);
-            grants.check({ kind: "net", url });
-            for (const meant of otherHosts(url, options.headers)) grants.check({ kind: "net", url: meant });
-            return await limits.during("fetch", () => fetchWhole(url, options, signal, grants));
-          }),
-          udp: grantedUdp(grants, signal, parts.log.warn),
-          tcp: grantedTcp(grants, signal),
-        }),
-    ...(reads || writes
-      ? {
-          fs: {
-            ...(reads ? { readText: guard(files.readText) } : {}),
-            ...(writes ? { writeText: guard(files.writeText), remove: guard(files.remove) } : {}),
-          },
-        }
-      : {}),
-    ...(permissions.processes === undefined ? {} : { processes: grantedProcesses(grants, limits, guard) }),
-    ...clusterCapabilities(parts, guard),
+  };
+  if (permissions.run !== undefined) context.run = guard(grantedRun(parts, lifetime));
+  if (permissions.daemon !== undefined) context.daemon = grantedDaemon(parts, call, guard);
+  if (permissions.net !== undefined) {
+    context.fetch = guard(grantedFetch(parts, lifetime));
+    context.udp = grantedUdp(grants, lifetime.signal, parts.log.warn);
+    context.tcp = grantedTcp(grants, lifetime.signal);
+  }
+  if (permissions.read !== undefined || permissions.write !== undefined) context.fs = declaredFiles(parts, guard);
+  if (permissions.processes !== undefined) context.processes = grantedProcesses(grants, limits, guard);
+  if (permissions.attributes !== undefined)
+    context.attributes = grantedAttributes({ node, view, grants, limits, tell: parts.onAttribute }, guard);
+  if (permissions.cluster === true) context.cluster = grantedCluster(view, resource, limits, guard);
+  if (permissions.promotionScore === true)
+    context.promotionScore = guard(async (score: number | undefined) => parts.onPromotionScore(checkScore(score)));
+  return context;
+}
+
+function grantedRun(parts: ContextParts, lifetime: Lifetime): Run {
+  const { grants, limits, childEnvironment } = parts;
+  return async (program, args = [], options = {}) => {
+    grants.check({ kind: "run", program, args });
+    checkSurroundings(grants, options);
+    await checkDirectory(parts, options.directory);
+    const { signal } = lifetime;
+    return await limits.during("run", () => runCommand(program, args, options, { signal, childEnvironment }));
   };
 }
 
-/** What concerns the cluster rather than this machine. */
-function clusterCapabilities(
-  parts: ContextParts,
-  guard: Guard,
-): Pick<HostContext, "attributes" | "cluster" | "promotionScore"> {
-  const { permissions, grants, limits, node, cluster: view } = parts;
+function grantedFetch({ grants, limits }: ContextParts, lifetime: Lifetime): Fetch {
+  return async (url, options = {}) => {
+    if (!URL.canParse(url) || !/^https?:/i.test(url))
+      throw new AgentError("arguments", `${url} is not an http or https URL.`);
+    grants.check({ kind: "net", url });
+    for (const meant of otherHosts(url, options.headers)) grants.check({ kind: "net", url: meant });
+    return await limits.during("fetch", () => fetchWhole(url, options, lifetime.signal, grants));
+  };
+}
+
+function declaredFiles({ grants, permissions }: ContextParts, guard: Guard): Partial<ReadFiles & WriteFiles> {
+  const files = grantedFiles(grants);
   return {
-    ...(permissions.attributes === undefined
-      ? {}
-      : { attributes: grantedAttributes({ node, view, grants, limits, tell: parts.onAttribute }, guard) }),
-    ...(permissions.cluster === true ? { cluster: grantedCluster(view, parts.resource, limits, guard) } : {}),
-    ...(permissions.promotionScore === true
-      ? {
-          promotionScore: guard(async (score: number | undefined) => {
-            const checked = checkScore(score);
-            parts.onPromotionScore(checked);
-          }),
-        }
-      : {}),
+    ...(permissions.read === undefined ? {} : { readText: guard(files.readText) }),
+    ...(permissions.write === undefined ? {} : { writeText: guard(files.writeText), remove: guard(files.remove) }),
   };
 }
 
@@ -247,8 +239,9 @@ async function checkDirectory({ params, grants }: ContextParts, directory = "/")
   await checkPath(grants, "read", directory);
 }
 
-function grantedDaemon(daemon: Daemon, parts: ContextParts, guard: Guard): Daemon {
+function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, guard: Guard): Daemon {
   const { grants } = parts;
+  const daemon = parts.daemons.of(parts.resource, lifetime);
   return {
     start: guard(async (program, args = [], options = {}) => {
       grants.check({ kind: "daemon", program, args });
@@ -260,7 +253,7 @@ function grantedDaemon(daemon: Daemon, parts: ContextParts, guard: Guard): Daemo
     }),
     adopt: guard(() => daemon.adopt()),
     signal: guard((signal) => daemon.signal(signal)),
-    stop: guard((options = {}) => daemon.stop(inTime(withSignal(options, parts.log), parts.endsMs))),
+    stop: guard((options = {}) => daemon.stop(inTime(withSignal(options, parts.log), endsMs))),
   };
 }
 

@@ -38,6 +38,7 @@ import { environmentFor } from "../../programs/environment.ts";
 import { startError } from "../../programs/run.ts";
 import { startAsUser } from "../../programs/user.ts";
 import { turns } from "../../turns.ts";
+import type { Lifetime } from "../lifetime.ts";
 import { lastOutput, OutputGuard, openOutput } from "./daemon-output.ts";
 import type { InstanceState, StateStore } from "./state.ts";
 
@@ -71,8 +72,8 @@ const intention = Compile(intentionSchema);
 
 /** Daemons of all instances of this node. */
 export interface Daemons {
-  /** The daemon of one instance. `signal`: the deadline of the call that asks. */
-  of(instance: string, signal: AbortSignal): Daemon;
+  /** The daemon of one instance. `lifetime`: that of the call which asks. */
+  of(instance: string, lifetime: Lifetime): Daemon;
   /** Whether this instance has a daemon that was started and not stopped. */
   has(instance: string): boolean;
   /** Ends those of all instances. */
@@ -95,10 +96,18 @@ type Endings = Map<string, { readonly pid: number; readonly how: Promise<string>
 /** The news of an end comes a moment after the end itself shows in /proc. */
 const NEWS_OF_END_MS = 50;
 
+/** Each monitor asks. */
+const lastRead = new WeakMap<InstanceState, { readonly written: string; readonly read: DaemonRecord | Intention }>();
+
 function readRecord(state: InstanceState): DaemonRecord | Intention | undefined {
   const written = state.get(RECORD_KEY);
-  const parsed: unknown = written === undefined ? undefined : JSON.parse(written);
-  return record.Check(parsed) || intention.Check(parsed) ? parsed : undefined;
+  if (written === undefined) return undefined;
+  const last = lastRead.get(state);
+  if (last?.written === written) return last.read;
+  const read: unknown = JSON.parse(written);
+  if (!record.Check(read) && !intention.Check(read)) return undefined;
+  lastRead.set(state, { written, read });
+  return read;
 }
 
 function signsOf({ token, mark }: DaemonRecord | Intention): ServiceSigns {
@@ -300,10 +309,10 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
     program: string,
     args: readonly string[],
     options: DaemonOptions,
-    signal: AbortSignal,
+    lifetime: Lifetime,
   ): Promise<ProcessIdentity> => {
     const before = await adopt(instance, surroundings, endings);
-    signal.throwIfAborted();
+    lifetime.throwIfOver();
     if (before.identity !== undefined) return before.identity;
     if (before.leftBehind.length > 0) {
       throw new AgentError(
@@ -312,7 +321,7 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
       );
     }
     await ownTurn();
-    signal.throwIfAborted();
+    lifetime.throwIfOver();
     const { child, identity } = launch(program, args, options, surroundings, instance);
     if (identity === undefined) {
       throw await new Promise((resolve) => {
@@ -336,11 +345,11 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
   };
 
   return {
-    of: (instance, signal) => ({
-      start: (program, args = [], options = {}) => start(instance, program, args, options, signal),
+    of: (instance, lifetime) => ({
+      start: (program, args = [], options = {}) => start(instance, program, args, options, lifetime),
       adopt: () => adopt(instance, surroundings, endings),
       signal: async (name) => tellLeader(name, await adopt(instance, surroundings, endings)),
-      stop: (options = {}) => stop(instance, options, signal),
+      stop: (options = {}) => stop(instance, options, lifetime.signal),
     }),
     has: (instance) => readRecord(states.of(instance)) !== undefined,
     async stopAll(signal) {

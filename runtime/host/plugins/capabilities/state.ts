@@ -3,6 +3,7 @@
 // for that: a disk that hangs must not hold up a failover.
 
 import {
+  close,
   closeSync,
   existsSync,
   fstatSync,
@@ -75,6 +76,23 @@ function syncSoon(path: string): void {
   }).catch(() => {
     // It was removed meanwhile. Of a broken disk, the store tells.
   });
+}
+
+/** Removed files that are still open. */
+let leaving = 0;
+const MOST_LEAVING = 256;
+
+/** The name goes at once. A file system frees the blocks at the last close, and may wait for the disk then: so another thread closes it. */
+function removeFile(file: string): void {
+  if (leaving < MOST_LEAVING) {
+    const descriptor = openSync(file, "r");
+    leaving += 1;
+    queueMicrotask(async () => {
+      await oneAtATime(() => new Promise((resolve) => close(descriptor, resolve)));
+      leaving -= 1;
+    });
+  }
+  rmSync(file, { force: true });
 }
 
 function written(record: Iterable<readonly [string, string]>): string {
@@ -161,7 +179,7 @@ function openInstance(folder: string, instance: string): InstanceState {
       if (!keys.some((key) => record.has(key))) return;
       for (const key of keys) record.delete(key);
       try {
-        if (record.size === 0) rmSync(file, { force: true });
+        if (record.size === 0) removeFile(file);
         else write(record);
       } catch {
         // A full disk must not make a stop fail. What stays in the file is proven against the world by whoever reads it.

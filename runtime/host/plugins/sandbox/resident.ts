@@ -5,14 +5,14 @@
 // The first guest says what the plugin is; a later one that says anything else runs other code, and is not used.
 
 import { createHash } from "node:crypto";
-import { setMaxListeners } from "node:events";
 import { given, isRecord } from "../../../kernel/members.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { PLUGIN_KINDS } from "../../../model/plugin-kinds.ts";
 import { errorText } from "../../errors.ts";
-import type { HostContext } from "../capabilities/context.ts";
+import type { Caller } from "../capabilities/context.ts";
 import { API_VERSIONS } from "../catalogue/api-version.ts";
 import { checkManifest, type Manifest } from "../catalogue/manifest.ts";
+import { Latest } from "../latest.ts";
 import { refuseOpenBundle } from "../package/closed.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { MemoryWatch } from "./memory-watch.ts";
@@ -20,7 +20,7 @@ import type { GuestProgram } from "./program.ts";
 import { Restarts } from "./restarts.ts";
 import { GuestFailure, GuestGone, GuestSession } from "./session.ts";
 import { watchGuest } from "./watch-guest.ts";
-import type { CallRequest, LoadAnswer } from "./wire.ts";
+import type { LoadAnswer } from "./wire.ts";
 
 /** Made once: an error takes a trace of the stack, and every attempt ends. */
 const ATTEMPT_ENDED = new Error("The process that began this is gone, or has answered.");
@@ -92,7 +92,7 @@ export class Resident {
   #lastEnd = "";
   #closed = false;
   /** By resource. */
-  readonly #redactors = new Map<string, (text: string) => string>();
+  readonly #redactors = new Latest<(text: string) => string>(REMEMBERED_INSTANCES);
   readonly #restarts = new Restarts(() => this.#startAgain());
   /** Resolves when there is perhaps a process that takes calls. */
   #change = changes();
@@ -138,27 +138,34 @@ export class Resident {
   }
 
   /**
-   * Runs a function of the plugin; see GuestSession.call. Waits for a process that takes calls, but not past the signal, and goes to
+   * Runs a function of the plugin; see GuestSession.call. Waits for a process that takes calls, but not past the end of the call, and goes to
    * the next one when that may be done.
    */
-  async call(member: string, args: readonly unknown[], contextAt: number, context: HostContext): Promise<unknown> {
-    const { params, node, resource, redact, signal } = context;
+  async call(member: string, args: readonly unknown[], contextAt: number, caller: Caller): Promise<unknown> {
+    const { lifetime } = caller;
     const announce = !REPEATABLE.has(member);
-    const request = { member, arguments: args, contextAt, params, node, resource, ...(announce ? { announce } : {}) };
     this.#calls += 1;
     try {
-      this.#remember(resource, redact);
       for (let attempts = 1; ; ) {
         if (this.#session?.busy === true && DECISIVE.has(member)) this.#session.check();
-        const session = this.#session?.answers === true ? this.#session : await this.#available(signal);
+        const session = this.#session?.answers === true ? this.#session : await this.#available(lifetime.signal);
         this.#watch?.stir();
+        // What an attempt has started ends with it.
+        const context = caller.contextOf(lifetime.part());
+        const { params, node, resource } = context;
+        const leftMs = context.remainingMs();
+        const remainingMs = Number.isFinite(leftMs) ? leftMs : undefined;
+        this.#redactors.set(resource, context.redact);
         try {
-          return await attempt(session, request, context);
+          const request = { member, arguments: args, contextAt, params, node, resource, announce, remainingMs };
+          return await session.call(request, context);
         } catch (error) {
           if (!(error instanceof GuestGone)) throw error;
-          const again = !error.begun || (!announce && context.under !== undefined && attempts < MAXIMUM_ATTEMPTS);
-          if (signal.aborted || !again) throw this.#gone(error.message, attempts);
+          const again = !error.begun || (!announce && attempts < MAXIMUM_ATTEMPTS);
+          if (lifetime.isOver || !again) throw this.#gone(error.message, attempts);
           if (error.begun) attempts += 1;
+        } finally {
+          context.lifetime.end(ATTEMPT_ENDED);
         }
       }
     } finally {
@@ -173,14 +180,6 @@ export class Resident {
   }
 
   /** What is written to `console` belongs to no call: the secrets of every instance are blotted out of it. */
-  #remember(resource: string, redact: (text: string) => string): void {
-    this.#redactors.delete(resource);
-    this.#redactors.set(resource, redact);
-    if (this.#redactors.size <= REMEMBERED_INSTANCES) return;
-    const [oldest] = this.#redactors.keys();
-    if (oldest !== undefined) this.#redactors.delete(oldest);
-  }
-
   #log(level: LogLevel, text: string): void {
     let clean = text;
     for (const redact of this.#redactors.values()) clean = redact(clean);
@@ -343,25 +342,6 @@ function changes(): { readonly promise: Promise<void>; readonly resolve: () => v
     resolve = settle;
   });
   return { promise, resolve };
-}
-
-/** One attempt, under a signal of its own where there may be others: what it has started ends with it. */
-async function attempt(session: GuestSession, wanted: CallRequest, context: HostContext): Promise<unknown> {
-  const remainingMs = context.remainingMs();
-  const request = Number.isFinite(remainingMs) ? { ...wanted, remainingMs } : wanted;
-  if (context.under === undefined) return await session.call(request, context);
-  const own = new AbortController();
-  // A plugin may wait for many things at once, and each wait ends with the attempt.
-  setMaxListeners(0, own.signal);
-  const end = (): void => own.abort(context.signal.reason);
-  if (context.signal.aborted) end();
-  context.signal.addEventListener("abort", end, { once: true });
-  try {
-    return await session.call(request, context.under(own.signal));
-  } finally {
-    context.signal.removeEventListener("abort", end);
-    own.abort(ATTEMPT_ENDED);
-  }
 }
 
 /** The answer to `load`, if it is one. */

@@ -11,6 +11,7 @@ import { turns } from "../../turns.ts";
 import type { Trust } from "../catalogue/description.ts";
 import { createLoader, type FoundPlugin, type LoaderOptions, type PluginSource } from "../catalogue/loader.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
+import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { PluginEvent, PluginLogLine, PluginReference, SandboxPolicy, UsedPlugin } from "../types.ts";
 import type { Debugging } from "./debugging.ts";
@@ -31,10 +32,10 @@ export interface RunningPlugin {
 /** Plugins by kind and name, each in its process. */
 export interface Residents {
   /**
-   * Throws PluginError: `plugin-not-found`, or what is wrong with the plugin. With the signal of a call, a plugin that the machine gave no
-   * time to start is waited for until it fires.
+   * Throws PluginError: `plugin-not-found`, or what is wrong with the plugin. With the lifetime of a call, a plugin that the machine gave no
+   * time to start is waited for until that is over.
    */
-  load(kind: SandboxedKind, name: string, signal?: AbortSignal): Promise<RunningPlugin>;
+  load(kind: SandboxedKind, name: string, lifetime?: Lifetime): Promise<RunningPlugin>;
   /** Starts what is used and does not run yet. What cannot be started is told when it is called. */
   keepReady(used: readonly PluginReference[]): void;
   /** Every plugin, usable or refused, by kind and name. */
@@ -147,6 +148,8 @@ export function openResidents(options: ResidentsOptions): Residents {
   /** By kind and name. */
   const running = new Map<string, Promise<RunningPlugin>>();
   let closed = false;
+  const ready = (one: PluginReference) =>
+    wanted.get(nameOf(one))?.state === "running" && !closed ? running.get(nameOf(one)) : undefined;
 
   const loader = createLoader({
     ...options,
@@ -190,13 +193,11 @@ export function openResidents(options: ResidentsOptions): Residents {
   };
 
   return {
-    load: (kind, name, signal) => patiently(() => loadOnce(kind, name), signal),
+    load: (kind, name, lifetime) => ready({ kind, name }) ?? patiently(() => loadOnce(kind, name), lifetime?.signal),
     keepReady(used) {
       inUse = new Set(used.map(nameOf));
       for (const [key, { state }] of wanted) if (state === "refused" && !inUse.has(key)) wanted.delete(key);
-      for (const { kind, name } of used) {
-        if (!wanted.has(nameOf({ kind, name }))) loadOnce(kind, name).catch(() => undefined);
-      }
+      for (const one of used) if (!wanted.has(nameOf(one))) loadOnce(one.kind, one.name).catch(() => undefined);
     },
     all: () => loader.all(),
     configured: () => loader.configured(),

@@ -5,7 +5,6 @@
 // larger than any before it, and belong to a call that this host has made.
 
 import { AgentError, isAgentError, type TcpSocket, type UdpSocket } from "../../../../sdk/mod.ts";
-import { given } from "../../../kernel/members.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { errorText } from "../../errors.ts";
 import type { HostContext } from "../capabilities/context.ts";
@@ -79,7 +78,7 @@ export interface SessionListener {
 
 /** A call or a load that the guest has to answer. */
 interface Expected {
-  readonly context?: HostContext;
+  readonly context: HostContext | undefined;
   /** Whether the guest has begun it, or may have. */
   begun: boolean;
   cancelled: boolean;
@@ -147,23 +146,21 @@ export class GuestSession {
     await this.#greeting;
     const stopLimit = this.#endAfter(LOAD_LIMIT_MS, `did not finish loading within ${LOAD_LIMIT_MS} ms`);
     try {
-      return await this.#ask("load", { ...request }).answer;
+      return await this.#ask("load", request).answer;
     } finally {
       stopLimit();
     }
   }
 
-  /** Runs a function of the plugin. Rejects with GuestFailure or GuestGone; its context's signal cancels it. */
+  /** Runs a function of the plugin. Rejects with GuestFailure or GuestGone; the end of its context cancels it. */
   async call(request: CallRequest, context: HostContext): Promise<unknown> {
-    const { id, answer } = this.#ask("call", { ...request }, context);
+    const { id, answer } = this.#ask("call", request, context);
     this.#watchLongCalls();
-    const onAbort = (): void => this.#cancel(id, context.signal);
-    context.signal.addEventListener("abort", onAbort, { once: true });
-    if (context.signal.aborted) onAbort();
+    const { lifetime } = context;
+    lifetime.onEnd(() => this.#cancel(id, lifetime.reason));
     try {
       return await answer;
     } finally {
-      context.signal.removeEventListener("abort", onAbort);
       for (const [number, { call }] of this.#sockets) if (call === id) void this.#closeSocket(number);
     }
   }
@@ -181,8 +178,9 @@ export class GuestSession {
 
   /** Asks whenever a call has been under way since the last look: its deadline may be minutes away, and others wait. */
   #watchLongCalls(): void {
+    if (this.#longCallTimer !== undefined) return;
     let [oldest] = this.#expected.keys();
-    this.#longCallTimer ??= setInterval(() => {
+    this.#longCallTimer = setInterval(() => {
       const [now] = this.#expected.keys();
       if (now === undefined) {
         clearInterval(this.#longCallTimer);
@@ -222,7 +220,7 @@ export class GuestSession {
 
   #ask(
     method: "load" | "call",
-    params: Readonly<Record<string, unknown>>,
+    params: LoadRequest | CallRequest,
     context?: HostContext,
   ): { readonly id: number; readonly answer: Promise<unknown> } {
     if (this.#over !== undefined)
@@ -230,14 +228,8 @@ export class GuestSession {
     this.#lastCall += 1;
     const id = this.#lastCall;
     const answer = new Promise((resolve, reject) => {
-      const begun = params["announce"] !== true;
-      this.#expected.set(id, {
-        ...given({ context }),
-        begun,
-        cancelled: false,
-        resolve,
-        reject,
-      });
+      const begun = !("announce" in params && params.announce === true);
+      this.#expected.set(id, { context, begun, cancelled: false, resolve, reject });
     });
     this.#tell({ id, method, params });
     return { id, answer };
@@ -248,11 +240,11 @@ export class GuestSession {
   }
 
   /** The call is over for whoever made it; the guest is told, and has to show that it turns. */
-  #cancel(id: number, signal: AbortSignal): void {
+  #cancel(id: number, reason: unknown): void {
     const call = this.#expected.get(id);
     if (call === undefined) return;
     call.cancelled = true;
-    this.#tell({ method: "cancel", params: { call: id, reason: errorText(signal.reason) } });
+    this.#tell({ method: "cancel", params: { call: id, reason: errorText(reason) } });
     this.check();
     if (!this.#hangs || this.#stopHangLimit !== undefined) return;
     // Many calls may have ended at the same moment: each is to have its time to come back.

@@ -59,7 +59,7 @@ export interface CallRequest {
   readonly node: string;
   readonly resource: string;
   /** Until the call's deadline; absent where there is none. */
-  readonly remainingMs?: number;
+  readonly remainingMs?: number | undefined;
   /** The guest says `begun` directly before it runs the function: of a call that it never began, nothing was done. */
   readonly announce?: boolean;
 }

@@ -23,6 +23,7 @@ import { apiProblem, isRunnableApi } from "../catalogue/api-version.ts";
 import type { FoundPlugin, PluginSource } from "../catalogue/loader.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { resourcesOf, usedPlugins } from "../catalogue/used.ts";
+import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import { patiently } from "../sandbox/patience.ts";
 import type { Resident } from "../sandbox/resident.ts";
@@ -146,8 +147,11 @@ export class AgreedPlugins implements PluginTrust {
   }
 
   /** The plugin that runs under this kind and name; undefined when the lock has none. Throws PluginError. */
-  load(kind: PluginKind, name: string, signal?: AbortSignal): Promise<RunningPlugin | undefined> {
-    if (!this.has({ kind, name })) return Promise.resolve(undefined);
+  load(kind: PluginKind, name: string, lifetime?: Lifetime): Promise<RunningPlugin | undefined> {
+    const agreed = this.#plugins.get(keyOf(kind, name));
+    if (agreed === undefined) return Promise.resolve(undefined);
+    // One that runs is not waited for.
+    const signal = agreed.present?.resident === undefined ? lifetime?.signal : undefined;
     return patiently(() => this.#loadOnce(kind, name), signal);
   }
 

@@ -10,6 +10,8 @@ import { planDeviceCall } from "../calls/devices.ts";
 import type { InstanceSurroundings } from "../calls/instance.ts";
 import { openLimits } from "../capabilities/limits.ts";
 import type { InstanceState, StateStore } from "../capabilities/state.ts";
+import { Latest } from "../latest.ts";
+import { Lifetime } from "../lifetime.ts";
 import type { RunningPlugin } from "../sandbox/residents.ts";
 import type { PluginProof, ProbeComparison } from "./types.ts";
 
@@ -35,7 +37,7 @@ interface Observation {
 
 /** Remembers what was observed here, and observes it again with any version. */
 export class Probes {
-  readonly #looks = new Map<string, Look>();
+  readonly #looks = new Latest<Look>(REMEMBERED);
   readonly #around: InstanceSurroundings;
   readonly #signal: AbortSignal;
 
@@ -48,21 +50,13 @@ export class Probes {
   noteAgent(call: AgentCall): void {
     const { id, class: standard, provider, type } = call.resource;
     if (standard !== "ocf" || provider !== "systole") return;
-    if (call.verb === "monitor") this.#note(`agent ${id}`, { kind: "resource-agent", name: type, call });
+    if (call.verb === "monitor") this.#looks.set(`agent ${id}`, { kind: "resource-agent", name: type, call });
   }
 
   noteDevice(call: DeviceCall): void {
     const { id, type } = call.device;
     if (call.verb === "setPower" || !type.startsWith("systole:")) return;
-    this.#note(`device ${id}`, { kind: "fence-device", name: type.slice("systole:".length), call });
-  }
-
-  /** Nothing is remembered of a resource that is gone from here for good. */
-  #note(key: string, look: Look): void {
-    this.#looks.delete(key);
-    this.#looks.set(key, look);
-    const [oldest] = this.#looks.keys();
-    if (this.#looks.size > REMEMBERED && oldest !== undefined) this.#looks.delete(oldest);
+    this.#looks.set(`device ${id}`, { kind: "fence-device", name: type.slice("systole:".length), call });
   }
 
   /** What both see of everything of this plugin that is known here, sorted by subject. */
@@ -121,8 +115,8 @@ export class Probes {
       });
       const answer =
         look.kind === "resource-agent"
-          ? new AgentCalls(plugins, around).plan(look.call).perform(signal)
-          : planDeviceCall(look.call, plugins, around).perform(signal);
+          ? new AgentCalls(plugins, around).plan(look.call).perform(Lifetime.until(signal))
+          : planDeviceCall(look.call, plugins, around).perform(Lifetime.until(signal));
       return Promise.race([
         aborted,
         answer.then(observationOf, (error: unknown) => ({ word: "error", reason: String(error) })),

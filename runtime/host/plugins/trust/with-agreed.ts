@@ -34,8 +34,8 @@ export function withAgreed(
   agreed: AgreedPlugins,
 ): Pick<Residents, "load" | "all" | "keepReady" | "configured" | "status"> {
   return {
-    load: async (kind, name, signal) =>
-      (await agreed.load(kind, name, signal)) ?? (await residents.load(kind, name, signal)),
+    load: async (kind, name, lifetime) =>
+      (await agreed.load(kind, name, lifetime)) ?? (await residents.load(kind, name, lifetime)),
     keepReady: (used) => residents.keepReady(used.filter((one) => !agreed.has(one))),
     configured: () => residents.configured(),
     status() {

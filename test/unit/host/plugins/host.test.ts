@@ -138,7 +138,10 @@ test("a call is answered at its deadline, though the plugin goes on; what it doe
 test("an aborted call is answered at once as unknown, and hung calls have names and a bound, beyond which the next one waits for one to come back", async () => {
   for (let hung = 0; hung < 8; hung += 1) {
     const outcome = call("monitor", { does: "hang" }, { id: "h" });
-    host.abort("resource-agent", nextId, "it is no longer wanted");
+    // What is aborted before the plugin has it is never begun. Calls reach the plugin in order.
+    const id = nextId;
+    await call("monitor", { does: "running" });
+    host.abort("resource-agent", id, "it is no longer wanted");
     assert.deepEqual(await outcome, {
       outcome: "unknown",
       reason: "h monitor (ocf:systole:wicked) was aborted: it is no longer wanted.",

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { FenceAgents } from "../../../../../runtime/host/plugins/calls/fence-agents.ts";
+import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 import type { DeviceCall } from "../../../../../runtime/services/calls.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-fence-"));
@@ -36,7 +37,7 @@ function call(
 ) {
   const device = { id: "power", type, parameters };
   const about = verb === "check" ? {} : { target: "plug 3", want };
-  return agents.plan({ id: 1, device, verb, timeoutMs: 10_000, ...about }, {}).perform(signal);
+  return agents.plan({ id: 1, device, verb, timeoutMs: 10_000, ...about }, {}).perform(Lifetime.until(signal));
 }
 
 const told = (): string[] => readFileSync(heard, "utf8").trim().split("\n").sort();

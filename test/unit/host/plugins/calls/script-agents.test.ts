@@ -9,6 +9,7 @@ import { ocfScripts } from "../../../../../runtime/host/plugins/calls/ocf-script
 import { ScriptAgents } from "../../../../../runtime/host/plugins/calls/script-agents.ts";
 import { StartedResources } from "../../../../../runtime/host/plugins/calls/started.ts";
 import { openStateStore } from "../../../../../runtime/host/plugins/capabilities/state.ts";
+import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 import type { PluginLogLine } from "../../../../../runtime/host/plugins/types.ts";
 import { OcfAgents } from "../../../../../runtime/host/programs/ocf-agents.ts";
 import type { AgentCall, AgentOutcome } from "../../../../../runtime/services/calls.ts";
@@ -49,7 +50,7 @@ function callOf(type: string, verb: AgentCall["verb"], more: Partial<AgentCall> 
 
 async function call(on: ScriptAgents, wanted: AgentCall, signal = new AbortController().signal): Promise<AgentOutcome> {
   const plan = on.plan(wanted);
-  return await plan.perform(signal).catch((error: unknown) => plan.failed(error));
+  return await plan.perform(Lifetime.until(signal)).catch((error: unknown) => plan.failed(error));
 }
 
 test("an agent hears the action, the parameters under their names, and what surrounds the operation", async () => {

@@ -9,6 +9,7 @@ import { ScriptAgents } from "../../../../../runtime/host/plugins/calls/script-a
 import { StartedResources } from "../../../../../runtime/host/plugins/calls/started.ts";
 import { systemServices } from "../../../../../runtime/host/plugins/calls/system-services.ts";
 import { openStateStore } from "../../../../../runtime/host/plugins/capabilities/state.ts";
+import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 import type { AgentCall, AgentOutcome } from "../../../../../runtime/services/calls.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-services-"));
@@ -37,7 +38,7 @@ async function ask(kind: string, type: string, verb: AgentCall["verb"]): Promise
   calls += 1;
   const call = { id: calls, resource: { id: `r-${type}`, class: kind, type }, verb, parameters: {}, meta: {} };
   const plan = agents.plan({ ...call, timeoutMs: 10_000, intervalMs: 0 });
-  return await plan.perform(new AbortController().signal).catch((error: unknown) => plan.failed(error));
+  return await plan.perform(new Lifetime()).catch((error: unknown) => plan.failed(error));
 }
 
 const exit = (code: number, reason = "") => ({ outcome: "exit", code, reason });

@@ -6,6 +6,7 @@ import { createContext } from "../../../../../runtime/host/plugins/capabilities/
 import { createGrants } from "../../../../../runtime/host/plugins/capabilities/grants.ts";
 import { openLimits } from "../../../../../runtime/host/plugins/capabilities/limits.ts";
 import { readParameters, readUsableParameters } from "../../../../../runtime/host/plugins/catalogue/parameters.ts";
+import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 import type { Daemon, DaemonStop } from "../../../../../sdk/mod.ts";
 import { Signal, Type } from "../../../../../sdk/mod.ts";
 
@@ -26,18 +27,19 @@ async function stopAsTold(
   };
   const quiet = (): void => undefined;
   const permissions = { daemon: ["sleep"] };
-  const context = createContext({
-    ...{ node: "n1", resource: "r", params: {}, permissions, childEnvironment: {}, redact: (text) => text },
-    grants: createGrants("agents/x", "r", permissions, {}, quiet),
-    signal: new AbortController().signal,
-    ...(leftMs === undefined ? {} : { endsMs: performance.now() + leftMs }),
-    log: { debug: quiet, info: quiet, warn: (text) => warnings.push(text), error: quiet },
-    state: { get: () => undefined, set: quiet, remove: quiet },
-    daemons: { of: () => daemon, has: () => true, stopAll: async () => undefined, close: quiet },
-    limits: openLimits(quiet).of("agents/x", "r"),
-    onAttribute: quiet,
-    onPromotionScore: quiet,
-  });
+  const context = createContext(
+    {
+      ...{ node: "n1", resource: "r", params: {}, permissions, childEnvironment: {}, redact: (text) => text },
+      grants: createGrants("agents/x", "r", permissions, {}, quiet),
+      log: { debug: quiet, info: quiet, warn: (text) => warnings.push(text), error: quiet },
+      state: { get: () => undefined, set: quiet, remove: quiet },
+      daemons: { of: () => daemon, has: () => true, stopAll: async () => undefined, close: quiet },
+      limits: openLimits(quiet).of("agents/x", "r"),
+      onAttribute: quiet,
+      onPromotionScore: quiet,
+    },
+    { lifetime: new Lifetime(), endsMs: leftMs === undefined ? undefined : performance.now() + leftMs },
+  );
   await context.daemon?.stop(options);
   return { told, warnings };
 }

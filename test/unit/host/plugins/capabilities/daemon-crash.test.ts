@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { openDaemons } from "../../../../../runtime/host/plugins/capabilities/daemons.ts";
 import { openStateStore } from "../../../../../runtime/host/plugins/capabilities/state.ts";
+import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 import { lives } from "../../../../../runtime/host/processes/find.ts";
 
 const HOST = join(import.meta.dirname, "dying-host.ts");
@@ -37,7 +38,7 @@ describe("a node that dies", { skip: process.platform === "linux" ? false : "mis
       while (sleepers(seconds) !== expected) await new Promise((resolve) => setTimeout(resolve, 5));
       const states = openStateStore(join(folder, "state"));
       const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
-      const daemon = daemons.of("a", never);
+      const daemon = daemons.of("a", Lifetime.until(never));
       try {
         const before = await daemon.adopt();
         assert.equal(before.identity !== undefined, expected === 1);

@@ -18,6 +18,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { cutOutput, openOutput } from "../../../../../runtime/host/plugins/capabilities/daemon-output.ts";
 import { openDaemons } from "../../../../../runtime/host/plugins/capabilities/daemons.ts";
 import { openStateStore } from "../../../../../runtime/host/plugins/capabilities/state.ts";
+import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 
 const MEBIBYTE = 1024 * 1024;
 const folder = mkdtempSync(join(tmpdir(), "systole-output-"));
@@ -59,7 +60,7 @@ describe("a daemon that prints without end", {
     const states = openStateStore(join(folder, "state"));
     const outputFolder = join(folder, "output");
     const daemons = openDaemons({ states, outputFolder, childEnvironment: {} });
-    const daemon = daemons.of("chatty", new AbortController().signal);
+    const daemon = daemons.of("chatty", new Lifetime());
     const path = join(outputFolder, "chatty.log");
     const wasCut = (file: string) => readFileSync(file, "latin1").startsWith("[Systole cut this file");
     try {

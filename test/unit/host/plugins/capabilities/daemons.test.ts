@@ -8,10 +8,11 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { openDaemons } from "../../../../../runtime/host/plugins/capabilities/daemons.ts";
 import { openStateStore } from "../../../../../runtime/host/plugins/capabilities/state.ts";
+import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 import { lives, processFacts } from "../../../../../runtime/host/processes/find.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-daemons-"));
-const never = new AbortController().signal;
+const never = new Lifetime();
 const outputFolder = join(folder, "output");
 
 /** As a node that has just started would open them. */
@@ -27,7 +28,7 @@ async function until(what: () => boolean | Promise<boolean>): Promise<void> {
 
 describe("daemons", { skip: process.platform === "linux" ? false : "missing: Linux (/proc)" }, () => {
   after(async () => {
-    await open().stopAll(never);
+    await open().stopAll(never.signal);
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -153,7 +154,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
       .of("g", never)
       .start("sh", ["-c", "trap '' TERM; echo deaf; while :; do sleep 1000; done"]);
     await until(() => readFileSync(join(outputFolder, "g.log"), "utf8") === "deaf\n");
-    await assert.rejects(node.of("g", AbortSignal.timeout(20)).stop({ graceMs: 10_000 }));
+    await assert.rejects(node.of("g", Lifetime.until(AbortSignal.timeout(20))).stop({ graceMs: 10_000 }));
     assert.ok(lives(identity));
     await node.of("g", never).stop({ graceMs: 0 });
   });

@@ -4,6 +4,7 @@
 import { join } from "node:path";
 import { openDaemons } from "../../../../../runtime/host/plugins/capabilities/daemons.ts";
 import { openStateStore } from "../../../../../runtime/host/plugins/capabilities/state.ts";
+import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 
 const [folder = "", count = "0", seconds = "1"] = process.argv.slice(2);
 let written = 0;
@@ -25,5 +26,5 @@ const states = {
   },
 };
 const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
-await daemons.of("a", new AbortController().signal).start("env", ["-i", "sleep", seconds]);
+await daemons.of("a", new Lifetime()).start("env", ["-i", "sleep", seconds]);
 die();

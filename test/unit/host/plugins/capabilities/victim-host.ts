@@ -4,13 +4,14 @@
 import { join } from "node:path";
 import { openDaemons } from "../../../../../runtime/host/plugins/capabilities/daemons.ts";
 import { openStateStore } from "../../../../../runtime/host/plugins/capabilities/state.ts";
+import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 import { runCommand } from "../../../../../runtime/host/programs/run.ts";
 
 const [folder = "", program = "", ...args] = process.argv.slice(2);
 const { signal } = new AbortController();
 const states = openStateStore(join(folder, "state"));
 const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
-await daemons.of("service", signal).start(program, args);
+await daemons.of("service", Lifetime.until(signal)).start(program, args);
 const hidden = "(setsid env -i sleep 100000 >/dev/null 2>&1 &)";
 await runCommand("sh", ["-c", hidden], {}, { signal, childEnvironment: {} });
 process.stdout.write("up\n");

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { hostCrypto } from "../../../../../runtime/host/plugins/capabilities/ciphers.ts";
 import type { HostContext } from "../../../../../runtime/host/plugins/capabilities/context.ts";
+import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 import type { GuestProgram } from "../../../../../runtime/host/plugins/sandbox/program.ts";
 import { GuestFailure, GuestGone, GuestSession } from "../../../../../runtime/host/plugins/sandbox/session.ts";
 
@@ -50,7 +51,7 @@ function context(signal: AbortSignal, lines: string[] = []): HostContext {
     params: {},
     node: "n",
     resource: "r",
-    signal,
+    lifetime: Lifetime.until(signal),
     log: { debug: log, info: log, warn: log, error: log },
     state: { get: async () => "value", set: async () => undefined, remove: async () => undefined },
     crypto: hostCrypto,
