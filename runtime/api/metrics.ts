@@ -1,8 +1,9 @@
 // A node in the text format of Prometheus. Names are a promise: people's alarms are made of them. Units stand last.
 
-import type { ResourceStatus } from "../model/status/schema.ts";
+import { inTurns } from "../host/turns.ts";
+import type { ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import type { StatusReport } from "./schema.ts";
-import { statusOfReport } from "./status-of-report.ts";
+import { stepsOfReport } from "./status-of-report.ts";
 
 interface Sample {
   readonly labels?: Readonly<Record<string, string>>;
@@ -18,8 +19,9 @@ interface Metric {
 }
 
 /** All metrics of a node, as the node sees the cluster. */
-export function metricsText(report: StatusReport): string {
-  return [...nodeMetrics(report), ...clusterMetrics(report), ...linkMetrics(report)].map(textOf).join("");
+export async function metricsText(report: StatusReport): Promise<string> {
+  const status = await inTurns(stepsOfReport(report));
+  return [...nodeMetrics(report), ...clusterMetrics(status), ...linkMetrics(report)].map(textOf).join("");
 }
 
 function gauge(name: string, help: string, ...samples: readonly Sample[]): Metric {
@@ -38,8 +40,8 @@ function nodeMetrics({ cluster, node, longestLagMs, stopping }: StatusReport): M
   ];
 }
 
-function clusterMetrics(report: StatusReport): Metric[] {
-  const { quorum, nodes, resources, failures, maintenance, problems } = statusOfReport(report);
+function clusterMetrics(status: ClusterStatus): Metric[] {
+  const { quorum, nodes, resources, failures, maintenance, problems } = status;
   const each = (state: string) => nodes.map(({ name, state: is }) => ({ labels: { node: name }, value: is === state }));
   return [
     gauge("systole_quorum", "1 when this part of the cluster has quorum.", { value: quorum.quorate }),

@@ -12,6 +12,7 @@ import type { PulseLink } from "../host/pulse-link.ts";
 import type { TransportReport } from "../host/pulse-protocol.ts";
 import { rivalProblems } from "../host/rivals.ts";
 import { detectionAdvice } from "../host/silences.ts";
+import { inTurns } from "../host/turns.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/members.ts";
@@ -27,7 +28,7 @@ import { memberHandlers } from "./member-handlers.ts";
 import { whatPeopleDo } from "./people.ts";
 import type { ApiParams, ApiResult, StatusReport } from "./schema.ts";
 import type { ApiHandlers } from "./server.ts";
-import { statusOfReport } from "./status-of-report.ts";
+import { stepsOfReport } from "./status-of-report.ts";
 import { answerAgent } from "./tool-answers.ts";
 
 /** What the answers are made of. */
@@ -102,7 +103,7 @@ function whatIsSeen(parts: NodeApiParts) {
   };
   return {
     status: (_, caller) => facts(caller),
-    overview: async (_, caller) => statusOfReport(await facts(caller)),
+    overview: async (_, caller) => await inTurns(stepsOfReport(await facts(caller))),
     "cib-query": async ({ section }, caller) => queryCib(await shown(host.cib, caller), section),
     "cib-history": async ({ limit }, caller) => {
       const clean = await cleaner(caller);

@@ -2,7 +2,8 @@
 
 import { given } from "../kernel/members.ts";
 import type { ClusterStatus, InFlight, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
-import { clusterStatus, type StatusExtras } from "../model/status.ts";
+import { type StatusExtras, statusSteps } from "../model/status.ts";
+import { atOnce, type Steps } from "../model/steps.ts";
 import type { StatusReport } from "./schema.ts";
 
 /** A link that is silent for so much longer than another of the same peer is told as lost. */
@@ -10,6 +11,11 @@ const LOST_LINK_MS = 5_000;
 
 /** The status as the node behind the report sees it; `events` are told apart from it by `subscribe`. */
 export function statusOfReport(report: StatusReport, events: readonly StatusEvent[] = []): ClusterStatus {
+  return atOnce(stepsOfReport(report, events));
+}
+
+/** The same, for the node itself. */
+export function* stepsOfReport(report: StatusReport, events: readonly StatusEvent[] = []): Steps<ClusterStatus> {
   const extras: StatusExtras = {
     epochMs: report.epochMs,
     cluster: report.cluster,
@@ -25,7 +31,7 @@ export function statusOfReport(report: StatusReport, events: readonly StatusEven
     plugins: { ...report.plugins, used: [...report.plugins.used] },
     problems: [...problemsOf(report), ...pluginProblems(report)],
   };
-  const status = clusterStatus(report.cib, report.standing, extras);
+  const status = yield* statusSteps(report.cib, report.standing, extras);
   return { ...status, ...given({ advice: report.advice }), problems: [...status.problems, ...failedFences(status)] };
 }
 

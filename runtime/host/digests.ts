@@ -2,12 +2,10 @@
 // beforehand, a few at a time.
 
 import { hash } from "node:crypto";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { createDigest, undigested } from "../kernel/cib/digest.ts";
 import type { Element } from "../kernel/cib/element.ts";
-
-/** They take some milliseconds. */
-const DIGESTS_AT_ONCE = 500;
+import { eachInSteps } from "../model/steps.ts";
+import { inTurns } from "./turns.ts";
 
 /** The kernel's hash. */
 export function sha256Hex(text: string): string {
@@ -16,11 +14,5 @@ export function sha256Hex(text: string): string {
 
 /** Afterwards the digest of this CIB costs nothing, and that of a later one what has changed. */
 export async function digestAhead(cib: Element): Promise<void> {
-  const digestOf = createDigest(sha256Hex);
-  let count = 0;
-  for (const element of undigested(sha256Hex, cib)) {
-    digestOf(element);
-    count += 1;
-    if (count % DIGESTS_AT_ONCE === 0) await nextTurn();
-  }
+  await inTurns(eachInSteps(undigested(sha256Hex, cib), createDigest(sha256Hex)));
 }

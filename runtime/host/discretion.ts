@@ -1,7 +1,7 @@
 // A node without its secrets: its configuration, and texts about it. For people who may only look, and for reports.
 
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
-import { withoutMarked, withoutSecrets } from "../model/secrets.ts";
+import { type Blotter, createBlotter, withoutMarked } from "../model/secrets.ts";
 import { redact } from "./plugins/catalogue/redact.ts";
 import type { PluginHost } from "./plugins/types.ts";
 
@@ -15,37 +15,29 @@ export type SecretSource = Pick<PluginHost, "secretNames">;
 export class Discretion {
   readonly #source: SecretSource;
   /** By configuration: those who look on ask again and again, and only the status differs. */
-  readonly #names = new WeakMap<Element, Promise<ReadonlySet<string>>>();
-  readonly #shown = new WeakMap<Element, Promise<Element>>();
-  readonly #cleaners = new WeakMap<Element, Promise<(text: string) => string>>();
+  readonly #blotters = new WeakMap<Element, Promise<Blotter>>();
 
   constructor(source: SecretSource) {
     this.#source = source;
   }
 
   /** The document without its secrets. */
-  shown(cib: Element): Promise<Element> {
-    return remembered(this.#shown, cib, async () => withoutSecrets(cib, await this.#namesOf(cib)).cib);
+  async shown(cib: Element): Promise<Element> {
+    return (await this.#blotterOf(cib)).shown(cib);
   }
 
   /** What takes the secrets of this document out of a text. */
-  cleaner(cib: Element): Promise<(text: string) => string> {
-    const configuration = childNamed(cib, "configuration") ?? cib;
-    return remembered(this.#cleaners, configuration, async () => {
-      const { secrets } = withoutSecrets(element("cib", {}, [configuration]), await this.#namesOf(cib));
-      const long = secrets.filter(({ length }) => length >= SHORTEST_SECRET);
-      return (text) => redact(withoutMarked(text), long);
-    });
+  async cleaner(cib: Element): Promise<(text: string) => string> {
+    const long = (await this.#blotterOf(cib)).secrets.filter(({ length }) => length >= SHORTEST_SECRET);
+    return (text) => redact(withoutMarked(text), long);
   }
 
-  #namesOf(cib: Element): Promise<ReadonlySet<string>> {
-    const configuration = childNamed(cib, "configuration") ?? cib;
-    return remembered(this.#names, configuration, () => this.#source.secretNames(configuration));
+  #blotterOf(cib: Element): Promise<Blotter> {
+    const configuration = childNamed(cib, "configuration") ?? element("configuration");
+    const blotter =
+      this.#blotters.get(configuration) ??
+      this.#source.secretNames(configuration).then((names) => createBlotter(configuration, names));
+    this.#blotters.set(configuration, blotter);
+    return blotter;
   }
-}
-
-function remembered<Value>(known: WeakMap<Element, Promise<Value>>, key: Element, make: () => Promise<Value>) {
-  const value = known.get(key) ?? make();
-  known.set(key, value);
-  return value;
 }

@@ -4,10 +4,12 @@
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { parseXml, XmlError } from "../compat/xml.ts";
 import type { Element } from "../kernel/cib/element.ts";
+import { atOnce, eachInSteps, type Steps } from "../model/steps.ts";
 import type { Problem } from "../model/validate.ts";
 import { SystoleError, systemCode } from "./errors.ts";
 import { allPids, procText } from "./processes/proc.ts";
 import { thingsIn, thingsInHaresources } from "./rival-things.ts";
+import { inTurns } from "./turns.ts";
 
 /** Where Pacemaker keeps its configuration, and Heartbeat its services. */
 const PACEMAKER_FOLDER = "/var/lib/pacemaker";
@@ -18,7 +20,7 @@ const LOOK_AGAIN_MS = 30_000;
 /** What is asked of the machine. Tests give their own. */
 export interface RivalLook {
   /** The process of that name on this machine, and in no container; undefined without one. */
-  processOf(name: string): number | undefined;
+  processOf(name: string): Steps<number | undefined>;
   /** The text of a file; "" when it is not there, or not for this user. */
   read(path: string): string;
   /** Where a path leads to in the end: a disk has many names. */
@@ -34,12 +36,14 @@ export interface Rival {
 }
 
 const thisMachine: RivalLook = {
-  processOf: (name) => {
+  *processOf(name) {
     // Looking at all processes takes a while, and most machines have no Pacemaker.
     if (name === "pacemakerd" && !existsSync(PACEMAKER_FOLDER)) return undefined;
-    return allPids().find(
-      (pid) => procText(`${pid}/comm`)?.trim() === name && runsHere(procText(`${pid}/status`) ?? ""),
-    );
+    let found: number | undefined;
+    yield* eachInSteps(allPids(), (pid) => {
+      if (procText(`${pid}/comm`)?.trim() === name && runsHere(procText(`${pid}/status`) ?? "")) found ??= pid;
+    });
+    return found;
   },
   read: textOf,
   resolve(path) {
@@ -82,8 +86,12 @@ function thingsOfPacemaker(text: string, { resolve }: RivalLook): readonly strin
 }
 
 /** The other cluster manager that runs services on this machine, and which of this CIB are among them. */
-export function findRival(cib: Element, look: RivalLook = thisMachine): Rival | undefined {
-  const pacemaker = look.processOf("pacemakerd");
+export function findRival(cib: Element, look?: RivalLook): Rival | undefined {
+  return atOnce(searchRival(cib, look));
+}
+
+function* searchRival(cib: Element, look: RivalLook = thisMachine): Steps<Rival | undefined> {
+  const pacemaker = yield* look.processOf("pacemakerd");
   if (pacemaker !== undefined)
     return {
       who: `Pacemaker (process ${pacemaker})`,
@@ -92,7 +100,7 @@ export function findRival(cib: Element, look: RivalLook = thisMachine): Rival | 
   // With Pacemaker above it, or none, Heartbeat runs no services itself.
   const haresources = look.read(HARESOURCES);
   if (!/^\s*[^#\s]/m.test(haresources)) return undefined;
-  const heartbeat = look.processOf("heartbeat");
+  const heartbeat = yield* look.processOf("heartbeat");
   if (heartbeat === undefined) return undefined;
   const shared = sharedWith(cib, thingsInHaresources(haresources, look.resolve), look);
   return { who: `Heartbeat (process ${heartbeat})`, shared };
@@ -129,14 +137,14 @@ export function watchRivals(
 ): () => void {
   let told = refuseRival(cib(), look);
   if (told !== undefined) tell("warn", told);
-  const again = (): void => {
-    const rival = findRival(cib(), look);
+  function* again(): Steps<void> {
+    const rival = yield* searchRival(cib(), look);
     const text = rival && rivalText(rival);
     if (rival !== undefined && text !== undefined && text !== told)
       tell(rival.shared.length === 0 ? "warn" : "error", text);
     told = text;
-  };
-  const timer = setInterval(again, LOOK_AGAIN_MS).unref();
+  }
+  const timer = setInterval(() => void inTurns(again()), LOOK_AGAIN_MS).unref();
   return () => clearInterval(timer);
 }
 

@@ -31,26 +31,48 @@ export function withoutMarked(text: string): string {
   return text.replace(IN_ADDRESS, `$1${BLOT}@`).replace(IN_WORDS, `$1${BLOT}`);
 }
 
-/** A CIB, and what was taken out of it. */
-export interface Blotted {
-  readonly cib: Element;
+/** Takes the secrets out of CIBs that have one configuration. Those who look on ask again and again, so it remembers what it has done. */
+export interface Blotter {
+  /** What was taken out of the configuration. */
   readonly secrets: readonly string[];
+  readonly shown: (cib: Element) => Element;
 }
 
 /** `names`: of the parameters that agents call secret. */
-export function withoutSecrets(cib: Element, names: ReadonlySet<string>): Blotted {
+export function createBlotter(configuration: Element, names: ReadonlySet<string>): Blotter {
   const found = new Set<string>();
+  const blotted = withoutValues(configuration, names, found);
+  const changed = changedResources(configuration, blotted);
+  const histories = new WeakMap<Element, Element>();
+  const clean = (each: Element): Element => withoutDigests(withoutValues(each, names, new Set()), changed);
+  const shown = (each: Element): Element => {
+    if (each === configuration) return blotted;
+    if (ABOVE_HISTORIES.has(each.name)) return withChildren(each, each.children.map(shown));
+    const known = histories.get(each);
+    if (known !== undefined) return known;
+    const made = clean(each);
+    histories.set(each, made);
+    return made;
+  };
+  return { secrets: [...found], shown };
+}
+
+const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_state", "lrm", "lrm_resources"]);
+
+/** Adds to `found` what it takes out. Of pairs, only instance attributes: neither options nor properties are secrets. */
+function withoutValues(top: Element, names: ReadonlySet<string>, found: Set<string>): Element {
   const value = (name: string, text: string): string => {
     if (text === "" || REFERENCE.test(text) || !(names.has(name) || soundsSecret(name))) return withoutMarked(text);
     found.add(text);
     return BLOT;
   };
-  const blot = (each: Element, inAlerts: boolean): Element => {
-    const children = each.children.map((child) => blot(child, inAlerts || child.name === "alerts"));
+  const blot = (each: Element, belowAlerts: boolean, belowParameters: boolean): Element => {
+    const inAlerts = belowAlerts || each.name === "alerts";
+    const isParameter = belowParameters || each.name === "instance_attributes";
+    const children = each.children.map((child) => blot(child, inAlerts, isParameter));
     const kept = withChildren(each, children);
     const { value: text, name = "" } = each.attributes;
-    if (text === undefined || (each.name === "nvpair" ? !isParameter.has(each) : each.name !== "recipient"))
-      return kept;
+    if (text === undefined || (each.name === "nvpair" ? !isParameter : each.name !== "recipient")) return kept;
     const clean = each.name === "recipient" ? withoutMarked(text) : value(name, text);
     const shown = inAlerts ? clean.replace(ADDRESS, keepHost) : clean;
     return shown === text ? kept : withAttributes(kept, { value: shown });
@@ -59,25 +81,12 @@ export function withoutSecrets(cib: Element, names: ReadonlySet<string>): Blotte
     if (rest !== BLOT) found.add(rest);
     return `${begin}${host}/${BLOT}`;
   };
-  const isParameter = parametersIn(cib);
-  const blotted = blot(cib, false);
-  return { cib: withoutDigests(blotted, changedResources(cib, blotted)), secrets: [...found] };
-}
-
-/** The pairs of all instance attributes: neither options nor properties are secrets. */
-function parametersIn(cib: Element): ReadonlySet<Element> {
-  const found = new Set<Element>();
-  const look = (each: Element, isInside: boolean): void => {
-    if (isInside && each.name === "nvpair") found.add(each);
-    for (const child of each.children) look(child, isInside || child.name === "instance_attributes");
-  };
-  look(cib, false);
-  return found;
+  return blot(top, false, false);
 }
 
 /** By id of a primitive: which of its parameters are no longer there. Where it takes parameters from elsewhere, all that are gone anywhere. */
 function changedResources(before: Element, after: Element): ReadonlyMap<string, ReadonlySet<string>> {
-  const [old, now] = [before, after].map((cib) => childNamed(childNamed(cib, "configuration"), "resources"));
+  const [old, now] = [before, after].map((configuration) => childNamed(configuration, "resources"));
   const everywhere = changedNames(old, now);
   const changed = new Map<string, ReadonlySet<string>>();
   for (const [at, whole] of (old?.children ?? []).entries()) {
@@ -104,7 +113,7 @@ function primitivesIn(each: Element): string[] {
 }
 
 /** The digest without secrets stays where it was made without all that is gone; the scheduler compares that one (`secretsRemoved`). */
-function withoutDigests(cib: Element, changed: ReadonlyMap<string, ReadonlySet<string>>): Element {
+function withoutDigests(top: Element, changed: ReadonlyMap<string, ReadonlySet<string>>): Element {
   const clean = (each: Element, gone: ReadonlySet<string> | undefined): Element => {
     const names = each.name === "lrm_resource" ? changed.get(plainId(each.attributes["id"] ?? "")) : gone;
     const kept = withChildren(
@@ -122,8 +131,5 @@ function withoutDigests(cib: Element, changed: ReadonlyMap<string, ReadonlySet<s
     const others = isSecure ? {} : { "op-secure-digest": undefined };
     return withAttributes(told, { "op-digest": BLOT, "op-restart-digest": undefined, ...others });
   };
-  return withChildren(
-    cib,
-    cib.children.map((child) => (child.name === "status" ? clean(child, undefined) : child)),
-  );
+  return clean(top, undefined);
 }

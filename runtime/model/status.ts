@@ -7,6 +7,7 @@ import type { Standing } from "../kernel/messages.ts";
 import { INFINITY, parseScore } from "./score.ts";
 import { Configured, type Connection, REMOTE_AGENT } from "./status/configured.ts";
 import { historiesOf, type ResourceOnNode } from "./status/history.ts";
+import { plainId } from "./status/instances.ts";
 import { leftBehind } from "./status/left-behind.ts";
 import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
 import { isFencingEnabled, pairsOf, propertiesOf } from "./status/options.ts";
@@ -22,6 +23,7 @@ import type {
   TransitionStatus,
 } from "./status/schema.ts";
 import { saidInVain } from "./status/without-effect.ts";
+import { atOnce, eachInSteps, type Steps } from "./steps.ts";
 import { isTrue, parseBoolean } from "./text.ts";
 
 /** What the CIB does not say. */
@@ -48,17 +50,23 @@ export interface StatusExtras {
 
 /** Computes the status. Without a standing (a file, for instance), quorum is what the CIB says. */
 export function clusterStatus(cib: Element, standing?: Standing, extras: StatusExtras = {}): ClusterStatus {
+  return atOnce(statusSteps(cib, standing, extras));
+}
+
+/** The same. The first status of thousands of resources takes long. */
+export function* statusSteps(cib: Element, standing: Standing | undefined, extras: StatusExtras): Steps<ClusterStatus> {
+  const inVain = yield* saidInVain(childNamed(cib, "configuration") ?? cib);
   const properties = propertiesOf(cib);
   const fencing = isFencingEnabled(properties);
   const startupFencing = parseBoolean(properties.get("startup-fencing")) !== false;
   const found = readNodes(cib, extras.nodes ?? [], { standing, fencing, startupFencing });
-  const configured = Configured.of(cib);
+  const configured = yield* Configured.of(cib);
   const { nodes, histories } = settle(
     found,
-    readHistories(found, configured, { epochMs: extras.epochMs ?? 0, fencing }),
+    yield* readHistories(found, configured, { epochMs: extras.epochMs ?? 0, fencing }),
     fencing,
   );
-  const tree = resourceTree(configured.tree, histories);
+  const tree = yield* resourceTree(configured.tree, histories);
   const coordinator = coordinatorName(cib, standing, nodes);
   const { devices } = configured;
   return {
@@ -89,7 +97,7 @@ export function clusterStatus(cib: Element, standing?: Standing, extras: StatusE
       ...one,
       ...given({ sinceEpochMs: extras.changedAt?.[one.element ?? ""] }),
     })),
-    problems: [...saidInVain(childNamed(cib, "configuration") ?? cib), ...(extras.problems ?? [])],
+    problems: [...inVain, ...(extras.problems ?? [])],
   };
 }
 
@@ -98,21 +106,18 @@ function count(text: string | undefined): number {
   return Number.isNaN(value) ? 0 : value;
 }
 
-/** Without those that say nothing: most resources are simply stopped on most nodes. */
-function readHistories(
+function* readHistories(
   nodes: readonly NodeFacts[],
   configured: Configured,
   context: { readonly epochMs: number; readonly fencing: boolean },
-): ResourceOnNode[] {
+): Steps<ResourceOnNode[]> {
   const histories: ResourceOnNode[] = [];
   for (const node of nodes) {
     if (node.nodeState === undefined) continue;
-    for (const element of historiesOf(node.nodeState)) {
+    yield* eachInSteps(historiesOf(node.nodeState), (element) => {
       const history = configured.history(element, node.name, context);
-      const { role, pending } = history.activity;
-      if (role !== "Stopped" || pending !== undefined || history.hasFailures || history.agent === REMOTE_AGENT)
-        histories.push(history);
-    }
+      if (history !== undefined) histories.push(history);
+    });
   }
   return histories;
 }
@@ -189,16 +194,16 @@ function nodeStatuses(
   words: NodeWords,
 ): NodeStatus[] {
   const running = new Map<string, number>();
+  const remote = connections(configured, histories);
   const active = new Set<string>();
   const stopFailed = new Map<string, string>();
   for (const history of histories) {
     if (history.activity.role !== "Stopped") {
       running.set(history.node, (running.get(history.node) ?? 0) + 1);
-      active.add(history.base);
+      if (remote.size > 0) active.add(history.base);
     }
     if (history.stopFailed && !isBlocking(history.base, configured)) stopFailed.set(history.node, history.id);
   }
-  const remote = connections(configured, histories);
   const all = nodes.map((node): NodeStatus => {
     const connection = remote.get(node.name);
     remote.delete(node.name);
@@ -270,7 +275,7 @@ function failuresOf(nodes: readonly NodeFacts[], configured: Configured): Failur
       if (resource === undefined || added === 0) continue;
       const key = `${resource} ${node.name}`;
       const before = found.get(key);
-      const limit = configured.option(resource, "migration-threshold");
+      const limit = configured.primitives.get(plainId(resource))?.migrationThreshold;
       const threshold = limit === undefined ? undefined : parseScore(limit);
       const last = Math.max(
         before?.lastFailureEpochSeconds ?? 0,

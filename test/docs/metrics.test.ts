@@ -12,7 +12,7 @@ test("each metric stands on the page", async (t) => {
   t.after(() => node.stop());
   const client = await connectApi(node.socket);
   t.after(() => client.close());
-  const text = metricsText(await client.call("status", {}));
+  const text = await metricsText(await client.call("status", {}));
   const named = [...text.matchAll(/^# TYPE (\w+) /gm)].map(([, name]) => name);
   const onPage = [...readPage("docs/metrics.md").text.matchAll(/^\| `(\w+)` \|/gm)].map(([, name]) => name);
   assert.ok(named.length > 10);

@@ -62,8 +62,8 @@ function pastChange(entry: LogEntry, before: Element, after: Element): PastChang
   );
   const told = { number: index, version: patchset.target, who, why, epochMs, changes };
   const characters = lengthOf(patchset.changes) + lengthOf(back.changes) + who.length + why.length;
-  if (characters > HISTORY_CHANGE_CHARACTERS) return { ...told, characters: who.length + why.length };
-  return { ...told, characters, patch: { forth: patchset, back } };
+  if (characters > HISTORY_CHANGE_CHARACTERS) return { characters: who.length + why.length, ...told };
+  return { characters, ...told, patch: { forth: patchset, back } };
 }
 
 /** Roughly the characters that changes take when they are written down. */

@@ -72,22 +72,22 @@ function leftOfResources(resources: Element | undefined): readonly Leftover[] {
   return found;
 }
 
-function resourceLeftovers(parent: Element): Leftover[] {
-  return parent.children.flatMap((resource) => {
-    const id = resource.attributes["id"] ?? "";
-    const sets = childrenNamed(resource, "meta_attributes");
-    const own = sets
-      .flatMap((set) => childrenNamed(set, "nvpair"))
-      .flatMap(({ attributes }): Leftover[] => {
-        const { name = "", value } = attributes;
-        const unmanaged = name === "is-managed" && parseBoolean(value) === false;
-        if (!unmanaged && !(name === "maintenance" && isTrue(value))) return [];
-        const text = unmanaged ? `${id} is not managed` : `${id} is in maintenance`;
-        const command = commandLine("resource", "update", id, "--meta", `${name}=`);
-        return [{ kind: "maintenance", text, command, ...given({ element: attributes["id"] }) }];
-      });
-    return [...own, ...resourceLeftovers(resource)];
-  });
+function resourceLeftovers(parent: Element, found: Leftover[] = []): Leftover[] {
+  const id = parent.attributes["id"] ?? "";
+  for (const set of parent.children)
+    if (set.name === "meta_attributes")
+      found.push(...childrenNamed(set, "nvpair").flatMap((pair) => optionLeftover(id, pair)));
+  for (const child of parent.children) resourceLeftovers(child, found);
+  return found;
+}
+
+function optionLeftover(id: string, { attributes }: Element): Leftover[] {
+  const { name = "", value } = attributes;
+  const unmanaged = name === "is-managed" && parseBoolean(value) === false;
+  if (!unmanaged && !(name === "maintenance" && isTrue(value))) return [];
+  const text = unmanaged ? `${id} is not managed` : `${id} is in maintenance`;
+  const command = commandLine("resource", "update", id, "--meta", `${name}=`);
+  return [{ kind: "maintenance", text, command, ...given({ element: attributes["id"] }) }];
 }
 
 /** What `resource move` has made, here or under Pacemaker. */

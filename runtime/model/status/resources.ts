@@ -1,35 +1,32 @@
 // The tree of resources with what each does where: the configuration's shape, filled from the history of operations.
 
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { eachInSteps, type Steps } from "../steps.ts";
 import { parseBoolean } from "../text.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import type { ResourceOnNode } from "./history.ts";
 import type { MetaReader } from "./options.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
-/** The configured resources, as if nothing ran. */
-export function stoppedTree(meta: MetaReader): ResourceStatus[] {
-  const resources = childNamed(childNamed(meta.cib, "configuration"), "resources");
-  return (resources?.children ?? []).filter(isResource).map((element) => stoppedStatus(element, [], meta));
-}
-
-/** Fills that tree; resources that run without being configured stand at its end. */
-export function resourceTree(
+/** Fills the tree of stopped resources; those that run without being configured stand at its end. */
+export function* resourceTree(
   stopped: readonly ResourceStatus[],
   histories: readonly ResourceOnNode[],
-): ResourceStatus[] {
+): Steps<ResourceStatus[]> {
   const byBase = new Map<string, ResourceOnNode[]>();
-  for (const history of histories) {
+  yield* eachInSteps(histories, (history) => {
     const same = byBase.get(history.base);
     if (same === undefined) byBase.set(history.base, [history]);
     else same.push(history);
-  }
+  });
   const used = new Set<string>();
-  const tree = stopped.map((resource) => filled(resource, byBase, used));
+  const tree: ResourceStatus[] = [];
+  yield* eachInSteps(stopped, (resource) => tree.push(filled(resource, byBase, used)));
   return [...tree, ...orphans(byBase, used, tree)];
 }
 
-function isResource(element: Element): boolean {
+/** A template is none. */
+export function isResource(element: Element): boolean {
   return RESOURCE_ELEMENTS.some((name) => name === element.name);
 }
 
@@ -50,6 +47,7 @@ function filled(
   used: Set<string>,
 ): ResourceStatus {
   const { id, kind } = stopped;
+  if (kind === "primitive" && stopped.members.length === 0 && !byBase.has(id)) return stopped;
   used.add(id);
   const members = stopped.members.map((member) => filled(member, byBase, used));
   const activities =
@@ -58,7 +56,8 @@ function filled(
   return { ...stopped, failed, activities, members };
 }
 
-function stoppedStatus(element: Element, parents: readonly Element[], meta: MetaReader): ResourceStatus {
+/** A configured resource, as if nothing ran. */
+export function stoppedStatus(element: Element, parents: readonly Element[], meta: MetaReader): ResourceStatus {
   const id = element.attributes["id"] ?? "";
   const kind = kindOf(element, meta);
   return {
@@ -77,10 +76,11 @@ function stoppedStatus(element: Element, parents: readonly Element[], meta: Meta
 
 /** Where it is active, failed or on its way; sorted by node. Where it is simply stopped is not worth a line. */
 function activitiesOf(histories: readonly ResourceOnNode[]): Activity[] {
-  return histories
-    .map((history) => history.activity)
-    .filter((activity) => activity.role !== "Stopped" || activity.failed || activity.pending !== undefined)
-    .sort((a, b) => compare(a.node, b.node) || compare(a.instance ?? "", b.instance ?? ""));
+  const activities: Activity[] = [];
+  for (const { activity } of histories)
+    if (activity.role !== "Stopped" || activity.failed || activity.pending !== undefined) activities.push(activity);
+  if (activities.length < 2) return activities;
+  return activities.sort((a, b) => compare(a.node, b.node) || compare(a.instance ?? "", b.instance ?? ""));
 }
 
 function compare(one: string, other: string): number {

@@ -36,7 +36,9 @@ export interface Survey {
 }
 
 /** All elements of that name. */
-export function foundNamed(survey: Survey, ...names: readonly string[]): Found[] {
+export function foundNamed(survey: Survey, ...names: readonly string[]): readonly Found[] {
+  const [first = ""] = names;
+  if (names.length === 1) return survey.byName.get(first) ?? [];
   return names.flatMap((name) => survey.byName.get(name) ?? []);
 }
 
@@ -239,8 +241,8 @@ function checkChildren(
   problems: Problems,
 ): void {
   const wanted = rule.oneChildOf;
-  const misplaced = element.children.some((child) => MISPLACED[`${element.name} ${child.name}`] !== undefined);
-  if (!misplaced && wanted?.every((name) => counts[name] === undefined)) {
+  const isMisplaced = (child: Element) => MISPLACED[`${element.name} ${child.name}`] !== undefined;
+  if (wanted?.every((name) => counts[name] === undefined) && !element.children.some(isMisplaced)) {
     const names = wanted.map((name) => `<${name}>`).join(" or ");
     problems.add(
       "error",

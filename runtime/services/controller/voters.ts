@@ -149,6 +149,7 @@ export function keepVoters(config: ControllerConfig, committedCib: Element, stan
     desk.writer.write([votersEdit(wanted.votes)]);
     return;
   }
+  if (votesBetween(committed, wanted.votes) === 0) return;
   const here = standing.view.members.map((member) => member.id);
   const next = nextVoters(committed, wanted.votes, here, wanted.expectedVotes(committedCib));
   if (next === undefined) return;

@@ -18,7 +18,10 @@ const DISKS: Readonly<Record<string, string>> = { "/dev/disk/by-uuid/1111": "/de
 
 function machine(running: string | undefined, files: Readonly<Record<string, string>> = {}): RivalLook {
   return {
-    processOf: (name) => (name === running ? 12 : undefined),
+    *processOf(name) {
+      yield* [];
+      return name === running ? 12 : undefined;
+    },
     read: (path) => files[path] ?? "",
     resolve: (path) => DISKS[path] ?? path,
   };

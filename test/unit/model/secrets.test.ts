@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
-import { withoutMarked, withoutSecrets } from "../../../runtime/model/secrets.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
+import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
+import { createBlotter, withoutMarked } from "../../../runtime/model/secrets.ts";
 
 const cib = parseXml(`<cib><configuration><crm_config><cluster_property_set id="p">
   <nvpair id="p-1" name="token-timeout" value="5s"/></cluster_property_set></crm_config><resources>
@@ -19,15 +21,39 @@ const cib = parseXml(`<cib><configuration><crm_config><cluster_property_set id="
   <lrm_resource id="web"><lrm_rsc_op id="web_start_0" op-digest="d4"/></lrm_resource>
   </lrm_resources></lrm></node_state></status></cib>`);
 
+const blotterOf = (whole: Element) => createBlotter(childNamed(whole, "configuration") ?? whole, new Set(["pin"]));
+
 test("secrets are gone, and all that somebody could guess them from", () => {
-  const { cib: left, secrets } = withoutSecrets(cib, new Set(["pin"]));
+  const { shown, secrets } = blotterOf(cib);
+  const left = shown(cib);
   const text = formatXml(left);
   assert.doesNotMatch(text, /kiwi/);
   assert.doesNotMatch(text, /"d[123]"/, "digests of what has secrets");
   for (const kept of ['"5s"', '"5432"', "secret:file:/etc/systole/db", "https://hooks.example.net/", '"d4"'])
     assert.ok(text.includes(kept), `${kept} is no secret`);
   assert.deepEqual(secrets, ["kiwi-1", "T1/kiwi-4"]);
-  assert.deepEqual(withoutSecrets(left, new Set(["pin"])).cib, left, "nothing more goes the second time");
+  assert.deepEqual(blotterOf(left).shown(left), left, "nothing more goes the second time");
+});
+
+test("what comes into the status later loses its secrets, too, and the configuration is not made anew", () => {
+  const { shown } = blotterOf(cib);
+  const first = shown(cib);
+  const node = [{ name: "status" }, { name: "node_state", id: "1" }];
+  const history = [...node, { name: "lrm", id: "1" }, { name: "lrm_resources" }, { name: "lrm_resource", id: "db:0" }];
+  const set = [...node, { name: "transient_attributes", id: "1" }, { name: "instance_attributes", id: "s" }];
+  const later = applyEdits(cib, [
+    {
+      edit: "set",
+      path: [...history, { name: "lrm_rsc_op", id: "late" }],
+      attributes: { "op-digest": "kiwi", "exit-reason": "token=kiwi" },
+    },
+    { edit: "set", path: [...set, { name: "nvpair", id: "s-pin" }], attributes: { name: "pin", value: "kiwi" } },
+  ]);
+  assert.ok(later.ok);
+  const second = shown(later.cib);
+  assert.match(formatXml(second), /"late".*"s-pin"/s);
+  assert.doesNotMatch(formatXml(second), /kiwi/);
+  assert.equal(childNamed(second, "configuration"), childNamed(first, "configuration"));
 });
 
 test("marked passwords are gone from texts, and other words are not", () => {

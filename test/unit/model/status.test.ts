@@ -216,3 +216,35 @@ test("a failed stop counts as blocked as soon as fencing is switched off", () =>
   assert.ok(after.ok);
   assert.equal(web(after.cib)?.activities[0]?.blocked, true);
 });
+
+test("after each change, the status is that of a node which remembers nothing", () => {
+  const meta = (name: string, value: string) =>
+    `<meta_attributes id="m-${name}"><nvpair id="m-${name}-1" name="${name}" value="${value}"/></meta_attributes>`;
+  const monitor = (id: string, role: string) =>
+    `<operations><op id="${id}" name="monitor" interval="5s" role="${role}"/></operations>`;
+  const template = (inside: string) =>
+    `<template id="t" class="ocf" provider="systole" type="dummy">${inside}</template>`;
+  const clone = (inside: string) =>
+    `<clone id="c">${inside}<primitive id="db" template="t">${monitor("own", "Promoted")}</primitive></clone>`;
+  let now = cib(node(1, ONLINE, history("db", operation("start", 0))));
+  let before = clusterStatus(now);
+  for (const changes of [
+    [template(""), clone("")],
+    [clone(meta("promotable", "true"))],
+    [template(meta("target-role", "Stopped"))],
+    [template(meta("target-role", "Stopped") + monitor("inherited", "Unpromoted"))],
+    [template("")],
+  ]) {
+    const parent = [{ name: "configuration" }, { name: "resources" }];
+    const edited = applyEdits(
+      now,
+      changes.map((text) => ({ edit: "put", parent, element: parseXml(text) })),
+    );
+    assert.ok(edited.ok);
+    now = edited.cib;
+    const status = clusterStatus(now);
+    assert.deepEqual(status, clusterStatus(structuredClone(now)));
+    assert.notDeepEqual(status, before, changes.join());
+    before = status;
+  }
+});
