@@ -3,7 +3,7 @@
 import { resolve } from "node:path";
 import { EXIT, errorText } from "./host/errors.ts";
 import { forgetLastWords, leaveLastWords } from "./host/last-words.ts";
-import { tendMemory } from "./host/memory.ts";
+import { compiledAhead, tendMemory } from "./host/memory.ts";
 import { endProcess } from "./host/native.ts";
 import { adoptOrphans } from "./host/orphans.ts";
 import { takePrecedence } from "./host/precedence.ts";
@@ -28,8 +28,8 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   takePrecedence();
   // The pulse's thread may be inside of a native library, whatever the node ends for.
   process.on("exit", endProcess);
+  const { startNode } = await compiledAhead(() => import("./main.ts"));
   const { loadConfig } = await import("./host/config.ts");
-  const { startNode } = await import("./main.ts");
   const config = loadConfig(configFile);
   claimNode(config.stateDirectory);
   adoptOrphans();

@@ -152,6 +152,13 @@ test("an aborted call is answered at once as unknown, and hung calls have names 
   const next = await call("monitor", { does: "running" }, { id: "h", timeoutMs: 20 });
   assert.ok(next.outcome === "timeout" || next.outcome === "state", "it waits, and is not refused");
   assert.equal((await call("monitor", { does: "running" }, { id: "h" })).outcome, "state");
+  assert.match(
+    events
+      .splice(0)
+      .map(({ text }) => text)
+      .join(),
+    /calls that do not come back/,
+  );
   host.abort("resource-agent", 987_654, "an unknown id is nothing");
 });
 
