@@ -41,7 +41,8 @@ const thisMachine: RivalLook = {
     if (name === "pacemakerd" && !existsSync(PACEMAKER_FOLDER)) return undefined;
     let found: number | undefined;
     yield* eachInSteps(allPids(), (pid) => {
-      if (procText(`${pid}/comm`)?.trim() === name && runsHere(procText(`${pid}/status`) ?? "")) found ??= pid;
+      if (found !== undefined) return;
+      if (procText(`${pid}/comm`)?.trim() === name && runsHere(procText(`${pid}/status`) ?? "")) found = pid;
     });
     return found;
   },

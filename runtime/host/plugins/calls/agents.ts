@@ -205,6 +205,7 @@ export class AgentCalls {
     let reloads = false;
     try {
       const plugin = await this.#plugins.load("resource-agent", as.type, lifetime);
+      lifetime.throwIfOver();
       reloads = plugin.manifest.functions.includes("reload");
       instance = this.#instance(call, as, plugin.manifest);
       if (STARTING.has(verb)) {

@@ -84,15 +84,23 @@ const MOST_LEAVING = 256;
 
 /** The name goes at once. A file system frees the blocks at the last close, and may wait for the disk then: so another thread closes it. */
 function removeFile(file: string): void {
-  if (leaving < MOST_LEAVING) {
-    const descriptor = openSync(file, "r");
-    leaving += 1;
-    queueMicrotask(async () => {
-      await oneAtATime(() => new Promise((resolve) => close(descriptor, resolve)));
-      leaving -= 1;
-    });
+  let descriptor: number | undefined;
+  try {
+    if (leaving < MOST_LEAVING) descriptor = openSync(file, "r");
+  } catch {
+    // No descriptor is left: then this thread waits.
   }
-  rmSync(file, { force: true });
+  try {
+    rmSync(file, { force: true });
+  } finally {
+    if (descriptor !== undefined) void closeSoon(descriptor);
+  }
+}
+
+async function closeSoon(descriptor: number): Promise<void> {
+  leaving += 1;
+  await oneAtATime(() => new Promise((resolve) => close(descriptor, resolve)));
+  leaving -= 1;
 }
 
 function written(record: Iterable<readonly [string, string]>): string {

@@ -149,6 +149,7 @@ export class Resident {
       for (let attempts = 1; ; ) {
         if (this.#session?.busy === true && DECISIVE.has(member)) this.#session.check();
         const session = this.#session?.answers === true ? this.#session : await this.#available(lifetime.signal);
+        lifetime.throwIfOver();
         this.#watch?.stir();
         // What an attempt has started ends with it.
         const context = caller.contextOf(lifetime.part());
