@@ -5,15 +5,18 @@ import type { Steps } from "../model/steps.ts";
 
 /** Long work goes on for so long before sockets and timers get their turn. */
 export const TURN_MS = 10;
+/** On a busy node it goes on for as long as they have taken, up to this. Otherwise it would hardly get ahead. */
+export const LONGEST_TURN_MS = 40;
 
 /** Does long work, and lets other work come in between. */
 export async function inTurns<Result>(steps: Steps<Result>, nowMs = () => performance.now()): Promise<Result> {
-  for (let beganMs = nowMs(); ; ) {
+  for (let untilMs = nowMs() + TURN_MS; ; ) {
     const step = steps.next();
     if (step.done) return step.value;
-    if (nowMs() - beganMs < TURN_MS) continue;
+    const pausedMs = nowMs();
+    if (pausedMs < untilMs) continue;
     await nextTurn();
-    beganMs = nowMs();
+    untilMs = nowMs() + Math.min(LONGEST_TURN_MS, Math.max(TURN_MS, nowMs() - pausedMs));
   }
 }
 

@@ -8,11 +8,14 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import { coordinatorOf, type NodeId } from "../../kernel/membership/view.ts";
 import type { Standing } from "../../kernel/messages.ts";
+import { isLarge } from "../../model/capacity.ts";
+import { statusSteps } from "../../model/status.ts";
 import { nodeStatePath } from "../../services/attributes/edits.ts";
 import type { NodeMachine } from "../../services/node.ts";
 import { epochMs } from "../clock.ts";
 import { digestAhead } from "../digests.ts";
 import { resourcesOf } from "../plugins/catalogue/used.ts";
+import { inTurns } from "../turns.ts";
 import type { Planner } from "./planner.ts";
 
 /** After a change. A cluster in which nothing has changed for so long is quiet. */
@@ -58,6 +61,8 @@ export class Readiness {
     await digestAhead(machine.cib);
     const { cib, standing } = machine;
     if (cib === before && standing?.established === true && !this.#isStopped) await this.#rehearse(cib, standing);
+    // People ask for the status when something has failed, and the first one takes longest.
+    if (cib === before && isLarge(cib)) await inTurns(statusSteps(cib, standing, {})).catch(() => undefined);
     this.#cancel = undefined;
     if (machine.cib !== before) this.changed();
   }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { inTurns, TURN_MS } from "../../../runtime/host/turns.ts";
+import { inTurns, LONGEST_TURN_MS, TURN_MS } from "../../../runtime/host/turns.ts";
 import { eachInSteps, ITEMS_A_STEP } from "../../../runtime/model/steps.ts";
 
 test("long work lets other work come in between when it has had its turn, and not before", async () => {
@@ -11,4 +11,26 @@ test("long work lets other work come in between when it has had its turn, and no
   await inTurns(steps, () => (done.length / ITEMS_A_STEP) * (TURN_MS / 2));
   assert.equal(await other, 2 * ITEMS_A_STEP);
   assert.deepEqual(done, items);
+});
+
+test("on a busy thread it gets as much time as the others, within a bound", async () => {
+  let nowMs = 0;
+  let ownMs = 0;
+  const turnsMs: number[] = [];
+  const othersMs = [25, 1_000, 0, 0];
+  function* work() {
+    while (othersMs.length > 0) {
+      if (ownMs === 0) setImmediate(other);
+      nowMs += 1;
+      ownMs += 1;
+      yield;
+    }
+  }
+  function other() {
+    turnsMs.push(ownMs);
+    ownMs = 0;
+    nowMs += othersMs.shift() ?? 0;
+  }
+  await inTurns(work(), () => nowMs);
+  assert.deepEqual(turnsMs, [TURN_MS, 25, LONGEST_TURN_MS, TURN_MS]);
 });
