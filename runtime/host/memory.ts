@@ -1,4 +1,4 @@
-// What a node that runs for months keeps in memory, and what it gives back.
+// What a node that runs for months keeps ready in memory, and what it gives back.
 
 import { setFlagsFromString } from "node:v8";
 import { releaseFreeMemory } from "./native.ts";

@@ -1,10 +1,11 @@
 // How many resources a running cluster takes. The status has a history of each resource on each node, and is part of the CIB. If it outgrew what a CIB
 // may hold, results could not be written down any more: so the resources are refused before.
 
-import { childNamed, type Element } from "../kernel/cib/element.ts";
+import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import { bytesOf, MAX_CIB_BYTES } from "../kernel/cib/size.ts";
 import { propertiesOf } from "./status/options.ts";
 import { parseBoolean } from "./text.ts";
+import type { Problem } from "./validate/problem.ts";
 
 /** The most that was measured: docs/performance.md. */
 const MAX_PRIMITIVES = 10_000;
@@ -28,11 +29,21 @@ export function overCapacity(next: Element, previous: Element, nodes: number): s
   return `This change leads to ${count} resources. A cluster of ${nodes} nodes can run ${most} like these. Put the others into a second cluster.`;
 }
 
+/** The same for a file. It is a warning: a plan can be made of it, and a cluster may have it already. */
+export function capacityProblems(cib: Element): Problem[] {
+  const text = overCapacity(cib, element("cib"), Math.max(2, nodesIn(cib)));
+  const path = "/cib/configuration/resources";
+  return text === undefined ? [] : [{ severity: "warning", code: "too-large", element: "resources", path, text }];
+}
+
+function nodesIn(cib: Element): number {
+  return childNamed(childNamed(cib, "configuration"), "nodes")?.children.length ?? 0;
+}
+
 /** Whether a plan takes so long that other work should not wait for it. */
 export function isLarge(cib: Element): boolean {
   const configuration = childNamed(cib, "configuration");
-  const nodes = childNamed(configuration, "nodes")?.children.length ?? 0;
-  return primitivesIn(childNamed(configuration, "resources")) * nodes >= LARGE_FROM;
+  return primitivesIn(childNamed(configuration, "resources")) * nodesIn(cib) >= LARGE_FROM;
 }
 
 function primitivesIn(parent: Element | undefined): number {

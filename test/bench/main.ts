@@ -57,7 +57,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   monitors: {
     summary:
-      "processor time of a monitor in a whole node with 100 resources every 10 s, gathered and each by itself [--seconds N] [--gathered]",
+      "processor time of a monitor in a whole node with 100 resources every 10 s, gathered and each by itself [--resources N] [--seconds N] [--gathered]",
     run: async (options) => (await import("./monitors.ts")).benchMonitors(options),
   },
   nodes: {

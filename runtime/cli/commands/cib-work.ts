@@ -14,6 +14,7 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { durableDocument, formatVersion, versionOf, withVersion } from "../../kernel/cib/version.ts";
 import type { CibVersion, Patchset } from "../../kernel/messages.ts";
+import { capacityProblems } from "../../model/capacity.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { keepPluginLock } from "../../model/plugin-lock.ts";
 import { SECTIONS } from "../../model/validate/grammar.ts";
@@ -224,7 +225,7 @@ async function standingAfter(client: ApiClient): Promise<StatusReport["standing"
 /** Checks a file. */
 export async function verifyFile(io: CliIo, options: { readonly json?: true }, file: string): Promise<void> {
   const cib = await readCibFile(io, file);
-  const problems = [...validateCib(cib), ...(await unusable(cib))];
+  const problems = [...validateCib(cib), ...capacityProblems(cib), ...(await unusable(cib))];
   const valid = !problems.some((problem) => problem.severity === "error");
   if (options.json) {
     io.out(`${JSON.stringify({ ok: valid, problems })}\n`);

@@ -1,4 +1,4 @@
-// The time in which a call, or one attempt at it, is wanted. An AbortSignal says the same, but in Node.js 20 it costs more than most monitors do. So a signal is
+// The time in which a call, or one attempt at it, is wanted. An AbortSignal says the same, but in Node.js 20 it is slow to make and to fire. So a signal is
 // only made for who waits with it.
 
 import { setMaxListeners } from "node:events";

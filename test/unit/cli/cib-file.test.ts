@@ -101,3 +101,14 @@ test("a good one is taken from standard input", async () => {
   assert.equal(code, 0);
   assert.equal(out, "The CIB is valid.\n");
 });
+
+test("more resources than these nodes can run are valid, with a warning", async () => {
+  const many = (count: number, one: (at: number) => string) =>
+    Array.from({ length: count }, (_, at) => one(at + 1)).join("");
+  const nodes = many(64, (at) => `<node id="${at}" uname="n${at}"/>`);
+  const resources = many(800, (at) => `<primitive id="r${at}" class="ocf" provider="systole" type="dummy"/>`);
+  const stdin = `<cib><configuration><nodes>${nodes}</nodes><resources>${resources}</resources></configuration></cib>`;
+  const { code, out } = await systole(["cib", "verify", "-"], { stdin });
+  assert.equal(code, 0);
+  assert.match(out, /warning: .*800 resources\. A cluster of 64 nodes can run 7\d\d/);
+});
