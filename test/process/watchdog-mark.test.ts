@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -11,14 +11,15 @@ import { fileURLToPath } from "node:url";
 const directory = mkdtempSync(join(tmpdir(), "systole-watchdog-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
 const pipe = join(directory, "watchdog");
+const mark = join(directory, "watchdog-armed");
 
 /** A machine is a PID namespace. */
 const MACHINE = ["--pid", "--fork", "--kill-child=SIGKILL", "--mount-proc"];
 const missing = spawnSync("unshare", [...MACHINE, "mkfifo", pipe]).status !== 0;
 const skip = missing && "missing: the right to make a PID namespace (root)";
 
-/** Starts so many times on one machine, arms the watchdog each time, and crashes. Answers "started" or the reason each time, and what the machine is. */
-function boot(starts: number, machine = ""): string[] {
+/** Starts so many times on one machine, arms the watchdog each time, and crashes. Answers "started" or the reason each time. */
+function boot(starts: number): string[] {
   const module = fileURLToPath(new URL("../../runtime/host/watchdog-device.ts", import.meta.url));
   const code = `import { armWatchdog, refuseBeforeReset } from ${JSON.stringify(module)};
     for (let start = 0; start < ${starts}; start += 1) {
@@ -30,8 +31,9 @@ function boot(starts: number, machine = ""): string[] {
         console.log(error.message);
       }
     }`;
-  const script = `now=$(readlink /proc/self/ns/pid); if [ -z "$0" ] || [ "$0" = "$now" ]; then "$@"; echo "$now"; fi`;
-  const words = [...MACHINE, "sh", "-c", script, machine, process.execPath, "--import", "tsx"];
+  // Linux soon gives a namespace the number of an earlier one. Here it always looks as if it had.
+  const script = `[ ! -e "$0" ] || sed -i "s/^pid:[^ ]*/$(readlink /proc/self/ns/pid)/" "$0"; "$@"`;
+  const words = [...MACHINE, "sh", "-c", script, mark, process.execPath, "--import", "tsx"];
   const { stdout, stderr } = spawnSync("unshare", [...words, "--input-type=module", "--eval", code], {
     encoding: "utf8",
   });
@@ -40,11 +42,9 @@ function boot(starts: number, machine = ""): string[] {
 }
 
 test("a node starts only on a machine that was reset since it armed the watchdog", { skip }, () => {
-  const [first, second, machine] = boot(2);
+  const [first, second] = boot(2);
   assert.equal(first, "started");
   assert.match(second ?? "", /the watchdog resets this machine within seconds/);
-  // Linux soon gives a namespace the number of an earlier one.
-  let next = [""];
-  for (let tries = 0; tries < 2_000 && next[0] === ""; tries += 1) next = boot(1, machine);
-  assert.deepEqual(next, ["started", machine]);
+  assert.match(readFileSync(mark, "utf8"), /^pid:/);
+  assert.deepEqual(boot(1), ["started"]);
 });
