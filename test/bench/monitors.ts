@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { type ApiClient, connectApi } from "../../runtime/api/client.ts";
+import { readStatus } from "../../runtime/api/read-status.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { createKeyFile } from "../../runtime/host/key.ts";
 import { PROGRAM } from "../process/field.ts";
@@ -60,8 +61,10 @@ interface Watch {
 }
 
 function configurationText({ intervalMs, count }: Watch): string {
+  // A plan waits for each delay. Many resources need none: their starts are spread enough.
+  const delayMs = (at: number): number => (count > DEFAULT_RESOURCES ? 0 : Math.floor((at * INTERVAL_MS) / count));
   const monitor = (at: number): string =>
-    `<op id="r${at}-m" name="monitor" interval="${intervalMs}ms" timeout="20s" start-delay="${Math.floor((at * INTERVAL_MS) / count)}ms"/>`;
+    `<op id="r${at}-m" name="monitor" interval="${intervalMs}ms" timeout="20s" start-delay="${delayMs(at)}ms"/>`;
   const resources = Array.from(
     { length: count },
     (_, at) =>
@@ -99,8 +102,10 @@ async function measure(node: ChildProcess, socket: string, watch: Watch, seconds
   while (!existsSync(socket) && node.exitCode === null) await wait(50);
   const client = await connectApi(socket, { timeoutMs: 60_000 });
   await wait(1_000);
-  await configure(client, watch).finally(() => client.close());
+  await configure(client, watch);
   await wait(GATHER_MS);
+  const { transition } = await readStatus(client).finally(() => client.close());
+  if (transition !== undefined) throw new Error("The node is still starting its resources. Take fewer.");
   const plugins = pluginProcesses(pid);
   const rounds: Ran[] = [];
   while (rounds.length * INTERVAL_MS < seconds * 1_000) {
