@@ -280,7 +280,7 @@ export class NodeHost {
 
   /** A plugin has something to say, or a person has done something. */
   tell(event: Omit<ClusterEvent, "epochMs">): void {
-    this.#told.add({ epochMs: epochMs(), ...event });
+    this.#told.add({ ...event, epochMs: epochMs() });
   }
 
   #perform(effect: NodeEffect): void {

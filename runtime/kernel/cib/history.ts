@@ -60,10 +60,10 @@ function pastChange(entry: LogEntry, before: Element, after: Element): PastChang
     1,
     patchset.changes.filter(({ path, operation }) => path.length > 0 || operation !== "modify").length,
   );
-  const told = { version: patchset.target, who, why, epochMs, changes };
+  const told = { number: index, version: patchset.target, who, why, epochMs, changes };
   const characters = lengthOf(patchset.changes) + lengthOf(back.changes) + who.length + why.length;
-  if (characters > HISTORY_CHANGE_CHARACTERS) return { number: index, ...told, characters: who.length + why.length };
-  return { number: index, ...told, characters, patch: { forth: patchset, back } };
+  if (characters > HISTORY_CHANGE_CHARACTERS) return { ...told, characters: who.length + why.length };
+  return { ...told, characters, patch: { forth: patchset, back } };
 }
 
 /** Roughly the characters that changes take when they are written down. */

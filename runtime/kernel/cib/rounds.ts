@@ -47,6 +47,6 @@ export class Rounds {
     if (last.sequence > committed) this.#open.push({ last: last.sequence, beganMs: nowMs });
     return this.#gathered
       .splice(0)
-      .map((one) => (one !== last && this.#saysMore ? { committed, more: true, ...one } : { committed, ...one }));
+      .map((one) => (one !== last && this.#saysMore ? { ...one, committed, more: true } : { ...one, committed }));
   }
 }
