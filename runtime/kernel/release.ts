@@ -11,6 +11,6 @@ export const SYSTOLE_VERSION = "0.1.0";
  * confirmed fences as a quorum (`kernel/quorum/recovery.ts`). 3: a node that was away takes the list of nodes from a member (`host/settings/latecomers.ts`),
  * long messages are packed (`host/codec-message.ts`), and a node repeats its heartbeat when it is asked for it (`kernel/membership/silence.ts`).
  * 4: messages are JSON (`host/codec-message.ts`), a member leaves out the history that the coordinator has (`kernel/cib/formation.ts`), and an entry
- * says that more follow (`kernel/cib/rounds.ts`).
+ * says that more follow (`kernel/cib/rounds.ts`). 5: the list of nodes and key changes are entries of the replicated log, and a fence records its cause.
  */
-export const FEATURE_LEVEL = 4;
+export const FEATURE_LEVEL = 5;
