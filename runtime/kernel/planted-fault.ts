@@ -23,10 +23,12 @@ export type PlantedFault =
   | "failed-action-confirmed"
   | "fence-done-on-request"
   | "fsync-skipped"
+  | "kept-services-not-probed"
   | "late-answer-believed"
   | "leave-with-resources"
   | "mark-not-synced"
   | "missing-incarnation-check"
+  | "node-list-forgotten"
   | "old-data-unchecked"
   | "open-requests-forgotten"
   | "promise-not-persisted"
@@ -42,9 +44,11 @@ export type PlantedFault =
   | "survivor-does-not-wait"
   | "survivor-unnoticed"
   | "tie-broken-by-each"
+  | "unseen-node-taken-as-down"
   | "wait-for-all-ignored"
   | "waiting-writes-kept"
   | "watchdog-always-fed"
+  | "watchdog-ignores-backend-quorum"
   | "watchdog-not-awaited";
 
 /** A part of a machine's configuration. */
