@@ -55,6 +55,18 @@ export interface FenceDeviceSpec<Schema extends TObject = TObject, P extends Per
   readonly memoryLimitMiB?: number;
   /** Deadlines to suggest, such as "5s". */
   readonly timeouts?: Partial<Record<"power" | "setPower" | "check", string>>;
+  /**
+   * How long the machine can run on after the device reads "off", such as "2s" for an outlet: a power supply bridges short gaps. The node counts
+   * as off only after that. None if not given, as for a BMC. `pcmk_settle_time` overrides it.
+   */
+  readonly settleTime?: string;
+  /** How long the power stays off in a reboot, such as "5s" for an outlet. Recovery does not wait for it. `pcmk_min_off_time` overrides it. */
+  readonly minOffTime?: string;
+  /**
+   * The parameter with the addresses of BMCs, or of anything else that copes with one session at a time. A node makes one call at a time for each
+   * of them, across all devices, and a fence aborts a monitor. A target that is such an address, or `ADDRESS/ANYTHING`, occupies only that one.
+   */
+  readonly bmcParameter?: string;
   /** Reads the power and changes nothing. Rejects or says "unknown" when in doubt. */
   power(target: string, ctx: Context<Static<Schema>, P>): Promise<Power>;
   /** Switches. May return before the power is gone: the host reads it. Rejects with AgentError `unimplemented` for what the device cannot do. */

@@ -109,9 +109,18 @@ export interface DeviceCall {
   readonly timeoutMs: number;
 }
 
+/** What a device declares about switching off, counted from the moment it reads "off". */
+export interface OffTiming {
+  /** The machine may run on for so long. */
+  readonly settleMs: number;
+  /** In a reboot, the power stays off for so long. */
+  readonly minOffMs: number;
+}
+
 export type DeviceOutcome =
   | { readonly outcome: "identity"; readonly uuid?: string; readonly hostName?: string }
-  | { readonly outcome: "power"; readonly power: "on" | "off" | "unknown" }
+  /** `timing`: with "off", where the device declares one. Only to members of level 5. */
+  | { readonly outcome: "power"; readonly power: "on" | "off" | "unknown"; readonly timing?: OffTiming }
   | { readonly outcome: "done" }
   | { readonly outcome: "error"; readonly reason: string }
   | { readonly outcome: "timeout"; readonly reason: string };

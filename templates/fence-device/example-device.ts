@@ -30,6 +30,10 @@ export default defineFenceDevice({
   // What is not declared here does not exist in ctx. Placeholders are parameters.
   permissions: { net: ["{url}/plugs/*"] },
   timeouts: { power: "5s", setPower: "10s" },
+  // A power supply bridges short gaps: the node counts as off 2 s after its plug reads "off", and a reboot keeps it off for 5 s.
+  // Leave both out for a device that knows the state of the machine itself, such as a BMC.
+  settleTime: "2s",
+  minOffTime: "5s",
 
   // Read, and change nothing. "unknown" is honest; a guessed "off" corrupts data.
   async power(target, { fetch, params }) {

@@ -89,6 +89,7 @@ const deviceOutcomeSchema = Type.Union([
     {
       outcome: Type.Literal("power"),
       power: Type.Union([Type.Literal("on"), Type.Literal("off"), Type.Literal("unknown")]),
+      timing: Type.Optional(Type.Object({ settleMs: milliseconds, minOffMs: milliseconds }, closed)),
     },
     closed,
   ),

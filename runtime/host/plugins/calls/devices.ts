@@ -2,8 +2,9 @@
 
 import { given, isRecord } from "../../../kernel/members.ts";
 import { oneLine } from "../../../model/one-line.ts";
-import type { DeviceCall, DeviceOutcome } from "../../../services/calls.ts";
+import type { DeviceCall, DeviceOutcome, OffTiming } from "../../../services/calls.ts";
 import { errorText } from "../../errors.ts";
+import type { Manifest } from "../catalogue/manifest.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { Residents } from "../sandbox/residents.ts";
 import type { CallPlan } from "./calls.ts";
@@ -45,6 +46,11 @@ function identityIn(said: unknown): DeviceOutcome {
   return { outcome: "identity", ...given({ uuid: word(uuid), hostName: word(hostName) }) };
 }
 
+function timingOf({ device }: Manifest): OffTiming | undefined {
+  const { settleMs = 0, minOffMs = 0 } = device ?? {};
+  return settleMs + minOffMs === 0 ? undefined : { settleMs, minOffMs };
+}
+
 async function performDeviceCall(
   call: DeviceCall,
   plugins: Pick<Residents, "load">,
@@ -79,7 +85,8 @@ async function performDeviceCall(
       return identityIn(known ? await resident.call("identity", [call.target], 1, caller) : {});
     }
     const power = await resident.call("power", [call.target], 1, caller);
-    if (power === "on" || power === "off" || power === "unknown") return { outcome: "power", power };
+    if (power === "off") return { outcome: "power", power, ...given({ timing: timingOf(manifest) }) };
+    if (power === "on" || power === "unknown") return { outcome: "power", power };
     return {
       outcome: "error",
       reason: `Fence device ${manifest.name} read ${oneLine(JSON.stringify(power) ?? "nothing", 80)}, which is not a power state; this is a bug of the plugin.`,

@@ -3,7 +3,7 @@
 
 import { type TObject, Object as TypeObject } from "typebox";
 import type { Permissions, Plugin, PluginKind, TransportSpec } from "../../../../sdk/mod.ts";
-import { isRecord } from "../../../kernel/members.ts";
+import { given, isRecord } from "../../../kernel/members.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { oneLine, plainText } from "../../../model/one-line.ts";
 import { isPluginKind, KINDS, PLUGIN_KINDS } from "../../../model/plugin-kinds.ts";
@@ -30,6 +30,15 @@ export interface Manifest {
   readonly memoryLimitMiB: number;
   /** Paths of its functions, `monitor` or `promotion.promote`, sorted. */
   readonly functions: readonly string[];
+  /** Of a fence device. */
+  readonly device?: DeviceTraits;
+}
+
+/** What a fence device declares about its hardware (sdk/fence-device.ts). */
+export interface DeviceTraits {
+  readonly settleMs: number;
+  readonly minOffMs: number;
+  readonly bmcParameter?: string;
 }
 
 /** Enough for a plugin that holds no data of its own. */
@@ -180,6 +189,19 @@ function readTimeouts(timeouts: unknown): Record<string, string> {
   );
 }
 
+/** Throws what is wrong, as an error whose message is a clause. */
+function readDeviceTraits(spec: Record<string, unknown>, parameters: TObject): DeviceTraits {
+  const durationMs = (name: string): number => {
+    const written = spec[name] ?? "0";
+    const ms = typeof written === "string" ? readDuration(written) : undefined;
+    if (ms === undefined) throw new Error(`${name} must be a length of time such as "2s"`);
+    return ms;
+  };
+  const bmcParameter = Object.keys(parameters.properties).find((name) => name === spec["bmcParameter"]);
+  if (bmcParameter !== spec["bmcParameter"]) throw new Error("bmcParameter must be the name of a parameter");
+  return { settleMs: durationMs("settleTime"), minOffMs: durationMs("minOffTime"), ...given({ bmcParameter }) };
+}
+
 /**
  * The manifest in a summary of what a module exports by default. `file` begins each sentence; `apis`: the versions of the API
  * that run here. Throws PluginError `plugin-kind`, `plugin-api` or `plugin-manifest`.
@@ -204,15 +226,17 @@ export function checkManifest(summary: Summary, file: string, apis: readonly num
   if (problem !== undefined) throw refuse(problem);
   try {
     const limitMiB = spec["memoryLimitMiB"];
+    const contract = readContract(kind, spec);
     return {
       kind,
       api,
       name: String(spec["name"]),
       summary: oneLine(String(spec["summary"]), 200),
-      ...readContract(kind, spec),
+      ...contract,
       timeouts: readTimeouts(spec["timeouts"]),
       memoryLimitMiB: typeof limitMiB === "number" ? limitMiB : DEFAULT_MEMORY_LIMIT_MIB,
       functions: [...functions].sort(),
+      ...(kind === "fence-device" ? { device: readDeviceTraits(spec, contract.parameters) } : {}),
     };
   } catch (error) {
     throw refuse(error instanceof Error ? error.message : String(error));
