@@ -259,6 +259,10 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
     ...all,
     text: "what an earlier life of a node has reported counts for the present one",
   },
+  "watchdog-ignores-backend-quorum": { ...all, text: "the watchdog is fed without regard to the engine's two_node" },
+  "node-list-forgotten": { ...all, text: "added and removed nodes are remembered in memory only" },
+  "unseen-node-taken-as-down": { ...all, text: "a node without a node_state is taken as down" },
+  "kept-services-not-probed": { ...all, text: "services that a node has left running are not probed" },
 };
 
 /** Whether there is a mistake of that name. */
