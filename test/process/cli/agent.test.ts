@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { systole } from "./fake-node.ts";
+import { systole } from "../../unit/cli/fake-node.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-cli-agent-"));
 const file = join(folder, "sleeper.ts");

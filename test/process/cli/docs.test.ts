@@ -14,7 +14,7 @@ import { describePlugin } from "../../../runtime/host/plugins/catalogue/describe
 import type { PluginDescription } from "../../../runtime/host/plugins/catalogue/description.ts";
 import { SANDBOXED_KINDS } from "../../../runtime/model/plugin-kinds.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";
-import { systole } from "./fake-node.ts";
+import { systole } from "../../unit/cli/fake-node.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-cli-docs-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

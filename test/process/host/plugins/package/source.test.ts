@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { bundlePackage } from "../../../../../runtime/host/plugins/package/bundler.ts";
 import { openPackage } from "../../../../../runtime/host/plugins/package/source.ts";
-import { tarball } from "./tar.ts";
+import { tarball } from "../../../../unit/host/plugins/package/tar.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "systole-source-"));
 const marker = join(scratch, "script-ran");

@@ -10,7 +10,7 @@ import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { holdEdits } from "../../../runtime/model/edits/standstill.ts";
 import { ROOT } from "../../docs/pages.ts";
-import { FakeNode, type Ran } from "./fake-node.ts";
+import { FakeNode, type Ran } from "../../unit/cli/fake-node.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-config-"));
 const file = join(folder, "cluster.ts");

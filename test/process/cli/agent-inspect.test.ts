@@ -10,7 +10,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { parseConfig } from "../../../runtime/host/config.ts";
 import { findDeno, guestProgram, NOBODY } from "../../../runtime/host/plugins/sandbox/program.ts";
-import { systole } from "./fake-node.ts";
+import { systole } from "../../unit/cli/fake-node.ts";
 import { Inspector } from "./inspector.ts";
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-inspect-")));
