@@ -1,18 +1,18 @@
 // Reads CIBs from files and from standard input, refusing what is no CIB with the reason.
 
-import { closeSync, fstatSync, openSync, readFileSync } from "node:fs";
 import { foreignFile } from "../compat/foreign.ts";
 import { isTar } from "../compat/tar.ts";
 import { readText, TextError } from "../compat/text.ts";
 import { parseXml, XmlError } from "../compat/xml.ts";
+import { readFileBounded, TooLargeError } from "../host/bounded-read.ts";
 import { EXIT, errorText, systemCode } from "../host/errors.ts";
 import { type Element, element } from "../kernel/cib/element.ts";
 import { type Problem, problemText, validateCib } from "../model/validate.ts";
 import { CliFailure } from "./failure.ts";
 import type { CliIo } from "./io.ts";
 
-/** No CIB is larger; what is, is not even read whole. */
-const MAX_CIB_BYTES = 64 * 1024 * 1024;
+/** Twice the limit of a CIB, which leaves room for indentation and comments. */
+export const MAX_CIB_FILE_BYTES = 64 * 1024 * 1024;
 
 /** What a file name is called in messages. */
 function called(file: string): string {
@@ -72,39 +72,28 @@ async function cibInReport(tar: string, file: string): Promise<string> {
  * @throws CliFailure when it cannot be read, or is larger than any CIB.
  */
 export async function readInput(io: CliIo, file: string): Promise<Uint8Array> {
-  const bytes = file === "-" ? await io.readStdin(MAX_CIB_BYTES) : readBytes(file);
-  if (bytes.length > MAX_CIB_BYTES) throw tooLarge(file);
-  return bytes;
-}
-
-function tooLarge(file: string): CliFailure {
-  return dataFailure(
-    "too-large",
-    `${called(file)} has more than ${MAX_CIB_BYTES} bytes, so it was not read. A CIB is much smaller: check what it is.`,
-  );
-}
-
-function readBytes(file: string): Uint8Array {
-  let handle: number | undefined;
   try {
-    handle = openSync(file, "r");
-    if (fstatSync(handle).size > MAX_CIB_BYTES) throw tooLarge(file);
-    return readFileSync(handle);
+    return file === "-" ? await io.readStdin(MAX_CIB_FILE_BYTES) : readFileBounded(file, MAX_CIB_FILE_BYTES);
   } catch (error) {
-    if (error instanceof CliFailure) throw error;
+    if (error instanceof TooLargeError) {
+      const text = `${called(file)} has more than ${MAX_CIB_FILE_BYTES} bytes, so it was not read. A CIB is much smaller: check what it is.`;
+      throw dataFailure("too-large", text);
+    }
     const remedy =
       systemCode(error) === "ENOENT"
         ? "Name the file that you mean, or - for standard input."
         : "Check the file and its permissions.";
-    throw new CliFailure("file-unreadable", EXIT.failed, `${file} cannot be read (${errorText(error)}). ${remedy}`);
-  } finally {
-    if (handle !== undefined) closeSync(handle);
+    throw new CliFailure(
+      "file-unreadable",
+      EXIT.failed,
+      `${called(file)} cannot be read (${errorText(error)}). ${remedy}`,
+    );
   }
 }
 
 function decode(bytes: Uint8Array, file: string): string {
   try {
-    return readText(bytes, MAX_CIB_BYTES);
+    return readText(bytes, MAX_CIB_FILE_BYTES);
   } catch (error) {
     if (error instanceof TextError) throw dataFailure(error.code, `${called(file)} ${error.message}`);
     throw error;

@@ -1,6 +1,7 @@
 // What a command has of the world: where it writes, what it may ask, which terminal it is on. Tests give their own.
 
 import { createInterface } from "node:readline/promises";
+import { readStreamBounded } from "../host/bounded-read.ts";
 import { EXIT, errorText } from "../host/errors.ts";
 import type { RenderOptions } from "./render/text.ts";
 
@@ -17,6 +18,7 @@ export interface CliIo {
   readonly inIsTerminal: boolean;
   /** Asks a person; the answer without its line end, undefined when the input has ended. */
   ask(question: string): Promise<string | undefined>;
+  /** @throws TooLargeError as soon as the input exceeds `maxBytes`. */
   readStdin(maxBytes: number): Promise<Uint8Array>;
   /** Aborted when the person wants out (Ctrl-C). Who asks for it takes over what Ctrl-C does. */
   interrupted(): AbortSignal;
@@ -64,7 +66,7 @@ export function processIo(): CliIo {
     },
     inIsTerminal: process.stdin.isTTY === true,
     ask,
-    readStdin,
+    readStdin: (maxBytes) => readStreamBounded(process.stdin, maxBytes),
     interrupted,
     exit: (code) => process.exit(code),
   };
@@ -76,18 +78,6 @@ async function ask(question: string): Promise<string | undefined> {
   const answer = await Promise.race([lines.question(question), ended]);
   lines.close();
   return answer;
-}
-
-async function readStdin(maxBytes: number): Promise<Uint8Array> {
-  const pieces: Buffer[] = [];
-  let bytes = 0;
-  for await (const piece of process.stdin) {
-    const buffer = Buffer.from(piece);
-    bytes += buffer.length;
-    pieces.push(buffer);
-    if (bytes > maxBytes) break;
-  }
-  return Buffer.concat(pieces);
 }
 
 /** How to draw on this terminal: colour only there, and never against NO_COLOR (no-color.org); glyphs where the locale has them. */

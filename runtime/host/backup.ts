@@ -11,6 +11,7 @@ import { dirname, join } from "node:path";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import type { LogSnapshot } from "../kernel/messages.ts";
+import { readFileBounded } from "./bounded-read.ts";
 import { epochMs } from "./clock.ts";
 import { errorText, SystoleError, systemCode } from "./errors.ts";
 import { logSnapshotSchema } from "./schema/kernel.ts";
@@ -97,7 +98,7 @@ async function refuseExisting(file: string): Promise<void> {
  * @throws SystoleError `backup-unreadable`, `backup-invalid` (no backup, cut off, or changed), `backup-version`.
  */
 export async function readBackup(file: string): Promise<Backup> {
-  const text = await readText(file);
+  const text = readText(file);
   const [first = "", body = "", ...rest] = text.split("\n");
   const head = parse(first);
   if (!checkHead.Check(head)) {
@@ -118,11 +119,9 @@ export async function readBackup(file: string): Promise<Backup> {
   return value;
 }
 
-async function readText(file: string): Promise<string> {
+function readText(file: string): string {
   try {
-    const { size } = await fs.stat(file);
-    if (size > MAX_BACKUP_BYTES) throw new Error(`it has ${size} bytes, more than any backup`);
-    return await fs.readFile(file, "utf8");
+    return readFileBounded(file, MAX_BACKUP_BYTES).toString();
   } catch (error) {
     const text = `${file} cannot be read (${errorText(error)}), so nothing was restored. Name the backup that you mean.`;
     throw new SystoleError("backup-unreadable", text);

@@ -1,7 +1,6 @@
 // The configuration of a node: a JSON file, the same on every node but for the key "node". What is wrong with it is said in
 // one line: where, what follows, what to write instead.
 
-import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { dirname, resolve } from "node:path";
 import type { TSchema } from "typebox";
@@ -13,6 +12,7 @@ import { given } from "../kernel/members.ts";
 import type { QuorumConfig, QuorumNode } from "../kernel/quorum/terms.ts";
 import { refuseImpossible, refuseLossy } from "../kernel/quorum/votes.ts";
 import { didYouMean } from "../model/nearest.ts";
+import { readFileBounded, TooLargeError } from "./bounded-read.ts";
 import { type ConfigFile, configSchema } from "./config-schema.ts";
 import { errorText, SystoleError, systemCode } from "./errors.ts";
 import { AGENT_FOLDERS, DEFAULT_SOCKET } from "./paths.ts";
@@ -105,10 +105,12 @@ export interface NodeConfig {
 export function loadConfig(file: string): NodeConfig {
   let bytes: Uint8Array;
   try {
-    bytes = readFileSync(file);
+    bytes = readFileBounded(file, MAX_CONFIG_BYTES);
   } catch (error) {
     const remedy =
-      systemCode(error) === "ENOENT" ? "Name the file that you mean." : "Let the user that runs the node read it.";
+      systemCode(error) === "ENOENT" || error instanceof TooLargeError
+        ? "Name the file that you mean."
+        : "Let the user that runs the node read it.";
     throw new SystoleError(
       "config-unreadable",
       `The configuration ${file} cannot be read, so the node does not start (${errorText(error)}). ${remedy}`,

@@ -1,7 +1,8 @@
 // The cluster key: 256 random bits in a file that only its owner may read, the same file on every node.
 
 import { createHash, randomBytes } from "node:crypto";
-import { closeSync, existsSync, fstatSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, fstatSync, openSync, rmSync, writeFileSync } from "node:fs";
+import { MAX_CREDENTIAL_BYTES, readFileBounded } from "./bounded-read.ts";
 import { errorText, SystoleError, systemCode } from "./errors.ts";
 
 /** Bytes of a cluster key. */
@@ -94,7 +95,7 @@ function readPrivately(path: string): string {
         `The cluster key ${path} may be read by others (mode ${shown}), who could then speak as a node, so it is refused. Run "chmod 600 ${path}"; if others may have read it, make a new one.`,
       );
     }
-    return readFileSync(file, "utf8");
+    return readFileBounded(file, MAX_CREDENTIAL_BYTES).toString();
   } catch (error) {
     if (error instanceof SystoleError) throw error;
     throw new SystoleError("key-unreadable", `The cluster key ${path} cannot be read (${errorText(error)}).`);

@@ -1,9 +1,10 @@
 // Runs the arbiter's server until somebody ends it.
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { isIP, isIPv6 } from "node:net";
 import { join } from "node:path";
 import { openArbiterServer } from "../../host/arbiter-server.ts";
+import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../host/bounded-read.ts";
 import { epochMs } from "../../host/clock.ts";
 import { EXIT, errorText, SystoleError } from "../../host/errors.ts";
 import { createKeyFile, readKeyFile } from "../../host/key.ts";
@@ -82,7 +83,8 @@ function tlsOf({ cert, key }: ArbiterFlags): { readonly cert: string; readonly k
   if (cert === undefined || key === undefined)
     throw new SystoleError("request-invalid", "--cert and --key belong together: give both, or none for plain HTTP.");
   try {
-    return { cert: readFileSync(cert, "utf8"), key: readFileSync(key, "utf8") };
+    const read = (file: string) => readFileBounded(file, MAX_CREDENTIAL_BYTES).toString();
+    return { cert: read(cert), key: read(key) };
   } catch (error) {
     const text = `The certificate or its key cannot be read, so the arbiter does not start (${errorText(error)}).`;
     throw new SystoleError("config-unreadable", text);

@@ -1,13 +1,14 @@
 // From a package to what the node says of its bytes, and from there to the operator's approval: what the commands that change the
 // cluster's plugins have in common.
 
-import { readFileSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import type { ApiClient } from "../../api/client.ts";
 import type { ApiResult } from "../../api/schema.ts";
+import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../host/bounded-read.ts";
 import { EXIT, errorText } from "../../host/errors.ts";
 import { type Bundle, bundlePackage, digestOf } from "../../host/plugins/package/bundler.ts";
 import { refuseOpenBundle } from "../../host/plugins/package/closed.ts";
+import { MAX_BUNDLE_BYTES } from "../../host/plugins/package/limits.ts";
 import { openPackage } from "../../host/plugins/package/source.ts";
 import { PluginError } from "../../host/plugins/plugin-error.ts";
 import { given } from "../../kernel/members.ts";
@@ -60,7 +61,7 @@ export async function prepare(spec: string, bundled: boolean, forDebugger = fals
 
 function readBytes(file: string): Uint8Array {
   try {
-    return Uint8Array.from(readFileSync(file));
+    return Uint8Array.from(readFileBounded(file, MAX_BUNDLE_BYTES));
   } catch (error) {
     throw new PluginError("plugin-unreadable", `The bundle ${file} cannot be read: ${errorText(error)}.`);
   }
@@ -70,7 +71,7 @@ export function readSignatures(files: readonly string[] = []): string[] {
   return files.map((file) => {
     let text: string;
     try {
-      text = readFileSync(file, "utf8").trim();
+      text = readFileBounded(file, MAX_CREDENTIAL_BYTES).toString().trim();
     } catch (error) {
       throw refused(
         "plugin-signature",

@@ -1,17 +1,23 @@
 // `systole plugin permissions FILE`: from what plugins were seen to do, the smallest permissions that allow it.
 
-import { readFileSync } from "node:fs";
 import type { Command } from "commander";
+import { readFileBounded } from "../../host/bounded-read.ts";
+import { errorText } from "../../host/errors.ts";
 import { proposePermissions } from "../../host/plugins/capabilities/audit.ts";
 import { refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { verb } from "../options.ts";
 
+const MAX_AUDIT_BYTES = 256 * 1024 * 1024;
+
 function readAudit(file: string): string {
   try {
-    return readFileSync(file, "utf8");
-  } catch {
-    throw refused("not-found", `The file ${file} cannot be read. Name what "systole node --audit FILE" has written.`);
+    return readFileBounded(file, MAX_AUDIT_BYTES).toString();
+  } catch (error) {
+    throw refused(
+      "not-found",
+      `The file ${file} cannot be read (${errorText(error)}). Name what "systole node --audit FILE" has written.`,
+    );
   }
 }
 

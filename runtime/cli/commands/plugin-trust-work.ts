@@ -1,9 +1,10 @@
 // What the commands about trust in plugins do: bundle, have the node look at it, show what it may do, ask, and change the lock.
 
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import type { ApiClient } from "../../api/client.ts";
 import type { ApiResult } from "../../api/schema.ts";
+import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../host/bounded-read.ts";
 import { EXIT, errorText, SystoleError } from "../../host/errors.ts";
 import { fingerprintOf, signDigest } from "../../host/plugins/trust/signature.ts";
 import { parseMilliseconds } from "../../model/duration.ts";
@@ -301,7 +302,7 @@ export async function signPlugin(io: CliIo, options: SignFlags, spec: string): P
 
 function readPrivateKey(file: string): { readonly privateKey: KeyObject; readonly fingerprint: string } {
   try {
-    const privateKey = createPrivateKey(readFileSync(file));
+    const privateKey = createPrivateKey(readFileBounded(file, MAX_CREDENTIAL_BYTES));
     if (privateKey.asymmetricKeyType !== "ed25519")
       throw new Error(`it is of type ${privateKey.asymmetricKeyType ?? "unknown"}`);
     return { privateKey, fingerprint: fingerprintOf(createPublicKey(privateKey)) };

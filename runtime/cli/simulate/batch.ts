@@ -1,14 +1,16 @@
 // Simulating a folder of cases in one process: for comparing plans with plans that are known.
 
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseXml } from "../../compat/xml.ts";
+import { readFileBounded } from "../../host/bounded-read.ts";
 import { EXIT, type ExitCode, errorText } from "../../host/errors.ts";
 import { md5Hex } from "../../host/md5.ts";
 import { localZone } from "../../host/time-zone.ts";
 import { given, isRecord } from "../../kernel/members.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import type { AssignmentLine } from "../../services/scheduler/result.ts";
+import { MAX_CIB_FILE_BYTES } from "../cib-file.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { assignmentText } from "./assignment-text.ts";
@@ -52,7 +54,7 @@ export function readIndex(folder: string): Map<string, Map<string, Case>> {
 
 function readIndexText(file: string): string {
   try {
-    return readFileSync(file, "utf8");
+    return readFileBounded(file, MAX_CIB_FILE_BYTES).toString();
   } catch (error) {
     const said = `${file} cannot be read (${errorText(error)}). --batch wants a folder with an index.json that names its cases.`;
     throw new CliFailure("file-unreadable", EXIT.failed, said);
@@ -131,7 +133,7 @@ function makeFolder(folder: string): void {
 }
 
 function runCase(input: string, output: string, date: string | undefined): void {
-  const text = readFileSync(`${input}.xml`, "utf8");
+  const text = readFileBounded(`${input}.xml`, MAX_CIB_FILE_BYTES).toString();
   const cib = parseXml(text);
   const clockEpochSeconds = Math.floor(Date.now() / 1000);
   const result = simulate(cib, {

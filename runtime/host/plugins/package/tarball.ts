@@ -4,9 +4,10 @@
 // Form: POSIX.1-2001 pax interchange format (ustar headers of 512 bytes, records of type x before a file), and the long names
 // of GNU tar (type L).
 
-import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
+import { readFileBounded } from "../../bounded-read.ts";
 import { errorText } from "../../errors.ts";
 import { PluginError } from "../plugin-error.ts";
 
@@ -51,10 +52,9 @@ function refusal(file: string, why: string): PluginError {
 
 function unzipped(file: string): Buffer {
   try {
-    const { size } = statSync(file);
-    if (size > TARBALL_LIMITS.packedBytes)
-      throw new Error(`it has ${size} bytes, ${TARBALL_LIMITS.packedBytes} are allowed`);
-    return gunzipSync(readFileSync(file), { maxOutputLength: TARBALL_LIMITS.unpackedBytes });
+    return gunzipSync(readFileBounded(file, TARBALL_LIMITS.packedBytes), {
+      maxOutputLength: TARBALL_LIMITS.unpackedBytes,
+    });
   } catch (error) {
     const tooLarge = error instanceof Error && "code" in error && error.code === "ERR_BUFFER_TOO_LARGE";
     throw refusal(

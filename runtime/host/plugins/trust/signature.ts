@@ -2,7 +2,7 @@
 // signature is required stands in each node's own configuration: who may change the CIB must not be able to switch it off.
 
 import { createHash, createPublicKey, type KeyObject, sign, verify } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../bounded-read.ts";
 import { errorText, SystoleError } from "../../errors.ts";
 import { PluginError } from "../plugin-error.ts";
 
@@ -42,7 +42,7 @@ export function fingerprintOf(key: KeyObject): string {
 export function readTrustedKey(file: string): TrustedKey {
   let text: string;
   try {
-    text = readFileSync(file, "utf8");
+    text = readFileBounded(file, MAX_CREDENTIAL_BYTES).toString();
   } catch (error) {
     throw new SystoleError(
       "key-unreadable",
