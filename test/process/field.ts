@@ -19,6 +19,7 @@ import { createKeyFile } from "../../runtime/host/key.ts";
 import { findProcesses, signalProcess } from "../../runtime/host/processes/find.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
 import type { ClusterEvent } from "../../runtime/services/messages.ts";
+import { type EventPattern, hasFields } from "../events.ts";
 import { LINKS, makeNetworks, type Networks } from "./networks.ts";
 
 /** The program under test. SYSTOLE_TEST_PROGRAM names another build than this project's. */
@@ -232,8 +233,13 @@ export class Field {
   }
 
   /** Resolves with the first event since the `since`th that is as wanted. */
-  async event(what: string, since: number, wanted: (event: ClusterEvent) => boolean): Promise<ClusterEvent> {
-    return await this.until(what, () => this.watch.events.slice(since).find(wanted));
+  async event(
+    what: string,
+    since: number,
+    wanted: EventPattern | ((event: ClusterEvent) => boolean),
+  ): Promise<ClusterEvent> {
+    const isWanted = typeof wanted === "function" ? wanted : (event: ClusterEvent) => hasFields(event, wanted);
+    return await this.until(what, () => this.watch.events.slice(since).find(isWanted));
   }
 
   /** All of these nodes, and no other, are in one established primary view, and say so. */

@@ -31,8 +31,12 @@ test("it is taken in although its fence has not succeeded, the fence ends, and i
   cluster.devices.set("power", "works");
   const sinceMs = cluster.nowMs;
   cluster.run(120_000);
-  assert.equal(cluster.whenSaid(/switches n2/, sinceMs), undefined, "the newcomer is not killed for the life before");
-  assert.ok(cluster.whenSaid(/no need to switch it off/, sinceMs) !== undefined);
+  assert.equal(
+    cluster.whenDone({ action: "power-off", node: "n2" }, sinceMs),
+    undefined,
+    "the newcomer is not killed for the life before",
+  );
+  assert.ok(cluster.whenEvent({ code: "fence-note", node: "n2" }, sinceMs) !== undefined);
   assert.equal(cluster.where("web").length, 1);
   assert.deepEqual(cluster.doubles, []);
   assert.deepEqual(cluster.node(1).machine.inFlight, []);
@@ -44,5 +48,5 @@ test("a process that was started again on the same boot proves nothing: what it 
   cluster.view([1, 2, 3]);
   cluster.devices.set("power", "works");
   cluster.run(120_000);
-  assert.ok(cluster.whenSaid(/switches n2/) !== undefined);
+  assert.ok(cluster.whenDone({ action: "power-off", node: "n2" }) !== undefined);
 });

@@ -17,7 +17,7 @@ test("a start that ends while a cleanup is under way is not made a second time w
   cluster.agentMs.set("start web", START_MS);
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
-  cluster.run(SETTLE_MS, () => cluster.whenSaid(/^start web on n3/) !== undefined);
+  cluster.run(SETTLE_MS, () => cluster.whenDone({ action: "start", resource: "web", node: "n3" }) !== undefined);
   const path = [{ name: "configuration" }, { name: "constraints" }, { name: "rsc_location", id: "where" }];
   const edits = [{ edit: "set", path, attributes: { node: "n2", score: "500" } }] as const;
   cluster.input(2, { type: "change", request: { id: "c1", who: "test", why: "rather on n2", edits } });
@@ -26,7 +26,11 @@ test("a start that ends while a cleanup is under way is not made a second time w
   const endedMs = cluster.nowMs;
   assert.deepEqual(cluster.where("web"), ["n3"]);
   assert.match(cluster.xml(2), /node="n2" score="500"/);
-  assert.equal(cluster.whenSaid(/web runs on n3/), undefined, "the coordinator does not know it yet");
+  assert.equal(
+    cluster.whenEvent({ code: "start-done", resource: "web", node: "n3" }),
+    undefined,
+    "the coordinator does not know it yet",
+  );
   let told = 0;
   cluster.beforeEffect = (id, effect) => {
     if (id !== 1 || effect.type !== "send") return false;

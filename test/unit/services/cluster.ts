@@ -24,6 +24,7 @@ import type {
 import type { ClusterEvent, NodeEffect, NodeInput, RequestOutcome } from "../../../runtime/services/messages.ts";
 import { createNode, type NodeMachine } from "../../../runtime/services/node.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
+import { type EventPattern, hasFields } from "../../events.ts";
 
 export const EPOCH_MS = 1_700_000_000_000;
 export const MESSAGE_MS = 1;
@@ -36,6 +37,16 @@ export const HEARD_MS = 500;
 
 const md5Hex = (text: string): string => createHash("md5").update(text).digest("hex");
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
+
+/** What an agent, a fence device or a process really did. */
+export interface Action {
+  readonly action: AgentCall["verb"] | "power-off" | "power-on" | "cut-off" | "let-in" | "leave" | "exit";
+  /** Where it happened; for a fence device, its target. */
+  readonly node: string;
+  /** The node that called the fence device. */
+  readonly by?: string;
+  readonly resource?: string;
+}
 
 /** What happened, with the time, in the order in which it did. */
 export interface Line {
@@ -63,6 +74,8 @@ export class Cluster {
   readonly nodes: FakeNode[];
   readonly lines: Line[] = [];
   readonly events: ClusterEvent[] = [];
+  readonly actions: (Action & { readonly atMs: number })[] = [];
+  readonly #eventTimesMs: number[] = [];
   readonly answers = new Map<string, ChangeOutcome | RequestOutcome>();
   /** Times at which `web` was started while it was active elsewhere: must stay empty. */
   readonly doubles: string[] = [];
@@ -230,6 +243,21 @@ export class Cluster {
     this.lines.push({ atMs: this.nowMs, text });
   }
 
+  #record(action: Action, text: string): void {
+    this.actions.push({ ...action, atMs: this.nowMs });
+    this.say(text);
+  }
+
+  /** The time of the first action with these fields, at or after `sinceMs`. */
+  whenDone(pattern: Partial<Action>, sinceMs = 0): number | undefined {
+    return this.actions.find((action) => action.atMs >= sinceMs && hasFields<Action>(action, pattern))?.atMs;
+  }
+
+  /** The time of the first event with these fields, at or after `sinceMs`. */
+  whenEvent(pattern: EventPattern, sinceMs = 0): number | undefined {
+    return this.#eventTimesMs.find((atMs, index) => atMs >= sinceMs && hasFields(this.events[index]!, pattern));
+  }
+
   /** When a line with this text came first (since a time). */
   whenSaid(pattern: RegExp, sinceMs = 0): number | undefined {
     return this.lines.find((line) => line.atMs >= sinceMs && pattern.test(line.text))?.atMs;
@@ -297,13 +325,14 @@ export class Cluster {
         break;
       case "event":
         this.events.push(effect.event);
+        this.#eventTimesMs.push(this.nowMs);
         this.say(`${node.name}: ${effect.event.text}`);
         break;
       case "leave":
-        this.say(`${node.name} leaves`);
+        this.#record({ action: "leave", node: node.name }, `${node.name} leaves`);
         break;
       case "exit":
-        this.say(`${node.name} exits with ${effect.code}`);
+        this.#record({ action: "exit", node: node.name }, `${node.name} exits with ${effect.code}`);
         node.exit = { code: effect.code, text: effect.text };
         if (effect.withServices === true) node.services.clear();
         node.up = false;
@@ -365,7 +394,7 @@ export class Cluster {
     if (call.verb === "start" && id === "web" && this.where(id).some((name) => name !== node.name)) {
       this.doubles.push(`${this.nowMs} on ${node.name} while on ${this.where(id).join(" ")}`);
     }
-    this.say(`${call.verb} ${id} on ${node.name}`);
+    this.#record({ action: call.verb, node: node.name, resource: id }, `${call.verb} ${id} on ${node.name}`);
     if (call.verb === "start" || call.verb === "demote" || call.verb === "migrateFrom")
       node.services.set(id, "running");
     if (call.verb === "promote") node.services.set(id, "promoted");
@@ -381,7 +410,10 @@ export class Cluster {
     if (behaviour === "fails" || victim === undefined) return { outcome: "error", reason: "no answer from the device" };
     if (behaviour === "cuts") {
       if (call.verb === "power") return { outcome: "power", power: this.letIn.has(victim.name) ? "on" : "off" };
-      this.say(`${node.name} ${call.want === "on" ? "lets in" : "cuts off"} ${victim.name}`);
+      this.#record(
+        { action: call.want === "on" ? "let-in" : "cut-off", node: victim.name, by: node.name },
+        `${node.name} ${call.want === "on" ? "lets in" : "cuts off"} ${victim.name}`,
+      );
       if (call.want === "on") this.letIn.add(victim.name);
       else this.letIn.delete(victim.name);
       return { outcome: "done" };
@@ -389,7 +421,10 @@ export class Cluster {
     if (behaviour === "reads off")
       return call.verb === "setPower" ? { outcome: "done" } : { outcome: "power", power: "off" };
     if (call.verb === "setPower") {
-      this.say(`${node.name} switches ${victim.name} ${call.want}`);
+      this.#record(
+        { action: call.want === "on" ? "power-on" : "power-off", node: victim.name, by: node.name },
+        `${node.name} switches ${victim.name} ${call.want}`,
+      );
       if (behaviour === "works" && call.want === "off") this.kill(victim.id);
       return { outcome: "done" };
     }

@@ -31,8 +31,8 @@ const lettings = (cluster: Cluster, sinceMs = 0): string[] =>
 test("each node lets itself in once, before anything starts there", () => {
   const cluster = running();
   assert.deepEqual(lettings(cluster).sort(), ["n1 lets in n1", "n2 lets in n2", "n3 lets in n3"]);
-  const startedMs = cluster.whenSaid(/start web on n2/) ?? Number.NaN;
-  assert.ok((cluster.whenSaid(/n2 lets in n2/) ?? Number.NaN) < startedMs);
+  const startedMs = cluster.whenDone({ action: "start", resource: "web", node: "n2" }) ?? Number.NaN;
+  assert.ok((cluster.whenDone({ action: "let-in", node: "n2", by: "n2" }) ?? Number.NaN) < startedMs);
   assert.match(cluster.xml(1), /name="#digests-all" value="scsi:fence_scsi:[0-9a-f]{32},"/);
   cluster.run(60_000);
   assert.equal(lettings(cluster).length, 3);
@@ -48,8 +48,8 @@ test("it is done again when the parameters of the device change, and web is stop
   cluster.input(1, { type: "change", request: { id: "c", edits, who: "root", why: "" } });
   cluster.run(SETTLE_MS);
   assert.deepEqual(lettings(cluster, sinceMs).sort(), ["n1 lets in n1", "n2 lets in n2", "n3 lets in n3"]);
-  const [stopped, again, started] = [/stop web on n2/, /n2 lets in n2/, /start web on n2/].map((words) =>
-    Number(cluster.whenSaid(words, sinceMs)),
+  const [stopped, again, started] = (["stop", "let-in", "start"] as const).map((action) =>
+    cluster.whenDone({ action, node: "n2" }, sinceMs),
   );
   assert.ok(Number(stopped) < Number(again) && Number(again) < Number(started), `${stopped} ${again} ${started}`);
 });
@@ -59,7 +59,7 @@ test("a node that hung and was cut off ends when it is heard, and runs nothing b
   cluster.silence(2);
   cluster.view([1, 3]);
   cluster.run(SETTLE_MS);
-  assert.ok(cluster.whenSaid(/cuts off n2/) !== undefined);
+  assert.ok(cluster.whenDone({ action: "cut-off", node: "n2" }) !== undefined);
   assert.equal(cluster.where("web").length, 2, "it runs on, without its storage");
   cluster.wake(2);
   cluster.view([1, 2, 3]);
@@ -74,7 +74,7 @@ test("a node that hung and was cut off ends when it is heard, and runs nothing b
   cluster.run(SETTLE_MS);
   assert.deepEqual(lettings(cluster, again), [], "the same boot is not let in");
   assert.match(cluster.node(2).exit?.text ?? "", /Reboot n2/);
-  assert.ok(cluster.whenSaid(/n2 was cut off from its storage. It runs no services until/, again));
+  assert.ok(cluster.whenEvent({ code: "node-unclean", node: "n2" }, again));
   cluster.view([1, 3]);
   cluster.run(SETTLE_MS);
   const rebooted = cluster.nowMs;
@@ -124,7 +124,7 @@ test("with a power switch beside it, that is used first, and its word ends the n
   cluster.silence(2);
   cluster.view([1, 3]);
   cluster.run(SETTLE_MS);
-  assert.equal(cluster.whenSaid(/cuts off n2/), undefined);
-  assert.ok(cluster.whenSaid(/switches n2 off/) !== undefined);
+  assert.equal(cluster.whenDone({ action: "cut-off", node: "n2" }), undefined);
+  assert.ok(cluster.whenDone({ action: "power-off", node: "n2" }) !== undefined);
   assert.doesNotMatch(cluster.xml(1), /systole-cut-off/);
 });

@@ -106,7 +106,7 @@ for (const fencing of [true, false]) {
     assert.deepEqual(cluster.doubles, []);
     assert.equal(cluster.where("web").length, 1);
     if (fencing) assert.match(deeds(cluster, sinceMs).join("\n"), /switches n2 off[\s\S]*start web on/);
-    else assert.ok(cluster.lines.some(({ text }) => /web was left running on n2/.test(text)));
+    else assert.notEqual(cluster.whenEvent({ code: "left-running", node: "n2" }), undefined);
   });
 }
 
@@ -134,7 +134,7 @@ test("who is managed again before it has gone stops its services first", () => {
   cluster.onAlertCall = () => "hang";
   property(cluster, "maintenance-mode", "true");
   cluster.input(1, { type: "shutdown" });
-  cluster.run(3000, () => cluster.whenSaid(/n1 runs nothing any more and may leave/) !== undefined);
+  cluster.run(3000, () => cluster.whenEvent({ code: "may-leave", node: "n1" }) !== undefined);
   assert.equal(cluster.node(1).exit, undefined);
   const sinceMs = cluster.nowMs;
   property(cluster, "maintenance-mode", "false");

@@ -46,7 +46,7 @@ test("a member that is still heard after off is not off: the next device does it
   cluster.run(2_000);
   const error = cluster.events.find((event) => event.severity === "error" && event.node === "n2");
   assert.match(error?.text ?? "", /bar said that n2 is off, but n2 was still heard.*systole resource cleanup bar/);
-  assert.ok(cluster.whenSaid(/switches n2 off/), "the next device was asked");
+  assert.ok(cluster.whenDone({ action: "power-off", node: "n2" }), "the next device was asked");
   cluster.view([1, 3]);
   cluster.run(SETTLE_MS);
   assert.deepEqual(cluster.doubles, []);
@@ -62,7 +62,7 @@ test("who has lied is not asked again before somebody has looked", () => {
   fence(cluster, "f2");
   cluster.run(2_000);
   assert.match(JSON.stringify(cluster.answers.get("f2")), /systole resource cleanup bar/);
-  assert.equal(cluster.whenSaid(/switches n2 off/), undefined);
+  assert.equal(cluster.whenDone({ action: "power-off", node: "n2" }), undefined);
   cluster.input(3, { type: "request", request: { id: "c", request: "cleanup", resource: "bar", who: "root" } });
   cluster.run(50);
   fence(cluster, "f3");
@@ -86,7 +86,7 @@ test("a node that hung, counted as off and goes on: an error names device and no
   cluster.run(200);
   assert.equal(cluster.where("web").length, 1, "it runs once again");
   assert.equal(cluster.node(2).exit?.code, 1);
-  assert.ok((cluster.whenSaid(/n2 exits/, wokeMs) ?? Number.NaN) - wokeMs < 2_000);
+  assert.ok((cluster.whenDone({ action: "exit", node: "n2" }, wokeMs) ?? Number.NaN) - wokeMs < 2_000);
 });
 
 test("what does not stop in time on a node that counts as off is killed with it", () => {

@@ -105,10 +105,10 @@ test("failover: the start elsewhere is called one message after the power was re
   const viewMs = cluster.nowMs;
   cluster.view([1, 3]);
   cluster.run(SETTLE_MS);
-  const fencedMs = cluster.whenSaid(/n2 is off/, viewMs) ?? Number.NaN;
-  const startMs = cluster.whenSaid(/^start web on/, viewMs) ?? Number.NaN;
-  const runsMs = cluster.whenSaid(/web runs on/, viewMs) ?? Number.NaN;
-  const switchedMs = cluster.whenSaid(/switches n2 off/, viewMs) ?? Number.NaN;
+  const fencedMs = cluster.whenEvent({ code: "fenced", node: "n2" }, viewMs) ?? Number.NaN;
+  const startMs = cluster.whenDone({ action: "start", resource: "web" }, viewMs) ?? Number.NaN;
+  const runsMs = cluster.whenEvent({ code: "start-done", resource: "web" }, viewMs) ?? Number.NaN;
+  const switchedMs = cluster.whenDone({ action: "power-off", node: "n2" }, viewMs) ?? Number.NaN;
   assert(switchedMs - viewMs <= 10, "the fence begins as soon as the view is established");
   assert.equal(fencedMs - switchedMs, 2 * DEVICE_MS, "one call to switch, one to read");
   assert(startMs - fencedMs <= MESSAGE_MS, "no tick and no round trip between the fence and the start");
@@ -127,7 +127,7 @@ for (const behaviour of ["lies", "fails", "hangs"] as const) {
     cluster.view([1, 3]);
     cluster.run(300_000);
     assert.deepEqual(cluster.where("web"), ["n2"], "it still runs there, and only there");
-    assert.notEqual(cluster.whenSaid(/fencing of n2 failed/), undefined);
+    assert.notEqual(cluster.whenEvent({ code: "fence-failed", node: "n2" }), undefined);
     cluster.devices.set("power", "works");
     cluster.run(120_000);
     assert.equal(cluster.where("web").length, 1);
@@ -151,14 +151,14 @@ test("an operation that hangs elsewhere delays neither the fence nor the recover
     },
   });
   cluster.run(100);
-  assert.notEqual(cluster.whenSaid(new RegExp(`slow stops on ${home}`)), undefined);
+  assert.notEqual(cluster.whenEvent({ code: "stop", resource: "slow", node: home }), undefined);
   const victim = 2;
   if (home === "n2") return;
   cluster.kill(victim);
   const viewMs = cluster.nowMs;
   cluster.view([1, 3]);
   cluster.run(200);
-  const startMs = cluster.whenSaid(/^start web on/, viewMs);
+  const startMs = cluster.whenDone({ action: "start", resource: "web" }, viewMs);
   assert(startMs !== undefined && startMs - viewMs < 50);
 });
 
@@ -166,7 +166,7 @@ test("the coordinator dies in the middle of a transition: its successor fences i
   const cluster = new Cluster(3, `${FENCING}<resources>${POWER}${WEB}</resources>${PREFER_N2}`);
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
-  cluster.run(1000, () => cluster.whenSaid(/^start web on n2/) !== undefined);
+  cluster.run(1000, () => cluster.whenDone({ action: "start", resource: "web", node: "n2" }) !== undefined);
   cluster.kill(1);
   cluster.run(1000);
   cluster.view([2, 3]);
@@ -182,7 +182,7 @@ test("a start that is under way when the coordinator dies is not made a second t
   cluster.agentMs.set("start web", 3000);
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
-  cluster.run(1000, () => cluster.whenSaid(/^start web on n3/) !== undefined);
+  cluster.run(1000, () => cluster.whenDone({ action: "start", resource: "web", node: "n3" }) !== undefined);
   const path = [{ name: "configuration" }, { name: "constraints" }, { name: "rsc_location", id: "web-on-n2" }];
   const edits = [{ edit: "set", path, attributes: { node: "n2", score: "500" } }] as const;
   cluster.input(2, { type: "change", request: { id: "c1", who: "test", why: "rather on n2", edits } });
@@ -204,7 +204,8 @@ test("what has to come after a start that was under way when the coordinator die
   cluster.agentMs.set("start web", 3000);
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
-  cluster.run(1000, () => cluster.whenSaid(/^start web on n3/) !== undefined);
+  cluster.run(1000, () => cluster.whenDone({ action: "start", resource: "web", node: "n3" }) !== undefined);
+  const lostMs = cluster.nowMs;
   cluster.kill(1);
   cluster.run(1000);
   cluster.view([2, 3]);
@@ -212,7 +213,11 @@ test("what has to come after a start that was under way when the coordinator die
   assert.deepEqual(cluster.where("after"), []);
   cluster.run(5000);
   assert.equal(cluster.where("after").length, 1);
-  assert.equal(cluster.whenSaid(/n2: web starts/), undefined, "the start is not asked for a second time");
+  assert.equal(
+    cluster.whenEvent({ code: "start", resource: "web" }, lostMs),
+    undefined,
+    "the start is not asked for a second time",
+  );
   assert.deepEqual(cluster.where("web"), ["n3"]);
   assertIdle(cluster, 2);
   assertNothingToDo(cluster, 2);
@@ -234,11 +239,11 @@ test("a start that is under way when a plan is made anew holds up what is relate
   cluster.input(2, { type: "change", request: { id: "c1", who: "test", why: "a name", edits } });
   cluster.input(2, { type: "request", request: { id: "c2", request: "cleanup", resource: "other", who: "test" } });
   cluster.run(500);
-  assert.notEqual(cluster.whenSaid(/other runs on/), undefined);
-  assert.equal(cluster.whenSaid(/after starts/), undefined);
+  assert.notEqual(cluster.whenEvent({ code: "start-done", resource: "other" }), undefined);
+  assert.equal(cluster.whenEvent({ code: "start", resource: "after" }), undefined);
   assertIdleBut(cluster, "start of web on n2");
   cluster.run(SETTLE_MS);
-  assert.notEqual(cluster.whenSaid(/after runs/), undefined);
+  assert.notEqual(cluster.whenEvent({ code: "start-done", resource: "after" }), undefined);
   assert.equal(cluster.lines.filter((line) => line.text === "start web on n2").length, 1);
   assertNothingToDo(cluster, 1);
 });
@@ -248,12 +253,13 @@ test("a graceful shutdown: resources move, the node leaves with status 0, and no
   cluster.input(2, { type: "shutdown" });
   cluster.run(SETTLE_MS);
   assert.equal(cluster.node(2).exit?.code, 0);
-  assert.notEqual(cluster.whenSaid(/n2 leaves/), undefined);
+  assert.notEqual(cluster.whenDone({ action: "leave", node: "n2" }), undefined);
   cluster.view([1, 3], "left");
   cluster.run(SETTLE_MS);
   assert.equal(cluster.where("web").length, 1);
   assert.notDeepEqual(cluster.where("web"), ["n2"]);
-  assert.equal(cluster.whenSaid(/fenced|switches/), undefined);
+  assert.equal(cluster.whenEvent({ kind: "fence" }), undefined);
+  assert.equal(cluster.whenDone({ action: "power-off" }), undefined);
   assertNothingToDo(cluster, 1);
   cluster.start(2);
   cluster.view([1, 2, 3]);
@@ -278,7 +284,7 @@ test("the coordinator shuts down, and the last node too", () => {
   cluster.run(SETTLE_MS);
   assert.equal(cluster.node(2).exit?.code, 0);
   assert.deepEqual(cluster.where("web"), []);
-  assert.equal(cluster.whenSaid(/switches/), undefined);
+  assert.equal(cluster.whenDone({ action: "power-off" }), undefined);
 });
 
 test("a failed monitor restarts the resource; at migration-threshold it goes elsewhere", () => {
@@ -314,12 +320,16 @@ test("a stop that fails has the node fenced, though it is a member", () => {
       : undefined;
   cluster.node(2).services.set("web", "failed");
   cluster.run(11_000);
-  assert.notEqual(cluster.whenSaid(/n1 switches n2 off/), undefined);
+  assert.notEqual(cluster.whenDone({ action: "power-off", node: "n2", by: "n1" }), undefined);
   assert.equal(cluster.where("web").length, 1, "the start elsewhere does not wait until the silence is noticed");
   assert.notDeepEqual(cluster.where("web"), ["n2"]);
   cluster.view([1, 3]);
   cluster.run(SETTLE_MS);
-  assert.equal(cluster.lines.filter((line) => /switches n2/.test(line.text)).length, 1, "once is enough");
+  assert.equal(
+    cluster.actions.filter(({ action, node }) => action === "power-off" && node === "n2").length,
+    1,
+    "once is enough",
+  );
   assertIdle(cluster, 1);
 });
 
@@ -328,7 +338,7 @@ test("a node without quorum stops what it runs, and fences nobody", () => {
   cluster.view([2], "unreachable");
   cluster.run(SETTLE_MS);
   assert.deepEqual(cluster.where("web"), []);
-  assert.equal(cluster.whenSaid(/switches/), undefined);
+  assert.equal(cluster.whenDone({ action: "power-off" }), undefined);
 });
 
 test("a node that comes back before its earlier life was accounted for is fenced all the same", () => {
@@ -337,7 +347,7 @@ test("a node that comes back before its earlier life was accounted for is fenced
   cluster.start(2);
   cluster.view([1, 2, 3], "restarted");
   cluster.run(SETTLE_MS);
-  assert.notEqual(cluster.whenSaid(/n1 switches n2 off/), undefined);
+  assert.notEqual(cluster.whenDone({ action: "power-off", node: "n2", by: "n1" }), undefined);
   assert.equal(cluster.where("web").length, 1);
   assert.deepEqual(cluster.doubles, []);
   cluster.view([1, 3]);
@@ -345,7 +355,7 @@ test("a node that comes back before its earlier life was accounted for is fenced
   cluster.start(2);
   cluster.view([1, 2, 3]);
   cluster.run(SETTLE_MS);
-  assert.equal(cluster.lines.filter((line) => /switches n2/.test(line.text)).length, 1);
+  assert.equal(cluster.actions.filter(({ action, node }) => action === "power-off" && node === "n2").length, 1);
   assert.match(cluster.xml(1), /uname="n2"[^>]*crmd="online"|crmd="online"[^>]*uname="n2"/);
   assertIdle(cluster, 1);
   assertNothingToDo(cluster, 1);
@@ -370,7 +380,7 @@ test("two of three start: the third gets its time to appear, then is fenced befo
   cluster.run(10_000);
   assert.deepEqual(cluster.where("web"), []);
   cluster.run(20_000);
-  assert.notEqual(cluster.whenSaid(/switches n3 off/), undefined);
+  assert.notEqual(cluster.whenDone({ action: "power-off", node: "n3" }), undefined);
   assert.deepEqual(cluster.where("web"), ["n2"]);
 });
 
@@ -439,7 +449,7 @@ test("a node whose life has looked at nothing yet does not leave as if nothing r
   cluster.view([1, 3], "left");
   cluster.run(SETTLE_MS);
   assert.deepEqual(cluster.doubles, []);
-  assert.equal(cluster.whenSaid(/switches/), undefined);
+  assert.equal(cluster.whenDone({ action: "power-off" }), undefined);
   assert.equal(cluster.where("web").length, 1);
 });
 
@@ -457,12 +467,12 @@ test("without quorum too, who shares a view is looked at before it leaves; who i
   cluster.run(60_000, () => cluster.node(2).exit !== undefined);
   assert.equal(cluster.node(2).exit?.code, 0);
   assert.deepEqual(cluster.where("web"), [], "it was found and stopped");
-  assert.notEqual(cluster.whenSaid(/n2 leaves/), undefined);
+  assert.notEqual(cluster.whenDone({ action: "leave", node: "n2" }), undefined);
   cluster.start(3);
   cluster.view([3]);
   cluster.input(3, { type: "shutdown" });
   assert.equal(cluster.node(3).exit?.code, 0);
-  assert.equal(cluster.whenSaid(/n3 leaves/), undefined);
+  assert.equal(cluster.whenDone({ action: "leave", node: "n3" }), undefined);
 });
 
 test("what was forgotten on the nodes, and not yet in the status, is looked at again by the next coordinator", () => {
@@ -483,7 +493,7 @@ test("what was forgotten on the nodes, and not yet in the status, is looked at a
   cluster.silence(5);
   score("c1", "n4", "1");
   cluster.node(2).services.set("web", "failed");
-  cluster.run(1500, () => cluster.whenSaid(/web runs on n3/) !== undefined);
+  cluster.run(1500, () => cluster.whenEvent({ code: "start-done", resource: "web", node: "n3" }) !== undefined);
   assert.deepEqual(cluster.where("web"), ["n3"]);
   cluster.input(1, { type: "request", request: { id: "r1", request: "cleanup", who: "test" } });
   cluster.run(2);

@@ -44,9 +44,7 @@ function assertSettled(cluster: Cluster, ids: readonly NodeId[], when: string): 
     assert.doesNotMatch(cluster.xml(id), /op-status="-1"/, `${when}: pending in the status of n${id}`);
     assert.equal(cluster.xml(id), cluster.xml(ids[0] ?? id), `${when}: n${id} has another status`);
   }
-  const failures = cluster.lines.filter((line) =>
-    /not reported a result in time|failed:|not done in time/.test(line.text),
-  );
+  const failures = cluster.events.filter(({ kind, code }) => kind === "operation" && code.endsWith("-failed"));
   assert.deepEqual(failures, [], `${when}: nothing has failed`);
   for (const resource of ["web", "basket"]) {
     const [home = "nowhere", ...more] = cluster.where(resource);

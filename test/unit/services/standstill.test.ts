@@ -93,12 +93,13 @@ test("everything goes down in order without a move, and days later is back where
     for (const id of first) cluster.boot(id);
     cluster.view(first);
     cluster.run(60_000);
-    assert.deepEqual(cluster.whenSaid(/^start |switches/, onMs), undefined, "nothing starts, and nobody is fenced");
+    assert.equal(cluster.whenDone({ action: "start" }, onMs), undefined, "nothing starts");
+    assert.equal(cluster.whenDone({ action: "power-off" }, onMs), undefined, "nobody is fenced");
     const rest = cluster.nodes.map(({ id }) => id).filter((id) => !first.includes(id));
     for (const id of rest) cluster.boot(id);
     if (rest.length > 0) cluster.view(cluster.nodes.map(({ id }) => id));
     cluster.run(60_000);
-    assert.deepEqual(cluster.whenSaid(/^start /, onMs), undefined);
+    assert.deepEqual(cluster.whenDone({ action: "start" }, onMs), undefined);
 
     change(cluster, 2, editsOf(releaseEdits(cluster.node(2).machine.cib)));
     cluster.run(60_000);
@@ -118,7 +119,7 @@ test("the services start by themselves when the last node is back, if that was a
   cluster.boot(1);
   cluster.view([1, 3]);
   cluster.run(60_000);
-  assert.equal(cluster.whenSaid(/^start /, onMs), undefined);
+  assert.equal(cluster.whenDone({ action: "start" }, onMs), undefined);
   cluster.boot(2);
   cluster.view([1, 2, 3]);
   cluster.run(60_000);
@@ -141,7 +142,7 @@ test("a node that never comes back is not fenced: it stopped with all others, an
     SERVICES.filter((id) => cluster.where(id).length !== 1),
     [],
   );
-  assert.equal(cluster.whenSaid(/fenc/, sinceMs), undefined);
+  assert.equal(cluster.whenEvent({ kind: "fence" }, sinceMs), undefined);
   cluster.boot(3);
   cluster.view([1, 2, 3]);
   cluster.run(SETTLE_MS);

@@ -54,8 +54,8 @@ test("who takes over right after its own start gives the others their time", () 
   cluster.run(1000);
   cluster.view([2, 3, 4]);
   cluster.run(DEADTIME_MS / 2);
-  assert.equal(cluster.whenSaid(/switches n5/), undefined);
+  assert.equal(cluster.whenDone({ action: "power-off", node: "n5" }), undefined);
   cluster.run(DEADTIME_MS);
-  assert.notEqual(cluster.whenSaid(/switches n5 off/), undefined);
+  assert.notEqual(cluster.whenDone({ action: "power-off", node: "n5" }), undefined);
   assert.equal(cluster.where("web").length, 1);
 });

@@ -187,7 +187,11 @@ test("a result is told by its node, once, also when it is reported again to a ne
   bench.cluster.beforeEffect = undefined;
   bench.cluster.view([2, 3]);
   bench.cluster.run(5_000);
-  assert.notEqual(bench.cluster.whenSaid(/^stop web on n2/), undefined, "its successor has heard of it");
+  assert.notEqual(
+    bench.cluster.whenDone({ action: "stop", resource: "web", node: "n2" }),
+    undefined,
+    "its successor has heard of it",
+  );
   assert.deepEqual(
     bench.words("resource").filter((line) => line.includes("monitor web on n2 7/0")),
     ["n2: monitor web on n2 7/0 done"],
@@ -299,7 +303,8 @@ test("a node that leaves tells first of what it has stopped, but does not wait f
     const sinceMs = bench.cluster.nowMs;
     bench.cluster.input(2, { type: "shutdown" });
     bench.cluster.run(10_000);
-    const leftMs = (bench.cluster.whenSaid(/^n2 leaves/, sinceMs) ?? Number.NaN) - sinceMs - STOPPED_TOGETHER_MS;
+    const leftMs =
+      (bench.cluster.whenDone({ action: "leave", node: "n2" }, sinceMs) ?? Number.NaN) - sinceMs - STOPPED_TOGETHER_MS;
     assert.equal(bench.cluster.node(2).exit?.code, 0);
     const stopped = bench.words().filter((line) => line === "n2: stop web on n2 0/0 done");
     assert.equal(stopped.length, hangs ? 0 : 1);
