@@ -1,6 +1,6 @@
-// What an OCF agent says of itself (its `meta-data`), read as leniently as agents are written: unknown elements and attributes are skipped, no
+// The metadata of an OCF agent or fence agent, read as leniently as agents are written: unknown elements and attributes are skipped, no
 // document type is fetched, and what is not well-formed ends nothing that was readable before it.
-// Source of the form: OCF Resource Agent API 1.0 and 1.1, and what installed agents print.
+// Source of the form: OCF Resource Agent API 1.0 and 1.1; fence-agents, FenceAgentAPI.md; and what installed agents print.
 
 import { SaxesParser } from "saxes";
 import { given } from "../kernel/members.ts";
@@ -19,6 +19,8 @@ export interface AgentParameter {
   readonly reloadable: boolean;
   /** Not to be shown. */
   readonly secret: boolean;
+  /** Fence agents: the earlier name of this parameter, which still works. */
+  readonly obsoletes?: string;
 }
 
 /** One action, with the time that its author suggests. */
@@ -61,6 +63,7 @@ class Reader {
     this.#path.push(name);
     this.#text = "";
     const value = attributes["name"] ?? "";
+    if (name === "resource-agent") this.summary = attributes["shortdesc"] ?? "";
     if (name === "parameter" && value !== "") this.#parameter = newParameter(value, attributes);
     if (name === "action" && value !== "")
       this.actions.push({ name: value, ...given({ timeout: attributes["timeout"] }) });
@@ -101,6 +104,7 @@ function newParameter(name: string, attributes: Readonly<Record<string, string>>
     unique: isTrue(attributes["unique"]) || (attributes["unique-group"] ?? "") !== "",
     reloadable: isTrue(attributes["reloadable"]),
     secret: isTrue(attributes["private"]) || SECRETS.has(name),
+    ...given({ obsoletes: attributes["obsoletes"] }),
   };
 }
 

@@ -8,3 +8,6 @@ export const DEFAULT_FOLDER = "/etc/systole";
 
 /** Where packages put OCF agents, in a folder for each provider. */
 export const AGENT_FOLDERS: readonly string[] = ["/usr/lib/ocf/resource.d"];
+
+/** Where packages put fence agents. */
+export const FENCE_FOLDERS: readonly string[] = ["/usr/sbin"];

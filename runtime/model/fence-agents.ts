@@ -4,7 +4,7 @@
 type Settings = Readonly<Record<string, string>>;
 
 /** Two names of one option; `plug` is the current one. Of two lines on stdin, the later one wins. */
-export const PLUG_PARAMETERS = ["plug", "port"] as const;
+export const PLUG_PARAMETERS: readonly string[] = ["plug", "port"];
 
 /** Agents that switch outlets: a power supply bridges a short gap. */
 const OUTLET_AGENTS: ReadonlySet<string> = new Set(
@@ -31,15 +31,29 @@ export function switchesOutlets(type: string): boolean {
 /** Whether a reboot must be "off" alone: the agent isolates a running machine from the network, and its "on" lifts the fence. */
 export function staysOff(type: string, settings: Settings): boolean {
   if (type === "fence_aws_vpc_net") return true;
-  if (type !== "fence_azure_arm") return false;
-  // What is not clearly false counts, such as a reference to a secret: a node that stays off is the smaller harm.
-  const values = [settings["network_fencing"], settings["network-fencing"]];
-  return values.some((value) => value !== undefined && !/^(0|no|off|false|)$/i.test(value));
+  // The agent takes even network_fencing=false for "enabled".
+  return type === "fence_azure_arm" && (settings["network_fencing"] ?? settings["network-fencing"]) !== undefined;
 }
 
-/** The parameter that gives an agent the same plug for every node; undefined if the plug follows the node. */
-export function fixedPlugParameter(settings: Settings): string | undefined {
-  const argument = settings["pcmk_host_argument"] ?? PLUG_PARAMETERS[0];
-  const names = PLUG_PARAMETERS.some((name) => name === argument) ? PLUG_PARAMETERS : [argument];
-  return names.find((name) => ![undefined, "", "dynamic"].includes(settings[name]));
+/** The value of a plug parameter that stands for the plug of the victim. */
+const DYNAMIC_PLUG = "dynamic";
+
+/** The parameter through which an agent learns the plug. */
+export interface PlugArgument {
+  readonly name: string;
+  /** All names of this option. */
+  readonly aliases: readonly string[];
+  /** The device has a plug of its own there, which wins: it is the same for every node. */
+  readonly isFixed: boolean;
+}
+
+/** Where the plug goes; undefined: nowhere. `declared`: the parameters in the agent's metadata. */
+export function plugArgument(settings: Settings, declared: readonly string[]): PlugArgument | undefined {
+  // An undeclared `port` may be a TCP port; `plug` is understood even by agents that declare only `port`.
+  const plugs = PLUG_PARAMETERS.filter((name) => name === "plug" || declared.includes(name));
+  const wanted = settings["pcmk_host_argument"] ?? plugs.find((name) => declared.includes(name)) ?? "none";
+  if (wanted === "none") return undefined;
+  const aliases = plugs.includes(wanted) ? plugs : [wanted];
+  const fixed = aliases.find((name) => ![undefined, "", DYNAMIC_PLUG].includes(settings[name]));
+  return { name: fixed ?? wanted, aliases, isFixed: fixed !== undefined };
 }

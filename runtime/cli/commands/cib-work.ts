@@ -5,9 +5,10 @@ import type { StatusReport } from "../../api/schema.ts";
 import { patchsetToXml } from "../../compat/diff.ts";
 import { formatXml } from "../../compat/xml.ts";
 import { EXIT } from "../../host/errors.ts";
-import { AGENT_FOLDERS } from "../../host/paths.ts";
+import { AGENT_FOLDERS, FENCE_FOLDERS } from "../../host/paths.ts";
 import { bundledManifest } from "../../host/plugins/catalogue/bundled.ts";
 import { checkUse } from "../../host/plugins/catalogue/use-check.ts";
+import { InstalledFenceAgents } from "../../host/programs/fence-agents.ts";
 import { OcfAgents } from "../../host/programs/ocf-agents.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
@@ -241,7 +242,13 @@ export async function verifyFile(io: CliIo, options: { readonly json?: true }, f
 async function unusable(cib: Element): Promise<readonly Problem[]> {
   const configuration = childNamed(cib, "configuration");
   const installed = new OcfAgents(AGENT_FOLDERS, {});
+  const fenceAgents = new InstalledFenceAgents(FENCE_FOLDERS);
   return configuration === undefined
     ? []
-    : await checkUse(configuration, bundledManifest, (agent) => installed.look(agent));
+    : await checkUse(
+        configuration,
+        bundledManifest,
+        (agent) => installed.look(agent),
+        (type) => fenceAgents.look(type),
+      );
 }

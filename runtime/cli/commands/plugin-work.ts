@@ -8,8 +8,8 @@ import { columns, line, type RenderOptions, span, wrap } from "../render/text.ts
 
 const TIMEOUT_MS = 30_000;
 
-/** An OCF agent that others have installed. */
-const INSTALLED = /^ocf:(?!systole:)[^:]+:[^:]+$/;
+/** An OCF agent or fence agent that others have installed. */
+const INSTALLED = /^(ocf:(?!systole:)[^:]+:[^:]+|(stonith:)?fence_[\w-]+)$/;
 
 /** A plugin as the node describes it. */
 export type Plugin = ApiResult<"plugin-list">["plugins"][number];
@@ -18,7 +18,8 @@ export type Plugin = ApiResult<"plugin-list">["plugins"][number];
 export async function findPlugin(client: ApiClient, name: string, kind: string | undefined): Promise<Plugin> {
   if (INSTALLED.test(name)) {
     const [agent] = (await client.call("plugin-describe", { name }, { timeoutMs: TIMEOUT_MS })).plugins;
-    if (agent?.problem === undefined && agent !== undefined) return agent;
+    // A fence agent that is refused is there, and its description says why.
+    if (agent !== undefined && agent.problem?.code !== "not-installed") return agent;
     throw refused("not-found", agent?.problem?.text ?? `There is no agent "${name}".`);
   }
   const { plugins } = await client.call("plugin-list", {}, { timeoutMs: TIMEOUT_MS });

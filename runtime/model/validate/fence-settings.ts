@@ -1,11 +1,14 @@
 // Settings of fence devices that say something else than they seem to: a node that nobody knows, an outlet of two nodes, a name with a slip in it.
 
+import { parseIsoDuration, parseMilliseconds } from "../duration.ts";
 import { readHostMap } from "../host-map.ts";
 import { didYouMean } from "../nearest.ts";
 import { type Problems, shownValue } from "./problem.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 
+const DURATIONS = ["pcmk_settle_time", "pcmk_min_off_time"];
 const SETTINGS = [
+  ...DURATIONS,
   ...["pcmk_host_map", "pcmk_host_list", "pcmk_host_check", "pcmk_host_argument"],
   ...["pcmk_delay_base", "pcmk_delay_max", "pcmk_action_limit"],
   ...["off", "on", "reboot", "status", "monitor", "list", "metadata", "validate"].flatMap((action) =>
@@ -19,11 +22,23 @@ export function checkFenceSettings(survey: Survey, problems: Problems): void {
   for (const found of foundNamed(survey, "nvpair")) {
     const { name = "" } = found.element.attributes;
     if (name === "pcmk_host_map") checkHostMap(found, nodes, problems);
+    else if (DURATIONS.includes(name)) checkDuration(found, name, problems);
     else if (problems.wantsWarnings && name.startsWith("pcmk_") && !SETTINGS.includes(name)) {
       const text = `Fence devices have no setting ${name}, so nobody looks at it.${didYouMean(name, SETTINGS)}`;
       problems.add("warning", "unknown-setting", found.place, text);
     }
   }
+}
+
+function checkDuration({ element, place }: Found, name: string, problems: Problems): void {
+  const value = element.attributes["value"] ?? "";
+  if (value.startsWith("P") ? parseIsoDuration(value) !== undefined : (parseMilliseconds(value) ?? -1) >= 0) return;
+  problems.add(
+    "error",
+    "invalid-value",
+    place,
+    `${shownValue(name, value)} is not a duration. Write for example 5s, or 0.`,
+  );
 }
 
 function checkNode(name: string, nodes: readonly string[], tell: (text: string) => void): void {

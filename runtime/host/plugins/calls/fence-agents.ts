@@ -5,14 +5,13 @@
 // who may use it, so everybody reads as cut off, and everybody may write. So their word counts only if this node, which asks, reads itself as let in.
 // Source: fence-agents, FenceAgentAPI.md; Pacemaker Explained, "Fencing".
 
-import { existsSync, statSync } from "node:fs";
-import { join } from "node:path";
 import { AgentError, type RunResult } from "../../../../sdk/mod.ts";
+import { agentRefusal, plugArgument, switchesOutlets } from "../../../model/fence-agents.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { soundsSecret } from "../../../model/secrets.ts";
-import type { DeviceCall, DeviceOutcome } from "../../../services/calls.ts";
+import type { DeviceCall, DeviceOutcome, OffTiming } from "../../../services/calls.ts";
 import { canFence, PROVIDES, targetName, UNFENCING } from "../../../services/fencer/devices.ts";
-import { allowedProgram } from "../../programs/allowed.ts";
+import { cutsOff, type FenceAgent, InstalledFenceAgents, objectionTo } from "../../programs/fence-agents.ts";
 import { type RunSurroundings, runCommand } from "../../programs/run.ts";
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
@@ -23,36 +22,25 @@ import { devicePlan } from "./devices.ts";
 const NOT_TOLD = /^(pcmk_.*|priority|provides|stonith-timeout|action)$/;
 const IS_OFF = 2;
 
-/** What an agent says of itself, as far as it matters here. */
-interface About {
-  /** Which parameter takes the plug. */
-  readonly argument: "port" | "plug" | undefined;
-  /** It switches no power, and cuts nodes off from their storage instead. */
-  readonly cutsOff: boolean;
-}
-
-/** What an agent must be able to do that cuts nodes off: without "status" nobody could read that it has, without "on" no node would come back. */
-const CUTTING_ACTIONS = ["off", "on", "status"];
+/** The same as the bundled devices for outlets declare. */
+const OUTLET_TIMING: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
 
 /** Runs the fence agents in these folders. */
 export class FenceAgents {
-  readonly #folders: readonly string[];
+  readonly installed: InstalledFenceAgents;
   readonly #nodeName: string;
   /** Devices, by id, that have let this node in to its storage. */
   readonly #letIn = new Set<string>();
-  /** By path and time of the last change. */
-  readonly #about = new Map<string, About>();
 
   /** `nodeName`: of this node. */
   constructor(folders: readonly string[], nodeName: string) {
-    this.#folders = folders;
+    this.installed = new InstalledFenceAgents(folders);
     this.#nodeName = nodeName;
   }
 
   /** Whether the agent switches no power and cuts nodes off from their storage. Rejects if it cannot be asked. */
   async cutsOff(type: string, around: RunSurroundings): Promise<boolean> {
-    const path = await this.#find({ id: type, type });
-    return (await this.#learn(type, path, around)).cutsOff;
+    return cutsOff(await this.#usable({ id: type, type, parameters: {} }, around));
   }
 
   plan(call: DeviceCall, childEnvironment: RunSurroundings["childEnvironment"]): CallPlan<DeviceOutcome> {
@@ -65,15 +53,15 @@ export class FenceAgents {
     if (verb === "identity") return { outcome: "identity" };
     const { given, secrets } = resolveSecrets(configured.parameters, configured.id);
     const device = { ...configured, parameters: given };
-    const path = await this.#find(device);
-    const about = await this.#learn(device.type, path, around);
-    if (about.cutsOff && verb !== "check") mustBeKnownToCut(device);
+    const agent = await this.#usable(device, around);
+    const isCutting = cutsOff(agent);
+    if (isCutting && verb !== "check") mustBeKnownToCut(device);
     // Such an agent has nothing to check before. The device is started anew when it has let this node in.
-    if (about.cutsOff && verb === "check" && !this.#letIn.has(device.id)) return { outcome: "done" };
+    if (isCutting && verb === "check" && !this.#letIn.has(device.id)) return { outcome: "done" };
     const action = actionOf(call);
     const ask = (plug: string | undefined): Promise<RunResult> => {
-      const options = { ...optionsOf(device.parameters, plug, about), action };
-      return runCommand(path, [], { input: linesOf(device.id, options), allowFailure: true }, around);
+      const options = { ...optionsOf(device.parameters, plug, agent), action };
+      return runCommand(agent.path, [], { input: linesOf(device.id, options), allowFailure: true }, around);
     };
     const result = await ask(target);
     const failed = (): DeviceOutcome => ({ outcome: "error", reason: complaint(device, action, result, secrets) });
@@ -82,7 +70,8 @@ export class FenceAgents {
       return result.code === 0 || (verb === "check" && isOff(result)) ? { outcome: "done" } : failed();
     if (result.code === 0) return { outcome: "power", power: "on" };
     if (!isOff(result)) return failed();
-    if (!about.cutsOff) return { outcome: "power", power: "off" };
+    if (switchesOutlets(device.type)) return { outcome: "power", power: "off", timing: OUTLET_TIMING };
+    if (!isCutting) return { outcome: "power", power: "off" };
     const own = this.#ownPlug(device);
     if (own === target || (own !== undefined && (await ask(own)).code === 0)) return { outcome: "power", power: "off" };
     const reason = `${device.id} says that ${target} is cut off from its storage, but not that ${this.#nodeName}, which asks, is let in. So this proves nothing: perhaps the storage has forgotten who may use it.`;
@@ -94,34 +83,14 @@ export class FenceAgents {
     return canFence({ settings }, this.#nodeName) ? targetName({ settings }, this.#nodeName) : undefined;
   }
 
-  async #find({ id, type }: Pick<DeviceCall["device"], "id" | "type">): Promise<string> {
-    const path = this.#folders.map((folder) => join(folder, type)).find((one) => existsSync(one));
-    const text = `Fence agents come from ${this.#folders.join(", ") || "nowhere"} ("fenceFolders" in this node's configuration).`;
-    if (path === undefined) {
-      const reason = `${id}: the fence agent ${type} is not installed on this node. Install the package that has it. ${text}`;
-      throw new AgentError("not-installed", reason);
-    }
-    await allowedProgram({ subject: id, path, settings: {} }, { folders: this.#folders, text });
-    // Not the path behind a link: an agent can have several names, and each of them its own defaults.
-    return path;
-  }
-
-  async #learn(type: string, path: string, around: RunSurroundings): Promise<About> {
-    const key = `${path} ${statSync(path).mtimeMs}`;
-    let about = this.#about.get(key);
-    if (about === undefined) {
-      const { stdout } = await runCommand(path, [], { input: "action=metadata\n" }, around);
-      const has = (element: string, name: string) => new RegExp(`<${element}\\s[^>]*\\bname="${name}"`).test(stdout);
-      const cutsOff = !has("action", "reboot");
-      const missing = cutsOff ? CUTTING_ACTIONS.filter((name) => !has("action", name)) : [];
-      if (missing.length > 0) {
-        const reason = `The fence agent ${type} does not switch power, and has no action ${missing.join(" or ")}, so it cannot be used here. Choose another one.`;
-        throw new AgentError("unimplemented", reason);
-      }
-      about = { argument: (["port", "plug"] as const).find((name) => has("parameter", name)), cutsOff };
-      this.#about.set(key, about);
-    }
-    return about;
+  /** Rejects with an AgentError if the agent cannot be used. */
+  async #usable({ id, type, parameters }: DeviceCall["device"], around: RunSurroundings): Promise<FenceAgent> {
+    const refusal = agentRefusal(type);
+    if (refusal !== undefined) throw new AgentError("unimplemented", refusal);
+    const agent = await this.installed.load(id, type, around.childEnvironment);
+    const objection = objectionTo(agent, parameters["pcmk_status_action"]);
+    if (objection !== undefined) throw new AgentError("unimplemented", objection);
+    return agent;
   }
 }
 
@@ -151,13 +120,17 @@ function isOff({ code, stdout }: RunResult): boolean {
 function optionsOf(
   parameters: Readonly<Record<string, string>>,
   target: string | undefined,
-  { argument }: About,
+  { metadata }: FenceAgent,
 ): Record<string, string> {
   const options = Object.fromEntries(Object.entries(parameters).filter(([name]) => !NOT_TOLD.test(name)));
   if (target === undefined) return options;
-  const wanted = parameters["pcmk_host_argument"] ?? argument ?? "none";
-  const isFixed = ![undefined, "dynamic"].includes(options[wanted]);
-  return { ...options, nodename: target, ...(wanted === "none" || isFixed ? {} : { [wanted]: target }) };
+  const declared = metadata.parameters.map(({ name }) => name);
+  const argument = plugArgument(parameters, declared);
+  if (argument === undefined) return { ...options, nodename: target };
+  // One line only for the plug: of two, the later one would win.
+  const others = Object.entries(options).filter(([name]) => !argument.aliases.includes(name));
+  const plug = (argument.isFixed ? options[argument.name] : undefined) ?? target;
+  return { ...Object.fromEntries(others), nodename: target, [argument.name]: plug };
 }
 
 function linesOf(id: string, options: Readonly<Record<string, string>>): string {

@@ -1,9 +1,13 @@
-// An OCF agent that is installed on this machine, in the words that describe a plugin.
+// An OCF agent or fence agent that is installed on this machine, in the words that describe a plugin.
 
 import type { AgentParameter } from "../../../compat/agent-metadata.ts";
 import { given } from "../../../kernel/members.ts";
+import { PLUG_PARAMETERS } from "../../../model/fence-agents.ts";
+import { isFenceAgent } from "../../../model/plugin-kinds.ts";
+import { objectionTo } from "../../programs/fence-agents.ts";
 import type { OcfAgents } from "../../programs/ocf-agents.ts";
 import type { ParameterDescription, PluginDescription } from "./description.ts";
+import type { FenceAgentLookup } from "./fence-agent-check.ts";
 
 /** Actions that only tools use. */
 const FOR_TOOLS = new Set(["meta-data", "validate-all", "usage", "help", "methods", "status"]);
@@ -41,9 +45,50 @@ export async function describeInstalled(reference: string, agents: OcfAgents): P
   ];
 }
 
+/** Actions of fence agents that say nothing about the device. */
+const FOR_FENCE_TOOLS = new Set(["metadata", "manpage", "validate-all"]);
+
+/** The agent that is called `fence_NAME` or `stonith:fence_NAME`; empty when the name means none. */
+export async function describeFenceAgent(name: string, lookup: FenceAgentLookup): Promise<PluginDescription[]> {
+  const type = name.replace(/^stonith:/, "");
+  if (!isFenceAgent(type)) return [];
+  const agent = await lookup(type);
+  const common = {
+    kind: "fence-device",
+    name: type,
+    reference: `stonith:${type}`,
+    origin: "installed",
+    trust: "not sandboxed",
+    permissions: {},
+    timeouts: {},
+  } as const;
+  if (typeof agent === "string") {
+    const problem = { code: "not-installed", text: agent };
+    return [{ ...common, file: "", summary: "", verbs: [], parameters: [], problem }];
+  }
+  const { summary, actions, parameters } = agent.metadata;
+  const obsolete = new Set(parameters.map(({ obsoletes }) => obsoletes));
+  const shown = parameters.filter(({ name }) => name !== "action" && !obsolete.has(name));
+  const described = { ...common, file: agent.path, summary, parameters: shown.map(describeFenceParameter) };
+  const objection = objectionTo(agent);
+  if (objection !== undefined)
+    return [{ ...described, verbs: [], problem: { code: "unimplemented", text: objection } }];
+  return [{ ...described, verbs: actions.map(({ name }) => name).filter((name) => !FOR_FENCE_TOOLS.has(name)) }];
+}
+
+function describeFenceParameter(parameter: AgentParameter): ParameterDescription {
+  if (!PLUG_PARAMETERS.includes(parameter.name)) return describeParameter({ ...parameter, unique: false });
+  const summary = `${parameter.summary}. Set by the cluster from pcmk_host_map, unless it is given`;
+  return describeParameter({ ...parameter, summary, required: false, unique: false });
+}
+
 function describeParameter(parameter: AgentParameter): ParameterDescription {
-  const { name, summary, type, required, unique, reloadable, secret } = parameter;
-  const notes = [unique ? "unique" : "", reloadable ? "changes without a restart" : ""].filter((note) => note !== "");
+  const { name, summary, type, required, unique, reloadable, secret, obsoletes } = parameter;
+  const notes = [
+    unique ? "unique" : "",
+    reloadable ? "changes without a restart" : "",
+    obsoletes === undefined ? "" : `also: ${obsoletes}`,
+  ].filter((note) => note !== "");
   return {
     name,
     description: summary + (notes.length === 0 ? "" : ` (${notes.join(", ")})`),

@@ -12,7 +12,9 @@ import { WATCHDOG, watchdogUse } from "../../../model/watchdog.ts";
 import type { OcfName } from "../../programs/ocf-agents.ts";
 import type { PluginReference } from "../types.ts";
 import { agentParameterComplaint } from "./agent-schema.ts";
+import { checkFenceAgents, type FenceAgentLookup } from "./fence-agent-check.ts";
 import type { Manifest } from "./manifest.ts";
+import { checkParameters, ownersOf, type Used } from "./parameter-check.ts";
 import { missingParameters, parameterComplaint } from "./parameters.ts";
 
 /** What a plugin says of itself, or why there is none, in a sentence. */
@@ -57,6 +59,7 @@ export async function checkUse(
   configuration: Element,
   lookup: Lookup,
   installed: AgentLookup = async () => "It is not known which agents are installed here.",
+  fenceAgents: FenceAgentLookup = async () => "It is not known which fence agents are installed here.",
 ): Promise<Problem[]> {
   const problems = new Problems();
   const above = { parent: undefined, name: "cib", id: undefined };
@@ -64,6 +67,7 @@ export async function checkUse(
   const meta = new MetaReader({ name: "cib", attributes: {}, children: [configuration] });
   for (const found of foundNamed(survey, "primitive"))
     await checkPrimitive(found, survey, meta, { lookup, installed }, problems);
+  await checkFenceAgents(survey, meta, fenceAgents, problems);
   for (const [name, [severity, text]] of Object.entries(NOT_DONE)) {
     for (const { element, place } of foundNamed(survey, name)) {
       if (element.children.length > 0) problems.add(severity, "not-done", place, text);
@@ -88,9 +92,7 @@ async function checkPrimitive(
   const template = meta.template(element);
   const whole: Element = { ...element, attributes: { ...template?.attributes, ...element.attributes } };
   const agent = meta.agent(element);
-  const owners = [found, ...(template === undefined ? [] : [survey.byId.get(template.attributes["id"] ?? "")])].flatMap(
-    (owner) => owner ?? [],
-  );
+  const owners = ownersOf(found, template, survey);
   if (agent === REMOTE) {
     problems.add("error", "not-done", found.place, REMOTE_TEXT);
     return;
@@ -116,10 +118,10 @@ async function checkPrimitive(
       }
       return;
     }
-    // Which of these are installed, only each node knows.
+    // See checkFenceAgents.
     if (whole.attributes["class"] === "stonith" && isFenceAgent(whole.attributes["type"] ?? "")) return;
     const { class: agentClass, provider, type = "" } = whole.attributes;
-    // So are the services of its system.
+    // Which services its system has, only each node knows.
     if (["systemd", "lsb", "service"].includes(agentClass ?? "")) return;
     if (agentClass === "ocf" && provider !== undefined) {
       await checkInstalled(found, owners, { agent, metadata: await installed({ provider, type }) }, survey, problems);
@@ -186,18 +188,6 @@ function foreignText(agent: string, hint: string | undefined): string {
   return `The ${kind} ${agent} cannot run here: there is no plugin for it.${hint ?? next} "systole plugin list" shows what there is.`;
 }
 
-/** What is known of the parameters of an agent or device. */
-interface Used {
-  readonly reference: string;
-  /** How bad it is when something is wrong with them. */
-  readonly severity: Problem["severity"];
-  readonly names: readonly string[];
-  /** Not for the agent, or not only. */
-  readonly isOther: (name: string) => boolean;
-  readonly complaint: (name: string, value: string) => string | undefined;
-  readonly missing: (given: ReadonlySet<string>) => readonly string[];
-}
-
 function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): Used {
   return {
     reference: referenceOf(kind, own),
@@ -207,44 +197,6 @@ function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): U
     complaint: (name, value) => parameterComplaint(parameters, name, value),
     missing: (given) => missingParameters(parameters, given),
   };
-}
-
-/** Sets can be shared, and chosen by rules: each value is looked at by itself, and only what no set gives is missing. */
-function checkParameters(
-  { place }: Found,
-  owners: readonly Found[],
-  { reference, severity, names, isOther, complaint: complaintAbout, missing: missingOf }: Used,
-  survey: Survey,
-  problems: Problems,
-): void {
-  const given = new Set<string>();
-  for (const owner of owners) {
-    for (const set of childrenNamed(owner.element, "instance_attributes")) {
-      const shared = survey.byId.get(set.attributes["id-ref"] ?? "");
-      const at = shared?.place ?? { parent: owner.place, name: set.name, id: set.attributes["id"] };
-      for (const pair of childrenNamed(shared?.element ?? set, "nvpair")) {
-        const { name = "", value = "", id } = pair.attributes;
-        const where: Place = { parent: at, name: "nvpair", id };
-        if (name === "" || isOther(name)) continue;
-        given.add(name);
-        if (!names.includes(name)) {
-          const hint = didYouMean(name, names) || knownText(names);
-          problems.add(severity, "unknown-parameter", where, `${reference} has no parameter "${name}".${hint}`);
-          continue;
-        }
-        const complaint = complaintAbout(name, value);
-        if (complaint !== undefined) problems.add(severity, "invalid-parameter", where, `The ${complaint}.`);
-      }
-    }
-  }
-  const missing = missingOf(given);
-  if (missing.length === 0) return;
-  const text = `${reference} needs ${missing.join(" and ")}, and nothing gives ${missing.length === 1 ? "it" : "them"}.`;
-  problems.add(severity, "missing-parameter", place, text);
-}
-
-function knownText(names: readonly string[]): string {
-  return names.length === 0 ? " It has none." : ` It has ${[...names].sort().join(", ")}.`;
 }
 
 /** One that nobody knows fails at its first run, and the resource with it. `own`: what an agent of others has besides. */
