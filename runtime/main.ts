@@ -10,6 +10,7 @@ import { Invitations } from "./api/invitations.ts";
 import { openMetricsServer } from "./api/metrics-server.ts";
 import { type NodeApiParts, nodeApi } from "./api/node-api.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
+import { Placements } from "./api/why.ts";
 import { accountOf } from "./host/account.ts";
 import { STORE_FOLDER } from "./host/backup.ts";
 import { bootOfThisMachine } from "./host/boot.ts";
@@ -19,7 +20,7 @@ import { sha256Hex } from "./host/digests.ts";
 import { Discretion } from "./host/discretion.ts";
 import { EventHistory } from "./host/event-history.ts";
 import { examine } from "./host/examination.ts";
-import { type Log, openLog } from "./host/log.ts";
+import { type Log, logFailedRequest, openLog } from "./host/log.ts";
 import { md5Hex } from "./host/md5.ts";
 import { nativeProblem } from "./host/native.ts";
 import { type NodeEnd, NodeHost } from "./host/node-host.ts";
@@ -196,7 +197,7 @@ function reportToSystemd(config: NodeConfig, host: NodeHost, pulse: PulseLink): 
   );
 }
 
-interface AnswerParts extends Omit<NodeApiParts, "invitations"> {
+interface AnswerParts extends Omit<NodeApiParts, "invitations" | "placements"> {
   readonly log: Log;
   readonly audit: Audit | undefined;
 }
@@ -205,10 +206,11 @@ interface AnswerParts extends Omit<NodeApiParts, "invitations"> {
 async function answerOthers(parts: AnswerParts, hello: ApiServerOptions["hello"]): Promise<() => Promise<void>> {
   const { host, config, discretion, log, audit } = parts;
   const invitations = new Invitations(parts);
-  const handlers = nodeApi({ ...parts, invitations });
+  const placements = new Placements((text) => log.write("warn", text, { code: "planner" }));
+  const handlers = nodeApi({ ...parts, placements, invitations });
   const api = await openApiServer({
     ...{ path: config.socket, hello, handlers, events: host.events },
-    onBug: (error) => host.bug(error),
+    onError: (error, method) => logFailedRequest(log, method, error),
     shownEvent: async (event) => ({ ...event, text: (await discretion.cleaner(host.cib))(event.text) }),
     access: await openAccess(config, log),
     onCall: ({ role: _, ...call }) => audit?.write({ time: new Date().toISOString(), node: config.self.name, ...call }),
@@ -218,6 +220,7 @@ async function answerOthers(parts: AnswerParts, hello: ApiServerOptions["hello"]
   const metrics = at && openMetricsServer({ at, report: () => handlers.status({}, OWNER), log });
   return async () => {
     invitations.close();
+    placements.close();
     metrics?.close();
     await api.close();
   };

@@ -23,6 +23,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   "plugin-list": "look",
   "plugin-describe": "look",
   "plugin-verify": "look",
+  why: "look",
   events: "look",
   fencing: "look",
   checkup: "look",
@@ -77,7 +78,8 @@ export function callerOf(socket: Socket, access: Access): Promise<Caller> | Call
   return role && nameOf(peer.uid).then((name) => ({ role, uid: peer.uid, user: `${name}@${hostname()}` }));
 }
 
-function peerOn(socket: Socket): Peer | undefined {
+/** The process at the other end, where the system can tell. */
+export function peerOn(socket: Socket): Peer | undefined {
   const handle: unknown = Reflect.get(socket, "_handle");
   const descriptor: unknown = typeof handle === "object" && handle !== null ? Reflect.get(handle, "fd") : undefined;
   return typeof descriptor === "number" && descriptor >= 0 ? peerOf(descriptor) : undefined;

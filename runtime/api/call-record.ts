@@ -42,7 +42,7 @@ function changedIds(edits: unknown): string[] {
     const last: unknown = Array.isArray(path) ? path.at(-1) : element;
     if (!isRecord(last)) return [];
     const id = isRecord(last["attributes"]) ? last["attributes"]["id"] : last["id"];
-    return [`${typeof id === "string" ? id : last["name"]}`];
+    return [id, last["name"]].find((name) => typeof name === "string") ?? [];
   });
 }
 

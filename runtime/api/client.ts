@@ -5,7 +5,10 @@ import { connect, type Socket } from "node:net";
 import { Compile } from "typebox/schema";
 import { type ErrorCode, errorText, isErrorCode, SystoleError, systemCode } from "../host/errors.ts";
 import { groupName } from "../host/system-names.ts";
+import { isRecord } from "../kernel/members.ts";
+import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { LineReader, writeLine } from "./lines.ts";
+import { isParams } from "./request-line.ts";
 import {
   API,
   API_LIMITS,
@@ -20,6 +23,7 @@ import {
   REFUSAL_ID,
   replyLineSchema,
 } from "./schema.ts";
+import { narrow, shapeOf } from "./shape.ts";
 import { thisUser } from "./who.ts";
 
 /** A node that hangs says nothing; a node that is merely busy answers within this. */
@@ -133,6 +137,7 @@ interface Waiting {
 
 const checkHello = lazy(() => Compile(helloSchema));
 const checkReply = lazy(() => Compile(replyLineSchema));
+const pushShape = lazy(() => shapeOf(pushSchema));
 const checkPush = lazy(() => Compile(pushSchema));
 
 function lazy<T>(make: () => T): () => T {
@@ -229,10 +234,13 @@ class Connection implements ApiClient {
       const validator = resultValidator(method);
       this.#waiting.set(id, {
         method,
-        reject: give,
+        reject: (error) => give(this.#explained(error, method, params)),
         resolve: (result) => {
           done();
-          if (isResult(validator, result)) resolve(result);
+          if (isResult(validator, result)) return resolve(result);
+          // A newer node says more than this release knows.
+          const known = narrow(shapeOf(API[method].result), result);
+          if (isResult(validator, known)) resolve(known);
           else {
             const text = `The node's answer to "${method}" is not what this release of Systole understands. Use the "systole" of the node's release (${this.hello.version}).`;
             reject(new SystoleError("reply-invalid", text));
@@ -241,12 +249,24 @@ class Connection implements ApiClient {
       });
       if (options.signal?.aborted) return onAbort();
       options.signal?.addEventListener("abort", onAbort);
-      writeLine(this.#socket, { id, method, params }, this.#waiting.size > 1);
+      const level = this.hello.featureLevel === undefined ? {} : { featureLevel: FEATURE_LEVEL };
+      writeLine(this.#socket, { id, method, params, ...level }, this.#waiting.size > 1);
     });
 
     function isResult(validator: { Check(value: unknown): boolean }, value: unknown): value is ApiResult<Method> {
       return validator.Check(value);
     }
+  }
+
+  /** When a node rejects a request that is valid in this release, the node is older, and the user has made no mistake. */
+  #explained(error: SystoleError, method: ApiMethod, params: unknown): SystoleError {
+    const { node, featureLevel = 0 } = this.hello;
+    const isRejected =
+      error.code === "request-unknown" ||
+      (error.code === "request-invalid" && error.message.startsWith(`The request "${method}" is not valid`));
+    if (!isRejected || featureLevel >= FEATURE_LEVEL || !isParams(method, params)) return error;
+    const text = `Node ${node} runs an older release of Systole, which cannot do this (request "${method}"). Upgrade and restart the node first.`;
+    return new SystoleError("node-too-old", text);
   }
 
   async subscribe(recent: number, onPush: (push: Push) => void): Promise<ApiResult<"subscribe">["events"]> {
@@ -286,10 +306,12 @@ class Connection implements ApiClient {
         const code = isErrorCode(said.error.code) ? said.error.code : "reply-invalid";
         waiting.reject(new SystoleError(code, said.error.message));
       }
-    } else if (checkPush().Check(said)) this.#onPush?.(said);
-    else if (checkHello().Check(said)) {
+    } else if (checkHello().Check(said)) {
       this.hello = said;
       this.#onHello?.(said);
+    } else if (this.hello.api === API_VERSION && isRecord(said) && "push" in said) {
+      const known = narrow(pushShape(), said);
+      if (checkPush().Check(known)) this.#onPush?.(known);
     } else this.#nonsense();
   }
 

@@ -1,6 +1,7 @@
 // Gives the metrics to whoever asks by HTTP: one path, nothing to write, few clients at a time. A node runs on without it.
 
 import { createServer, type ServerResponse } from "node:http";
+import type { Socket } from "node:net";
 import { nowMs } from "../host/clock.ts";
 import type { NodeConfig } from "../host/config.ts";
 import { errorText } from "../host/errors.ts";
@@ -9,7 +10,9 @@ import { metricsText } from "./metrics.ts";
 import type { StatusReport } from "./schema.ts";
 
 const PATH = "/metrics";
-const MAX_CLIENTS = 16;
+const MAX_CLIENTS = 64;
+/** A connection without traffic is closed after this time. */
+const IDLE_MS = 30_000;
 const TIMEOUT_MS = 5_000;
 /** However many ask, the node makes them no more often than this. */
 const FRESH_MS = 1_000;
@@ -29,12 +32,14 @@ export function openMetricsServer({ at, report, log }: MetricsServerOptions): { 
       last = { madeMs: nowMs(), text: Promise.resolve(report()).then(metricsText) };
     return last.text;
   };
+  const asking = new WeakSet<Socket>();
   const server = createServer({ requestTimeout: TIMEOUT_MS, headersTimeout: TIMEOUT_MS }, (request, response) => {
     const [path] = (request.url ?? "").split("?");
     if (request.method !== "GET" || path !== PATH) {
       answer(response, 404, `The metrics are at ${PATH}.\n`);
       return;
     }
+    asking.add(request.socket);
     read().then(
       (text) => answer(response, 200, text),
       (error: unknown) => {
@@ -45,7 +50,19 @@ export function openMetricsServer({ at, report, log }: MetricsServerOptions): { 
       },
     );
   });
-  server.maxConnections = MAX_CLIENTS;
+  const sockets = new Set<Socket>();
+  server.on("connection", (socket) => {
+    // The oldest connection makes room, so that idle ones cannot lock Prometheus out. One that waits for its answer goes last.
+    if (sockets.size >= MAX_CLIENTS) {
+      const [first = socket] = sockets;
+      const oldest = [...sockets].find((one) => !asking.has(one)) ?? first;
+      sockets.delete(oldest);
+      oldest.destroy();
+    }
+    sockets.add(socket);
+    socket.once("close", () => sockets.delete(socket));
+    socket.setTimeout(IDLE_MS, () => socket.destroy());
+  });
   server.on("error", (error) => {
     const text = `The metrics cannot be read at ${at.address} port ${at.port} (${errorText(error)}). The node runs on. Correct "metrics" in its configuration, and restart it.`;
     log.write("warn", text, { code: "metrics" });

@@ -30,6 +30,7 @@ import type { ApiParams, ApiResult, StatusReport } from "./schema.ts";
 import type { ApiHandlers } from "./server.ts";
 import { stepsOfReport } from "./status-of-report.ts";
 import { answerAgent } from "./tool-answers.ts";
+import type { Placements } from "./why.ts";
 
 /** What the answers are made of. */
 export interface NodeApiParts {
@@ -40,6 +41,7 @@ export interface NodeApiParts {
   readonly config: NodeConfig;
   readonly identity: StatusReport["node"];
   readonly invitations: Invitations;
+  readonly placements: Placements;
 }
 
 /** The handlers of a node. */
@@ -113,6 +115,10 @@ function whatIsSeen(parts: NodeApiParts) {
       const { version, element } = documentAt(host, number);
       return { version, element: await shown(element, caller) };
     },
+    why: async ({ resource }, caller) => ({
+      placements: await parts.placements.of(resource, await shown(host.cib, caller)),
+      ...given({ standing: host.standing }),
+    }),
     events: async (question, caller) => {
       const { events, silent } = await host.pastEvents(question);
       const clean = await cleaner(caller);

@@ -12,7 +12,7 @@ export async function readStatus(client: ApiClient, timeoutMs = TIMEOUT_MS): Pro
   try {
     return await client.call("overview", {}, { timeoutMs });
   } catch (error) {
-    if (!(error instanceof SystoleError) || error.code !== "request-unknown") throw error;
+    if (!(error instanceof SystoleError) || error.code !== "node-too-old") throw error;
     // After an upgrade of the package, the node of the release before runs on.
     return statusOfReport(await client.call("status", {}, { timeoutMs }));
   }

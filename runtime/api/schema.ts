@@ -2,6 +2,8 @@
 //
 // Form: JSON lines on a unix socket that its owner and the groups of access.ts may open. The server speaks first (`hello`); then each line
 // of a client is a request and is answered by one line with the same id. A client that subscribed also gets pushes.
+//
+// An answer may gain optional members: clients ignore those that they do not know, and older clients never get them (client-level.ts).
 
 import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
@@ -51,6 +53,8 @@ export const API_VERSION = 1;
 export const API_LIMITS = {
   /** Longest request line, in bytes: room for a whole CIB. */
   requestBytes: 32 * 1024 * 1024,
+  /** JSON values in one request of a read-only caller: room for a configuration of about 100,000 elements. */
+  readerValues: 1_000_000,
   /** Longest line a client accepts. */
   replyBytes: 128 * 1024 * 1024,
   clients: 32,
@@ -165,6 +169,8 @@ export const statusSchema = Type.Object(
         name: Type.String(),
         /** Where this node listens, one address a link. */
         links: Type.Array(Type.String()),
+        /** Own links that are not bound, because this machine lacks their address; absent when there are none. */
+        downLinks: Type.Optional(texts),
         peers: Type.Array(peerSchema),
       },
       closed,
@@ -218,6 +224,18 @@ const problemSchema = Type.Object(
     id: Type.Optional(Type.String()),
     path: Type.String(),
     text: Type.String(),
+  },
+  closed,
+);
+
+/** A resource instance, its place in the plan, and the reasons. */
+const placementSchema = Type.Object(
+  {
+    resource: Type.String(),
+    node: Type.Optional(Type.String()),
+    role: Type.String(),
+    activeOn: texts,
+    causes: Type.Array(Type.Object({ code: Type.String(), text: Type.String() }, closed)),
   },
   closed,
 );
@@ -311,6 +329,11 @@ export const API = {
     params: Type.Object({ kind: Type.Enum(SANDBOXED_KINDS), name: id, after: Type.Optional(count) }, closed),
     result: Type.Object({ calls: Type.Array(seenCallSchema), last: count }, closed),
   },
+  /** Where a resource is placed, and why. Refused with `not-found` when the plan does not place it. */
+  why: {
+    params: Type.Object({ resource: id }, closed),
+    result: Type.Object({ placements: Type.Array(placementSchema), standing: Type.Optional(standingSchema) }, closed),
+  },
   /** What happened, as all members of the view have written it down; `silent`: who did not answer. */
   events: {
     params: eventQuestionSchema,
@@ -368,15 +391,20 @@ export type ApiResult<Method extends ApiMethod> = Method extends "overview"
 export type StatusReport = ApiResult<"status">;
 
 /** One line from a client. `params` is checked against the method's own schema. */
-export const requestLineSchema = Type.Object(
-  { id: count, method: Type.String({ maxLength: 64 }), params: Type.Optional(Type.Unknown()) },
-  closed,
-);
+export const requestLineSchema = Type.Object({
+  id: count,
+  method: Type.String({ maxLength: 64 }),
+  params: Type.Optional(Type.Unknown()),
+  /** Of the client. Only for a node that has stated its own: older ones close the connection. */
+  featureLevel: Type.Optional(count),
+});
 
 /** The first line of the server. Open to additions, so that every client can read which version it is. */
 export const helloSchema = Type.Object({
   push: Type.Literal("hello"),
   api: count,
+  /** Absent below level 5. */
+  featureLevel: Type.Optional(count),
   version: Type.String(),
   cluster: Type.String(),
   node: Type.String(),
@@ -400,6 +428,6 @@ export const REFUSAL_ID = 0;
 
 /** The answer to one request. */
 export const replyLineSchema = Type.Union([
-  Type.Object({ id: count, result: Type.Unknown() }, closed),
-  Type.Object({ id: count, error: Type.Object({ code: Type.String(), message: Type.String() }, closed) }, closed),
+  Type.Object({ id: count, result: Type.Unknown() }),
+  Type.Object({ id: count, error: Type.Object({ code: Type.String(), message: Type.String() }) }),
 ]);

@@ -3,16 +3,20 @@
 
 import { rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
-import { Compile, type Validator } from "typebox/schema";
 import { type ErrorCode, SystoleError } from "../host/errors.ts";
 import type { EventListener, EventLog } from "../host/event-log.ts";
+import { turns } from "../host/turns.ts";
+import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { didYouMean } from "../model/nearest.ts";
 import type { ClusterEvent } from "../services/messages.ts";
-import { type Access, type Caller, callerOf, OWNER, refuseUnlessAllowed } from "./access.ts";
+import { type Access, type Caller, callerOf, OWNER, peerOn, ROLES, refuseUnlessAllowed } from "./access.ts";
 import { type CallRecord, objectOf, outcomeOf } from "./call-record.ts";
+import { ClientLevel, runsCommand } from "./client-level.ts";
 import { Crowd, type CrowdMember } from "./crowd.ts";
 import { LineReader, writeLine } from "./lines.ts";
 import { listenFor } from "./listen.ts";
+import { Readers, refuseManyValues } from "./readers.ts";
+import { checked, isMethod, parseRequest, type RequestLine } from "./request-line.ts";
 import {
   API,
   API_LIMITS,
@@ -23,7 +27,6 @@ import {
   type Hello,
   type Push,
   REFUSAL_ID,
-  requestLineSchema,
 } from "./schema.ts";
 
 /** Answered by the server itself: they are about the connection. */
@@ -40,13 +43,16 @@ export type ApiHandlers = {
 /** What the server needs. */
 export interface ApiServerOptions {
   readonly path: string;
-  readonly hello: Omit<Hello, "push" | "api">;
+  readonly hello: Omit<Hello, "push" | "api" | "featureLevel">;
   readonly handlers: ApiHandlers;
   readonly events: EventLog;
   /** An event for somebody who may only look; as it is, if not given. */
   readonly shownEvent?: (event: ClusterEvent) => Promise<ClusterEvent>;
-  /** A handler threw what is no expected failure. */
-  readonly onBug: (error: unknown) => void;
+  /**
+   * A request failed unexpectedly. The node goes on: its state is in the machines, and their driver ends the node when one of them throws,
+   * so such an error never arrives here.
+   */
+  readonly onError: (error: unknown, method: string) => void;
   /** Who may use the socket besides its owner; nobody, if not given. */
   readonly access?: Access;
   /** Hears of each request when it has been answered. */
@@ -75,10 +81,11 @@ const MUCH_UNREAD_BYTES = 4 * API_LIMITS.pushBacklogBytes;
  */
 export async function openApiServer(options: ApiServerOptions): Promise<ApiServer> {
   const crowd = new Crowd<Client>(API_LIMITS.clients);
+  const readers = new Readers();
   const { path, access = {}, warn = () => {} } = options;
   const server = createServer((socket) => {
     const caller = callerOf(socket, access);
-    const client = new Client(socket, options, crowd, caller ?? OWNER);
+    const client = new Client(socket, options, { crowd, readers }, caller ?? OWNER);
     crowd.enter(client);
     if (caller === undefined) client.refuse("not-allowed", NOT_KNOWN);
     else client.greet();
@@ -97,15 +104,10 @@ export async function openApiServer(options: ApiServerOptions): Promise<ApiServe
   };
 }
 
-const validators = new Map<string, Validator>();
-
-/** Compiled when a method is first asked for: most of them never are. */
-function validatorOf(method: ApiMethod): Validator {
-  const known = validators.get(method);
-  if (known !== undefined) return known;
-  const made = Compile(API[method].params);
-  validators.set(method, made);
-  return made;
+/** What all connections share. */
+interface Shared {
+  readonly crowd: Crowd<Client>;
+  readonly readers: Readers;
 }
 
 /** One connection. */
@@ -115,6 +117,11 @@ class Client implements EventListener, CrowdMember {
   readonly #options: ApiServerOptions;
   readonly #reader = new LineReader(API_LIMITS.requestBytes);
   readonly #crowd: Crowd<Client>;
+  readonly #readers: Readers;
+  readonly #level: ClientLevel;
+  readonly #receiving = turns(1);
+  readonly #sending = turns(1);
+  #onDrain: () => void = () => {};
   #inFlight = 0;
   #dropped = 0;
   #ended = false;
@@ -125,11 +132,13 @@ class Client implements EventListener, CrowdMember {
   #shownEvent: ApiServerOptions["shownEvent"];
   #caller: Caller | Promise<Caller>;
 
-  constructor(socket: Socket, options: ApiServerOptions, crowd: Crowd<Client>, caller: Caller | Promise<Caller>) {
+  constructor(socket: Socket, options: ApiServerOptions, { crowd, readers }: Shared, caller: Caller | Promise<Caller>) {
     this.#socket = socket;
     this.#caller = caller;
     this.#options = options;
     this.#crowd = crowd;
+    this.#readers = readers;
+    this.#level = new ClientLevel(() => runsCommand(peerOn(socket)?.pid));
     this.lastHeard = crowd.hear();
     socket.on("data", (bytes) => this.#receive(bytes));
     socket.on("error", () => this.end());
@@ -138,7 +147,7 @@ class Client implements EventListener, CrowdMember {
   }
 
   greet(): void {
-    this.#send({ push: "hello", api: API_VERSION, ...this.#options.hello });
+    this.#send({ push: "hello", api: API_VERSION, featureLevel: FEATURE_LEVEL, ...this.#options.hello });
   }
 
   get importance(): number {
@@ -182,12 +191,14 @@ class Client implements EventListener, CrowdMember {
     this.#stopListening();
     clearTimeout(this.#changedTimer);
     this.#reader.clear();
+    this.#onDrain();
     this.#crowd.leave(this);
   }
 
   event(event: ClusterEvent): void {
-    if (this.#shownEvent === undefined) this.#push({ push: "event", event });
-    else void this.#shownEvent(event).then((shown) => this.#push({ push: "event", event: shown }));
+    const push = (shown: ClusterEvent): void => this.#push({ push: "event", event: shown });
+    if (this.#shownEvent === undefined) push(event);
+    else this.#shownEvent(event).then(push, (error: unknown) => this.#options.onError(error, "subscribe"));
   }
 
   changed(): void {
@@ -208,58 +219,80 @@ class Client implements EventListener, CrowdMember {
       return;
     }
     if (this.#reader.unfinishedBytes > 0) this.#crowd.grown(this);
-    for (const line of lines) this.#request(line);
+    if (lines.length > 0) void this.#receiving(() => this.#take(lines));
   }
 
-  #request(line: string): void {
-    if (this.#ended) return;
-    let said: unknown;
-    try {
-      said = JSON.parse(line);
-    } catch {
-      this.refuse(
-        "request-invalid",
-        "A line was not JSON, so the connection is closed. This is the control socket of a Systole node.",
-      );
-      return;
+  /** Starts the requests in their order. The socket of a read-only caller is not read meanwhile. */
+  async #take(lines: readonly string[]): Promise<void> {
+    for (const line of lines) {
+      const caller = await this.#caller;
+      if (this.#ended) return;
+      try {
+        if (caller.role === "change") void this.#request(parseRequest(line), caller);
+        else await this.#takeFromReader(line, caller);
+      } catch (error) {
+        const { code, message } = this.#expected(error, "");
+        this.refuse(code, message);
+      }
     }
-    if (!isRequest(said)) {
-      this.refuse(
-        "request-invalid",
-        `A line was not a request ({"id": …, "method": …, "params": …}), so the connection is closed.`,
-      );
-      return;
-    }
+    if (this.#socket.isPaused()) this.#socket.resume();
+  }
+
+  async #takeFromReader(line: string, caller: Caller): Promise<void> {
+    this.#socket.pause();
+    const release = this.#readers.hold(line);
+    const parsed = this.#readers.step(() => {
+      refuseManyValues(line);
+      return parseRequest(line);
+    });
+    parsed.then((request) => this.#request(request, caller).finally(release), release);
+    await parsed;
+  }
+
+  /** Never rejects. */
+  async #request({ id, method, params, featureLevel }: RequestLine, caller: Caller): Promise<void> {
     if (this.#inFlight >= API_LIMITS.requestsInFlight) {
-      this.#fail(
-        said.id,
-        new SystoleError(
-          "too-many-requests",
-          `${API_LIMITS.requestsInFlight} requests of this client wait already. Wait for an answer first.`,
-        ),
-      );
-      return;
+      const text = `${API_LIMITS.requestsInFlight} requests of this client wait already. Wait for an answer first.`;
+      return this.#fail(id, new SystoleError("too-many-requests", text));
     }
     this.#hasAsked = true;
     this.#inFlight += 1;
-    this.#answer(said.id, said.method, said.params ?? {}).finally(() => {
-      this.#inFlight -= 1;
-    });
+    this.#level.note(method, featureLevel);
+    let outcome: string;
+    try {
+      const result = await this.#call(method, params ?? {}, caller);
+      outcome = outcomeOf(result);
+      await this.#reply({ id, result: await this.#level.answer(method, result) }, caller);
+    } catch (error) {
+      const failure = this.#expected(error, method);
+      outcome = failure.code;
+      this.#fail(id, failure);
+    }
+    this.#inFlight -= 1;
+    this.#options.onCall?.({ ...caller, call: method, object: objectOf(params), outcome });
   }
 
-  async #answer(id: number, method: string, params: unknown): Promise<void> {
-    const caller = await this.#caller;
-    let outcome = "done";
-    try {
-      const result = await this.#call(method, params, caller);
-      outcome = outcomeOf(result);
-      this.#send({ id, result });
-    } catch (error) {
-      if (!(error instanceof SystoleError)) return this.#options.onBug(error);
-      outcome = error.code;
-      this.#fail(id, error);
-    }
-    this.#options.onCall?.({ ...caller, call: method, object: objectOf(params), outcome });
+  /** An unexpected error is reported, and fails only its request. Its text stays in the log, where it is redacted. */
+  #expected(error: unknown, method: string): SystoleError {
+    if (error instanceof SystoleError) return error;
+    this.#options.onError(error, method);
+    const mayHaveChanged = isMethod(method) && ROLES[method] === "change";
+    const effect = mayHaveChanged ? `Check with "systole status" whether it took effect.` : "Nothing was changed.";
+    const text = `The request "${method}" failed with an unexpected error. ${effect} The node keeps running; please report this with its log.`;
+    return new SystoleError("internal-error", text);
+  }
+
+  /** For a read-only caller, an answer is serialized only when the one before has been read. */
+  async #reply(line: unknown, { role }: Caller): Promise<void> {
+    if (role === "change") return this.#send(line);
+    await this.#sending(async () => {
+      if (!this.#ended && this.unreadBytes > 0) {
+        await new Promise<void>((resolve) => {
+          this.#onDrain = resolve;
+        });
+      }
+      await this.#readers.step(() => this.#send(line));
+    });
   }
 
   #call(method: string, params: unknown, caller: Caller): unknown {
@@ -270,9 +303,12 @@ class Client implements EventListener, CrowdMember {
       );
     }
     refuseUnlessAllowed(caller, method, this.#options.access ?? {});
-    if (method === "subscribe") return this.#subscribe(checked(method, params), caller);
-    if (method === "look-only") return this.#lookOnly(caller);
-    return this.#handle(method, params, caller);
+    const start = (): unknown => {
+      if (method === "subscribe") return this.#subscribe(checked(method, params), caller);
+      if (method === "look-only") return this.#lookOnly(caller);
+      return this.#handle(method, params, caller);
+    };
+    return caller.role === "change" ? start() : this.#readers.run(method, () => (this.#ended ? undefined : start()));
   }
 
   #handle<Method extends Exclude<ApiMethod, OwnMethod>>(method: Method, params: unknown, caller: Caller): unknown {
@@ -287,7 +323,7 @@ class Client implements EventListener, CrowdMember {
   async #subscribe({ recent }: ApiParams<"subscribe">, { role }: Caller): Promise<ApiResult<"subscribe">> {
     this.#stopListening();
     this.#shownEvent = role === "look" ? this.#options.shownEvent : undefined;
-    this.#stopListening = this.#options.events.listen(this);
+    if (!this.#ended) this.#stopListening = this.#options.events.listen(this);
     this.#listens = true;
     const events = this.#options.events.recent(recent);
     return { events: await Promise.all(events.map((event) => this.#shownEvent?.(event) ?? event)) };
@@ -298,11 +334,14 @@ class Client implements EventListener, CrowdMember {
   }
 
   #push(push: Push): void {
+    const known = this.#level.push(push);
+    if (known === undefined) return;
     if (this.#socket.writableLength > API_LIMITS.pushBacklogBytes) this.#dropped += 1;
-    else this.#send(push);
+    else this.#send(known);
   }
 
   #drained(): void {
+    this.#onDrain();
     if (this.#dropped === 0) return;
     const count = this.#dropped;
     this.#dropped = 0;
@@ -314,36 +353,4 @@ class Client implements EventListener, CrowdMember {
     writeLine(this.#socket, line, this.#inFlight > 1);
     if (this.#socket.writableLength > API_LIMITS.replyBacklogBytes) this.end();
   }
-}
-
-const requestLine = Compile(requestLineSchema);
-
-interface RequestLine {
-  readonly id: number;
-  readonly method: string;
-  readonly params?: unknown;
-}
-
-function isRequest(value: unknown): value is RequestLine {
-  return requestLine.Check(value);
-}
-
-function isMethod(method: string): method is ApiMethod {
-  return Object.hasOwn(API, method);
-}
-
-function checked<Method extends ApiMethod>(method: Method, params: unknown): ApiParams<Method> {
-  const validator = validatorOf(method);
-  if (isParams<Method>(validator, params)) return params;
-  const [, errors] = validator.Errors(params);
-  const [first] = errors;
-  const where = first === undefined || first.instancePath === "" ? "its parameters" : first.instancePath;
-  throw new SystoleError(
-    "request-invalid",
-    `The request "${method}" is not valid: ${where} ${first?.message ?? "is wrong"}. Nothing was done.`,
-  );
-}
-
-function isParams<Method extends ApiMethod>(validator: Validator, value: unknown): value is ApiParams<Method> {
-  return validator.Check(value);
 }

@@ -15,7 +15,7 @@ import { didYouMean } from "../model/nearest.ts";
 import { readFileBounded, TooLargeError } from "./bounded-read.ts";
 import { type ConfigFile, configSchema } from "./config-schema.ts";
 import { errorText, SystoleError, systemCode } from "./errors.ts";
-import { AGENT_FOLDERS, DEFAULT_SOCKET } from "./paths.ts";
+import { AGENT_FOLDERS, DEFAULT_SOCKET, FENCE_FOLDERS } from "./paths.ts";
 import { readTrustedKey, type SignatureRules } from "./plugins/trust/signature.ts";
 import type { ArbiterSetting } from "./plugins/types.ts";
 import type { WatchdogSettings } from "./watchdog-device.ts";
@@ -29,8 +29,6 @@ const MAX_CONFIG_BYTES = 1024 * 1024;
 /** Where Pacemaker's alert agents are: as installed, and where administrators put their own. */
 const ALERT_FOLDERS = ["/usr/share/pacemaker/alerts", "/var/lib/pacemaker"];
 
-/** Where Pacemaker looks for fence agents. */
-const FENCE_FOLDERS = ["/usr/sbin"];
 const DEFAULT_WATCHDOG = "/dev/watchdog";
 
 const DEFAULT_DETECTION_MS = 1_000;

@@ -15,7 +15,7 @@ export const EXIT = {
   data: 65,
   /** The node is not running or does not answer. */
   unavailable: 69,
-  /** A bug in Systole. The node stopped at once, and its peers fence it. */
+  /** A bug in Systole. A node that ends with it stopped at once, and its peers fence it. */
   bug: 70,
   /** Something of the operating system is missing: a socket, a port, a thread. */
   system: 71,
@@ -76,12 +76,14 @@ export const ERROR_CODES = {
   "socket-permission": EXIT.permission,
   "not-allowed": EXIT.permission,
   "api-version": EXIT.unavailable,
+  "node-too-old": EXIT.unavailable,
   "request-invalid": EXIT.usage,
   "request-unknown": EXIT.usage,
   "request-too-large": EXIT.data,
   "reply-invalid": EXIT.unavailable,
   "too-many-clients": EXIT.unavailable,
   "too-many-requests": EXIT.unavailable,
+  "internal-error": EXIT.bug,
   "not-found": EXIT.failed,
   "members-refused": EXIT.failed,
   stopping: EXIT.unavailable,

@@ -9,7 +9,7 @@ import { CheckupExchange } from "./checkup-exchange.ts";
 import type { HostMessage } from "./codec-message.ts";
 import { EventExchange } from "./event-exchange.ts";
 import type { EventHistory } from "./event-history.ts";
-import type { Log } from "./log.ts";
+import { type Log, logFailedRequest } from "./log.ts";
 import { thisMachine } from "./machine.ts";
 import type { PluginHost } from "./plugins/types.ts";
 import { PowerExchange } from "./power-exchange.ts";
@@ -43,6 +43,14 @@ export interface ExchangeOptions {
   readonly settings: Pick<Settings, "take">;
 }
 
+/** What a read-only user of another node can cause here. None of it changes any state. */
+const READ_ONLY: ReadonlySet<HostMessage["type"]> = new Set([
+  "events-wanted",
+  "powers-wanted",
+  "checkup-wanted",
+  "account-wanted",
+]);
+
 /** All of them. */
 export class HostExchanges {
   readonly bundles: BundleExchange;
@@ -54,8 +62,10 @@ export class HostExchanges {
   readonly settings: SettingsExchange;
   /** The powers that this node itself reads. */
   readonly readPowers: () => Promise<readonly PowerReading[]>;
+  readonly #log: Log;
 
   constructor(options: ExchangeOptions) {
+    this.#log = options.log;
     const { self, version, plugins, history, log, send, peers, cib } = options;
     this.bundles = new BundleExchange({
       send,
@@ -74,6 +84,15 @@ export class HostExchanges {
 
   /** A message of another node. */
   async hear(from: NodeId, message: HostMessage): Promise<void> {
+    try {
+      await this.#dispatch(from, message);
+    } catch (error) {
+      if (!READ_ONLY.has(message.type)) throw error;
+      logFailedRequest(this.#log, message.type, error);
+    }
+  }
+
+  async #dispatch(from: NodeId, message: HostMessage): Promise<void> {
     switch (message.type) {
       case "proof-wanted":
       case "proof-given":

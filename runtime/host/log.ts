@@ -84,6 +84,13 @@ export function openLog(options: LogOptions): Log {
   };
 }
 
+/** Reports an unexpected error that has failed one request, of a client or of a peer, and nothing else. */
+export function logFailedRequest(log: Log, request: string, error: unknown): void {
+  const cause = error instanceof Error ? (error.stack ?? error.message) : errorText(error);
+  const text = `The request "${request}" failed unexpectedly. The node keeps running; please report this: ${cause}`;
+  log.write("error", text, { code: "internal-error" });
+}
+
 /** stderr, in a way that no write waits. */
 function openStderr(): number {
   try {

@@ -78,7 +78,7 @@ async function problemsOf(client: ApiClient, configuration: Element): Promise<re
     return (await client.call("cib-check", { configuration }, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
   } catch (error) {
     // A node of an earlier release does not know the question.
-    if (error instanceof SystoleError && error.code === "request-unknown") return [];
+    if (error instanceof SystoleError && error.code === "node-too-old") return [];
     throw error;
   }
 }

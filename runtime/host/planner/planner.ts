@@ -9,6 +9,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { isLarge } from "../../model/capacity.ts";
 import type { Plan } from "../../services/messages.ts";
 import type { Disturbance } from "../../services/scheduler/explain/disturbances.ts";
+import type { Placement } from "../../services/scheduler/result.ts";
 import type { Synapse } from "../../services/transition.ts";
 import { withDeadline } from "../deadline.ts";
 import { errorText } from "../errors.ts";
@@ -70,13 +71,16 @@ class Thread {
 
 /** Makes plans and finds their reasons, one after the other. */
 export class Planner {
-  readonly #warn: (text: string) => void;
+  readonly #warn: (text: string, error: unknown) => void;
   readonly #start: () => Worker;
   readonly #inTurn = turns(1);
   #thread: Thread | undefined;
   #isBroken = false;
 
-  constructor(warn: (text: string) => void, start = () => startWorker("planner", { workerData: BUILD })) {
+  constructor(
+    warn: (text: string, error: unknown) => void,
+    start = () => startWorker("planner", { workerData: BUILD }),
+  ) {
     this.#warn = warn;
     this.#start = start;
   }
@@ -104,6 +108,12 @@ export class Planner {
     if (!isLarge(cib)) return reasonsOf(cib, nowEpochSeconds);
     const answer = await this.#withCopy(cib, (thread) => thread.ask({ type: "explain", nowEpochSeconds }));
     return answer?.type === "reasons" ? answer.reasons : [];
+  }
+
+  /** Always computed in the thread, since any client may ask. Undefined when the thread has failed. */
+  async placements(cib: Element, nowEpochSeconds: number): Promise<readonly Placement[] | undefined> {
+    const answer = await this.#withCopy(cib, (thread) => thread.ask({ type: "place", nowEpochSeconds }));
+    return answer?.type === "placements" ? answer.placements : undefined;
   }
 
   /** Ends the thread after what it is doing, and gives its memory back. */
@@ -136,6 +146,7 @@ export class Planner {
     }, BROKEN_MS).unref();
     this.#warn(
       `The thread that makes plans has failed (${errorText(error)}). For ${BROKEN_MS / 60_000} minutes this node plans without it, answers more slowly, and notes no reasons for moves. Restart the node if this comes back.`,
+      error,
     );
   }
 }

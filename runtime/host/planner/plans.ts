@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import type { Scheduler } from "../../services/controller/effects.ts";
 import { type Disturbance, disturbances } from "../../services/scheduler/explain/disturbances.ts";
-import type { ScheduleOptions } from "../../services/scheduler/result.ts";
+import type { Placement, ScheduleOptions } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { nowMs } from "../clock.ts";
 import { md5Hex } from "../md5.ts";
@@ -28,4 +28,9 @@ export const timedSchedule: Scheduler = (cib, options) => {
 /** The reasons of a plan that was made without them. */
 export function reasonsOf(cib: Element, nowEpochSeconds: number): readonly Disturbance[] {
   return disturbances(schedule(cib, { ...optionsAt(nowEpochSeconds), explain: true }));
+}
+
+/** Where the plan of that moment puts each resource, and why. */
+export function placementsAt(cib: Element, nowEpochSeconds: number): readonly Placement[] {
+  return schedule(cib, { ...optionsAt(nowEpochSeconds), explain: true }).placements;
 }

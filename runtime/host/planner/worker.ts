@@ -5,7 +5,7 @@ import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { nameThread } from "../precedence.ts";
 import { Copy, type CopyStep } from "./copy.ts";
-import { BUILD, optionsAt, reasonsOf, timedSchedule } from "./plans.ts";
+import { BUILD, optionsAt, placementsAt, reasonsOf, timedSchedule } from "./plans.ts";
 import type { FromPlanner, ToPlanner } from "./protocol.ts";
 
 /** The main thread reads so many in a few milliseconds. */
@@ -39,5 +39,7 @@ port.on("message", (message: ToPlanner) => {
   assert(cib !== undefined, "a plan without a CIB");
   if (message.type === "plan") answers = planInPieces(cib, message.nowEpochSeconds);
   if (message.type === "explain") answers = [{ type: "reasons", reasons: reasonsOf(cib, message.nowEpochSeconds) }];
+  if (message.type === "place")
+    answers = [{ type: "placements", placements: placementsAt(cib, message.nowEpochSeconds) }];
   port.postMessage(answers.shift());
 });

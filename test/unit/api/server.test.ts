@@ -48,6 +48,7 @@ const handlers: ApiHandlers = {
   "plugin-calls": () => ({ calls: [], last: 0 }),
   "plugin-prove": () => ({ good: true, text: "", comparisons: [], nodes: [] }),
   "cib-check": () => ({ problems: [] }),
+  why: () => ({ placements: [] }),
   events: () => ({ events: [], silent: [] }),
   checkup: () => ({ nodes: [] }),
   "alert-test": () => ({ sent: [] }),
@@ -68,7 +69,7 @@ async function serve(t: TestContext) {
   const events = new EventLog();
   const bugs: unknown[] = [];
   const hello = { version: "0.1.0", cluster: "c", node: "n1", pid: 1, startedEpochMs: 1 };
-  const server = await openApiServer({ path, hello, handlers, events, onBug: (bug) => bugs.push(bug) });
+  const server = await openApiServer({ path, hello, handlers, events, onError: (bug) => bugs.push(bug) });
   t.after(() => server.close());
   return { path, events, bugs, server };
 }
@@ -283,7 +284,7 @@ test("a leftover socket is replaced; one that is used, and what is not a socket,
     hello: { version: "", cluster: "", node: "", pid: 1, startedEpochMs: 1 },
     handlers,
     events: new EventLog(),
-    onBug: () => {},
+    onError: () => {},
   };
   await assert.rejects(openApiServer({ ...options, path }), coded("already-running", /Another process listens/));
   const file = join(directory, "file.sock");

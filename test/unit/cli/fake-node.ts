@@ -199,10 +199,10 @@ export class FakeNode {
   static async start(): Promise<FakeNode> {
     const node = new FakeNode();
     const hello = { version: "0.1.0", cluster: "shop", node: "n1", pid: 1, startedEpochMs: 0 };
-    const onBug = (error: unknown): void => {
+    const onError = (error: unknown): void => {
       throw error;
     };
-    const options = { path: node.socket, hello, handlers: node.#handlers(), events: node.events, onBug };
+    const options = { path: node.socket, hello, handlers: node.#handlers(), events: node.events, onError };
     const server = await openApiServer(options);
     node.#close = () => server.close();
     node.events.add({
@@ -271,6 +271,7 @@ export class FakeNode {
         const events = this.events.recent(question.limit).filter((event) => isMeant(event, question));
         return { events, silent: ["n3"] };
       },
+      why: () => ({ placements: [] }),
       checkup: () => ({ nodes: CHECKUPS }),
       "alert-test": async ({ id }) => ({ sent: await testAlert({ host: this, ...ALERTING }, id) }),
       accounts: () => ({ nodes: [{ node: "n1", files: [{ name: "log.txt", text: "started\n" }] }, { node: "n2" }] }),

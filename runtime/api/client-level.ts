@@ -1,0 +1,65 @@
+// Gives each client the answers that its release knows.
+//
+// A client states its feature level in its requests. One that does not is from level 4 or 1, and the two send the same bytes. Programs get
+// the answers of level 4, so that none loses a member that it reads. The `systole` command of level 1 rejects those, so a `systole`
+// command gets the answers of level 1 until it uses a newer method. The command of level 4 does that before it needs a newer member.
+
+import { readFile } from "node:fs/promises";
+import { basename } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { turns } from "../host/turns.ts";
+import { RELEASED_ANSWERS, RELEASED_PUSHES, TOLERANT_LEVEL } from "./released.ts";
+import { narrow, variantOf } from "./shape.ts";
+
+/** The methods whose answers differ between levels 1 and 4. */
+const AMBIGUOUS: ReadonlySet<string> = new Set(["status", "plugin-list", "plugin-offer"]);
+const COMMAND = /^systole(\.mjs)?$/;
+const COMMAND_LINE_TIMEOUT_MS = 1_000;
+
+/** The feature level of one connection. */
+export class ClientLevel {
+  readonly #isCommand: () => Promise<boolean>;
+  #command: Promise<boolean> | undefined;
+  #level = 1;
+
+  /** `isCommand`: whether the client is the `systole` command, or may be. */
+  constructor(isCommand: () => Promise<boolean>) {
+    this.#isCommand = isCommand;
+  }
+
+  /** Learns from a request. */
+  note(method: string, statedLevel = 1): void {
+    this.#level = Math.max(this.#level, statedLevel, RELEASED_ANSWERS[1].has(method) ? 1 : 4);
+  }
+
+  async answer(method: string, result: unknown): Promise<unknown> {
+    if (this.#level >= TOLERANT_LEVEL) return result;
+    if (this.#level === 1 && AMBIGUOUS.has(method)) {
+      this.#command ??= this.#isCommand();
+      if (!(await this.#command)) this.#level = 4;
+    }
+    const shape = this.#level === 1 ? undefined : RELEASED_ANSWERS[4].get(method);
+    return narrow(shape ?? RELEASED_ANSWERS[1].get(method), result);
+  }
+
+  /** Undefined for a kind of push that the client does not know. */
+  push(push: unknown): unknown {
+    if (this.#level >= TOLERANT_LEVEL) return push;
+    const shape = variantOf(RELEASED_PUSHES, push);
+    return shape && narrow(shape, push);
+  }
+}
+
+/** A process can make the read of its command line hang. One at a time leaves the other I/O threads to the store. */
+const oneAtATime = turns(1);
+
+/** Whether that process runs the `systole` command. True when that cannot be found out, since every client can read level 1. */
+export async function runsCommand(pid: number | undefined): Promise<boolean> {
+  if (pid === undefined) return true;
+  const signal = AbortSignal.timeout(COMMAND_LINE_TIMEOUT_MS);
+  const read = oneAtATime(() => readFile(`/proc/${pid}/cmdline`, { encoding: "latin1", signal })).catch(() => "");
+  const line = await Promise.race([read, sleep(COMMAND_LINE_TIMEOUT_MS, "", { ref: false })]);
+  // The program, or the script behind the options of Node.js.
+  const [program = "", script = ""] = line.split("\0", 64).filter((word) => !word.startsWith("-"));
+  return line === "" || COMMAND.test(basename(program)) || COMMAND.test(basename(script));
+}
