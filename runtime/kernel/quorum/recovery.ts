@@ -5,7 +5,8 @@
 // vanish unawares. In which order they come makes no difference, and the reason of a view says what is still missing.
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
-import type { MemberState, QuorumConfig, QuorumNode } from "./terms.ts";
+import type { EffectiveQuorum } from "./effective.ts";
+import type { MemberState, QuorumNode } from "./terms.ts";
 
 /** The command that lets a cluster go on without a majority of intact stores. */
 export const START_OVERRIDE_COMMAND = "systole cib recover --accept-loss";
@@ -25,7 +26,7 @@ export interface Recovery {
  * How far the way has been gone in this view. Undefined where it is not needed, because a majority of the votes is here, and where it does not
  * lead on, because a member is of an older release.
  */
-export function recoveryOf(config: QuorumConfig, view: View, states: readonly MemberState[]): Recovery | undefined {
+export function recoveryOf(config: EffectiveQuorum, view: View, states: readonly MemberState[]): Recovery | undefined {
   const isHere = (id: NodeId) => view.members.some((member) => member.id === id);
   const absent = config.nodes.filter(({ id, votes }) => votes > 0 && !isHere(id));
   const votesOf = (nodes: readonly QuorumNode[]) => nodes.reduce((sum, { votes }) => sum + votes, 0);
@@ -57,7 +58,7 @@ export function isRecovered(recovery: Recovery | undefined): boolean {
  * Whether this view goes on from one that went on by the operator's word: each of those members is here, in the same life, with its store. Who
  * has joined since takes nothing away, though a new store counts no vote and the word was for that one view.
  */
-export function goesOnWhole(config: QuorumConfig, view: View, states: readonly MemberState[]): boolean {
+export function goesOnWhole(config: EffectiveQuorum, view: View, states: readonly MemberState[]): boolean {
   // What half of the votes may do is settled with the arbiter.
   if (config.arbiter !== undefined || view.members.some(({ featureLevel }) => featureLevel < LEVEL)) return false;
   const newest = Math.max(0, ...states.map(({ promisedPrimary }) => promisedPrimary));

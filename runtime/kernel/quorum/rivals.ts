@@ -3,29 +3,29 @@
 import type { NodeId } from "../membership/view.ts";
 import type { Standing } from "../messages.ts";
 import type { Rivals } from "../watchdog/terms.ts";
-import type { QuorumConfig } from "./terms.ts";
-import { configuredVotes } from "./votes.ts";
+import type { EffectiveQuorum } from "./effective.ts";
 
 /** The votes of the others as `judgeQuorum` counts them. */
-export function rivalsOf(config: QuorumConfig, self: NodeId, standing: Standing | undefined): Rivals {
-  const all = configuredVotes(config);
+export function rivalsOf(quorum: EffectiveQuorum, self: NodeId, standing: Standing | undefined): Rivals {
+  const { nodeVotes: all, tieBreaker } = quorum;
   const acts = standing?.established === true && standing.primary;
-  const tie = tieBreaker(config);
-  const hasTie = tie === self || standing?.view.members.some(({ id }) => id === tie) === true;
-  const isHalf = acts && standing.votes * 2 === all && config.arbiter === undefined && !config.twoNode;
-  if (acts && (standing.votes * 2 < all || (isHalf && !hasTie))) {
+  const hasTie = tieBreaker === self || standing?.view.members.some(({ id }) => id === tieBreaker) === true;
+  const isEitherHalf = quorum.arbiter !== undefined || quorum.twoNode;
+  const isHalf = acts && standing.votes * 2 === all;
+  if (acts && (standing.votes * 2 < all || (isHalf && !isEitherHalf && !hasTie))) {
     // It goes on by the operator's word (recovery.ts), and as soon as one member is missing nobody does.
     const others = standing.view.members.filter(({ id }) => id !== self);
     return { votes: others.map(({ id }) => ({ id, votes: 1 })), all: 1, half: "any" };
   }
-  const votes = config.nodes.filter((node) => node.id !== self && node.votes > 0);
+  const others = quorum.nodes.filter((node) => node.id !== self && node.votes > 0);
+  const votes = others.map(({ id, votes: count }) => ({ id, votes: count }));
+  if (quorum.deviceVotes !== undefined) {
+    // The quorum device may prefer the others, and then they need that many votes fewer.
+    return { votes, all: Math.max(1, all - (quorum.expectedVotes - all)), half: "any" };
+  }
   // The other half cannot get the vote of an arbiter without a member of the one that has it; the other one of two nodes is off by then.
-  const isGranted = acts && standing.votes * 2 === all;
-  const half = config.arbiter !== undefined || config.twoNode ? (isGranted ? "none" : "any") : tie;
-  return { votes: votes.map(({ id, votes: count }) => ({ id, votes: count })), all, half };
-}
-
-function tieBreaker({ autoTieBreaker, nodes }: QuorumConfig): NodeId | "none" {
-  const voters = nodes.filter(({ votes }) => votes > 0).map(({ id }) => id);
-  return autoTieBreaker && voters.length > 0 ? Math.min(...voters) : "none";
+  if (isEitherHalf) return { votes, all, half: isHalf ? "none" : "any" };
+  // Each engine reads its own file, so the other node may have two_node although this view does not.
+  const mayBeTwoNode = all === 2 && standing?.view.backendQuorate !== undefined;
+  return { votes, all, half: tieBreaker ?? (mayBeTwoNode ? "any" : "none") };
 }

@@ -13,7 +13,7 @@
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
 import { faultPlanted } from "../planted-fault.ts";
-import { countedWith, countWith } from "./backend-votes.ts";
+import { type EffectiveQuorum, effectiveQuorum, hasRunningMember } from "./effective.ts";
 import {
   goesOnWhole,
   isRecovered,
@@ -26,13 +26,6 @@ import {
 } from "./recovery.ts";
 import type { ArbiterWord, MemberState, MissingAccount, MissingMember, QuorumConfig, QuorumVerdict } from "./terms.ts";
 
-/** All votes the configuration gives, and what is expected: never less than a strict majority is judged against. */
-export function configuredVotes(config: QuorumConfig): number {
-  let sum = 0;
-  for (const node of config.nodes) sum += node.votes;
-  return Math.max(sum, config.expectedVotes ?? 0);
-}
-
 /**
  * Judges a view. `states` holds what its members said; a member that has said nothing yet counts no vote, so call this when
  * all have spoken. `word` is what the arbiter has said to this view, if it was asked. Deterministic: equal on each member that was given
@@ -44,7 +37,7 @@ export function judgeQuorum(
   states: readonly MemberState[],
   word?: ArbiterWord,
 ): QuorumVerdict {
-  const config = countedWith(given, view.backendVotes);
+  const config = effectiveQuorum(given, view);
   const count = countVotes(config, view, states);
   const recovery = recoveryOf(config, view, states);
   const unstarted = startObstacle(config, view, states, count, recovery);
@@ -53,7 +46,7 @@ export function judgeQuorum(
   const asked = unstarted === undefined && !refused ? arbiterDecides(config, count, word) : "none";
   // An arbiter that can be reached gives its vote by the same word; one that is lost as well holds nobody up.
   const arbiter = recovered && asked === "wanted" && word !== undefined ? "none" : asked;
-  const outvoted = arbiter === "granted" || count.votes * 2 > configuredVotes(config);
+  const outvoted = arbiter === "granted" || count.votes * 2 > config.nodeVotes;
   const missing = accountForMissing(config, view, states, outvoted);
   const lacking =
     arbiter === "none" ? voteObstacle(config, view, count) : arbiterObstacle(config, arbiter, count, word);
@@ -84,7 +77,7 @@ function reasonFor(
     readonly isWhole: boolean;
   },
   primary: boolean,
-  config: QuorumConfig,
+  config: EffectiveQuorum,
   count: VoteCount,
   missing: readonly MissingMember[],
   arbiter: QuorumVerdict["arbiter"],
@@ -121,7 +114,7 @@ interface VoteCount {
   readonly damaged: readonly NodeId[];
 }
 
-function countVotes(config: QuorumConfig, view: View, states: readonly MemberState[]): VoteCount {
+function countVotes(config: EffectiveQuorum, view: View, states: readonly MemberState[]): VoteCount {
   let votes = 0;
   const damaged: NodeId[] = [];
   const override = isOverridden(view, states);
@@ -131,22 +124,12 @@ function countVotes(config: QuorumConfig, view: View, states: readonly MemberSta
     if (state !== undefined && counts) votes += votesOf(config, member.id);
     else if (state !== undefined) damaged.push(member.id);
   }
-  const living = faultPlanted(config, "quorum-of-the-living");
-  const ownVotes = living ? view.members.length : (config.expectedVotes ?? configuredVotes(config));
-  const isRunning = hasRunningMember(view) || faultPlanted(config, "device-starts-cluster");
-  const { expectedVotes, quorumVotes, device } = countWith(config, view.backendVotes, ownVotes, isRunning);
-  const twoNode = config.twoNode && expectedVotes === 2 && config.arbiter === undefined;
-  const needed = quorumVotes - (faultPlanted(config, "quorum-off-by-one") ? 1 : 0);
-  return { votes, expectedVotes, quorumVotes: twoNode ? 1 : needed, device, damaged };
+  const { expectedVotes, quorumVotes, deviceVotes = 0 } = config;
+  return { votes, expectedVotes, quorumVotes, device: deviceVotes, damaged };
 }
 
-function votesOf(config: QuorumConfig, id: NodeId): number {
+function votesOf(config: EffectiveQuorum, id: NodeId): number {
   return config.nodes.find((node) => node.id === id)?.votes ?? 0;
-}
-
-/** Some member's present life is in the chain of primary views: the cluster is running, this is not its start. */
-function hasRunningMember(view: View): boolean {
-  return view.members.some((member) => member.seniority > 0 && member.primaryNumber > 0);
 }
 
 /** The operator has said that the cluster shall start with what is there. Says nothing while it runs. */
@@ -156,7 +139,7 @@ function isOverridden(view: View, states: readonly MemberState[]): boolean {
 
 /** What forbids the start of a whole cluster; undefined when nothing does or the cluster is running already. */
 function startObstacle(
-  config: QuorumConfig,
+  config: EffectiveQuorum,
   view: View,
   states: readonly MemberState[],
   count: VoteCount,
@@ -171,7 +154,7 @@ function startObstacle(
       `not seen yet: ${names(config, absent)}. Start them${recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" here if they are known to be off` : ""}.`
     );
   }
-  const all = configuredVotes(config);
+  const all = config.nodeVotes;
   if (count.damaged.length > 0 && count.votes * 2 <= all) {
     const way = recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" to go on with what is there` : "";
     if (count.votes === 0 && absent.length > 0 && states.every((state) => state.empty === true)) {
@@ -187,10 +170,10 @@ function startObstacle(
 }
 
 /** What is missing to a quorum; undefined when the view has one. */
-function voteObstacle(config: QuorumConfig, view: View, count: VoteCount): string | undefined {
+function voteObstacle(config: EffectiveQuorum, view: View, count: VoteCount): string | undefined {
   if (count.votes + count.device >= count.quorumVotes && count.votes > 0) return undefined;
-  const tieBreaker = config.autoTieBreaker && config.arbiter === undefined;
-  if (tieBreaker && count.votes * 2 === count.expectedVotes && holdsTieBreaker(config, view)) return undefined;
+  const holdsTieBreaker = view.members.some(({ id }) => id === config.tieBreaker);
+  if (holdsTieBreaker && count.votes * 2 === count.expectedVotes) return undefined;
   const damaged =
     count.damaged.length > 0 ? ` (${names(config, idsOf(count.damaged))} count no vote until caught up)` : "";
   return (
@@ -202,18 +185,18 @@ function voteObstacle(config: QuorumConfig, view: View, count: VoteCount): strin
 
 /** Exactly half of the votes are here, however they are counted: then it is the arbiter that decides. */
 function arbiterDecides(
-  config: QuorumConfig,
+  config: EffectiveQuorum,
   count: VoteCount,
   word: ArbiterWord | undefined,
 ): QuorumVerdict["arbiter"] {
-  const all = configuredVotes(config);
+  const all = config.nodeVotes;
   if (config.arbiter === undefined || count.votes === 0 || count.votes * 2 !== all) return "none";
   if (count.expectedVotes !== all) return "none";
   return word !== undefined && word.register === config.arbiter && word.number > 0 ? "granted" : "wanted";
 }
 
 function arbiterObstacle(
-  config: QuorumConfig,
+  config: EffectiveQuorum,
   arbiter: QuorumVerdict["arbiter"],
   count: VoteCount,
   word: ArbiterWord | undefined,
@@ -224,21 +207,13 @@ function arbiterObstacle(
   return `No quorum: exactly half, ${count.votes} of ${count.expectedVotes} expected votes, is here, and the arbiter has not given its vote. ${text}`;
 }
 
-function holdsTieBreaker(config: QuorumConfig, view: View): boolean {
-  let lowest: NodeId | undefined;
-  for (const node of config.nodes) {
-    if (node.votes > 0 && (lowest === undefined || node.id < lowest)) lowest = node.id;
-  }
-  return view.members.some((member) => member.id === lowest);
-}
-
 /**
  * The members of the previous primary view that are not here. The previous one is the newest that any member has promised;
  * whether it was ever established is unknown, so it counts. A node that is here in a later life is not missing: its earlier
  * life has ended, and probes show what that left behind.
  */
 function accountForMissing(
-  config: QuorumConfig,
+  config: EffectiveQuorum,
   view: View,
   states: readonly MemberState[],
   outvoted: boolean,
@@ -261,7 +236,7 @@ function accountForMissing(
 }
 
 function accountFor(
-  config: QuorumConfig,
+  config: EffectiveQuorum,
   view: View,
   states: readonly MemberState[],
   id: NodeId,
@@ -282,7 +257,7 @@ function accountFor(
 }
 
 function primaryReason(
-  config: QuorumConfig,
+  config: EffectiveQuorum,
   count: VoteCount,
   missing: readonly MissingMember[],
   arbiter: QuorumVerdict["arbiter"],
@@ -305,7 +280,7 @@ const ACCOUNT_WORDS: Readonly<Record<MissingAccount, string>> = {
   unaccounted: "may still be active",
 };
 
-function blockedReason(config: QuorumConfig, blocking: readonly MissingMember[]): string {
+function blockedReason(config: EffectiveQuorum, blocking: readonly MissingMember[]): string {
   const nodes = names(config, blocking);
   const commands = blocking.map(({ id }) => `"systole fence confirm ${nameOf(config, id)}"`).join(", ");
   const confirm = `make sure that ${blocking.length === 1 ? "it is" : "they are"} off and confirm it with ${commands}`;
@@ -315,11 +290,11 @@ function blockedReason(config: QuorumConfig, blocking: readonly MissingMember[])
   return `Nothing is started yet: ${nodes} may still run resources, and the nodes that are here have no majority without them. ${next}`;
 }
 
-function nameOf(config: QuorumConfig, id: NodeId): string {
+function nameOf(config: EffectiveQuorum, id: NodeId): string {
   return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
 }
 
-function names(config: QuorumConfig, nodes: readonly { readonly id: NodeId }[]): string {
+function names(config: EffectiveQuorum, nodes: readonly { readonly id: NodeId }[]): string {
   return nodes.map((node) => nameOf(config, node.id)).join(", ");
 }
 

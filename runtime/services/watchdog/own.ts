@@ -9,7 +9,8 @@ import { earliest } from "../../kernel/machine.ts";
 import { given } from "../../kernel/members.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, Standing } from "../../kernel/messages.ts";
-import { countedWith } from "../../kernel/quorum/backend-votes.ts";
+import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import { type EffectiveQuorum, effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import { rivalsOf } from "../../kernel/quorum/rivals.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
 import {
@@ -38,7 +39,7 @@ const ARM_AGAIN_MS = 60_000;
 /** The others must have been able to form a view without a node before it has to have stopped. */
 const DETECTIONS_IN_LEASE = 3;
 
-export interface OwnWatchdogConfig {
+export interface OwnWatchdogConfig extends Plantable {
   readonly self: NodeId;
   readonly name: string;
   readonly runId: string;
@@ -98,14 +99,17 @@ export class OwnWatchdog {
   get problem(): string | undefined {
     if (this.#use?.objection !== undefined) return this.#use.objection;
     if (this.#device !== undefined && "problem" in this.#device) return this.#device.problem;
-    const votes = this.#standing?.view.backendVotes;
-    const { twoNode, arbiter, acceptLoss } = countedWith(this.#config.quorum(this.#cib), votes);
-    if (votes?.device !== undefined)
+    const { twoNode, deviceVotes, acceptLoss } = this.#quorum;
+    if (deviceVotes !== undefined)
       return "The quorum device of Corosync could let any other part of the cluster go on. Use a fence device instead of the watchdog.";
-    if (twoNode && arbiter === undefined && this.#use?.disk === undefined)
+    if (twoNode && this.#use?.disk === undefined)
       return "Two nodes that do not see each other would both be reset. Use an arbiter instead of twoNode, a shared disk, or a fence device.";
     if (acceptLoss) return "With acceptLoss in a configuration file, two parts of the cluster could go on at once.";
     return this.#tooShort();
+  }
+
+  get #quorum(): EffectiveQuorum {
+    return effectiveQuorum(this.#config.quorum(this.#cib), this.#standing?.view);
   }
 
   get problemText(): string {
@@ -267,7 +271,9 @@ export class OwnWatchdog {
   }
 
   #termsFor(totalMs: number, isFit: boolean): WatchdogTerms {
-    const { self, quorum } = this.#config;
+    const { self } = this.#config;
+    const isBlind = faultPlanted(this.#config, "watchdog-ignores-backend-quorum");
+    const quorum = isBlind ? effectiveQuorum(this.#config.quorum(this.#cib), undefined) : this.#quorum;
     const standing = this.#standing;
     const disk = this.#use?.disk;
     const promises = this.#promises;
@@ -277,7 +283,7 @@ export class OwnWatchdog {
       number: this.#lastNumber + 1,
       totalMs,
       ...(standing?.established === true && standing.quorate ? { view: standing.view.id } : {}),
-      rivals: rivalsOf(quorum(this.#cib), self, standing),
+      rivals: rivalsOf(quorum, self, standing),
       idle: !isBusy,
       ...given({ disk }),
       // Who writes to another disk, or to none, counts on something else.

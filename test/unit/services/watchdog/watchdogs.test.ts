@@ -147,7 +147,7 @@ test("A promise that cannot be kept is taken back, and nothing starts before", (
 test("What forbids the use of watchdogs", () => {
   const cases: readonly (readonly [string, Partial<QuorumConfig>, RegExp])[] = [
     [cib({ options: property("no-quorum-policy", "freeze") }), {}, /no-quorum-policy is freeze/],
-    [cib(), { twoNode: true }, /arbiter/],
+    [cib(), { twoNode: true, nodes: QUORUM.nodes.slice(0, 2) }, /arbiter/],
     [cib(), { acceptLoss: true }, /acceptLoss/],
     [cib({ options: property("stonith-watchdog-timeout", "5s") }), {}, /must be \d+ s or more/],
   ];

@@ -1,0 +1,81 @@
+// The effective quorum settings of a view: the configuration combined with what the backend's cluster engine reports (Corosync: votequorum).
+//
+// Everything that depends on who may continue reads them here: the vote count, the watchdog's lease, the fence delay of two nodes. If one of them
+// read the configuration alone, it would disagree with the others on whether the other side of a partition can have quorum.
+//
+// The engine can raise the expected votes, add a quorum device, and set two_node. Its other options (auto_tie_breaker, last_man_standing, lowered
+// expected votes) give no quorum here, because our own count has to agree, so they need no setting.
+
+import type { BackendVotes, NodeId, View } from "../membership/view.ts";
+import { faultPlanted } from "../planted-fault.ts";
+import type { QuorumConfig } from "./terms.ts";
+
+/** The settings that hold for one view. Options that another one overrides are already resolved. */
+export interface EffectiveQuorum extends Omit<QuorumConfig, "autoTieBreaker" | "expectedVotes"> {
+  /** The votes of all nodes: what a strict majority is measured against. */
+  readonly nodeVotes: number;
+  /** Including those of the quorum device and any that the engine expects in addition. */
+  readonly expectedVotes: number;
+  /** How many votes make a quorum. */
+  readonly quorumVotes: number;
+  /** The votes that the quorum device adds to this view; undefined: there is no device. */
+  readonly deviceVotes: number | undefined;
+  /** The node whose half wins a tie. */
+  readonly tieBreaker: NodeId | undefined;
+}
+
+/** The votes of all nodes; never fewer than their sum, whatever is expected. */
+export function configuredVotes(config: Pick<QuorumConfig, "nodes" | "expectedVotes">): number {
+  let sum = 0;
+  for (const node of config.nodes) sum += node.votes;
+  return Math.max(sum, config.expectedVotes ?? 0);
+}
+
+/** Some member's incarnation is in the chain of primary views: the cluster is running, this is not its start. */
+export function hasRunningMember(view: View): boolean {
+  return view.members.some((member) => member.seniority > 0 && member.primaryNumber > 0);
+}
+
+/** Without a view, the configuration alone counts. */
+export function effectiveQuorum(config: QuorumConfig, view: View | undefined): EffectiveQuorum {
+  const { autoTieBreaker, expectedVotes: configured, ...unchanged } = config;
+  const engine = view?.backendVotes;
+  const nodeVotes = configuredVotes(config);
+  const living = faultPlanted(config, "quorum-of-the-living") ? view?.members.length : undefined;
+  const isRunning = (view !== undefined && hasRunningMember(view)) || faultPlanted(config, "device-starts-cluster");
+  const counted = countWithEngine(config, engine, living ?? configured ?? nodeVotes, isRunning);
+  const hasArbiter = config.arbiter !== undefined;
+  const twoNode = (config.twoNode || engine?.twoNode === true) && counted.expectedVotes === 2 && !hasArbiter;
+  const voters = config.nodes.filter(({ votes }) => votes > 0).map(({ id }) => id);
+  return {
+    ...unchanged,
+    ...counted,
+    nodeVotes,
+    twoNode,
+    quorumVotes: twoNode ? 1 : counted.quorumVotes - (faultPlanted(config, "quorum-off-by-one") ? 1 : 0),
+    // With two_node, a node that was fenced must not start alone with old data.
+    waitForAll: config.waitForAll || engine?.twoNode === true,
+    tieBreaker: autoTieBreaker && !hasArbiter && voters.length > 0 ? Math.min(...voters) : undefined,
+  };
+}
+
+/**
+ * At the start of a whole cluster the quorum device gives no votes: the partition that it prefers may lack what another one has acknowledged. The
+ * device may have let any nodes continue that are a majority together with it, so the nodes that start must be enough to include one of those. An
+ * arbiter knows nothing of partitions that the device has let continue, so with an arbiter the device never gives votes.
+ */
+function countWithEngine(
+  { arbiter }: QuorumConfig,
+  engine: BackendVotes | undefined,
+  ownVotes: number,
+  isRunning: boolean,
+): Pick<EffectiveQuorum, "expectedVotes" | "quorumVotes" | "deviceVotes"> {
+  // Whatever the engine was told at run time, the device's votes come on top of those of the nodes.
+  const expectedVotes = Math.max(ownVotes + (engine?.device ?? 0), engine?.expected ?? 0);
+  const majority = Math.floor(expectedVotes / 2) + 1;
+  if (engine?.device === undefined) return { expectedVotes, quorumVotes: majority, deviceVotes: undefined };
+  if (isRunning)
+    return { expectedVotes, quorumVotes: majority, deviceVotes: arbiter === undefined ? engine.device : 0 };
+  const quorumVotes = Math.max(Math.floor(ownVotes / 2) + 1, Math.ceil(expectedVotes / 2));
+  return { expectedVotes, quorumVotes, deviceVotes: 0 };
+}
