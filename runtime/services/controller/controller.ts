@@ -20,6 +20,7 @@ import { type ControllerConfig, type ControllerEffect, type Desk, nodeName } fro
 import { Fences, lastLife } from "./fences.ts";
 import { activeResources } from "./history.ts";
 import type { ControllerInput } from "./inputs.ts";
+import { recordKeptServices } from "./kept-services.ts";
 import { Lives } from "./lives.ts";
 import type { TransitionStatus } from "./moves.ts";
 import { NewPlugins } from "./new-plugins.ts";
@@ -325,6 +326,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#fences.spareNewcomers(desk.lifeOf);
       this.#conductor.dropLost(desk);
       this.#planning.advance(desk, isTick);
+      // After the plan: a node that it lets go must be listed in the same change.
+      recordKeptServices(desk);
     });
     this.#fences.noteTargets(this.#effects, (id) => this.#lastLifeOf(id));
     const request = this.#isActing() ? this.#writer?.flush(this.#nowMs, this.#conductor.flights.size) : undefined;

@@ -7,6 +7,7 @@ import type { Plan } from "../messages.ts";
 import type { Synapse, TransitionGraph } from "../transition.ts";
 import type { Conductor } from "./conductor.ts";
 import type { Desk } from "./effects.ts";
+import { withKeptServicesProbed, withOnlyKeptProbes } from "./kept-services.ts";
 import { progressOf, type TransitionStatus } from "./moves.ts";
 import { isLeaving, stayEdits } from "./node-states.ts";
 import { isProbe } from "./operations.ts";
@@ -180,7 +181,7 @@ export class Planning {
     this.#waitsForNodes = this.#missesUnseenNodes(desk);
     if (this.#waitsForNodes) return;
     const { schedule, plansAside, md5Hex, timeZoneOffsetMinutes } = desk.config;
-    const cib = desk.writer.working;
+    const cib = withKeptServicesProbed(desk);
     const wanted = { cib, reason, sinceMs: desk.nowMs, epochMs: desk.epochMs };
     const nowEpochSeconds = Math.floor(desk.epochMs / 1000);
     if (this.#aside.isWorthIt && plansAside?.(cib) === true) {
@@ -194,7 +195,7 @@ export class Planning {
     this.#count += 1;
     this.#tookMs = plan.tookMs ?? 0;
     this.#pace.made(sinceMs, this.#tookMs);
-    const graph = withoutDone(plan.graph, cib);
+    const graph = withoutDone(withOnlyKeptProbes(plan.graph, desk.writer.working), cib);
     this.#parts.fences.timeoutMs = graph.stonithTimeoutMs;
     desk.writer.write(stayEdits(graph, cib, desk.config.nodes));
     this.#parts.conductor.begin(graph, this.#count, reason, desk);

@@ -1,0 +1,124 @@
+// Services that a node leaves running when it stops (`stop --keep-services`, maintenance) are probed when it returns, even where probes are disabled.
+//
+// A new incarnation has no operation history, so without a probe its services would count as stopped and start a second time. While
+// enable-startup-probes or resource-discovery disable any probe, the coordinator therefore lists such services in an attribute of their node. That is
+// in the configuration because the status does not survive a restart of all nodes. The scheduler knows nothing of it: it is given a CIB in which
+// the probes are enabled, and those that nobody needs are taken out of its plan.
+
+import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { faultPlanted } from "../../kernel/planted-fault.ts";
+import { KEPT_SERVICES, nodeRecord, nodeRecordEdits } from "../../model/node-records.ts";
+import { propertiesOf } from "../../model/status/options.ts";
+import { isTrue, parseBoolean, sameText } from "../../model/text.ts";
+import { nodeState, transientAttribute } from "../attributes/edits.ts";
+import type { Synapse, TransitionGraph } from "../transition.ts";
+import type { Desk } from "./effects.ts";
+import { activeResources, lastCallId } from "./history.ts";
+import { isDown, isLeaving } from "./node-states.ts";
+import { isProbe } from "./operations.ts";
+
+const STARTUP_PROBES = "enable-startup-probes";
+const DISCOVERY = "resource-discovery";
+
+/** Keeps each node's list up to date. A service stays on it until a later incarnation of the node has a result for it. */
+export function recordKeptServices(desk: Desk): void {
+  if (!desk.primary || faultPlanted(desk.config, "kept-services-not-probed")) return;
+  for (const node of desk.config.nodes) {
+    const cib = desk.writer.working;
+    const id = `${node.id}`;
+    const listed = keptOn(cib, id);
+    const kept = skipsProbes(cib) && mayKeepServices(cib, id) ? activeResources(cib, id) : [];
+    const pending = desk.lifeOf(node.id) === undefined ? listed : unprobedOn(cib, id);
+    const wanted = [...new Set([...kept, ...pending])].sort().join(" ");
+    if (wanted !== listed.join(" ")) desk.writer.write(nodeRecordEdits(cib, id, KEPT_SERVICES, wanted || undefined));
+  }
+}
+
+/** The CIB to plan from: one in which nothing prevents the probes of kept services. Usually the working CIB itself. */
+export function withKeptServicesProbed({ writer: { working: cib }, config, lifeOf }: Desk): Element {
+  const returning = config.nodes.filter(({ id }) => lifeOf(id) !== undefined && unprobedOn(cib, `${id}`).length > 0);
+  if (returning.length === 0) return cib;
+  const names = new Set(returning.flatMap(({ id }) => unprobedOn(cib, `${id}`)).flatMap((id) => lineage(cib, id)));
+  const hidesKept = (location: Element): boolean => {
+    const { node, rsc, [DISCOVERY]: discovery } = location.attributes;
+    const isThere = node === undefined || returning.some(({ name }) => sameText(name, node));
+    return discovery === "never" && isThere && (rsc === undefined || names.has(rsc));
+  };
+  const enable = (part: Element): Element => {
+    if (part.name === "rsc_location") return hidesKept(part) ? withAttributes(part, { [DISCOVERY]: undefined }) : part;
+    if (part.name === "nvpair" && part.attributes["name"] === STARTUP_PROBES)
+      return withAttributes(part, { value: "true" });
+    return HOLDS_PROBE_SETTINGS.has(part.name) ? withChildren(part, part.children.map(enable)) : part;
+  };
+  return enable(cib);
+}
+
+const HOLDS_PROBE_SETTINGS = new Set(["cib", "configuration", "crm_config", "cluster_property_set", "constraints"]);
+
+/** The plan of that CIB without the probes that enable-startup-probes=false forbids. They remain as steps that only order others. */
+export function withOnlyKeptProbes(graph: TransitionGraph, cib: Element): TransitionGraph {
+  if (hasStartupProbes(cib)) return graph;
+  const withoutProbe = (synapse: Synapse): Synapse => {
+    const { action } = synapse;
+    if (!isProbe(action) || keptOn(cib, action.nodeId ?? "").includes(action.primitive?.id ?? "")) return synapse;
+    return { ...synapse, action: { ...action, kind: "pseudo" } };
+  };
+  return { ...graph, synapses: graph.synapses.map(withoutProbe) };
+}
+
+function keptOn(cib: Element, id: string): readonly string[] {
+  return nodeRecord(cib, id, KEPT_SERVICES)?.split(" ") ?? [];
+}
+
+function unprobedOn(cib: Element, id: string): readonly string[] {
+  return keptOn(cib, id).filter((resource) => lastCallId(cib, id, resource) <= 0 && lineage(cib, resource).length > 0);
+}
+
+/** A node in maintenance is listed before it stops: the last nodes to leave have no quorum to write anything. */
+function mayKeepServices(cib: Element, id: string): boolean {
+  const state = nodeState(cib, id);
+  if (state === undefined) return false;
+  const maintenance = [
+    propertiesOf(cib).get("maintenance-mode"),
+    transientAttribute(cib, id, "maintenance"),
+    nodeRecord(cib, id, "maintenance"),
+  ];
+  return isLeaving(state) || isDown(state) || maintenance.some(isTrue);
+}
+
+function hasStartupProbes(cib: Element): boolean {
+  return parseBoolean(propertiesOf(cib).get(STARTUP_PROBES)) !== false;
+}
+
+/** By constraints section: this is asked after every step. */
+const disablesDiscovery = new WeakMap<Element, boolean>();
+
+function skipsProbes(cib: Element): boolean {
+  if (!hasStartupProbes(cib)) return true;
+  const constraints = childNamed(childNamed(cib, "configuration"), "constraints");
+  if (constraints === undefined) return false;
+  const disables =
+    disablesDiscovery.get(constraints) ??
+    childrenNamed(constraints, "rsc_location").some(({ attributes }) => attributes[DISCOVERY] === "never");
+  disablesDiscovery.set(constraints, disables);
+  return disables;
+}
+
+/** By resources section. */
+const lineages = new WeakMap<Element, ReadonlyMap<string, readonly string[]>>();
+
+/** The ids of a primitive and of the groups and clones around it; none if it is not configured. */
+function lineage(cib: Element, instance: string): readonly string[] {
+  const resources = childNamed(childNamed(cib, "configuration"), "resources");
+  if (resources === undefined) return [];
+  const known = lineages.get(resources) ?? new Map(lineagesIn(resources, []));
+  lineages.set(resources, known);
+  return known.get(instance.replace(/:\d+$/, "")) ?? [];
+}
+
+function lineagesIn(parent: Element, around: readonly string[]): [string, readonly string[]][] {
+  return parent.children.flatMap((child): [string, readonly string[]][] => {
+    const id = child.attributes["id"] ?? "";
+    return child.name === "primitive" ? [[id, [...around, id]]] : lineagesIn(child, [...around, id]);
+  });
+}

@@ -1,0 +1,102 @@
+// Services that a node leaves running are probed when it returns, although probes are disabled.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
+import { KEPT_SERVICES, nodeRecord } from "../../../runtime/model/node-records.ts";
+import { Cluster } from "./cluster.ts";
+
+const ALL: readonly NodeId[] = [1, 2, 3];
+const NO_PROBES = `<nvpair id="o-p" name="enable-startup-probes" value="false"/>`;
+
+/** web runs on n3 and would start on n1 if it counted as stopped. `probes`: every probe since, as "resource on node". */
+function started(options: string, discovery = "always"): { cluster: Cluster; probes: string[] } {
+  const dummy = (id: string) => `<primitive id="${id}" class="ocf" provider="systole" type="dummy"/>`;
+  const cluster = new Cluster(
+    3,
+    `<crm_config><cluster_property_set id="options">${options}</cluster_property_set></crm_config><nodes/>
+     <resources><primitive id="power" class="stonith" type="systole:dummy"/><group id="g">${dummy("web")}</group>${dummy("other")}</resources>
+     <constraints><rsc_location id="first" rsc="g" node="n3" score="50"/><rsc_location id="then" rsc="g" node="n1" score="20"/>
+       <rsc_location id="d" rsc="g" node="n3" score="0" resource-discovery="${discovery}"/><rsc_location id="o" rsc="other" node="n1" score="50"/></constraints>
+     <rsc_defaults><meta_attributes id="m"><nvpair id="m-s" name="resource-stickiness" value="100"/></meta_attributes></rsc_defaults>`,
+  );
+  cluster.start(...ALL);
+  cluster.view(ALL);
+  cluster.run(3000);
+  const path = [{ name: "configuration" }, { name: "constraints" }, { name: "rsc_location", id: "first" }];
+  cluster.input(1, { type: "change", request: { id: "c", who: "test", why: "", edits: [{ edit: "delete", path }] } });
+  cluster.run(1000);
+  assert.deepEqual(cluster.where("web"), ["n3"]);
+  const probes: string[] = [];
+  cluster.onAgentCall = (node, { verb, resource }) => {
+    if (verb === "monitor") probes.push(`${resource.id} on ${node}`);
+    return undefined;
+  };
+  return { cluster, probes };
+}
+
+function stopKeepingServices(cluster: Cluster, id: NodeId): void {
+  cluster.input(id, { type: "attribute", name: "maintenance", value: "true" });
+  cluster.input(id, { type: "shutdown" });
+  cluster.run(5000, () => cluster.node(id).exit !== undefined);
+  assert.equal(cluster.node(id).exit?.code, 0);
+  cluster.view(
+    ALL.filter((other) => other !== id),
+    "left",
+  );
+  cluster.run(1000);
+}
+
+function returns(cluster: Cluster, ...ids: NodeId[]): void {
+  cluster.start(...ids);
+  cluster.view(ALL);
+  cluster.run(30_000);
+  assert.deepEqual([cluster.doubles, cluster.where("web")], [[], ["n3"]]);
+  assert.equal(nodeRecord(cluster.node(1).machine.cib, "3", KEPT_SERVICES), undefined);
+}
+
+test("with enable-startup-probes=false, the kept service is probed on its node, and nothing else is", () => {
+  const { cluster, probes } = started(NO_PROBES);
+  stopKeepingServices(cluster, 3);
+  returns(cluster, 3);
+  assert.deepEqual(probes, ["web on n3"]);
+});
+
+test("the same after all other nodes have restarted and the status is lost", () => {
+  const { cluster } = started(NO_PROBES);
+  stopKeepingServices(cluster, 3);
+  for (const id of [1, 2]) cluster.kill(id);
+  returns(cluster, ...ALL);
+});
+
+test("resource-discovery=never does not hide a kept service", () => {
+  const { cluster } = started("", "never");
+  stopKeepingServices(cluster, 3);
+  returns(cluster, 3);
+});
+
+test("the last node to stop in maintenance has no quorum, and its services are probed too", () => {
+  const { cluster } = started(NO_PROBES);
+  const set = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
+  const maintenance = (value: string) => {
+    const path = [...set, { name: "nvpair", id: "o-m" }];
+    const edits = [{ edit: "set", path, attributes: { name: "maintenance-mode", value } }] as const;
+    cluster.input(1, { type: "change", request: { id: value, who: "test", why: "", edits } });
+    cluster.run(5000);
+  };
+  maintenance("true");
+  for (const id of ALL) cluster.silence(id);
+  cluster.start(...ALL);
+  cluster.view(ALL);
+  cluster.run(1000);
+  maintenance("false");
+  assert.deepEqual([cluster.doubles, cluster.where("web")], [[], ["n3"]]);
+});
+
+test("where all probes run anyway, the configuration is not changed", () => {
+  const { cluster } = started("");
+  const { epoch } = cluster.node(1).machine.cib.attributes;
+  stopKeepingServices(cluster, 3);
+  returns(cluster, 3);
+  assert.equal(cluster.node(1).machine.cib.attributes["epoch"], epoch);
+});
