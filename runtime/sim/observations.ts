@@ -81,6 +81,8 @@ export type Observation =
   | { readonly seen: "store-opened"; readonly node: NodeFacts; readonly initial: KernelInitial }
   /** What was on its disk is gone or spoilt. */
   | { readonly seen: "store-lost"; readonly node: NodeFacts }
+  /** A computer has gained or lost its access to the shared storage. */
+  | { readonly seen: "access"; readonly node: NodeFacts; readonly hasAccess: boolean }
   /** Faults have stopped and everything is repaired. */
   | { readonly seen: "healed" }
   /** The time to converge is over. */

@@ -19,7 +19,7 @@ import { NodeDriver } from "../services/node-driver.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import { md5Hex } from "./hashes.ts";
 import type { LifeFacts } from "./observations.ts";
-import { baseName, type Home, type Surroundings } from "./surroundings.ts";
+import { type Brain, baseName, type Home, type Surroundings } from "./surroundings.ts";
 import { Thread } from "./thread.ts";
 import { timersOf } from "./timers.ts";
 
@@ -34,6 +34,7 @@ class Ended extends Error {}
 /** A running process. */
 export class Process implements LifeFacts {
   readonly incarnation: Incarnation;
+  readonly brain: Brain;
   readonly pulseThread: Thread;
   readonly mainThread: Thread;
   view: View | undefined;
@@ -60,6 +61,7 @@ export class Process implements LifeFacts {
     this.pulseThread = new Thread(queue, dials.threadDelayMs);
     this.mainThread = new Thread(queue, dials.threadDelayMs);
     const brain = world.makeBrain(computer, incarnation, initial);
+    this.brain = brain;
     const random = computer.random.fork(`timers-${incarnation}`);
     this.#pulse = new Driver({
       machine: createPulse({
@@ -250,7 +252,7 @@ export class Process implements LifeFacts {
         this.pulseThread.post(() => this.#obeyWatchdogOrder(effect));
         return;
       case "slot-write":
-        world.slots?.write(effect, (problem) =>
+        world.slots?.write(this.#computer.name, effect, (problem) =>
           this.input({ type: "slot-written", callId: effect.callId, ...given({ problem }) }),
         );
         return;
@@ -272,6 +274,7 @@ export class Process implements LifeFacts {
         return;
       case "request-answer":
         world.note(this.#computer.name, `request ${effect.requestId}: ${JSON.stringify(effect.outcome)}`);
+        world.operators.requestAnswered?.(effect.requestId, effect.outcome);
         return;
       case "cib":
         this.cib = effect.cib;

@@ -4,7 +4,7 @@ import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Machine } from "../kernel/machine.ts";
 import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { ChainPosition, Incarnation, NodeId } from "../kernel/membership/view.ts";
-import type { ChangeOutcome } from "../kernel/messages.ts";
+import type { ChangeOutcome, LogSnapshot } from "../kernel/messages.ts";
 import type { PlantedFault } from "../kernel/planted-fault.ts";
 import type { SlotOrder } from "../kernel/watchdog/terms.ts";
 import type {
@@ -16,7 +16,7 @@ import type {
   DeviceOutcome,
   PluginCalls,
 } from "../services/calls.ts";
-import type { NodeEffect, NodeInput } from "../services/messages.ts";
+import type { NodeEffect, NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { Clock } from "./clock.ts";
 import type { LifeDials } from "./dials.ts";
 import type { Disk } from "./disk.ts";
@@ -29,6 +29,8 @@ import type { Random } from "./random.ts";
 /** Kernel and services of a node, or the kernel alone. */
 export interface Brain extends Machine<NodeInput, NodeEffect> {
   readonly chain: ChainPosition;
+  /** What a backup holds. */
+  readonly stored: LogSnapshot;
 }
 
 /** Performs the calls of resource agents. */
@@ -61,7 +63,7 @@ export interface SlotHost {
   /** Takes away what was meant for an earlier life of the node. */
   clear(node: string, incarnation: Incarnation): void;
   read(node: string, answer: (isDoomed: boolean) => void): void;
-  write(order: SlotOrder, answer: (problem: string | undefined) => void): void;
+  write(by: string, order: SlotOrder, answer: (problem: string | undefined) => void): void;
 }
 
 /** The computer that a process lives on. */
@@ -91,7 +93,10 @@ export interface Surroundings {
   readonly planted?: PlantedFault | undefined;
   readonly slots?: SlotHost | undefined;
   /** Who asks for changes. */
-  readonly operators: { answered(requestId: string, outcome: ChangeOutcome): void };
+  readonly operators: {
+    answered(requestId: string, outcome: ChangeOutcome): void;
+    requestAnswered?(requestId: string, outcome: RequestOutcome): void;
+  };
   readonly arbiter:
     | {
         perform(

@@ -2,6 +2,7 @@
 // Resources outlive the process; nothing but the disk outlives the power.
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
+import type { LogSnapshot } from "../../runtime/kernel/messages.ts";
 import type { VoteSettings } from "../../runtime/services/judgement.ts";
 import { Clock } from "../../runtime/sim/clock.ts";
 import { type Disk, RecordDisk } from "../../runtime/sim/disk.ts";
@@ -11,7 +12,6 @@ import type { Random } from "../../runtime/sim/random.ts";
 import { Watchdog } from "../../runtime/sim/watchdog.ts";
 import { Agents, type AgentWatch } from "./agents.ts";
 import { foundingCib } from "./configuration.ts";
-import type { Outlet } from "./devices.ts";
 import type { NodeFacts } from "./observations.ts";
 import { Sinks } from "./sinks.ts";
 import { StoreDisk } from "./store-disk.ts";
@@ -20,9 +20,10 @@ import type { World } from "./world.ts";
 
 /** From power on to the start of Systole, in the mean. */
 const BOOT_MS = 3_000;
+const RETRY_MS = 1_000;
 
 /** One computer. */
-export class Computer implements NodeFacts, Outlet {
+export class Computer implements NodeFacts {
   readonly id: NodeId;
   readonly name: string;
   readonly random: Random;
@@ -36,9 +37,13 @@ export class Computer implements NodeFacts, Outlet {
   #power: "on" | "off" = "off";
   #process: Process | undefined;
   #incarnation = 0;
+  /** Still to be restored. */
+  #backup: LogSnapshot | undefined;
   /** Counts what would start the process, so that what is outdated does nothing. */
   #plan = 0;
   boots = 0;
+  /** An operator has stopped Systole here: nobody starts it again, until the operator does or the machine boots. */
+  staysStopped = false;
   /** Read at each start of the process. */
   voteFile: VoteSettings;
 
@@ -56,10 +61,9 @@ export class Computer implements NodeFacts, Outlet {
       ? new StoreDisk(queue, chance, dials.disk, world.planted)
       : new RecordDisk(queue, chance, dials.disk, (text) => world.violation("log-out-of-order", `${name}: ${text}`));
     this.agents = new Agents(queue, this.random.fork("agents"), dials.agents, this.#watch());
-    this.watchdog = new Watchdog(queue, 1 + this.random.fork("watchdog").between(-0.01, 0.01), () => {
-      this.switchPower("off", "by its watchdog");
-      this.switchPower("on", "again");
-    });
+    this.watchdog = new Watchdog(queue, 1 + this.random.fork("watchdog").between(-0.01, 0.01), () =>
+      this.reboot("by its watchdog"),
+    );
     this.sinks = dials.alerts && new Sinks(queue, this.random.fork("sinks"), dials.alerts);
     world.network.attach(id, (from, link, datagram) => this.#process?.receive(from, link, datagram));
   }
@@ -103,6 +107,7 @@ export class Computer implements NodeFacts, Outlet {
       this.#plan += 1;
     } else {
       this.boots += 1;
+      this.staysStopped = false;
       this.clock.boot(this.#world.queue.nowMs, this.random.between(0, 1000));
       this.startAfter(this.random.exponential(BOOT_MS));
     }
@@ -117,9 +122,45 @@ export class Computer implements NodeFacts, Outlet {
     });
   }
 
+  /** An operator starts what was stopped. */
+  resume(): void {
+    this.staysStopped = false;
+    if (this.#power === "on" && this.#process === undefined) this.startAfter(0);
+  }
+
+  reboot(why: string): void {
+    this.switchPower("off", why);
+    this.switchPower("on", "again");
+  }
+
+  /** `systole restore --overwrite`. It is carried out before the next start, and repeated if the disk or the power fails. */
+  restore(backup: LogSnapshot): void {
+    this.#plan += 1;
+    this.disk.interrupt(false);
+    this.#backup = backup;
+  }
+
+  #writeBackup(snapshot: LogSnapshot): void {
+    const plan = this.#plan;
+    this.disk.interrupt(false);
+    this.disk.lose();
+    this.disk.open(snapshot.cib, () =>
+      this.disk.persist([{ record: "whole", snapshot }], ({ ok }) => {
+        if (plan !== this.#plan) return;
+        if (ok) this.#backup = undefined;
+        this.startAfter(ok ? 0 : RETRY_MS);
+      }),
+    );
+  }
+
   start(): void {
+    if (this.staysStopped) return;
     // Before a machine that its watchdog is about to reset, Systole does not start.
     if (this.#power === "off" || this.#process !== undefined || this.watchdog.isArmed) return;
+    if (this.#backup !== undefined) {
+      this.#writeBackup(this.#backup);
+      return;
+    }
     const plan = this.#plan;
     this.disk.open(foundingCib(this.#world.names, this.#world.register), (initial) => {
       if (plan !== this.#plan || this.#process !== undefined) return;

@@ -93,11 +93,13 @@ function nodesElement(nodes: readonly NodeName[]): Element {
   return element("nodes", {}, list);
 }
 
+export const REGISTER_SET = "registers";
+
 /** The registers, as a path; the operators' changes put nvpairs here. */
 export const REGISTER_PATH: CibPath = [
   { name: "configuration" },
   { name: "crm_config" },
-  { name: "cluster_property_set", id: "registers" },
+  { name: "cluster_property_set", id: REGISTER_SET },
 ];
 
 /** A register with a value. */
@@ -140,6 +142,7 @@ export function fullConfiguration(
     "stonith-action": dials.stonithAction,
     "no-quorum-policy": dials.noQuorumPolicy,
     "cluster-recheck-interval": "60s",
+    "enable-startup-probes": `${dials.startupProbes}`,
   });
   const services = primitiveNames(dials).map((id) =>
     dummy(id, random.pick([3, 5, 10]), {
@@ -155,16 +158,8 @@ export function fullConfiguration(
       operation(PROMOTABLE, "monitor", 7, "5s", "Promoted"),
     ]),
   ]);
-  const type = dials.watchdogs === undefined ? "systole:dummy" : "systole:watchdog";
-  const device = element("primitive", { id: FENCE_DEVICE, class: "stonith", type }, [
-    pairs("instance_attributes", `${FENCE_DEVICE}-parameters`, {
-      pcmk_host_list: nodes.map((node) => node.name).join(" "),
-      ...(dials.watchdogs === "disk" ? { disk: "/dev/shared" } : {}),
-    }),
-    element("operations", {}, [operation(FENCE_DEVICE, "monitor", 60, "20s")]),
-  ]);
   const resources = [
-    device,
+    fenceDevice(dials),
     ...services,
     element(
       "group",
@@ -175,11 +170,27 @@ export function fullConfiguration(
     promotable,
   ];
   return element("configuration", {}, [
-    element("crm_config", {}, [options, element("cluster_property_set", { id: "registers" }), ...kept]),
+    element("crm_config", {}, [options, element("cluster_property_set", { id: REGISTER_SET }), ...kept]),
     nodesElement(nodes),
     element("resources", {}, resources),
     element("constraints", {}, constraints(dials, nodes, random)),
     ...(dials.alerts === undefined ? [] : [alerts()]),
+  ]);
+}
+
+const DEVICE_TYPES = {
+  power: "systole:dummy",
+  watchdog: "systole:watchdog",
+  sharedDisk: "systole:watchdog",
+  storage: "fence_scsi",
+} as const;
+
+/** It has no list of hosts, so it serves nodes that are added later, too. */
+function fenceDevice({ setup: { fencing } }: Dials): Element {
+  return element("primitive", { id: FENCE_DEVICE, class: "stonith", type: DEVICE_TYPES[fencing] }, [
+    pairs("meta_attributes", `${FENCE_DEVICE}-meta`, fencing === "storage" ? { provides: "unfencing" } : {}),
+    pairs("instance_attributes", `${FENCE_DEVICE}-parameters`, fencing === "sharedDisk" ? { disk: "/dev/shared" } : {}),
+    element("operations", {}, [operation(FENCE_DEVICE, "monitor", 60, "20s")]),
   ]);
 }
 

@@ -1,11 +1,15 @@
 // What a run has covered, in words: a line for each seed, and one for all.
 
-import { FAULT_KINDS } from "./dials.ts";
+import { FAULT_KINDS, NO_OPERATIONS, OPERATION_KINDS } from "./dials.ts";
 import type { RunResult } from "./run.ts";
+import { SETUPS, setupName } from "./setups.ts";
 
 /** Sums of all runs, for the last line. */
 export class Coverage {
   readonly #faults = new Map<string, number>();
+  readonly #setups = new Map<string, number>();
+  readonly #operations = { ...NO_OPERATIONS };
+  #calm = 0;
   seeds = 0;
   violations = 0;
   #nodes = 0;
@@ -16,8 +20,6 @@ export class Coverage {
   #changesDone = 0;
   #datagrams = 0;
   #votesGiven = 0;
-  #leastFaults = Number.POSITIVE_INFINITY;
-  #leastChanges = Number.POSITIVE_INFINITY;
 
   add(result: RunResult): void {
     this.seeds += 1;
@@ -30,24 +32,30 @@ export class Coverage {
     this.#datagrams += result.datagrams;
     this.#votesGiven += result.votesGiven;
     this.violations += result.violations.length;
-    this.#leastFaults = Math.min(this.#leastFaults, faultsOf(result));
-    this.#leastChanges = Math.min(this.#leastChanges, result.changesAsked);
+    if (result.calm) this.#calm += 1;
+    const setup = setupName(result.setup);
+    this.#setups.set(setup, (this.#setups.get(setup) ?? 0) + 1);
+    for (const kind of OPERATION_KINDS) this.#operations[kind] += result.operations[kind];
     for (const kind of FAULT_KINDS) this.#faults.set(kind, (this.#faults.get(kind) ?? 0) + result.faults[kind]);
   }
 
-  /** The last line of every run. */
-  line(wallMs: number): string {
-    const faults = [...this.#faults].map(([kind, count]) => `${kind} ${count}`).join(", ");
-    const total = [...this.#faults.values()].reduce((sum, count) => sum + count, 0);
+  /** The last lines of every run. */
+  lines(wallMs: number): string[] {
+    const list = (counts: Iterable<readonly [string, number]>) =>
+      [...counts].map((entry) => entry.join(" ")).join(", ");
     const seconds = wallMs / 1000;
-    return (
-      `coverage: ${this.seeds} seeds, ${(this.#nodes / Math.max(1, this.seeds)).toFixed(1)} nodes in the mean, ` +
-      `${(this.#simulatedMs / 60_000).toFixed(0)} simulated minutes in ${seconds.toFixed(1)} s ` +
-      `(${Math.round((this.seeds / Math.max(seconds, 0.001)) * 3600)} seeds an hour); ` +
-      `${total} faults, ${this.#leastFaults} at least in a seed (${faults}); ${this.#views} views, ${this.#fences} fences, ` +
-      `${this.#changesDone} of ${this.#changesAsked} changes acknowledged, ${this.#leastChanges} at least asked for in a seed, ` +
-      `${this.#datagrams} datagrams, ${this.#votesGiven} votes of an arbiter; ${this.violations} violations`
-    );
+    const total = [...this.#faults.values()].reduce((sum, count) => sum + count, 0);
+    return [
+      `setups: ${list([...this.#setups].sort())}`,
+      `operations: ${list(Object.entries(this.#operations))}`,
+      `faults: ${list(this.#faults)}`,
+      `coverage: ${this.seeds} seeds (${this.#calm} calm), ${this.#setups.size} of ${SETUPS.length} setups, ` +
+        `${(this.#nodes / Math.max(1, this.seeds)).toFixed(1)} nodes in the mean, ` +
+        `${(this.#simulatedMs / 60_000).toFixed(0)} simulated minutes in ${seconds.toFixed(1)} s; ` +
+        `${total} faults, ${this.#views} views, ${this.#fences} fences, ` +
+        `${this.#changesDone} of ${this.#changesAsked} changes acknowledged, ` +
+        `${this.#datagrams} datagrams, ${this.#votesGiven} votes of an arbiter; ${this.violations} violations`,
+    ];
   }
 }
 
@@ -61,7 +69,7 @@ export function describe(result: RunResult, tookMs: number): string {
   const end =
     convergedAfterMs === undefined ? "did not converge" : `whole after ${(convergedAfterMs / 1000).toFixed(1)} s`;
   return (
-    `seed ${seed}: ${nodes} nodes, ${faultsOf(result)} faults, ${counts.views} views, ${counts.fences} fences, ` +
+    `seed ${seed}: ${setupName(result.setup)}${result.calm ? ", calm" : ""}, ${nodes} nodes, ${faultsOf(result)} faults, ${counts.views} views, ${counts.fences} fences, ` +
     `${result.changesDone}/${result.changesAsked} changes, ${end}, hash ${hash}, ${tookMs.toFixed(0)} ms` +
     (violations.length === 0 ? "" : `, ${violations.length} VIOLATIONS`)
   );

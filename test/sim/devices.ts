@@ -1,46 +1,61 @@
-// The fence devices: a power switch for every computer. Switching takes time, fails, hangs, is claimed and not done, or done and denied;
-// and after it was done the power may linger for a moment. Reading says what is true, or fails, or says "on" of what is off, or that it
-// does not know. That it says "off" of what is on nobody can survive: only a planted device does that.
+// The fence device: a BMC or an outlet for every computer, or the shared storage. Switching takes time, fails, hangs, is claimed and not done,
+// or done and denied; and after it was done the power may linger for a moment. Reading says what is true, or fails, or says "on" of what is off,
+// or that it does not know. An outlet reads "off" at once, while its computer rides through a short cut. That a device says "off" of what
+// stays on nobody can survive: only a planted device does that.
 
-import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
+import type { DeviceCall, DeviceOutcome, OffTiming } from "../../runtime/services/calls.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
+import type { Computer } from "./computer.ts";
 import type { DeviceDials } from "./dials.ts";
+import type { Storage } from "./storage.ts";
 
-/** What a switch switches. */
-export interface Outlet {
-  readonly power: "on" | "off";
-  switchPower(power: "on" | "off", why: string): void;
-}
+/** What the drivers of outlets declare. */
+const OUTLET_TIMING: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
 
 /** All devices. */
 export class Devices {
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #dials: DeviceDials;
-  readonly #outlets: ReadonlyMap<string, Outlet>;
+  readonly #computers: readonly Computer[];
+  readonly #storage: Storage | undefined;
+  /** Computers that still run although their outlet is off, and when it was switched off. */
+  readonly #ridingThrough = new Map<Computer, number>();
   /** A fault makes every call fail. */
   failing = false;
   /** Faults are over. */
   honest = false;
-  switchedOff = 0;
 
-  constructor(queue: EventQueue, random: Random, dials: DeviceDials, outlets: ReadonlyMap<string, Outlet>) {
+  constructor(
+    queue: EventQueue,
+    random: Random,
+    dials: DeviceDials,
+    computers: readonly Computer[],
+    storage: Storage | undefined,
+  ) {
     this.#queue = queue;
     this.#random = random;
     this.#dials = dials;
-    this.#outlets = outlets;
+    this.#computers = computers;
+    this.#storage = storage;
   }
 
-  /** Performs one call; exactly one answer follows. The device works on when the node that asked has died. */
-  perform(call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {
+  /** Performs one call; exactly one answer follows. A power switch works on when the node that asked has died. */
+  perform(by: Computer, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {
     const duration = this.#random.exponential(this.#dials.durationMs);
     const troubled = !this.honest;
+    const { boots } = by;
+    // The storage is driven by a program on the caller's machine.
+    const work = (): DeviceOutcome =>
+      this.#storage !== undefined && (by.power === "off" || by.boots !== boots)
+        ? { outcome: "error", reason: `${by.name} has lost its power` }
+        : this.#outcome(by, call);
     if (troubled && this.#random.chance(this.#dials.lateRate)) {
       // The device has done its work in time; whoever called it was too busy to say so.
       const lateMs = this.#random.exponential(this.#dials.lateMs);
       this.#queue.after(duration, () => {
-        const outcome = this.#outcome(call);
+        const outcome = work();
         this.#queue.after(lateMs, () => answer(outcome));
       });
       return;
@@ -54,31 +69,52 @@ export class Devices {
     const fails = troubled && (this.failing || this.#random.chance(this.#dials.failRate));
     this.#queue.after(duration, () => {
       if (fails) answer({ outcome: "error", reason: `${call.device.id} has failed, as it was to` });
-      else answer(this.#outcome(call));
+      else answer(work());
     });
   }
 
-  #outcome(call: DeviceCall): DeviceOutcome {
+  #outcome(by: Computer, call: DeviceCall): DeviceOutcome {
     if (call.verb === "check") return { outcome: "done" };
-    const outlet = this.#outlets.get(call.target ?? "");
-    if (outlet === undefined) return { outcome: "error", reason: `${call.device.id} has no outlet for ${call.target}` };
-    if (call.verb === "power") {
-      if (this.#dials.readsOff) return { outcome: "power", power: "off" };
-      if (!this.honest && this.#random.chance(this.#dials.misreadRate))
-        return { outcome: "power", power: this.#random.pick(["on", "unknown"]) };
-      return { outcome: "power", power: outlet.power };
-    }
+    const { id } = call.device;
+    const target = this.#computers.find(({ name }) => name === call.target);
+    if (target === undefined) return { outcome: "error", reason: `${id} has no outlet for ${call.target}` };
+    if (call.verb === "power") return this.#read(by, target);
     const want = call.want ?? "off";
-    const lies = !this.honest && this.#random.chance(this.#dials.lieRate);
-    if (!lies && !(this.#dials.readsOff && want === "off")) {
+    const lies = (this.#dials.readsOff && want === "off") || (!this.honest && this.#random.chance(this.#dials.lieRate));
+    let outcome: DeviceOutcome = { outcome: "done" };
+    if (!lies && this.#storage !== undefined) outcome = this.#storage.set(by, target, want);
+    else if (!lies) {
       const lag = this.honest ? 0 : this.#random.exponential(this.#dials.lagMs);
-      if (want === "off") this.switchedOff += 1;
-      const act = () => outlet.switchPower(want, `by ${call.device.id}`);
+      const act = () => this.#switch(target, want, `by ${id}`);
       if (lag > 0) this.#queue.after(lag, act);
       else act();
     }
     if (!this.honest && this.#random.chance(this.#dials.denyRate))
-      return { outcome: "error", reason: `${call.device.id} says that it cannot` };
-    return { outcome: "done" };
+      return { outcome: "error", reason: `${id} says that it cannot` };
+    return outcome;
+  }
+
+  #read(by: Computer, target: Computer): DeviceOutcome {
+    if (this.#dials.readsOff) return { outcome: "power", power: "off" };
+    if (!this.honest && this.#random.chance(this.#dials.misreadRate))
+      return { outcome: "power", power: this.#random.pick(["on", "unknown"]) };
+    if (this.#storage !== undefined) return this.#storage.read(by, target);
+    if (target.power === "on" && !this.#ridingThrough.has(target)) return { outcome: "power", power: "on" };
+    return { outcome: "power", power: "off", ...(this.#dials.rideThroughMs > 0 ? { timing: OUTLET_TIMING } : {}) };
+  }
+
+  #switch(target: Computer, want: "on" | "off", why: string): void {
+    const { rideThroughMs } = this.#dials;
+    if (want === "on") this.#ridingThrough.delete(target);
+    if (want === "on" || rideThroughMs === 0) target.switchPower(want, why);
+    else if (target.power === "on" && !this.#ridingThrough.has(target)) {
+      const cutMs = this.#queue.nowMs;
+      this.#ridingThrough.set(target, cutMs);
+      this.#queue.after(rideThroughMs, () => {
+        if (this.#ridingThrough.get(target) !== cutMs) return;
+        this.#ridingThrough.delete(target);
+        target.switchPower("off", why);
+      });
+    }
   }
 }

@@ -5,6 +5,7 @@ import type { DiskDials, LifeDials, NetworkDials } from "../../runtime/sim/dials
 import type { Random } from "../../runtime/sim/random.ts";
 import { type ArbiterDials, drawArbiter } from "./arbiter.ts";
 import { drawRings, fewestWithDevice, type RingDials } from "./rings.ts";
+import { fitsSize, isTwoNode, PLAIN_SETUP, type Setup, usesWatchdogs } from "./setups.ts";
 
 /** Resource agents. */
 export interface AgentDials {
@@ -34,6 +35,8 @@ export interface DeviceDials {
   readonly lateMs: number;
   /** So many nodes may not use it: others have to call it for them. */
   readonly bannedNodes: number;
+  /** So long a computer runs on after its outlet was switched off. 0: the device is a BMC. */
+  readonly rideThroughMs: number;
   /** Planted: reads "off" of what is on. */
   readonly readsOff: boolean;
 }
@@ -64,9 +67,33 @@ export const FAULT_KINDS = [
   "device-fails",
   "graceful-restart",
   "freeze",
+  "crash-all",
+  "disk-path",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
+
+/** Operations of several steps; each is a script in operations/. */
+export const OPERATION_KINDS = [
+  "maintenance",
+  "node-maintenance",
+  "restart-in-maintenance",
+  "keep-services",
+  "cluster-stop",
+  "apply-old",
+  "undo",
+  "restore",
+] as const;
+
+export type OperationKind = (typeof OPERATION_KINDS)[number];
+
+/** A table with a number for each kind. */
+export function tableOf<Kind extends string>(kinds: readonly Kind[], of: (kind: Kind) => number): Record<Kind, number> {
+  return Object.fromEntries(kinds.map((kind) => [kind, of(kind)])) as Record<Kind, number>;
+}
+
+export const NO_FAULTS = tableOf(FAULT_KINDS, () => 0);
+export const NO_OPERATIONS = tableOf(OPERATION_KINDS, () => 0);
 
 /** How recipients of alerts behave. */
 export interface AlertDials {
@@ -77,6 +104,9 @@ export interface AlertDials {
 
 /** Everything that is drawn for a seed. */
 export interface Dials extends LifeDials {
+  readonly setup: Setup;
+  /** Nothing fails, and operators do one thing at a time. Then no fence has a reason. */
+  readonly calm: boolean;
   readonly nodes: number;
   readonly network: NetworkDials;
   readonly disk: DiskDials;
@@ -88,8 +118,6 @@ export interface Dials extends LifeDials {
   readonly rings?: RingDials;
   /** Absent: nobody is told of anything. */
   readonly alerts?: AlertDials;
-  /** No computer has a power switch, but each has a watchdog; `disk`: and all share a disk for messages to it. */
-  readonly watchdogs?: "alone" | "disk";
   /** Monitors that are due at nearly the same time start together. */
   readonly gatherMonitors: boolean;
   /** Clocks run within ± this share of the truth. */
@@ -97,11 +125,15 @@ export interface Dials extends LifeDials {
   readonly primitives: number;
   readonly stonithAction: "off" | "reboot";
   readonly noQuorumPolicy: "stop" | "freeze";
+  /** The property enable-startup-probes. */
+  readonly startupProbes: boolean;
   readonly faultIntervalMs: number;
   /** Factor on how long faults last. */
   readonly faultLength: number;
   readonly faultWeights: Readonly<Record<FaultKind, number>>;
   readonly changeIntervalMs: number;
+  readonly operationIntervalMs: number;
+  readonly operationWeights: Readonly<Record<OperationKind, number>>;
   /** How often operators change whose votes count, in the mean; absent: never. */
   readonly votesIntervalMs?: number;
   /** How long before a crashed process is started again, and a computer switched on again, in the mean. */
@@ -109,26 +141,73 @@ export interface Dials extends LifeDials {
   readonly powerOnMs: number;
 }
 
-/** Sizes with an arbiter: only where a cluster can be cut into halves it has something to do. */
-const SIZES_WITH_ARBITER = [2, 2, 2, 4, 4, 4, 6, 8] as const;
-
-/** A world whose size is even, with an arbiter, and with more cuts. */
-export function drawDialsWithArbiter(random: Random, nodes: number | undefined): Dials {
-  const chance = random.fork("arbiter");
-  const dials = drawDials(random, nodes ?? chance.pick(SIZES_WITH_ARBITER));
-  const faultWeights = { ...dials.faultWeights, partition: Math.max(dials.faultWeights.partition, chance.fraction()) };
-  return { ...dials, faultWeights, arbiter: drawArbiter(chance) };
-}
-
 /** With fewer nodes one whose store is lost may have half of the votes. */
 const LEAST_FOR_VOTES = 5;
+/** Shorter than the settle time that outlets declare. */
+const LONGEST_RIDE_THROUGH_MS = 1_500;
 
-/** The fewest nodes that can have a majority, or half of the votes and the arbiter's. Where the votes change, one node may have two. */
-export function fewestOfMajority({ nodes, arbiter, votesIntervalMs, rings }: Dials): number {
+/** The fewest nodes that can have a majority, or half of the votes and what breaks the tie. Where the votes change, one node may have two. */
+export function fewestOfMajority({ nodes, setup, votesIntervalMs, rings }: Dials): number {
   if (nodes === 2) return 1;
   const one = votesIntervalMs === undefined ? 0 : 1;
-  if (arbiter === undefined && rings?.votes !== undefined) return fewestWithDevice(nodes, rings.votes.device) - one;
-  return (arbiter === undefined ? Math.floor(nodes / 2) + 1 : Math.ceil(nodes / 2)) - one;
+  if (setup.quorum === "majority") return Math.floor(nodes / 2) + 1 - one;
+  if (setup.quorum === "quorumDevice") return fewestWithDevice(nodes, rings?.votes?.device ?? 0) - one;
+  return Math.ceil(nodes / 2) - one;
+}
+
+/** Small clusters most often. */
+function drawSize(random: Random, setup: Setup): number {
+  if (isTwoNode(setup)) return 2;
+  const least = setup.quorum === "arbiter" ? 2 : 3;
+  const size = Math.min(16, least + Math.floor(random.exponential(setup.quorum === "majority" ? 3 : 2)));
+  if (fitsSize(setup, size)) return size;
+  return fitsSize(setup, size - 1) ? size - 1 : size + 1;
+}
+
+/** Each seed has a few kinds in abundance and some not at all. */
+function drawWeight(random: Random): number {
+  const weight = random.chance(0.25) ? 0 : random.fraction();
+  return weight * weight;
+}
+
+/** Faults that would leave little else to happen if they came as often as the others. */
+const HIGHEST_WEIGHTS: Partial<Record<FaultKind, number>> = {
+  "rack-loss": 0.3,
+  blackout: 0.1,
+  "disk-full": 0.3,
+  "disk-fails": 0.3,
+  "store-lost": 0.3,
+  "bit-rot": 0.3,
+  "agents-fail": 0.5,
+  "device-fails": 0.5,
+  "graceful-restart": 0.5,
+  freeze: 0.2,
+  "crash-all": 0.15,
+};
+
+function drawFaultWeights(random: Random, setup: Setup): Record<FaultKind, number> {
+  const weights = tableOf(FAULT_KINDS, (kind) => Math.min(HIGHEST_WEIGHTS[kind] ?? 1, drawWeight(random.fork(kind))));
+  // What breaks a tie has something to do only when the cluster is cut.
+  if (setup.quorum !== "majority") weights.partition = Math.max(weights.partition, random.fraction());
+  return weights;
+}
+
+function drawDevices(random: Random, { fencing }: Setup, size: number): DeviceDials {
+  return {
+    durationMs: random.between(20, 2000),
+    failRate: random.seldom(0.5),
+    hangRate: random.seldom(0.1),
+    lieRate: random.seldom(0.5),
+    lagMs: random.seldom(4000),
+    denyRate: random.seldom(0.3),
+    misreadRate: random.seldom(0.3),
+    lateRate: random.seldom(0.3),
+    lateMs: random.between(1_000, 60_000),
+    // Each node needs the storage's device to unfence itself.
+    bannedNodes: fencing === "storage" || random.chance(0.5) ? 0 : random.integer(0, Math.max(0, size - 2)),
+    rideThroughMs: fencing === "power" && random.chance(0) ? random.between(50, LONGEST_RIDE_THROUGH_MS) : 0,
+    readsOff: false,
+  };
 }
 
 function drawProcesses(random: Random): Pick<Dials, "planAsideMs" | "featureLevels"> {
@@ -138,22 +217,16 @@ function drawProcesses(random: Random): Pick<Dials, "planAsideMs" | "featureLeve
   };
 }
 
-/** Draws a world. `nodes` fixes its size. */
-export function drawDials(random: Random, nodes: number | undefined): Dials {
-  const weights: Record<string, number> = {};
-  // Each seed has a few kinds of fault in abundance and some not at all.
-  for (const kind of FAULT_KINDS) {
-    if (kind === "freeze") continue;
-    const weight = random.chance(0.25) ? 0 : random.fraction();
-    weights[kind] = weight * weight;
-  }
-  const trouble = random.fork("trouble");
-  const size = nodes ?? Math.min(16, 3 + Math.floor(random.exponential(3)));
-  const weightOf = (kind: FaultKind, most = 1): number => Math.min(most, weights[kind] ?? 0);
+/** Draws a world with faults. `nodes` fixes its size. */
+export function drawDials(random: Random, nodes: number | undefined, setup = PLAIN_SETUP): Dials {
+  const size = nodes ?? drawSize(random.fork("size"), setup);
   const services = random.fork("services");
   const votes = random.fork("votes");
-  const views = random.fork("views");
+  const operations = random.fork("operations");
+  const hasVotes = size >= LEAST_FOR_VOTES && setup.quorum !== "autoTieBreaker";
   return {
+    setup,
+    calm: false,
     nodes: size,
     network: {
       links: random.pick([1, 1, 2, 2, 3]),
@@ -178,20 +251,9 @@ export function drawDials(random: Random, nodes: number | undefined): Dials {
       lieRate: random.seldom(0.02),
       deniesRunning: false,
     },
-    devices: {
-      durationMs: random.between(20, 2000),
-      failRate: random.seldom(0.5),
-      hangRate: random.seldom(0.1),
-      lieRate: random.seldom(0.5),
-      lagMs: random.seldom(4000),
-      denyRate: random.seldom(0.3),
-      misreadRate: random.seldom(0.3),
-      lateRate: trouble.seldom(0.3),
-      lateMs: trouble.between(1_000, 60_000),
-      bannedNodes: trouble.chance(0.5) ? 0 : trouble.integer(0, Math.max(0, size - 2)),
-      readsOff: false,
-    },
-    ...(views.chance(0.1) ? { rings: drawRings(views) } : {}),
+    devices: drawDevices(random.fork("devices"), setup, size),
+    ...(setup.quorum === "arbiter" ? { arbiter: drawArbiter(random.fork("arbiter")) } : {}),
+    ...(setup.backend === "engine" ? { rings: drawRings(random.fork("views"), setup) } : {}),
     ...(services.chance(0.3) ? { alerts: drawAlerts(services) } : {}),
     gatherMonitors: services.chance(0.5),
     ...drawProcesses(random.fork("processes")),
@@ -203,49 +265,54 @@ export function drawDials(random: Random, nodes: number | undefined): Dials {
     clockDrift: random.seldom(0.001),
     primitives: random.integer(6, 9),
     stonithAction: random.pick(["off", "reboot"]),
-    noQuorumPolicy: random.pick(["stop", "stop", "freeze"]),
+    noQuorumPolicy: usesWatchdogs(setup) ? "stop" : random.pick(["stop", "stop", "freeze"]),
+    startupProbes: !operations.chance(0),
     faultIntervalMs: random.between(3_000, 9_000),
     faultLength: random.pick([0.5, 1, 1, 1, 3, 10]),
-    faultWeights: {
-      partition: weightOf("partition"),
-      "one-way-cut": weightOf("one-way-cut"),
-      isolation: weightOf("isolation"),
-      "link-down": weightOf("link-down"),
-      "slow-path": weightOf("slow-path"),
-      "bad-weather": weightOf("bad-weather"),
-      crash: weightOf("crash"),
-      "crash-at-effect": weightOf("crash-at-effect"),
-      "power-loss": weightOf("power-loss"),
-      "rack-loss": weightOf("rack-loss", 0.3),
-      blackout: weightOf("blackout", 0.1),
-      pause: weightOf("pause"),
-      "main-hang": weightOf("main-hang"),
-      "clock-jump": weightOf("clock-jump"),
-      "disk-full": weightOf("disk-full", 0.3),
-      "disk-slow": weightOf("disk-slow"),
-      "disk-fails": weightOf("disk-fails", 0.3),
-      "store-lost": weightOf("store-lost", 0.3),
-      "bit-rot": weightOf("bit-rot", 0.3),
-      "resource-dies": weightOf("resource-dies"),
-      "agents-fail": weightOf("agents-fail", 0.5),
-      "device-fails": weightOf("device-fails", 0.5),
-      "graceful-restart": weightOf("graceful-restart", 0.5),
-      freeze: trouble.seldom(0.5),
-    },
+    faultWeights: drawFaultWeights(random.fork("faults"), setup),
     /* At least a hundred in a lifetime. */
     changeIntervalMs: random.between(800, 2_200),
-    ...(size >= LEAST_FOR_VOTES && votes.chance(0.2) ? { votesIntervalMs: votes.between(15_000, 60_000) } : {}),
+    operationIntervalMs: operations.between(5_000, 25_000),
+    operationWeights: tableOf(OPERATION_KINDS, (kind) => drawWeight(operations.fork(kind))),
+    ...(hasVotes && votes.chance(0.2) ? { votesIntervalMs: votes.between(15_000, 60_000) } : {}),
     /* In some worlds a supervisor starts it again at once. */
-    restartMs: random.between(500, 8_000) * (trouble.chance(0.25) ? 0.01 : 1),
+    restartMs: random.between(500, 8_000) * (random.chance(0.25) ? 0.01 : 1),
     powerOnMs: random.between(3_000, 30_000),
   };
 }
 
-/** The same world without power switches. */
-export function withWatchdogs(dials: Dials): Dials {
-  // Two nodes need the disk; of others, every second cluster has one.
-  const hasDisk = dials.arbiter === undefined && (dials.nodes === 2 || dials.primitives % 2 === 0);
-  return { ...dials, watchdogs: hasDisk ? "disk" : "alone", noQuorumPolicy: "stop" };
+/** A device that does what it is asked, and says so. */
+export function workingDevice(devices: DeviceDials): DeviceDials {
+  return { ...devices, failRate: 0, hangRate: 0, lieRate: 0, lagMs: 0, denyRate: 0, misreadRate: 0, lateRate: 0 };
+}
+
+/** The same world without any fault, and with more operations. */
+export function calmed(dials: Dials): Dials {
+  const { network, disk, agents, devices, rings, arbiter, votesIntervalMs: _never, ...others } = dials;
+  return {
+    ...others,
+    calm: true,
+    network: { ...network, lossRate: 0, lateRate: 0 },
+    disk: { ...disk, slowRate: 0 },
+    agents: { ...agents, durationMs: Math.min(agents.durationMs, 200), failRate: 0, hangRate: 0, lieRate: 0 },
+    devices: workingDevice(devices),
+    ...(rings && {
+      rings: { ...rings, doubtRate: 0, ...(rings.votes && { votes: { ...rings.votes, shiftRate: 0 } }) },
+    }),
+    ...(arbiter && { arbiter: { ...arbiter, delayMs: 20, lossRate: 0, lateRate: 0, failRate: 0, calmMs: 1e12 } }),
+    faultWeights: NO_FAULTS,
+    operationIntervalMs: 3_000,
+  };
+}
+
+/** The same world with less of what costs time: for many seeds in a short while. */
+export function reduced(dials: Dials): Dials {
+  return {
+    ...dials,
+    network: { ...dials.network, links: Math.min(2, dials.network.links) },
+    primitives: 3,
+    operationIntervalMs: Math.min(dials.operationIntervalMs, 12_000),
+  };
 }
 
 function drawAlerts(random: Random): AlertDials {

@@ -3,7 +3,7 @@
 
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
-import { bearableLossRate, FAULT_KINDS, type FaultKind } from "./dials.ts";
+import { bearableLossRate, type FaultKind, NO_FAULTS } from "./dials.ts";
 import type { World } from "./world.ts";
 
 /** A fault that has nothing to spoil gives way to another one, so often. */
@@ -16,7 +16,7 @@ export class Faults {
   readonly #world: World;
   readonly #random: Random;
   readonly #open = new Set<() => void>();
-  readonly counts: Record<FaultKind, number>;
+  readonly counts = { ...NO_FAULTS };
   /** Nodes whose store was lost and has not been seen whole since. */
   readonly #spoilt = new Set<Computer>();
   #active = false;
@@ -24,9 +24,6 @@ export class Faults {
   constructor(world: World, random: Random) {
     this.#world = world;
     this.#random = random;
-    const counts: Record<string, number> = {};
-    for (const kind of FAULT_KINDS) counts[kind] = 0;
-    this.counts = counts as Record<FaultKind, number>;
   }
 
   begin(): void {
@@ -52,12 +49,13 @@ export class Faults {
     this.#repairRound();
   }
 
-  /** Operators find computers that are off, and switch them on: those that were fenced and those that lost their power. */
+  /** Operators find computers that are off, and switch them on: those that were fenced and those that lost their power. They reboot those that were cut off. */
   #powerOnLater(): void {
     this.#world.queue.after(this.#random.exponential(this.#world.dials.powerOnMs), () => {
       if (!this.#active) return;
-      const off = this.#world.nodes.filter((node) => node.power === "off");
-      if (off.length > 0) this.#random.pick(off).switchPower("on", "by an operator");
+      const { nodes, storage } = this.#world;
+      const down = nodes.filter((node) => node.power === "off" || storage?.needsReboot(node) === true);
+      if (down.length > 0) this.#bringUp(this.#random.pick(down), "by an operator");
       this.#powerOnLater();
     });
   }
@@ -67,8 +65,13 @@ export class Faults {
    * takes longer than the cluster may take to be whole when most were fenced: that would tell of the operators, not of the cluster.
    */
   #repairRound(): void {
-    for (const node of this.#world.nodes) node.switchPower("on", "by an operator, after the faults");
+    for (const node of this.#world.nodes) this.#bringUp(node, "by an operator, after the faults");
     this.#world.queue.after(REPAIR_ROUND_MS, () => this.#repairRound());
+  }
+
+  #bringUp(node: Computer, why: string): void {
+    if (this.#world.storage?.needsReboot(node) === true) node.reboot(why);
+    else node.switchPower("on", why);
   }
 
   #later(): void {
@@ -119,6 +122,10 @@ export class Faults {
         return this.#spoilProcess(kind, node);
       case "freeze":
         return this.#freeze();
+      case "crash-all":
+        return this.#crashAll();
+      case "disk-path":
+        return this.#cutDiskPath(node);
       case "rack-loss":
       case "blackout":
         return this.#cutPower(kind);
@@ -207,6 +214,26 @@ export class Faults {
         life.input({ type: "shutdown" });
         return node.name;
     }
+  }
+
+  /** The services run on, and the status is lost: it lives in memory. */
+  #crashAll(): string | undefined {
+    const running = this.#world.nodes.filter(({ life }) => life !== undefined);
+    for (const node of running) node.processEnds(false, "killed with all others");
+    return running.length === 0 ? undefined : running.map(({ name }) => name).join(" ");
+  }
+
+  /** A node loses its path to the shared disk; often its network, too, because both go through one switch. */
+  #cutDiskPath(node: Computer): string | undefined {
+    const { slots, network, nodes } = this.#world;
+    if (slots === undefined) return undefined;
+    const others = nodes.filter((other) => other !== node).map(({ id }) => id);
+    const repairs = [slots.cutPath(node.name)];
+    if (this.#random.chance(0.7)) repairs.push(network.partition([[node.id], others]));
+    this.#lasting(20_000, () => {
+      for (const repair of repairs) repair();
+    });
+    return `${node.name}${repairs.length > 1 ? ", and its network" : ""}`;
   }
 
   /** All computers are so busy, or their virtual machines are moved, that nothing turns on any of them for some seconds. */

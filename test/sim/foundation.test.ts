@@ -1,4 +1,4 @@
-// Five nodes under a few seeds, as part of `npm test`: nothing that may never happen happens, the same seed gives the same
+// Five nodes under a few seeds: nothing that may never happen happens, the same seed gives the same
 // history, and the checkers see it when the world is made to lie. Campaigns of many seeds are `npm run sim`.
 
 import assert from "node:assert/strict";
@@ -8,6 +8,7 @@ import type { Layer } from "./layer.ts";
 import { allLayers } from "./layers/all.ts";
 import { kernelLayer } from "./layers/kernel.ts";
 import { type RunResult, runSeed } from "./run.ts";
+import { PLAIN_SETUP } from "./setups.ts";
 
 const NODES = 5;
 
@@ -19,7 +20,7 @@ function words(result: RunResult): string {
 /** Runs seeds until a checker of that name speaks; how many it took. */
 async function seedsUntil(checker: string, layer: Layer, most: number, turn: (dials: Dials) => Dials): Promise<number> {
   for (let seed = 1; seed <= most; seed += 1) {
-    const result = await runSeed({ seed, nodes: NODES, minutes: 2, layer, turn });
+    const result = await runSeed({ seed, nodes: NODES, minutes: 2, layer, turn, setup: PLAIN_SETUP, calm: false });
     if (result.violations.some((violation) => violation.checker === checker)) return seed;
   }
   return Number.POSITIVE_INFINITY;
@@ -47,7 +48,7 @@ describe("halves of a cluster, and an arbiter", () => {
   test("membership and the replicated CIB hold under 8 seeds of 5 minutes, and the arbiter gives its vote", async () => {
     let votesGiven = 0;
     for (let seed = 1; seed <= 8; seed += 1) {
-      const result = await runSeed({ seed, arbiter: true, minutes: 5, layer: kernelLayer });
+      const result = await runSeed({ seed, setup: { quorum: "arbiter" }, minutes: 5, layer: kernelLayer });
       assert.deepEqual(result.violations, [], words(result));
       votesGiven += result.votesGiven;
     }
@@ -56,7 +57,13 @@ describe("halves of a cluster, and an arbiter", () => {
 
   test("kernel and services hold under 2 seeds of 2 minutes, and set it up by themselves", async () => {
     for (let seed = 1; seed <= 2; seed += 1) {
-      const result = await runSeed({ seed, nodes: 2 * seed, arbiter: true, minutes: 2, layer: allLayers });
+      const result = await runSeed({
+        seed,
+        nodes: 2 * seed,
+        setup: { quorum: "arbiter" },
+        minutes: 2,
+        layer: allLayers,
+      });
       assert.deepEqual(result.violations, [], words(result));
       assert.ok(result.votesGiven > 0, "it was never set up");
     }

@@ -1,14 +1,15 @@
-// npm run sim -- [--seed S] [--seeds N] [--nodes N] [--minutes M] [--layer kernel|all] [--workers W] [--planted NAME] [--codec] [--arbiter] [--watchdogs] [--dials JSON] [--trace]
-// Runs whole clusters under seeds, on as many processes as there are cores, and ends with status 1 when something happened that may
-// never happen. With --dials what stands there takes the place of what a seed has drawn (dials.ts). With --planted the product makes that mistake, and the status is 0 when it was found: no further seeds are run then.
+// npm run sim: runs whole clusters under seeds, on as many processes as there are cores, and ends with status 1 when something happened that may
+// never happen. With --planted the product makes that mistake, and the status is 0 when it was found. docs/internals/simulator.md has the options.
 
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
+import { given } from "../../runtime/kernel/members.ts";
 import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
 import { Coverage, describe } from "./coverage.ts";
 import { isPlanted, PLANTED } from "./planted.ts";
 import { type Answer, runTasks } from "./pool.ts";
-import { runTask, type Task } from "./worker.ts";
+import { BACKENDS, FENCING_KINDS, QUORUM_MODES, setupsFor } from "./setups.ts";
+import { runTask, type Task, taskFor } from "./worker.ts";
 
 /** With more seeds than this only those with a violation get a line of their own. */
 const SEEDS_WITH_LINES = 200;
@@ -20,14 +21,16 @@ const { values } = parseArgs({
     seed: { type: "string" },
     seeds: { type: "string", default: "1" },
     nodes: { type: "string" },
-    minutes: { type: "string", default: "5" },
-    layer: { type: "string", default: "all" },
+    minutes: { type: "string" },
+    layer: { type: "string" },
     workers: { type: "string" },
     planted: { type: "string" },
     trace: { type: "boolean", default: false },
     codec: { type: "boolean", default: false },
-    arbiter: { type: "boolean", default: false },
-    watchdogs: { type: "boolean", default: false },
+    quick: { type: "boolean", default: false },
+    backend: { type: "string" },
+    quorum: { type: "string" },
+    fencing: { type: "string" },
     dials: { type: "string" },
   },
 });
@@ -47,17 +50,33 @@ function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
+function oneOf<Word extends string>(name: string, text: string | undefined, words: readonly Word[]): Word | undefined {
+  if (text === undefined) return undefined;
+  return words.find((word) => word === text) ?? refuse(`--${name} is ${text}; give one of ${words.join(", ")}.`);
+}
+
 function commonTask(): Omit<Task, "seed"> {
-  const { layer, codec, arbiter, watchdogs } = values;
-  if (layer !== "all" && layer !== "kernel") return refuse(`--layer is ${layer}; give kernel or all.`);
+  const planted = plantedFault(values.planted);
+  const row = planted === undefined ? undefined : taskFor(planted, 0);
+  const nodes = values.nodes === undefined ? row?.nodes : wholeNumber("nodes", values.nodes, 2, 64);
+  const setup = {
+    ...row?.setup,
+    ...given({
+      backend: oneOf("backend", values.backend, BACKENDS),
+      quorum: oneOf("quorum", values.quorum, QUORUM_MODES),
+      fencing: oneOf("fencing", values.fencing, FENCING_KINDS),
+    }),
+  };
+  if (setupsFor(setup, nodes).length === 0)
+    refuse("No setup fits these options. test/sim/setups.ts says which there are.");
   return {
-    nodes: values.nodes === undefined ? undefined : wholeNumber("nodes", values.nodes, 2, 64),
-    minutes: wholeNumber("minutes", values.minutes, 1, 24 * 60),
-    layer,
-    codec,
-    arbiter,
-    watchdogs,
-    planted: plantedFault(values.planted),
+    nodes,
+    minutes: wholeNumber("minutes", values.minutes ?? `${row?.minutes ?? (values.quick ? 1 : 5)}`, 1, 24 * 60),
+    layer: oneOf("layer", values.layer, ["kernel", "all"]) ?? row?.layer ?? "all",
+    codec: values.codec,
+    setup,
+    small: values.quick,
+    planted,
     dials: values.dials === undefined ? undefined : JSON.parse(values.dials),
   };
 }
@@ -67,11 +86,14 @@ function plantedFault(name: string | undefined): PlantedFault | undefined {
   return refuse(`--planted is ${name}; give one of ${Object.keys(PLANTED).join(", ")}.`);
 }
 
-function again({ seed, nodes, minutes, layer, planted, codec, arbiter, watchdogs, dials }: Task): string {
-  const size = nodes === undefined ? "" : ` --nodes ${nodes}`;
-  const mistake = planted === undefined ? "" : ` --planted ${planted}`;
-  const turned = dials === undefined ? "" : ` --dials '${JSON.stringify(dials)}'`;
-  return `npm run sim -- --seed ${seed}${size} --minutes ${minutes} --layer ${layer}${mistake}${codec ? " --codec" : ""}${arbiter ? " --arbiter" : ""}${watchdogs ? " --watchdogs" : ""}${turned} --trace`;
+/** The command that shows one seed of this run again. */
+function again(seed: number): string {
+  const { seed: _first, seeds: _seeds, workers: _workers, trace: _trace, ...kept } = values;
+  const words = Object.entries(kept).flatMap(([name, value]) => {
+    if (typeof value === "boolean") return value ? [`--${name}`] : [];
+    return [`--${name} ${name === "dials" ? `'${value}'` : value}`];
+  });
+  return ["npm run sim --", `--seed ${seed}`, ...words, "--trace"].join(" ");
 }
 
 async function main(): Promise<void> {
@@ -90,7 +112,7 @@ async function main(): Promise<void> {
     if (bad || seeds <= SEEDS_WITH_LINES) print(describe(result, tookMs));
     for (const { checker, atMs, text } of result.violations)
       print(`  ${checker} at ${(atMs / 1000).toFixed(3)} s: ${text}`);
-    if (bad) print(`  again: ${again({ ...common, seed: result.seed })}`);
+    if (bad) print(`  again: ${again(result.seed)}`);
     stop ||= bad && common.planted !== undefined;
   };
   function* tasks(): Generator<Task, undefined> {
@@ -101,7 +123,7 @@ async function main(): Promise<void> {
     for (const task of tasks()) done(await runTask(task, values.trace ? print : undefined));
   else await runTasks(tasks(), workers, done);
   clearInterval(progress);
-  print(coverage.line(performance.now() - begin));
+  for (const line of coverage.lines(performance.now() - begin)) print(line);
   process.exitCode = coverage.violations > 0 === (common.planted !== undefined) ? 0 : 1;
 }
 

@@ -11,6 +11,13 @@ export interface Facts {
   readonly nowMs: number;
   readonly dials: Dials;
   readonly nodes: readonly NodeFacts[];
+  /** Absent: fencing does not go through the storage. */
+  readonly storage?: { hasAccess(node: NodeFacts): boolean } | undefined;
+}
+
+/** What runs on this computer can do harm: it has power, and access to the storage where fencing takes that away. */
+export function canWrite({ storage }: Facts, node: NodeFacts): boolean {
+  return node.power === "on" && storage?.hasAccess(node) !== false;
 }
 
 /** One thing that may never happen; named after it. */

@@ -3,9 +3,10 @@
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import { element } from "../../runtime/kernel/cib/element.ts";
-import type { ChangeOutcome, ChangeRequest, CibEdit, CibPath } from "../../runtime/kernel/messages.ts";
-import type { ServiceRequest } from "../../runtime/services/messages.ts";
+import type { ChangeOutcome, ChangeRequest, CibEdit, CibPath, CibVersion } from "../../runtime/kernel/messages.ts";
+import type { RequestOutcome, ServiceRequest } from "../../runtime/services/messages.ts";
 import type { Random } from "../../runtime/sim/random.ts";
+import type { Computer } from "./computer.ts";
 import {
   clustersOwn,
   fullConfiguration,
@@ -15,6 +16,8 @@ import {
   registerElement,
 } from "./configuration.ts";
 import type { RegisterWrite } from "./observations.ts";
+import { endOfOperations, Operations } from "./operations/operations.ts";
+import { newestCib } from "./operations/script.ts";
 import { withVotes } from "./vote-files.ts";
 import type { World } from "./world.ts";
 
@@ -53,7 +56,6 @@ const DEEDS = {
   start: 7,
   move: 5,
   clear: 5,
-  maintenance: 1,
   cleanup: 3,
   fence: 0.5,
 } as const;
@@ -64,6 +66,8 @@ export class Operators {
   readonly #world: World;
   readonly #random: Random;
   readonly #wishes = new Map<string, Wish>();
+  readonly #requests = new Map<string, (outcome: RequestOutcome) => void>();
+  readonly operations: Operations;
   #next = 1;
   #active = false;
   #configured = false;
@@ -78,6 +82,7 @@ export class Operators {
   constructor(world: World, random: Random) {
     this.#world = world;
     this.#random = random;
+    this.operations = new Operations(world, random.fork("operations"));
   }
 
   /** Applies the configuration of the new cluster, and goes on from there. */
@@ -86,7 +91,9 @@ export class Operators {
       this.#active = true;
       this.#later();
       // Whose votes count is for the services to commit.
-      if (this.#world.hasServices) this.#changeVotesLater();
+      if (!this.#world.hasServices) return;
+      this.#changeVotesLater();
+      this.operations.begin();
     });
   }
 
@@ -139,8 +146,8 @@ export class Operators {
   repair(): void {
     this.#active = false;
     this.#repairing = true;
-    for (const wish of this.#wishes.values()) wish.answered = true;
-    this.#wishes.clear();
+    this.operations.end();
+    this.giveUp();
     this.#world.queue.after(LATE_REQUESTS_MS, () => {
       this.#recover();
       if (this.#configured) this.#undo();
@@ -160,18 +167,49 @@ export class Operators {
   }
 
   #undo(): void {
-    const edits: CibEdit[] = [];
-    for (const { id } of this.#world.names) edits.push(property(standbyPath(id), "standby", "off"));
-    edits.push(property(MAINTENANCE_PATH, "maintenance-mode", "false"));
-    for (const id of primitiveNames(this.#world.dials)) edits.push(property(rolePath(id), "target-role", "Started"));
-    this.#insist(
-      "undo standby, maintenance and stops",
-      () => edits,
-      () => {
+    const { names, dials, nodes } = this.#world;
+    const edits = (): CibEdit[] => {
+      const cib = newestCib(nodes);
+      return [
+        ...names.map(({ id }) => property(standbyPath(id), "standby", "off")),
+        ...primitiveNames(dials).map((id) => property(rolePath(id), "target-role", "Started")),
+        ...(cib === undefined ? [] : endOfOperations(cib)),
+      ];
+    };
+    const undone = (): void => {
+      // The edits were made from what one node knew.
+      if (endOfOperations(newestCib(nodes) ?? element("cib")).length > 0)
+        this.#world.queue.after(RETRY_MS, () => this.#undo());
+      else {
         this.#cleanup();
         this.repaired = true;
-      },
-    );
+      }
+    };
+    this.#insist("undo standby, maintenance and stops", edits, undone);
+  }
+
+  /** One change, made from the configuration of that version. Asked again while its outcome is unknown. */
+  change(why: string, edits: readonly CibEdit[], base: CibVersion, done: (outcome: ChangeOutcome) => void): void {
+    this.#wish({ why, edits, base }, undefined, done);
+  }
+
+  /** Asks this node, once. */
+  request(node: Computer, request: (id: string) => ServiceRequest, done?: (outcome: RequestOutcome) => void): void {
+    const id = `request-${this.#next}`;
+    this.#next += 1;
+    if (done !== undefined) this.#requests.set(id, done);
+    node.life?.input({ type: "request", request: request(id) });
+  }
+
+  requestAnswered(requestId: string, outcome: RequestOutcome): void {
+    this.#requests.get(requestId)?.(outcome);
+    this.#requests.delete(requestId);
+  }
+
+  /** Nobody asks again for what was asked so far. */
+  giveUp(): void {
+    for (const wish of this.#wishes.values()) wish.answered = true;
+    this.#wishes.clear();
   }
 
   answered(requestId: string, outcome: ChangeOutcome): void {
@@ -208,19 +246,18 @@ export class Operators {
           if (before === this.#repairing) this.#insist(why, edits, then);
         });
     };
-    this.#wish(why, edits(), undefined, again, MAX_ATTEMPTS_OF_REPAIR);
+    this.#wish({ why, edits: edits() }, undefined, again, MAX_ATTEMPTS_OF_REPAIR);
   }
 
   #wish(
-    why: string,
-    edits: readonly CibEdit[],
+    what: Omit<ChangeRequest, "id" | "who">,
     register: RegisterWrite | undefined,
     done?: (outcome: ChangeOutcome) => void,
     maxAttempts = MAX_ATTEMPTS,
   ): void {
     const id = `change-${this.#next}`;
     this.#next += 1;
-    const request: ChangeRequest = { id, edits, who: "operator", why };
+    const request: ChangeRequest = { id, who: "operator", ...what };
     const wish: Wish = { request, attempts: 0, answered: false, done, maxAttempts };
     this.#wishes.set(id, wish);
     this.asked += 1;
@@ -252,50 +289,41 @@ export class Operators {
     const { names, dials } = this.#world;
     const node = this.#random.pick(names);
     const resource = this.#random.pick(primitiveNames(dials));
+    const ask = (why: string, edit: CibEdit): void => this.#wish({ why, edits: [edit] }, undefined);
     switch (deed) {
       case "register":
         this.#writeRegister();
         return;
       case "standby":
-      case "online": {
-        const value = deed === "standby" ? "on" : "off";
-        this.#wish(`${deed} ${node.name}`, [property(standbyPath(node.id), "standby", value)], undefined);
+      case "online":
+        ask(`${deed} ${node.name}`, property(standbyPath(node.id), "standby", deed === "standby" ? "on" : "off"));
         return;
-      }
       case "stop":
-      case "start": {
-        const value = deed === "stop" ? "Stopped" : "Started";
-        this.#wish(`${deed} ${resource}`, [property(rolePath(resource), "target-role", value)], undefined);
-        return;
-      }
-      case "move":
-        this.#wish(
-          `move ${resource} to ${node.name}`,
-          [{ edit: "put", parent: CONSTRAINTS, element: preference(resource, node.name) }],
-          undefined,
+      case "start":
+        ask(
+          `${deed} ${resource}`,
+          property(rolePath(resource), "target-role", deed === "stop" ? "Stopped" : "Started"),
         );
+        return;
+      case "move":
+        ask(`move ${resource} to ${node.name}`, {
+          edit: "put",
+          parent: CONSTRAINTS,
+          element: preference(resource, node.name),
+        });
         return;
       case "clear":
-        this.#wish(
-          `clear ${resource}`,
-          [{ edit: "delete", path: [...CONSTRAINTS, { name: "rsc_location", id: `cli-prefer-${resource}` }] }],
-          undefined,
-        );
-        return;
-      case "maintenance":
-        this.#maintain();
+        ask(`clear ${resource}`, {
+          edit: "delete",
+          path: [...CONSTRAINTS, { name: "rsc_location", id: `cli-prefer-${resource}` }],
+        });
         return;
       case "cleanup":
         this.#cleanup();
         return;
       case "fence":
-        this.#request({
-          id: `fence-${this.#next}`,
-          request: "fence",
-          node: node.name,
-          action: "reboot",
-          who: "operator",
-        });
+        if (dials.calm) return;
+        this.#requestAnywhere((id) => ({ id, request: "fence", node: node.name, action: "reboot", who: "operator" }));
         return;
     }
   }
@@ -304,43 +332,21 @@ export class Operators {
     const register = this.#random.integer(0, REGISTERS - 1);
     const value = this.#next;
     const edit: CibEdit = { edit: "put", parent: REGISTER_PATH, element: registerElement(register, value) };
-    this.#wish(`register ${register} = ${value}`, [edit], { register, value });
-  }
-
-  #maintain(): void {
-    this.#wish("maintenance on", [property(MAINTENANCE_PATH, "maintenance-mode", "true")], undefined);
-    this.#world.queue.after(this.#random.between(1_000, 15_000), () => {
-      const edits = [property(MAINTENANCE_PATH, "maintenance-mode", "false")];
-      this.#insist(
-        "maintenance off",
-        () => edits,
-        () => {},
-      );
-    });
+    this.#wish({ why: `register ${register} = ${value}`, edits: [edit] }, { register, value });
   }
 
   #cleanup(): void {
-    const id = `cleanup-${this.#next}`;
-    this.#request({ id, request: "cleanup", who: "operator" });
+    this.#requestAnywhere((id) => ({ id, request: "cleanup", who: "operator" }));
   }
 
-  /** Asked once: nobody waits for what comes of it. */
-  #request(request: ServiceRequest): void {
+  /** Nobody waits for what comes of it. */
+  #requestAnywhere(request: (id: string) => ServiceRequest): void {
     const alive = this.#world.nodes.filter((node) => node.life !== undefined);
-    if (alive.length === 0) return;
-    this.#next += 1;
-    this.#random.pick(alive).life?.input({ type: "request", request });
+    if (alive.length > 0) this.request(this.#random.pick(alive), request);
   }
 }
 
 const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
-
-const MAINTENANCE_PATH: CibPath = [
-  { name: "configuration" },
-  { name: "crm_config" },
-  { name: "cluster_property_set", id: "options" },
-  { name: "nvpair", id: "options-maintenance-mode" },
-];
 
 function standbyPath(node: number): CibPath {
   return [

@@ -1,9 +1,10 @@
 // The mistakes that can be planted in the product (runtime/kernel/planted-fault.ts): what each is, and under what it shows. `seeds` is
-// within how many seeds some checker must speak, `from` where they begin, so that the test need not run all those before that are known
-// not to show it; no checker knows of any of them.
+// within how many seeds some checker must speak; no checker knows of any of them. Every change of the product shifts the random streams, so
+// the dials aim at the situation: a row that only a lucky seed finds will fail one day.
 
 import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
-import { type Dials, FAULT_KINDS, type FaultKind, withWatchdogs } from "./dials.ts";
+import { calmed, type Dials, NO_FAULTS, NO_OPERATIONS, reduced, workingDevice } from "./dials.ts";
+import type { Setup } from "./setups.ts";
 
 /** One mistake. */
 export interface Mistake {
@@ -11,23 +12,21 @@ export interface Mistake {
   readonly text: string;
   readonly layer: "kernel" | "all";
   readonly nodes: number;
-  /** In a world with an arbiter. */
-  readonly arbiter?: boolean;
+  /** Where it differs from datagrams, a majority and power switches. */
+  readonly setup?: Partial<Setup>;
   readonly minutes: number;
   readonly seeds: number;
-  /** The first seed; 1 when absent. */
-  readonly from?: number;
   /** Which checker must speak, where others do in that world without any mistake. */
   readonly checker?: string;
   /** What must be there for the mistake to be made at all. */
   readonly turn?: (dials: Dials) => Dials;
 }
 
-const NO_FAULTS = Object.fromEntries(FAULT_KINDS.map((kind) => [kind, 0])) as Record<FaultKind, number>;
-
 const kernel = { layer: "kernel", nodes: 5, minutes: 3, seeds: 30 } as const;
 const all = { layer: "all", nodes: 5, minutes: 3, seeds: 20 } as const;
-const halves = { layer: "kernel", nodes: 4, arbiter: true, minutes: 5, seeds: 30 } as const;
+const halves = { layer: "kernel", nodes: 4, setup: { quorum: "arbiter" }, minutes: 5, seeds: 30 } as const;
+const twoNode = { nodes: 2, setup: { quorum: "twoNode" } } as const;
+const watchdogs = { ...all, setup: { fencing: "watchdog" } } as const;
 /** The product's own store on simulated files. */
 const realStore = (dials: Dials): Dials => ({ ...dials, disk: { ...dials.disk, realStore: true } });
 /** The same, and bits rot just before everything goes off. */
@@ -54,12 +53,11 @@ const lostStores = (dials: Dials): Dials => ({
 });
 
 /** Nodes without power switches hang for long, or are cut off. */
-const hangingWatchdogs = (dials: Dials): Dials =>
-  withWatchdogs({
-    ...dials,
-    faultLength: 3,
-    faultWeights: { ...NO_FAULTS, "main-hang": 2, isolation: 1, partition: 1 },
-  });
+const hangingWatchdogs = (dials: Dials): Dials => ({
+  ...dials,
+  faultLength: 3,
+  faultWeights: { ...NO_FAULTS, "main-hang": 2, isolation: 1, partition: 1 },
+});
 
 /** Writes take long, so that some wait while another is under way, and views change all the time. */
 const slowDisks = (dials: Dials): Dials => ({
@@ -106,20 +104,16 @@ const shortCuts = (dials: Dials): Dials => ({
 const oneAfterTheOther = (dials: Dials): Dials => ({
   ...dials,
   stonithAction: "off",
-  devices: { ...dials.devices, failRate: 0, hangRate: 0, lieRate: 0, lagMs: 0, denyRate: 0, misreadRate: 0 },
+  devices: workingDevice(dials.devices),
   faultIntervalMs: 30_000,
   faultWeights: { ...NO_FAULTS, "power-loss": 1 },
   powerOnMs: 60_000,
 });
-const WORKING_DEVICE = {
-  ...{ durationMs: 50, failRate: 0, hangRate: 0, lieRate: 0, lagMs: 0, denyRate: 0, misreadRate: 0 },
-  ...{ lateRate: 0, lateMs: 0, bannedNodes: 0 },
-};
 /** The quorum device lets one node alone go on; computers are off so long that often one is alone, and then another one. */
 const strongDevice = (dials: Dials): Dials => ({
   ...dials,
   rings: { tokenMs: 200, lagMs: 5, doubtRate: 0, doubtMs: 1, votes: { device: 2, mindMs: 60_000, shiftRate: 0 } },
-  devices: { ...WORKING_DEVICE, readsOff: false },
+  devices: { ...workingDevice(dials.devices), durationMs: 50, bannedNodes: 0, rideThroughMs: 0 },
   disk: { ...dials.disk, syncMs: 1, slowRate: 0 },
   faultIntervalMs: 8_000,
   faultWeights: { ...NO_FAULTS, "power-loss": 1 },
@@ -145,6 +139,21 @@ const lyingDevice = (dials: Dials): Dials => ({
   faultWeights: { ...NO_FAULTS, pause: 1 },
 });
 
+/** Nothing fails, and no operation is under way, but what a row adds. */
+const quiet = (dials: Dials): Dials => ({ ...calmed(reduced(dials)), calm: false, operationWeights: NO_OPERATIONS });
+/** A node loses its network and its path to the shared disk, for longer than its watchdog takes. */
+const lostSwitch = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  faultIntervalMs: 15_000,
+  faultLength: 3,
+  faultWeights: { ...NO_FAULTS, "disk-path": 1 },
+});
+const upgradesWithoutProbes = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  startupProbes: false,
+  operationWeights: { ...NO_OPERATIONS, "keep-services": 1 },
+});
+
 /** All mistakes. */
 export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   "ack-before-persist": { ...kernel, text: "a member says that it has stored a change when it has only received it" },
@@ -156,7 +165,7 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
     ...kernel,
     text: "a request that is under way is carried out again when it is asked again",
   },
-  "coordinators-log-wins": { ...kernel, from: 21, text: "the coordinator takes its own log for the best one" },
+  "coordinators-log-wins": { ...kernel, text: "the coordinator takes its own log for the best one" },
   "old-data-unchecked": { ...kernel, turn: shortCuts, text: "logs count as equal when they are equally long" },
   "arbiter-timeout-taken-as-granted": {
     ...halves,
@@ -188,7 +197,7 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   },
   "wait-for-all-ignored": {
     ...all,
-    nodes: 2,
+    ...twoNode,
     minutes: 6,
     turn: oneAfterTheOther,
     text: "one of two nodes goes on after a start without having seen the other",
@@ -198,12 +207,13 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   "device-starts-cluster": {
     ...all,
     nodes: 3,
+    setup: { backend: "engine", quorum: "quorumDevice" },
     minutes: 6,
     turn: strongDevice,
     text: "the vote of a quorum device counts when a whole cluster starts",
   },
   "duplicate-piece-taken": { ...kernel, text: "a piece of a message that comes twice is put in twice" },
-  "survivor-does-not-wait": { ...kernel, nodes: 2, text: "one of two nodes goes on alone before the other is off" },
+  "survivor-does-not-wait": { ...kernel, ...twoNode, text: "one of two nodes goes on alone before the other is off" },
   "fsync-skipped": { ...kernel, turn: realStore, text: "the store says that records are on the disk without a sync" },
   "snapshot-not-synced": {
     ...kernel,
@@ -222,7 +232,6 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   },
   "damaged-log-believed": {
     ...kernel,
-    from: 10,
     turn: realStore,
     text: "a log with a hole is taken for one with a torn end",
   },
@@ -241,28 +250,40 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
     checker: "twice-in-one-view",
     text: "a node that is heard after its fence counts as off all the same",
   },
-  "watchdog-always-fed": { ...all, turn: hangingWatchdogs, text: "a watchdog is fed whoever counts on the node" },
+  "watchdog-always-fed": { ...watchdogs, turn: hangingWatchdogs, text: "a watchdog is fed whoever counts on the node" },
   "watchdog-not-awaited": {
-    ...all,
+    ...watchdogs,
     turn: hangingWatchdogs,
     text: "a node counts as off as soon as it should be reset by its watchdog",
   },
   "leave-with-resources": { ...all, text: "a node leaves cleanly while something runs on it" },
   "stale-coordinator-goes-on": { ...all, text: "a coordinator does not step down, and nodes obey it" },
-  "status-not-rebuilt": { ...all, from: 9, text: "the status after a merge is that of the coordinator alone" },
+  "status-not-rebuilt": { ...all, text: "the status after a merge is that of the coordinator alone" },
   "action-without-quorum": {
     ...all,
-    from: 19,
     text: "nobody asks whether the view is primary before something is started",
   },
   "missing-incarnation-check": {
     ...all,
     text: "what an earlier life of a node has reported counts for the present one",
   },
-  "watchdog-ignores-backend-quorum": { ...all, text: "the watchdog is fed without regard to the engine's two_node" },
+  "watchdog-ignores-backend-quorum": {
+    ...all,
+    nodes: 2,
+    setup: { backend: "engine", quorum: "engineTwoNode", fencing: "sharedDisk" },
+    minutes: 2,
+    turn: lostSwitch,
+    text: "the watchdog is fed without regard to the engine's two_node",
+  },
   "node-list-forgotten": { ...all, text: "added and removed nodes are remembered in memory only" },
   "unseen-node-taken-as-down": { ...all, text: "a node without a node_state is taken as down" },
-  "kept-services-not-probed": { ...all, text: "services that a node has left running are not probed" },
+  "kept-services-not-probed": {
+    ...all,
+    nodes: 3,
+    minutes: 2,
+    turn: upgradesWithoutProbes,
+    text: "services that a node has left running are not probed where enable-startup-probes is false",
+  },
 };
 
 /** Whether there is a mistake of that name. */

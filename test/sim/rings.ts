@@ -9,6 +9,7 @@ import type { BackendVotes, NodeId } from "../../runtime/kernel/membership/view.
 import type { Process } from "../../runtime/sim/process.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
+import { isTwoNode, type Setup } from "./setups.ts";
 import type { World } from "./world.ts";
 
 /** How the engine is. All times in milliseconds. */
@@ -42,13 +43,12 @@ function majorityOf(votes: number): number {
   return Math.floor(votes / 2) + 1;
 }
 
-function drawVotes(random: Random): VoteDials {
-  return { device: random.pick([0, 1, 1]), mindMs: random.between(1_000, 60_000), shiftRate: random.seldom(0.3) };
-}
-
-export function drawRings(random: Random): RingDials {
+export function drawRings(random: Random, { quorum }: Setup): RingDials {
+  const countsVotes = random.chance(0.6) || quorum === "engineTwoNode" || quorum === "quorumDevice";
+  const device = quorum === "quorumDevice" ? 1 : 0;
+  const votes = { device, mindMs: random.between(1_000, 60_000), shiftRate: random.seldom(0.3) };
   return {
-    ...(random.fork("votes").chance(0.6) ? { votes: drawVotes(random.fork("votes of the engine")) } : {}),
+    ...(countsVotes ? { votes } : {}),
     tokenMs: random.between(200, 3_000),
     lagMs: random.pick([0, 5, 100]),
     doubtRate: random.seldom(0.3),
@@ -172,9 +172,7 @@ export class Rings {
     const { nodes, dials } = this.#world;
     if (votes === undefined) return undefined;
     const shift = this.honest ? 0 : ring.shift;
-    // An arbiter and a quorum device do not go together.
-    if (votes.device === 0 || dials.arbiter !== undefined)
-      return { expected: nodes.length + shift, twoNode: nodes.length === 2 && dials.arbiter === undefined };
+    if (votes.device === 0) return { expected: nodes.length + shift, twoNode: isTwoNode(dials.setup) };
     const device = this.#chosen?.ring === ring ? votes.device : 0;
     return { expected: nodes.length + votes.device + shift, twoNode: false, device };
   }
@@ -182,8 +180,8 @@ export class Rings {
   #tell(ring: Ring): void {
     const { nodes, nowMs, dials } = this.#world;
     const members: NodeId[] = ring.nodes.filter(({ life }) => life !== undefined).map(({ id }) => id);
-    // Two nodes are set up as two_node, and of halves an arbiter may choose one.
-    const needed = dials.nodes === 2 ? 1 : dials.arbiter === undefined ? nodes.length + 1 : nodes.length;
+    // Where Systole breaks ties, the engine is set up to let a half go on.
+    const needed = dials.setup.quorum === "majority" ? nodes.length + 1 : nodes.length;
     const votes = this.#votesIn(ring);
     const enough =
       votes?.device === undefined

@@ -2,9 +2,10 @@
 
 import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
 import { Random } from "../../runtime/sim/random.ts";
-import { type Dials, drawDials, drawDialsWithArbiter, type FaultKind } from "./dials.ts";
+import { calmed, type Dials, drawDials, type FaultKind, type OperationKind, reduced } from "./dials.ts";
 import { Faults } from "./faults.ts";
 import type { Layer } from "./layer.ts";
+import { type Setup, setupOfSeed, smallestSize } from "./setups.ts";
 import { Trace } from "./trace.ts";
 import type { Wire } from "./wire.ts";
 import { type Counts, type Violation, World } from "./world.ts";
@@ -15,6 +16,8 @@ const CONVERGENCE_BOUND_MS = 240_000;
 const CALM_MS = 2_000;
 /** Faults begin when the cluster has had this long to be founded. */
 const QUIET_START_MS = 15_000;
+/** The share of the seeds without faults. */
+const CALM_SHARE = 0.15;
 /** A run is given up after so many violations: the first ones tell. */
 const MAX_VIOLATIONS = 5;
 
@@ -24,8 +27,12 @@ export interface RunOptions {
   readonly nodes?: number;
   readonly minutes: number;
   readonly layer: Layer;
-  /** A cluster of even size with an arbiter. */
-  readonly arbiter?: boolean;
+  /** What the setup must have. The seed chooses the rest. */
+  readonly setup?: Partial<Setup>;
+  /** Whether the world is one without faults. Absent: the seed chooses. */
+  readonly calm?: boolean;
+  /** Few nodes and few resources. */
+  readonly small?: boolean;
   /** Turns some dials by hand, after they were drawn. */
   readonly turn?: (dials: Dials) => Dials;
   /** A mistake in the product, which the checkers are to find. */
@@ -41,6 +48,8 @@ export interface RunOptions {
 /** What became of it. */
 export interface RunResult {
   readonly seed: number;
+  readonly setup: Setup;
+  readonly calm: boolean;
   readonly nodes: number;
   readonly violations: readonly Violation[];
   readonly hash: string;
@@ -48,6 +57,8 @@ export interface RunResult {
   readonly events: number;
   readonly counts: Counts;
   readonly faults: Readonly<Record<FaultKind, number>>;
+  /** Those that were carried out to their end. */
+  readonly operations: Readonly<Record<OperationKind, number>>;
   readonly changesAsked: number;
   readonly changesDone: number;
   readonly datagrams: number;
@@ -61,9 +72,7 @@ export interface RunResult {
 /** Runs one seed. The same options give the same result, to the last bit of the trace's hash. */
 export async function runSeed(options: RunOptions): Promise<RunResult> {
   const random = new Random(`seed-${options.seed}`);
-  const draw = options.arbiter === true ? drawDialsWithArbiter : drawDials;
-  const drawn = draw(random.fork("dials"), options.nodes);
-  const dials = options.turn === undefined ? drawn : options.turn(drawn);
+  const dials = dialsOf(options, random.fork("dials"));
   const trace = new Trace(options.print);
   trace.line(0, "", `dials ${JSON.stringify(dials)}`);
   const world = new World(random, dials, options.layer, trace, options);
@@ -85,6 +94,8 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   if (!enough()) world.observe({ seen: "end" });
   return {
     seed: options.seed,
+    setup: dials.setup,
+    calm: dials.calm,
     nodes: dials.nodes,
     violations: world.violations,
     hash: trace.hash,
@@ -92,6 +103,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
     events: world.queue.taken,
     counts: world.counts,
     faults: faults.counts,
+    operations: world.operators.operations.completed,
     changesAsked: world.operators.asked,
     changesDone: world.operators.done,
     datagrams: world.network.sent,
@@ -99,6 +111,14 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
     convergedAfterMs,
     tail: trace.tail,
   };
+}
+
+function dialsOf({ seed, nodes, setup: wanted = {}, small, calm, layer, turn }: RunOptions, random: Random): Dials {
+  const setup = setupOfSeed(seed, wanted, nodes);
+  let dials = drawDials(random, nodes ?? (small === true ? smallestSize(setup) : undefined), setup);
+  if (small === true) dials = reduced(dials);
+  if (calm ?? (layer.name === "all" && random.fork("calm").chance(CALM_SHARE))) dials = calmed(dials);
+  return turn?.(dials) ?? dials;
 }
 
 async function passTime(world: World, untilMs: number, enough: () => boolean): Promise<void> {

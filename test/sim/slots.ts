@@ -1,4 +1,4 @@
-// The shared disk on which nodes tell one another to be reset. It is slow, and sometimes nobody can reach it.
+// The shared disk on which nodes tell one another to be reset. It is slow, and sometimes one node or all cannot reach it.
 
 import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
 import type { SlotOrder } from "../../runtime/kernel/watchdog/terms.ts";
@@ -14,11 +14,24 @@ export class Slots {
   readonly #doomed = new Map<string, Incarnation>();
   /** A fault makes every reading and writing fail. */
   readonly #isFailing: () => boolean;
+  /** One entry for each fault that has cut the path from a node to the disk. */
+  readonly #cutPaths = new Set<{ readonly node: string }>();
 
   constructor(queue: EventQueue, random: Random, isFailing: () => boolean) {
     this.#queue = queue;
     this.#random = random;
     this.#isFailing = isFailing;
+  }
+
+  /** The node cannot reach the disk; call what it returns to repair that. */
+  cutPath(node: string): () => void {
+    const path = { node };
+    this.#cutPaths.add(path);
+    return () => this.#cutPaths.delete(path);
+  }
+
+  #reaches(node: string): boolean {
+    return !this.#isFailing() && ![...this.#cutPaths].some((path) => path.node === node);
   }
 
   clear(node: string, incarnation: Incarnation): void {
@@ -29,15 +42,15 @@ export class Slots {
   read(node: string, answer: (isDoomed: boolean) => void): void {
     this.#queue.after(this.#random.exponential(LATENCY_MS), () => {
       const isDoomed = this.#doomed.has(node);
-      if (!this.#isFailing()) this.#queue.after(this.#random.exponential(LATENCY_MS), () => answer(isDoomed));
+      if (this.#reaches(node)) this.#queue.after(this.#random.exponential(LATENCY_MS), () => answer(isDoomed));
     });
   }
 
-  write({ node, incarnation = 0 }: SlotOrder, answer: (problem: string | undefined) => void): void {
+  write(by: string, { node, incarnation = 0 }: SlotOrder, answer: (problem: string | undefined) => void): void {
     this.#queue.after(this.#random.exponential(LATENCY_MS), () => {
-      const isFailing = this.#isFailing();
-      if (!isFailing) this.#doomed.set(node, incarnation);
-      answer(isFailing ? "The shared disk does not answer." : undefined);
+      const reaches = this.#reaches(by);
+      if (reaches) this.#doomed.set(node, incarnation);
+      answer(reaches ? undefined : "The shared disk does not answer.");
     });
   }
 }

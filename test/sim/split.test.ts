@@ -3,8 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../runtime/sim/random.ts";
-import { type Dials, drawDials } from "./dials.ts";
+import { type Dials, drawDials, workingDevice } from "./dials.ts";
 import { allLayers } from "./layers/all.ts";
+import { setupOfSeed } from "./setups.ts";
 import { Trace } from "./trace.ts";
 import { World } from "./world.ts";
 
@@ -18,32 +19,23 @@ const SPLIT_MS = 60_000;
 const SWITCHING_MS = 400;
 
 /** What is random here is the time that everything takes; only the network between the two is broken. */
-function dialsOf(random: Random): Dials {
-  const dials = drawDials(random, 2);
+function dialsOf(random: Random, seed: number): Dials {
+  const dials = drawDials(random, 2, setupOfSeed(seed, { quorum: "twoNode", fencing: "power" }, 2));
   return {
     ...dials,
     // Nobody changes anything, or asks for a fence.
     changeIntervalMs: 1e9,
+    operationIntervalMs: 1e9,
     network: { ...dials.network, lossRate: 0, lateRate: 0 },
     agents: { ...dials.agents, failRate: 0, hangRate: 0, lieRate: 0 },
-    devices: {
-      ...dials.devices,
-      durationMs: random.between(20, SWITCHING_MS),
-      failRate: 0,
-      hangRate: 0,
-      lieRate: 0,
-      lagMs: 0,
-      denyRate: 0,
-      misreadRate: 0,
-      lateRate: 0,
-    },
+    devices: { ...workingDevice(dials.devices), durationMs: random.between(20, SWITCHING_MS) },
   };
 }
 
 /** The names of those that were switched off, in their order. */
 async function split(seed: number): Promise<{ readonly off: readonly string[]; readonly wrong: readonly string[] }> {
   const random = new Random(`split-${seed}`);
-  const world = new World(random, dialsOf(random.fork("dials")), allLayers, new Trace(() => undefined), {});
+  const world = new World(random, dialsOf(random.fork("dials"), seed), allLayers, new Trace(() => undefined), {});
   const passUntil = async (untilMs: number): Promise<void> => {
     while (!world.queue.runUntil(untilMs, () => false)) await new Promise((resolve) => setImmediate(resolve));
   };

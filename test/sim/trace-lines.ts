@@ -68,6 +68,11 @@ export function lineOf(seen: Observation): Line | undefined {
     }
     case "store-lost":
       return { who: seen.node.name, text: "its store is lost" };
+    case "access":
+      return {
+        who: seen.node.name,
+        text: seen.hasAccess ? "has access to the storage" : "is cut off from the storage",
+      };
     case "healed":
       return { who: "", text: "faults have stopped" };
     case "end":

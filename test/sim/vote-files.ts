@@ -1,18 +1,17 @@
-// What the configuration files of the nodes say of votes: at first one for each node, and a majority decides; two nodes have two_node and
-// wait_for_all. Operators may change the files, on all computers; a process knows what its file said when it started.
+// What the configuration files of the nodes say of votes: at first one for each node, and the quorum mode of the setup.
+// Operators may change the files, on all computers; a process knows what its file said when it started.
 
 import type { VoteSettings } from "../../runtime/services/judgement.ts";
 import type { NodeName } from "./configuration.ts";
 import type { Dials } from "./dials.ts";
 
 /** The file with which a cluster is founded. */
-export function firstVoteFile(names: readonly NodeName[], { arbiter }: Dials): VoteSettings {
+export function firstVoteFile(names: readonly NodeName[], { setup, arbiter }: Dials): VoteSettings {
   return {
     nodes: names.map(({ id, name }) => ({ id, name, votes: 1, place: `the file of ${name}` })),
-    // An arbiter takes the place of two_node.
-    twoNode: names.length === 2 && arbiter === undefined,
-    waitForAll: arbiter?.waitForAll ?? names.length === 2,
-    autoTieBreaker: false,
+    twoNode: setup.quorum === "twoNode",
+    waitForAll: arbiter?.waitForAll ?? setup.quorum === "twoNode",
+    autoTieBreaker: setup.quorum === "autoTieBreaker",
     acceptLoss: false,
   };
 }

@@ -1,11 +1,12 @@
 // A process of the pool: runs the seeds that it is given, one after the other.
 
 import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
-import { type Dials, withWatchdogs } from "./dials.ts";
+import type { Dials } from "./dials.ts";
 import { allLayers } from "./layers/all.ts";
 import { kernelLayer } from "./layers/kernel.ts";
 import { PLANTED } from "./planted.ts";
 import { runSeed } from "./run.ts";
+import { PLAIN_SETUP, type Setup } from "./setups.ts";
 import { Wire } from "./wire.ts";
 
 /** One seed, and how. */
@@ -15,16 +16,22 @@ export interface Task {
   readonly minutes: number;
   readonly layer: "kernel" | "all";
   readonly codec: boolean;
-  readonly arbiter: boolean;
-  readonly watchdogs: boolean;
+  readonly setup: Partial<Setup>;
+  readonly small: boolean;
   readonly planted: PlantedFault | undefined;
   /** Put in the place of what the seed has drawn. */
   readonly dials?: Partial<Dials> | undefined;
 }
 
+/** The task that looks for an injected bug, in the worlds that its row describes. */
+export function taskFor(planted: PlantedFault, seed: number): Task {
+  const { nodes, minutes, layer, setup } = PLANTED[planted];
+  return { seed, nodes, minutes, layer, codec: false, setup: { ...PLAIN_SETUP, ...setup }, small: false, planted };
+}
+
 /** Runs one task in this process. */
 export async function runTask(task: Task, print?: (line: string) => void) {
-  const { seed, nodes, minutes, layer, codec, arbiter, watchdogs, planted, dials } = task;
+  const { seed, nodes, minutes, layer, codec, setup, small, planted, dials } = task;
   const mistake = planted === undefined ? undefined : PLANTED[planted];
   const begin = performance.now();
   const result = await runSeed({
@@ -32,11 +39,10 @@ export async function runTask(task: Task, print?: (line: string) => void) {
     minutes,
     layer: layer === "kernel" ? kernelLayer : allLayers,
     planted,
-    arbiter,
-    turn: (drawn) => {
-      const turned = { ...(mistake?.turn?.(drawn) ?? drawn), ...dials };
-      return watchdogs ? withWatchdogs(turned) : turned;
-    },
+    setup,
+    small,
+    turn: (drawn) => ({ ...(mistake?.turn?.(drawn) ?? drawn), ...dials }),
+    ...(mistake === undefined ? {} : { calm: false }),
     ...(mistake?.checker === undefined ? {} : { checker: mistake.checker }),
     ...(nodes === undefined ? {} : { nodes }),
     ...(codec ? { wire: new Wire() } : {}),

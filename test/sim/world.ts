@@ -11,6 +11,8 @@ import { EventQueue } from "../../runtime/sim/queue.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Brain } from "../../runtime/sim/surroundings.ts";
 import { Arbiter, REGISTER } from "./arbiter.ts";
+import { Archive } from "./archive.ts";
+import { logCheckers } from "./checkers/all.ts";
 import { Computer } from "./computer.ts";
 import type { NodeName } from "./configuration.ts";
 import { Devices } from "./devices.ts";
@@ -20,6 +22,7 @@ import type { Checker, Facts, Observation } from "./observations.ts";
 import { Operators } from "./operators.ts";
 import { Rings } from "./rings.ts";
 import { Slots } from "./slots.ts";
+import { Storage } from "./storage.ts";
 import type { Trace } from "./trace.ts";
 import { lineOf } from "./trace-lines.ts";
 import type { Wire } from "./wire.ts";
@@ -54,6 +57,7 @@ export class World implements Facts {
   readonly nodes: readonly Computer[];
   readonly names: readonly NodeName[];
   readonly devices: Devices;
+  readonly storage: Storage | undefined;
   readonly arbiter: Arbiter | undefined;
   /** Absent: there is no shared disk for fencing. */
   readonly slots: Slots | undefined;
@@ -67,6 +71,8 @@ export class World implements Facts {
   /** By what they see: an observation concerns three or four of some twenty. */
   readonly #checkers = new Map<Observation["seen"], Checker[]>();
   readonly #layer: Layer;
+  readonly #onlyChecker: string | undefined;
+  readonly archive = new Archive();
 
   constructor(
     random: Random,
@@ -84,10 +90,8 @@ export class World implements Facts {
     this.random = random;
     this.dials = dials;
     this.trace = trace;
-    for (const checker of layer.makeCheckers()) {
-      if (only !== undefined && checker.name !== only) continue;
-      for (const seen of checker.sees) this.#checkers.set(seen, [...(this.#checkers.get(seen) ?? []), checker]);
-    }
+    this.#onlyChecker = only;
+    this.#watchWith(layer.makeCheckers());
     this.#layer = layer;
     this.names = Array.from({ length: dials.nodes }, (_, index) => ({ id: index + 1, name: `n${index + 1}` }));
     const ids = this.names.map((node) => node.id);
@@ -95,15 +99,35 @@ export class World implements Facts {
     this.wire = wire;
     this.mailbag = wire ?? new Mailbag(random.fork("mailbag"));
     this.nodes = this.names.map((node) => new Computer(this, node.id, node.name));
-    const outlets = new Map(this.nodes.map((node) => [node.name, node]));
-    this.devices = new Devices(this.queue, random.fork("devices"), dials.devices, outlets);
+    const { fencing } = dials.setup;
+    this.storage =
+      fencing === "storage"
+        ? new Storage((node, hasAccess) => this.observe({ seen: "access", node, hasAccess }))
+        : undefined;
+    this.devices = new Devices(this.queue, random.fork("devices"), dials.devices, this.nodes, this.storage);
     const { devices } = this;
     this.slots =
-      dials.watchdogs === "disk" ? new Slots(this.queue, random.fork("slots"), () => devices.failing) : undefined;
+      fencing === "sharedDisk" ? new Slots(this.queue, random.fork("slots"), () => devices.failing) : undefined;
     const chance = random.fork("arbiter");
     this.arbiter = dials.arbiter && new Arbiter(this.queue, chance, dials.arbiter, ids, this.register !== undefined);
     this.rings = dials.rings && new Rings(this, random.fork("rings"), dials.rings);
     this.operators = new Operators(this, random.fork("operators"));
+  }
+
+  /** Each takes the place of the one with its name. */
+  #watchWith(checkers: readonly Checker[]): void {
+    for (const checker of checkers) {
+      if (this.#onlyChecker !== undefined && checker.name !== this.#onlyChecker) continue;
+      for (const seen of checker.sees) {
+        const others = this.#checkers.get(seen)?.filter(({ name }) => name !== checker.name) ?? [];
+        this.#checkers.set(seen, [...others, checker]);
+      }
+    }
+  }
+
+  /** All stores were replaced by a backup. The operator has given up what came after it, so the checkers of the log forget that. */
+  logRestored(): void {
+    this.#watchWith(logCheckers());
   }
 
   get nowMs(): number {
@@ -125,7 +149,7 @@ export class World implements Facts {
 
   callDevice(by: Computer, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {
     this.note(by.name, `device ${call.device.id} ${call.verb} ${call.want ?? ""} ${call.target ?? ""}`);
-    this.devices.perform(call, (outcome) => {
+    this.devices.perform(by, call, (outcome) => {
       this.note(by.name, `device ${call.device.id} ${call.verb} ${call.target ?? ""}: ${JSON.stringify(outcome)}`);
       answer(outcome);
     });
@@ -139,6 +163,8 @@ export class World implements Facts {
       this.founded ||= observation.standing.established && observation.standing.primary;
     } else if (observation.seen === "started") this.counts.starts += 1;
     else if (observation.seen === "power" && observation.power === "off") this.counts.fences += 1;
+    else if (observation.seen === "access" && !observation.hasAccess) this.counts.fences += 1;
+    else if (observation.seen === "committed") this.archive.add(observation.cib);
     const line = lineOf(observation);
     if (line !== undefined) this.trace.line(this.nowMs, line.who, line.text);
     else this.trace.mix(this.queue.taken, 1);

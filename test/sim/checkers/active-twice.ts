@@ -1,23 +1,30 @@
-// May never happen: a primitive is active on two computers at once, or promoted on two.
+// May never happen: a primitive is active on two computers at once, or promoted on two. With storage fencing, only computers with access count.
 
 import { PROMOTABLE, singleResources } from "../configuration.ts";
-import type { Checker, Facts, Observation } from "../observations.ts";
+import { type Checker, canWrite, type Facts, type Observation } from "../observations.ts";
 
 export class ActiveTwice implements Checker {
   readonly name = "active-twice";
-  readonly sees = ["resource"] as const;
+  readonly sees = ["resource", "access"] as const;
   #single: ReadonlySet<string> | undefined;
   readonly #reported = new Set<string>();
 
   see(seen: Observation, facts: Facts): string | undefined {
-    if (seen.seen !== "resource") return undefined;
+    if (seen.seen === "resource") return this.#check(seen.resource, facts);
+    if (seen.seen !== "access") return undefined;
+    return seen.node
+      .active()
+      .map((resource) => this.#check(resource, facts))
+      .find((wrong) => wrong !== undefined);
+  }
+
+  #check(resource: string, facts: Facts): string | undefined {
     this.#single ??= new Set(singleResources(facts.dials));
-    const { resource } = seen;
     const single = this.#single.has(resource);
     if (!single && resource !== PROMOTABLE) return undefined;
     const where = facts.nodes.filter((node) => {
       const state = node.state(resource);
-      return node.power === "on" && (single ? state !== "stopped" : state === "promoted");
+      return canWrite(facts, node) && (single ? state !== "stopped" : state === "promoted");
     });
     if (where.length < 2) {
       this.#reported.delete(resource);

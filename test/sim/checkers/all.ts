@@ -14,6 +14,7 @@ import { ConfigurationsDifferAfterHealing } from "./configurations-differ-after-
 import { DiskForgets } from "./disk-forgets.ts";
 import { LeftWhileActive } from "./left-while-active.ts";
 import { MinorityKeepsRunning } from "./minority-keeps-running.ts";
+import { NeedlessFence } from "./needless-fence.ts";
 import { PrimaryNumberGivenTwice } from "./primary-number-given-twice.ts";
 import { RecoveryBeforeFence } from "./recovery-before-fence.ts";
 import { StartOfWhatRuns } from "./start-of-what-runs.ts";
@@ -23,15 +24,14 @@ import { TwoActionsOnOneResource } from "./two-actions-on-one-resource.ts";
 import { TwoCoordinators } from "./two-coordinators.ts";
 import { TwoPrimaries } from "./two-primaries.ts";
 import { TwoViewsOfOneId } from "./two-views-of-one-id.ts";
+import { UnfencedWithoutReboot } from "./unfenced-without-reboot.ts";
 
 type WhatIsMissing = (facts: Facts) => string | undefined;
 
-/** Those of membership, quorum and CIB. */
-export function kernelCheckers(whatIsMissing: WhatIsMissing): Checker[] {
+/** Those that remember the history of the replicated log. */
+export function logCheckers(): Checker[] {
   return [
-    new TwoViewsOfOneId(),
     new TwoPrimaries(),
-    new TwoCoordinators(),
     new AcknowledgedChangeLost(),
     new AcknowledgedNotStored(),
     new ChangeRefusedAndMade(),
@@ -39,8 +39,12 @@ export function kernelCheckers(whatIsMissing: WhatIsMissing): Checker[] {
     new DiskForgets(),
     new ChangeAppliedTwice(),
     new ConfigurationsDifferAfterHealing(),
-    new Stuck(whatIsMissing),
   ];
+}
+
+/** Those of membership, quorum and CIB. */
+export function kernelCheckers(whatIsMissing: WhatIsMissing): Checker[] {
+  return [new TwoViewsOfOneId(), new TwoCoordinators(), ...logCheckers(), new Stuck(whatIsMissing)];
 }
 
 /** All. */
@@ -58,5 +62,7 @@ export function allCheckers(whatIsMissing: WhatIsMissing): Checker[] {
     new AlertsOutOfOrder(),
     new AnswerToAnotherLife(),
     new TwiceInOneView(),
+    new UnfencedWithoutReboot(),
+    new NeedlessFence(),
   ];
 }

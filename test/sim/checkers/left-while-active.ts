@@ -4,7 +4,7 @@
 
 import { CLONED, PROMOTABLE, singleResources } from "../configuration.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
-import { isUnmanaged } from "./minority-keeps-running.ts";
+import { isUnmanaged } from "./unmanaged.ts";
 
 export class LeftWhileActive implements Checker {
   readonly name = "left-while-active";
@@ -21,7 +21,7 @@ export class LeftWhileActive implements Checker {
 
   see(seen: Observation, facts: Facts): string | undefined {
     if (seen.seen === "cib") {
-      if (isUnmanaged(seen.cib)) this.#unmanaged.add(seen.node);
+      if (isUnmanaged(seen.cib, seen.node)) this.#unmanaged.add(seen.node);
       else this.#unmanaged.delete(seen.node);
     }
     if (seen.seen === "started") this.#found.set(seen.node, new Set(seen.node.active()));

@@ -7,6 +7,7 @@
 import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { singleResources } from "../configuration.ts";
 import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
+import { isUnmanaged } from "./unmanaged.ts";
 
 /** So long a minority may take to form, to look at what it runs, and to stop it in order. */
 const PATIENCE_MS = 45_000;
@@ -45,14 +46,14 @@ export class MinorityKeepsRunning implements Checker {
   #look(node: NodeFacts, since: { incarnation: number; atMs: number }, facts: Facts): string | undefined {
     const { life } = node;
     if (facts.dials.noQuorumPolicy !== "stop" || facts.dials.nodes === 2) return undefined;
-    // A half may hold the arbiter's vote, and where votes change, so few may have most of them.
-    const { arbiter, votesIntervalMs } = facts.dials;
-    if ((arbiter !== undefined || votesIntervalMs !== undefined) && life?.standing?.primary === true) {
+    // A half may hold what breaks the tie, and where votes change, so few may have most of them.
+    const { setup, votesIntervalMs } = facts.dials;
+    if ((setup.quorum !== "majority" || votesIntervalMs !== undefined) && life?.standing?.quorate === true) {
       this.#since.set(node, { ...since, atMs: facts.nowMs });
       return undefined;
     }
     if (life?.incarnation !== since.incarnation || life.runningSinceMs === undefined) return undefined;
-    if (life.cib !== undefined && (isUnmanaged(life.cib) || waitsForItsFence(life.cib, node))) {
+    if (life.cib !== undefined && (isUnmanaged(life.cib, node) || waitsForItsFence(life.cib, node))) {
       // Once that is over, it has its time to stop what runs.
       this.#since.set(node, { ...since, atMs: facts.nowMs });
       return undefined;
@@ -72,18 +73,6 @@ export class MinorityKeepsRunning implements Checker {
     }
     return undefined;
   }
-}
-
-/** The whole cluster is in maintenance. */
-export function isUnmanaged(cib: Element): boolean {
-  const options = childNamed(
-    childNamed(childNamed(cib, "configuration"), "crm_config"),
-    "cluster_property_set",
-    "options",
-  );
-  return childrenNamed(options, "nvpair").some(
-    ({ attributes }) => attributes["name"] === "maintenance-mode" && attributes["value"] === "true",
-  );
 }
 
 /** The status has it lost, though it is here; or the last thing done to some resource there was a stop, and it failed. */

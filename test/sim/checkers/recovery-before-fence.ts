@@ -1,20 +1,21 @@
-// May never happen: a resource is started while a computer that ran it when it was lost has been neither switched off nor seen
+// May never happen: a resource is started while a computer that ran it when it was lost has been neither fenced nor seen
 // again by the cluster. Even when that computer happens to have stopped it meanwhile: nobody could know.
 
 import type { Incarnation, NodeId } from "../../../runtime/kernel/membership/view.ts";
 import { singleResources } from "../configuration.ts";
-import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
+import { type Checker, canWrite, type Facts, type NodeFacts, type Observation } from "../observations.ts";
+import { usesWatchdogs } from "../setups.ts";
 
 export class RecoveryBeforeFence implements Checker {
   readonly name = "recovery-before-fence";
-  readonly sees = ["power", "ended", "standing", "agent-call"] as const;
+  readonly sees = ["power", "access", "ended", "standing", "agent-call"] as const;
   /** What ran on a computer when a primary view was established without it, and which life of it was in such a view last. */
   readonly #held = new Map<NodeFacts, { readonly resources: ReadonlySet<string>; readonly incarnation: Incarnation }>();
   readonly #member = new Map<NodeId, Incarnation>();
   #single: ReadonlySet<string> | undefined;
 
   see(seen: Observation, facts: Facts): string | undefined {
-    if (seen.seen === "power") this.#held.delete(seen.node);
+    if (seen.seen === "power" || (seen.seen === "access" && !seen.hasAccess)) this.#held.delete(seen.node);
     // Whoever leaves cleanly has stopped everything before, which left-while-active looks after. It speaks for itself alone.
     if (seen.seen === "ended" && seen.clean && this.#held.get(seen.node)?.incarnation === seen.incarnation) {
       this.#held.delete(seen.node);
@@ -24,7 +25,7 @@ export class RecoveryBeforeFence implements Checker {
       for (const [id, incarnation] of members) this.#member.set(id, incarnation);
       for (const node of facts.nodes) {
         if (members.has(node.id)) this.#held.delete(node);
-        else if (node.power === "on" && !this.#held.has(node)) {
+        else if (canWrite(facts, node) && !this.#held.has(node)) {
           this.#held.set(node, { resources: new Set(node.active()), incarnation: this.#member.get(node.id) ?? 0 });
         }
       }
@@ -34,7 +35,7 @@ export class RecoveryBeforeFence implements Checker {
     if (!this.#single.has(seen.resource)) return undefined;
     for (const [node, held] of this.#held) {
       // Whoever is fenced by its own watchdog may have stopped everything instead.
-      const isStopped = facts.dials.watchdogs !== undefined && !node.active().includes(seen.resource);
+      const isStopped = usesWatchdogs(facts.dials.setup) && !node.active().includes(seen.resource);
       if (node.power === "on" && node !== seen.node && held.resources.has(seen.resource) && !isStopped) {
         return `${seen.node.name} starts ${seen.resource}; ${node.name} ran it when it was lost and has not been off since`;
       }

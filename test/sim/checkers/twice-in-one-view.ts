@@ -2,7 +2,7 @@
 // second time before anybody could know; then it is noticed as soon as both are heard.
 
 import { singleResources } from "../configuration.ts";
-import type { Checker, Facts, NodeFacts, Observation } from "../observations.ts";
+import { type Checker, canWrite, type Facts, type NodeFacts, type Observation } from "../observations.ts";
 
 /** To hear of one another, to tell, and to stop; an agent may hang until its deadline. */
 const PATIENCE_MS = 30_000;
@@ -15,7 +15,9 @@ export class TwiceInOneView implements Checker {
 
   see(_: Observation, facts: Facts): string | undefined {
     for (const resource of singleResources(facts.dials)) {
-      const where = facts.nodes.filter((node) => node.state(resource) !== "stopped" && isWell(node));
+      const where = facts.nodes.filter(
+        (node) => node.state(resource) !== "stopped" && isWell(node) && canWrite(facts, node),
+      );
       const [first, second] = where;
       if (first === undefined || second === undefined || !shareView(first, second)) {
         this.#since.delete(resource);

@@ -4,6 +4,7 @@
 import type { Standing } from "../../../runtime/kernel/messages.ts";
 import { fewestOfMajority } from "../dials.ts";
 import type { Checker, Facts, Observation } from "../observations.ts";
+import { isTwoNode } from "../setups.ts";
 import { viewName, viewText } from "../trace-lines.ts";
 
 /** After so many detection times a member of an older primary view must know that it is out. */
@@ -39,8 +40,8 @@ export class TwoPrimaries implements Checker {
     const members = new Set(view.members.map((member) => member.id));
     this.#byNumber.set(primaryNumber, { viewId, members, sinceMs: facts.nowMs });
     // Of two nodes one may go on alone, when the other was fenced: what runs twice then is found by other checkers.
-    const { nodes, arbiter } = facts.dials;
-    if (nodes === 2 && arbiter === undefined) return undefined;
+    const { nodes, setup } = facts.dials;
+    if (isTwoNode(setup)) return undefined;
     if (members.size < fewestOfMajority(facts.dials)) {
       return `${who}: ${viewText(view)} is primary with ${members.size} of ${nodes} nodes`;
     }

@@ -6,7 +6,7 @@ import { WORLD_EPOCH_MS } from "../../../runtime/sim/clock.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
 import { baseName } from "../../../runtime/sim/surroundings.ts";
 import { singleResources } from "../configuration.ts";
-import type { Facts } from "../observations.ts";
+import { canWrite, type Facts } from "../observations.ts";
 
 /** Says what is missing; undefined when nothing is. */
 export function workMissing(facts: Facts): string | undefined {
@@ -33,6 +33,7 @@ export function workMissing(facts: Facts): string | undefined {
       continue;
     const right = role === "Promoted" ? state === "promoted" : state === "running";
     if (!right) return `${resource} should be ${role} on ${node} and is ${state}`;
+    if (computer !== undefined && !canWrite(facts, computer)) return `${node} runs ${resource} without its storage`;
   }
   const idle = singleResources(facts.dials).filter((resource) => !wanted.has(resource));
   return idle.length === 0 ? undefined : `nothing runs ${idle.join(", ")}`;

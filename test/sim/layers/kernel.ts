@@ -48,6 +48,10 @@ class KernelAlone implements Brain {
     return this.#kernel.chain;
   }
 
+  get stored() {
+    return this.#kernel.stored;
+  }
+
   deadlineMs(): number | undefined {
     return this.#kernel.deadlineMs();
   }

@@ -1,0 +1,19 @@
+// May never happen: a computer is switched off, reset or cut off from its storage in a calm world, where nothing fails and operators follow the
+// manual. (Where faults come, hardly any fence can be proved needless from outside: a late datagram is reason enough.)
+
+import type { Checker, Facts, Observation } from "../observations.ts";
+
+export class NeedlessFence implements Checker {
+  readonly name = "needless-fence";
+  readonly sees = ["power", "access", "healed"] as const;
+  /** The end of a run interrupts operations, which the manual does not. */
+  #isOver = false;
+
+  see(seen: Observation, { dials }: Facts): string | undefined {
+    this.#isOver ||= seen.seen === "healed";
+    if (!dials.calm || this.#isOver) return undefined;
+    if (seen.seen === "access" && !seen.hasAccess) return `${seen.node.name} is cut off, and nothing has failed`;
+    if (seen.seen !== "power" || seen.power === "on" || seen.why.startsWith("by an operator")) return undefined;
+    return `${seen.node.name} loses its power ${seen.why}, and nothing has failed`;
+  }
+}

@@ -1,0 +1,93 @@
+// Runs the operations of a world: at random times, and overlapping. In a calm world one at a time, and only in a whole cluster.
+
+import { childNamed, childrenNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
+import type { CibEdit } from "../../../runtime/kernel/messages.ts";
+import { maintenanceEdits } from "../../../runtime/model/edits/cluster.ts";
+import { releaseEdits } from "../../../runtime/model/edits/standstill.ts";
+import { attributeEdit } from "../../../runtime/services/attributes/edits.ts";
+import type { Random } from "../../../runtime/sim/random.ts";
+import { membersMissing } from "../checkers/whole.ts";
+import { NO_OPERATIONS, type OperationKind } from "../dials.ts";
+import type { World } from "../world.ts";
+import { clusterStop } from "./cluster-stop.ts";
+import { keepServices, maintenance, nodeMaintenance, restartInMaintenance } from "./maintenance.ts";
+import { applyOld, restore, undo } from "./restores.ts";
+import type { Operation, Script } from "./script.ts";
+
+const SCRIPTS: Readonly<Record<OperationKind, Operation>> = {
+  maintenance,
+  "node-maintenance": nodeMaintenance,
+  "restart-in-maintenance": restartInMaintenance,
+  "keep-services": keepServices,
+  "cluster-stop": clusterStop,
+  "apply-old": applyOld,
+  undo,
+  restore,
+};
+
+export class Operations {
+  readonly #world: World;
+  readonly #random: Random;
+  readonly #running = new Set<OperationKind>();
+  readonly completed = { ...NO_OPERATIONS };
+  #isActive = false;
+  #begun = 0;
+
+  constructor(world: World, random: Random) {
+    this.#world = world;
+    this.#random = random;
+  }
+
+  begin(): void {
+    this.#isActive = true;
+    this.#later();
+  }
+
+  /** Scripts stop wherever they are, and nodes that they have stopped start again. */
+  end(): void {
+    this.#isActive = false;
+    for (const node of this.#world.nodes) if (node.staysStopped) node.resume();
+  }
+
+  #later(): void {
+    const world = this.#world;
+    const { operationIntervalMs, operationWeights, calm } = world.dials;
+    world.queue.after(this.#random.between(0.2, 1.8) * operationIntervalMs, () => {
+      if (!this.#isActive) return;
+      this.#later();
+      const kind = this.#random.weighted(operationWeights);
+      if (kind === undefined || this.#running.has(kind)) return;
+      if (calm && (this.#running.size > 0 || membersMissing(world) !== undefined)) return;
+      world.note("op", `operation ${kind} begins`);
+      this.#running.add(kind);
+      this.#begun += 1;
+      this.#step(kind, SCRIPTS[kind](world, this.#random.fork(`${this.#begun}`)));
+    });
+  }
+
+  #step(kind: OperationKind, script: Script): void {
+    if (!this.#isActive) return;
+    const step = script.next();
+    if (step.done !== true) {
+      this.#world.queue.after(step.value, () => this.#step(kind, script));
+      return;
+    }
+    this.#running.delete(kind);
+    if (step.value) this.completed[kind] += 1;
+    this.#world.note("op", `operation ${kind} ${step.value ? "is done" : "is given up"}`);
+  }
+}
+
+/** The edits that end what interrupted operations have left in force. */
+export function endOfOperations(cib: Element): CibEdit[] {
+  const nodes = childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
+  const results = [
+    releaseEdits(cib),
+    maintenanceEdits(cib, false),
+    ...nodes.map(({ attributes }) => maintenanceEdits(cib, false, attributes["uname"])),
+  ];
+  return [
+    ...results.flatMap((result) => ("refused" in result ? [] : result.edits)),
+    ...nodes.flatMap(({ attributes }) => attributeEdit(cib, attributes["id"] ?? "", "maintenance", null) ?? []),
+  ];
+}

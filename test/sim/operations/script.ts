@@ -1,0 +1,75 @@
+// The steps that scripts of operations are made of. A script is a generator: it yields how long to sleep, and returns whether it got through.
+
+import type { Element } from "../../../runtime/kernel/cib/element.ts";
+import { compareVersions, versionOf } from "../../../runtime/kernel/cib/version.ts";
+import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
+import type { EditResult } from "../../../runtime/model/edits/plan.ts";
+import type { Random } from "../../../runtime/sim/random.ts";
+import { membersMissing } from "../checkers/whole.ts";
+import type { Computer } from "../computer.ts";
+import type { World } from "../world.ts";
+
+export type Script = Generator<number, boolean, undefined>;
+export type Operation = (world: World, random: Random) => Script;
+
+const POLL_MS = 200;
+/** Operators wait so long for anything, and then go on or give up. */
+const PATIENCE_MS = 20_000;
+/** Where nothing fails, nobody has a reason to give up. */
+const CALM_PATIENCE_MS = 120_000;
+/** A refused change is made again from the newest configuration, so often. */
+const MAX_TRIES = 8;
+
+/** Waits until something is so; false when it takes too long. */
+export function* until(world: World, isSo: () => boolean): Script {
+  const deadlineMs = world.nowMs + (world.dials.calm ? CALM_PATIENCE_MS : PATIENCE_MS);
+  while (!isSo()) {
+    if (world.nowMs >= deadlineMs) return false;
+    yield POLL_MS;
+  }
+  return true;
+}
+
+export function isPrimary({ life }: Computer): boolean {
+  return life?.standing?.established === true && life.standing.primary;
+}
+
+/** As a node with quorum has it; undefined when there is none. */
+export function newestCib(nodes: readonly Computer[]): Element | undefined {
+  const cibs = nodes.filter(isPrimary).flatMap(({ life }) => life?.cib ?? []);
+  return cibs.sort((a, b) => compareVersions(versionOf(b), versionOf(a)))[0];
+}
+
+/** As the commands do it: reads the CIB, makes the edits, and has them refused if the configuration is another one by then. */
+export function* change(world: World, why: string, make: (cib: Element) => EditResult): Script {
+  for (let tries = 0; tries < MAX_TRIES; tries += 1) {
+    yield* until(world, () => world.nodes.some(isPrimary));
+    const cib = newestCib(world.nodes);
+    if (cib === undefined) return false;
+    const made = make(cib);
+    if ("refused" in made) return false;
+    if (made.edits.length === 0) return true;
+    const answers: ChangeOutcome[] = [];
+    world.operators.change(why, made.edits, versionOf(cib), (outcome) => answers.push(outcome));
+    if (!(yield* until(world, () => answers.length > 0))) return false;
+    if (answers[0]?.outcome === "done") return true;
+    yield POLL_MS;
+  }
+  return false;
+}
+
+/** `systole stop`; returns whether the node has ended. */
+export function* stopNode(world: World, node: Computer): Script {
+  node.staysStopped = true;
+  node.life?.input({ type: "shutdown" });
+  return yield* until(world, () => node.life === undefined);
+}
+
+/** Starts the nodes within a few seconds, and waits until the cluster is whole. */
+export function* startNodes(world: World, random: Random, nodes: readonly Computer[]): Script {
+  for (const node of random.shuffled(nodes)) {
+    node.resume();
+    yield random.between(0, 3_000 / nodes.length);
+  }
+  return yield* until(world, () => membersMissing(world) === undefined);
+}
