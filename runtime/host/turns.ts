@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Steps } from "../model/steps.ts";
+import { SystoleError } from "./errors.ts";
 
 /** Long work goes on for so long before sockets and timers get their turn. */
 export const TURN_MS = 10;
@@ -34,5 +35,21 @@ export function turns(count: number): <Result>(start: () => Promise<Result>) => 
       if (next === undefined) free += 1;
       else next();
     }
+  };
+}
+
+/**
+ * For long asynchronous loops, whose promises may all be settled and then never yield: await the result in each round.
+ * It rejects with SystoleError `request-too-large` once the work has taken `limitMs`.
+ */
+export function pacer(limitMs = 60_000, nowMs = () => performance.now()): () => Promise<void> {
+  const beganMs = nowMs();
+  let untilMs = beganMs + TURN_MS;
+  return async () => {
+    if (nowMs() < untilMs) return;
+    if (nowMs() - beganMs > limitMs)
+      throw new SystoleError("request-too-large", `The node gave up this request after ${limitMs / 1000} s of work.`);
+    await nextTurn();
+    untilMs = nowMs() + TURN_MS;
   };
 }
