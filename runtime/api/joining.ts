@@ -4,7 +4,7 @@
 import type { ConnectionOptions } from "node:tls";
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { nodeListSchema } from "../host/config-schema.ts";
+import { nodeListSchema } from "../model/node-list.ts";
 
 /** Both ends of the connection. The key exchange is new each time. */
 export const JOIN_TLS = {

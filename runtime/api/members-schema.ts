@@ -1,7 +1,7 @@
 // The requests that change which machines belong to the cluster, and its key.
 
 import * as Type from "typebox";
-import { nodeListSchema } from "../host/config-schema.ts";
+import { nodeListSchema } from "../model/node-list.ts";
 
 const closed = { additionalProperties: false } as const;
 const count = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });

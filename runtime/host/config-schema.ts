@@ -2,39 +2,14 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { NAME, nodeListSchema } from "../model/node-list.ts";
 
-const MAX_NODES = 64;
-const MAX_LINKS = 8;
 const MAX_TRUSTED_KEYS = 64;
 
 const closed = { additionalProperties: false } as const;
-/** Of clusters, nodes and plugins. */
-export const NAME = "^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$";
 const name = Type.String({ pattern: NAME });
 const path = Type.String({ minLength: 1, maxLength: 4096 });
 const flag = Type.Optional(Type.Boolean());
-
-/** What a file says of all nodes. */
-export const nodeListSchema = Type.Array(
-  Type.Object(
-    {
-      id: Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 }),
-      name,
-      votes: Type.Optional(Type.Integer({ minimum: 0, maximum: 100 })),
-      links: Type.Array(
-        Type.Object(
-          { address: Type.String({ minLength: 1 }), port: Type.Integer({ minimum: 1, maximum: 65_535 }) },
-          closed,
-        ),
-        { minItems: 1, maxItems: MAX_LINKS },
-      ),
-    },
-    closed,
-  ),
-  { minItems: 1, maxItems: MAX_NODES },
-);
-
-export type NodeList = Static<typeof nodeListSchema>;
 
 export const configSchema = Type.Object(
   {

@@ -3,9 +3,16 @@
 import type { Worker } from "node:worker_threads";
 import type { ChainPosition, Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { WatchdogOrder } from "../kernel/watchdog/terms.ts";
-import type { NodeList } from "./config-schema.ts";
+import type { NodeList } from "../model/node-list.ts";
 import { isErrorCode, SystoleError } from "./errors.ts";
-import type { FromPulse, PulseSettings, PulseStart, ToPulse, TransportReport } from "./pulse-protocol.ts";
+import type {
+  AnnounceOrder,
+  FromPulse,
+  PulseSettings,
+  PulseStart,
+  ToPulse,
+  TransportReport,
+} from "./pulse-protocol.ts";
 import { startWorker } from "./threads.ts";
 
 /** A transport that has not opened by then hangs; it may be slow where the node does not come before ordinary work. */
@@ -53,6 +60,8 @@ export interface PulseLink {
   report(): Promise<TransportReport>;
   /** Tells the list of nodes to those that are heard and are no members. */
   teach(nodes: NodeList): void;
+  announce(order: AnnounceOrder): void;
+  notifyRemoved(node: NodeId): void;
   /** Resolves when these settings hold, or with the reason why those of before do. One at a time. */
   configure(settings: PulseSettings): Promise<string | undefined>;
   /** Whether its thread turns. */
@@ -203,6 +212,14 @@ class Link implements PulseLink {
 
   teach(nodes: NodeList): void {
     this.#tell({ type: "teach", nodes });
+  }
+
+  announce({ announcement, to, toOlder }: AnnounceOrder): void {
+    this.#tell({ type: "announce", announcement, to, toOlder });
+  }
+
+  notifyRemoved(node: NodeId): void {
+    this.#tell({ type: "notify-removed", node });
   }
 
   configure(settings: PulseSettings): Promise<string | undefined> {

@@ -5,7 +5,8 @@ import type { TransportPeer } from "../../sdk/mod.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { PulseConfig } from "../kernel/pulse.ts";
 import type { WatchdogOrder, WatchdogReport } from "../kernel/watchdog/terms.ts";
-import type { NodeList } from "./config-schema.ts";
+import type { NodeList } from "../model/node-list.ts";
+import type { RosterHostInput, RosterOrder } from "../services/roster/contract.ts";
 import type { PluginLogLine } from "./plugins/types.ts";
 import type { SealKeys } from "./seal.ts";
 import type { WatchdogSettings } from "./watchdog-device.ts";
@@ -18,6 +19,8 @@ export interface PulseNode extends TransportPeer {
 /** What may change while the node runs. */
 export interface PulseSettings extends SealKeys {
   readonly peers: readonly PulseNode[];
+  /** Nodes that were removed. The transport reaches them, so that one that starts again can be notified; the membership does not. */
+  readonly removed?: readonly PulseNode[];
 }
 
 /** How the worker is set up; given to it at its start. */
@@ -35,6 +38,8 @@ export interface PulseStart extends PulseSettings {
   readonly watchdog: WatchdogSettings;
 }
 
+export type AnnounceOrder = Extract<RosterOrder, { order: "announce" }>;
+
 /** From the main thread. */
 export type ToPulse =
   | { readonly type: "alive" }
@@ -49,6 +54,8 @@ export type ToPulse =
   | { readonly type: "report"; readonly id: number }
   /** To be told to all who are heard and are no members. */
   | { readonly type: "teach"; readonly nodes: NodeList }
+  | ({ readonly type: "announce" } & Omit<AnnounceOrder, "order">)
+  | { readonly type: "notify-removed"; readonly node: NodeId }
   /** Answered by `settings`. */
   | { readonly type: "settings"; readonly settings: PulseSettings }
   /** Close the transport and end. */
@@ -79,6 +86,7 @@ export type FromPulse =
   | { readonly type: "ready"; readonly links: number; readonly takesPeers: boolean }
   /** A member says what the nodes of the cluster are. */
   | { readonly type: "taught"; readonly nodes: NodeList }
+  | Exclude<RosterHostInput, { report: "files" }>
   /** The settings hold now; with a problem, those of before hold. */
   | { readonly type: "settings"; readonly problem?: string }
   /** The transport cannot be opened: an expected failure, already in words. */

@@ -1,16 +1,28 @@
-// What a member tells a node that is outside, because its list of nodes is an old one: the present list, a node at a time. The kernel does not hear of it.
+// Datagrams about the roster, for nodes outside of the sender's view. The kernel does not see them.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { nodeListSchema } from "../config-schema.ts";
-import { incarnation } from "./kernel.ts";
+import { nodeEntrySchema } from "../../model/node-list.ts";
+import { count, incarnation } from "./kernel.ts";
 
+const closed = { additionalProperties: false } as const;
 const place = Type.Integer({ minimum: 0, maximum: 64 });
 
+/** One node of the list: number `index` of `of`. `version` is that of the roster, since feature level 5. */
 export const configuredSchema = Type.Object(
-  { type: Type.Literal("configured"), incarnation, index: place, of: place, node: nodeListSchema.items },
-  { additionalProperties: false },
+  {
+    type: Type.Literal("configured"),
+    incarnation,
+    index: place,
+    of: place,
+    node: nodeEntrySchema,
+    version: Type.Optional(count),
+  },
+  closed,
 );
 
-/** One node of the list: number `index` of `of`. */
+/** The incarnation `of` of the receiver runs although the node was removed. Since feature level 5. */
+export const removedSchema = Type.Object({ type: Type.Literal("removed"), incarnation, of: incarnation }, closed);
+
 export type Configured = Static<typeof configuredSchema>;
+export type RosterDatagram = Configured | Static<typeof removedSchema>;

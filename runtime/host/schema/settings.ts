@@ -2,7 +2,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { nodeListSchema } from "../config-schema.ts";
+import { nodeListSchema } from "../../model/node-list.ts";
 
 const closed = { additionalProperties: false } as const;
 const request = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });

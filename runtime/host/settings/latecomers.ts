@@ -3,8 +3,8 @@
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { Standing } from "../../kernel/messages.ts";
+import type { NodeList } from "../../model/node-list.ts";
 import type { NodeConfig } from "../config.ts";
-import type { NodeList } from "../config-schema.ts";
 import type { PulseLink } from "../pulse-link.ts";
 import type { Configured } from "../schema/configured.ts";
 import type { SettingsStep } from "../schema/settings.ts";

@@ -1,9 +1,10 @@
 // Changes the list of nodes in the text of a configuration file, and nothing else in it: people write and read this file, too.
 
+import { createHash } from "node:crypto";
 import { parse } from "@humanwhocodes/momoa";
 import { assert } from "../../kernel/assert.ts";
+import type { NodeList } from "../../model/node-list.ts";
 import type { ConfiguredNode } from "../config.ts";
-import type { NodeList } from "../config-schema.ts";
 
 /** The text with these nodes. It has a list of nodes already. */
 export function withNodes(text: string, nodes: NodeList): string {
@@ -42,6 +43,11 @@ export function listOf(nodes: readonly ConfiguredNode[]): NodeList {
 export function listText(nodes: NodeList, indent: string): string {
   const lines = nodes.map((node) => `${indent}  ${nodeText(node)}`);
   return `[\n${lines.join(",\n")}\n${indent}]`;
+}
+
+/** As nodes of feature levels 3 and 4 name an outdated list. */
+export function listFingerprint(nodes: NodeList): string {
+  return createHash("sha256").update(listText(nodes, "")).digest("hex");
 }
 
 /** The members in the order in which people write them. */

@@ -3,9 +3,9 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { readText } from "../../compat/text.ts";
+import type { NodeList } from "../../model/node-list.ts";
 import { nowMs } from "../clock.ts";
 import { type ConfiguredNode, type NodeConfig, parseConfig } from "../config.ts";
-import type { NodeList } from "../config-schema.ts";
 import { errorText } from "../errors.ts";
 import type { PulseLink } from "../pulse-link.ts";
 import { pulsePeers } from "../pulse-start.ts";

@@ -1,7 +1,7 @@
 // What may change in the files of a node while it runs: the list of nodes, and the key.
 
 import type { Standing } from "../../kernel/messages.ts";
-import type { NodeList } from "../config-schema.ts";
+import type { NodeList } from "../../model/node-list.ts";
 import type { Log } from "../log.ts";
 import type { PulseLink } from "../pulse-link.ts";
 import type { SettingsStep } from "../schema/settings.ts";

@@ -40,6 +40,8 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     links: 1,
     takesPeers: true,
     teach: () => undefined,
+    announce: () => undefined,
+    notifyRemoved: () => undefined,
     configure: () => Promise.resolve(undefined),
     listen: (listener) => {
       events = listener;

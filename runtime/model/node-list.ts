@@ -1,0 +1,69 @@
+// The list of nodes: ids, names, votes and addresses. Configuration files, the roster in the CIB and messages share this form.
+
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import type { NodeId } from "../kernel/membership/view.ts";
+
+export const MAX_NODES = 64;
+const MAX_LINKS = 8;
+
+const closed = { additionalProperties: false } as const;
+
+/** Of clusters, nodes and plugins. */
+export const NAME = "^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$";
+
+export const nodeEntrySchema = Type.Object(
+  {
+    id: Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 }),
+    name: Type.String({ pattern: NAME }),
+    votes: Type.Optional(Type.Integer({ minimum: 0, maximum: 100 })),
+    links: Type.Array(
+      Type.Object(
+        { address: Type.String({ minLength: 1 }), port: Type.Integer({ minimum: 1, maximum: 65_535 }) },
+        closed,
+      ),
+      { minItems: 1, maxItems: MAX_LINKS },
+    ),
+  },
+  closed,
+);
+
+export const nodeListSchema = Type.Array(nodeEntrySchema, { minItems: 1, maxItems: MAX_NODES });
+
+export type NodeEntry = Static<typeof nodeEntrySchema>;
+export type NodeList = NodeEntry[];
+
+export function entryOf(nodes: readonly NodeEntry[], id: NodeId): NodeEntry | undefined {
+  return nodes.find((node) => node.id === id);
+}
+
+export function votesOf({ votes = 1 }: NodeEntry): number {
+  return votes;
+}
+
+export function endpointsOf({ links }: { readonly links: Readonly<NodeEntry["links"]> }): string[] {
+  return links.map(({ address, port }) => `${address} port ${port}`);
+}
+
+/** Two absent entries are the same, too. */
+export function isSameEntry(a: NodeEntry | undefined, b: NodeEntry | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  return a.id === b.id && a.name === b.name && votesOf(a) === votesOf(b) && `${endpointsOf(a)}` === `${endpointsOf(b)}`;
+}
+
+export function isSameList(a: readonly NodeEntry[], b: readonly NodeEntry[]): boolean {
+  return a.length === b.length && a.every((node) => isSameEntry(node, entryOf(b, node.id)));
+}
+
+/** Whether two entries cannot stand in one list: they share the id, the name or an endpoint. */
+export function collide(a: NodeEntry, b: NodeEntry): boolean {
+  if (a.id === b.id || a.name === b.name) return true;
+  return a.links.some((one) => b.links.some((other) => one.port === other.port && one.address === other.address));
+}
+
+/** The entries of all lists, sorted by id. Of entries that collide, the one from the earlier list stays. */
+export function mergeLists(...lists: readonly (readonly NodeEntry[])[]): NodeList {
+  const merged: NodeList = [];
+  for (const node of lists.flat()) if (!merged.some((other) => collide(node, other))) merged.push(node);
+  return merged.sort((a, b) => a.id - b.id);
+}

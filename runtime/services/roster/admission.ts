@@ -1,0 +1,54 @@
+// What the roster means for the controller: which nodes it manages, and what the CIB says of those that are new or removed.
+
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import { entryOf } from "../../model/node-list.ts";
+import { type Roster, rosterOf } from "../../model/roster.ts";
+import { nodeState, nodeStatePath } from "../attributes/edits.ts";
+import { type ConfiguredNode, downEdits, missingNodes } from "../controller/node-states.ts";
+import { committedVoters } from "../controller/voters.ts";
+
+interface KnownNodes extends Plantable {
+  readonly nodes: readonly ConfiguredNode[];
+}
+
+/** The nodes that may be online and get resources. One that has not started before waits until the log says that it has. */
+export function admittedNodes(cib: Element, known: KnownNodes): readonly ConfiguredNode[] {
+  const roster = rosterUsed(cib, known);
+  if (roster === undefined) return known.nodes;
+  return known.nodes.filter(({ id }) => entryOf(roster.nodes, id) !== undefined && !isUnstarted(cib, roster, id));
+}
+
+/** In a primary view: makes <nodes> and the node states follow the roster. Nothing is planned for a removed node, not a fence either. */
+export function admissionEdits(cib: Element, known: KnownNodes): CibEdit[] {
+  const roster = rosterUsed(cib, known);
+  if (roster === undefined) return missingNodes(cib, known.nodes);
+  const unstarted = roster.nodes.filter(
+    ({ id }) => isUnstarted(cib, roster, id) && nodeState(cib, `${id}`) === undefined,
+  );
+  return [
+    ...roster.removed.flatMap((node) => removalEdits(cib, node)),
+    ...missingNodes(cib, roster.nodes),
+    ...unstarted.flatMap((node) => downEdits(cib, node)),
+  ];
+}
+
+function rosterUsed(cib: Element, known: KnownNodes): Roster | undefined {
+  return faultPlanted(known, "node-list-forgotten") ? undefined : rosterOf(cib);
+}
+
+/** A coordinator of an earlier release leaves the mark in place, but gives a vote to each node that it meets. */
+function isUnstarted(cib: Element, roster: Roster, id: NodeId): boolean {
+  return roster.unstarted.includes(id) && committedVoters(cib)?.has(id) !== true;
+}
+
+/** A saved configuration may bring the <node> back at any time. */
+function removalEdits(cib: Element, { id }: ConfiguredNode): CibEdit[] {
+  const edits: CibEdit[] = [];
+  if (childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", `${id}`) !== undefined)
+    edits.push({ edit: "delete", path: [{ name: "configuration" }, { name: "nodes" }, { name: "node", id: `${id}` }] });
+  if (nodeState(cib, `${id}`) !== undefined) edits.push({ edit: "delete", path: nodeStatePath(`${id}`) });
+  return edits;
+}

@@ -1,0 +1,164 @@
+// The roster on the coordinator of a primary view: the next change of the log, for a command or for what the members' files say.
+
+import type { NodeId, View } from "../../kernel/membership/view.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import { entryOf, isSameEntry } from "../../model/node-list.ts";
+import {
+  isUnderWay,
+  type KeyChange,
+  type KeyState,
+  keyStateEdit,
+  type Roster,
+  rosterEdit,
+} from "../../model/roster.ts";
+import { nodeState, nodeStatePath } from "../attributes/edits.ts";
+import { DOWN } from "../controller/node-states.ts";
+import { LEVEL_OF_ROSTER, type NodeFiles, type Refusal, type RosterCommand } from "./contract.ts";
+import { beginKeyChange, dropKeyChange, keyChangeUnderWay, nextPhase } from "./key-changes.ts";
+import { addNode, type ClusterFacts, firstRoster, followFiles, removeNode } from "./node-changes.ts";
+
+/** Everything that a decision rests on. The records are the committed ones. */
+export interface Situation extends Plantable {
+  readonly roster: Roster | undefined;
+  readonly keys: KeyState;
+  readonly facts: ClusterFacts;
+  readonly view: View;
+  /** Of every member that reports them. */
+  readonly files: ReadonlyMap<NodeId, NodeFiles>;
+  readonly twoNode: boolean;
+  readonly takesPeers: boolean;
+  readonly isKeyOverdue: boolean;
+  readonly nameOf: (id: NodeId) => string;
+}
+
+/** One change of the log. Without edits, all is as asked already. */
+export interface Decision {
+  readonly edits: readonly CibEdit[];
+  readonly why: string;
+  /** Bookkeeping that is not worth an event. */
+  readonly isRoutine?: boolean;
+}
+
+const PHASE_TEXTS: Readonly<Record<KeyChange["phase"], string>> = {
+  learn: "begins",
+  use: "has reached all nodes",
+  forget: "is in effect on all nodes",
+  done: "is complete",
+  dropped: "is rolled back, and the old key stays",
+};
+
+/** The change that nobody has to ask for; undefined when there is none. */
+export function automaticChange(situation: Situation): Decision | undefined {
+  const { roster, keys, facts, files, isKeyOverdue } = situation;
+  if (roster === undefined) {
+    if (olderMembers(situation).length > 0) return undefined;
+    return { edits: [rosterEdit(firstRoster(facts))], why: "the cluster records its nodes", isRoutine: true };
+  }
+  const next = followFiles(roster, facts);
+  if (next.version !== roster.version) return { edits: [rosterEdit(next)], why: describeFollowing(roster, next) };
+  if (next !== roster) return { edits: [rosterEdit(next)], why: "the cluster keeps its own records", isRoutine: true };
+  const { change } = keys;
+  if (!isUnderWay(change)) return undefined;
+  const phase = nextPhase(change, roster, files, isKeyOverdue);
+  return phase === change.phase ? undefined : keyDecision(keys, { ...keys, change: { ...change, phase } });
+}
+
+/** What a command changes, or why it is refused. */
+export function commandedChange(command: RosterCommand, situation: Situation): Decision | Refusal {
+  const { roster, keys, facts } = situation;
+  const older = olderMembers(situation);
+  if (roster === undefined || older.length > 0) return olderRelease(older);
+  switch (command.command) {
+    case "add":
+      return add(command, roster, situation);
+    case "remove": {
+      const next = refuseListChange(`remove ${command.node}`, situation) ?? removeNode(roster, command.node, facts);
+      if ("refused" in next) return next;
+      const stays = next.nodes.some(({ name }) => name === command.node);
+      const why = `${command.node} ${stays ? "gives up its vote" : "is taken out of the cluster"}`;
+      return rosterDecision(next, why, situation);
+    }
+    case "invite":
+      return {
+        edits: [keyStateEdit({ ...keys, invitation: command.invitation })],
+        why: "new machines are invited",
+        isRoutine: true,
+      };
+    case "change-key": {
+      const absent = roster.nodes.filter(({ id }) => !facts.members.includes(id)).map(({ name }) => name);
+      const next = beginKeyChange(keys, command, absent);
+      return "refused" in next ? next : keyDecision(keys, next);
+    }
+    case "drop-key":
+      return keyDecision(keys, dropKeyChange(keys, command.fingerprint));
+  }
+}
+
+export function olderRelease(names: readonly string[]): Refusal {
+  const what = `${names.join(", ")} ${names.length === 1 ? "runs" : "run"} an earlier release`;
+  return { refused: `${what}, which cannot take part in this change. Upgrade all nodes first.` };
+}
+
+function add(
+  command: Extract<RosterCommand, { command: "add" }>,
+  roster: Roster,
+  situation: Situation,
+): Decision | Refusal {
+  const { keys, facts } = situation;
+  const { name } = command.node;
+  if (command.invitation !== undefined && command.invitation !== keys.invitation)
+    return {
+      refused: "This token was ended by a newer invitation or a new key. Make a new one: systole cluster invite.",
+    };
+  // A node that is away would not understand a new one that has only the new key.
+  if (isUnderWay(keys.change)) return keyChangeUnderWay(keys.change);
+  const present = roster.nodes.find((node) => node.name === name);
+  const next = (present ? undefined : refuseListChange(`add ${name}`, situation)) ?? addNode(roster, command, facts);
+  if ("refused" in next) return next;
+  const why = `${name} is added to the cluster`;
+  const isUnseen = present !== undefined && nodeState(facts.cib, `${present.id}`) === undefined;
+  if (isUnseen && faultPlanted(situation, "unseen-node-taken-as-down"))
+    return {
+      edits: [{ edit: "set", path: nodeStatePath(`${present.id}`), attributes: { uname: name, ...DOWN } }],
+      why,
+    };
+  return rosterDecision(next, why, situation);
+}
+
+function refuseListChange(what: string, { twoNode, takesPeers }: Situation): Refusal | undefined {
+  if (!takesPeers) {
+    const how = `Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
+    return { refused: `The backend of this cluster has its own list of nodes. ${how}.` };
+  }
+  if (!twoNode) return undefined;
+  const how = `Take it out of both configuration files, restart the nodes one after the other, and ${what} then`;
+  return { refused: `This cluster has "quorum.twoNode", which is for exactly two nodes. ${how}.` };
+}
+
+function olderMembers({ view, nameOf }: Situation): string[] {
+  return view.members.filter(({ featureLevel }) => featureLevel < LEVEL_OF_ROSTER).map(({ id }) => nameOf(id));
+}
+
+function rosterDecision(next: Roster, why: string, situation: Situation): Decision {
+  if (next === situation.roster) return { edits: [], why };
+  const forgets = faultPlanted(situation, "node-list-forgotten");
+  const outdated = next.outdated.filter(({ node }) => !forgets || situation.facts.members.includes(node));
+  return { edits: [rosterEdit({ ...next, outdated })], why };
+}
+
+function keyDecision(before: KeyState, next: KeyState): Decision {
+  if (next === before || next.change === undefined) return { edits: [], why: "the key stays as it is" };
+  const { fingerprint, phase } = next.change;
+  return { edits: [keyStateEdit(next)], why: `the change to the cluster key ${fingerprint} ${PHASE_TEXTS[phase]}` };
+}
+
+function describeFollowing(before: Roster, next: Roster): string {
+  const changes = [
+    ...next.nodes
+      .filter((node) => !isSameEntry(node, entryOf(before.nodes, node.id)))
+      .map(({ id, name }) => `${name} is ${entryOf(before.nodes, id) === undefined ? "added" : "changed"}`),
+    ...before.nodes.filter(({ id }) => entryOf(next.nodes, id) === undefined).map(({ name }) => `${name} is removed`),
+  ];
+  return `${changes.join(", ")}, as the configuration files of all members say`;
+}

@@ -1,0 +1,65 @@
+// The phases of a key change. Each begins only when every node of the roster is through the one before, so any two nodes share a key at
+// all times, whichever of them restart in between.
+
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { isUnderWay, type KeyChange, type KeyState, type Roster } from "../../model/roster.ts";
+import type { NodeFiles, Refusal, RosterCommand, RosterOrder } from "./contract.ts";
+
+/** A change is rolled back when the key has not reached all nodes by then: the node that had it is gone. */
+export const LEARN_TIMEOUT_MS = 30_000;
+
+/** Begins a change, which also ends the current invitation. */
+export function beginKeyChange(
+  state: KeyState,
+  { fingerprint, generated }: Extract<RosterCommand, { command: "change-key" }>,
+  absent: readonly string[],
+): KeyState | Refusal {
+  const { change } = state;
+  if (isUnderWay(change)) return change.fingerprint === fingerprint ? state : keyChangeUnderWay(change);
+  if (absent.length === 0) return { change: { fingerprint, phase: "learn", generated } };
+  const how = "Start them, or take them out of the cluster (systole member remove)";
+  return { refused: `${absent.join(", ")} would keep the old key and stay outside. ${how}.` };
+}
+
+export function dropKeyChange(state: KeyState, fingerprint: string): KeyState {
+  const { change } = state;
+  if (change?.phase !== "learn" || change.fingerprint !== fingerprint) return state;
+  return { ...state, change: { ...change, phase: "dropped" } };
+}
+
+export function keyChangeUnderWay({ fingerprint }: KeyChange): Refusal {
+  const how = `It completes by itself when all nodes are online; "systole status" shows it until then`;
+  return { refused: `The change to the key ${fingerprint} is under way. ${how}.` };
+}
+
+/** The phase that follows from the members' files; the present one when nothing does. */
+export function nextPhase(
+  { fingerprint, phase }: KeyChange,
+  roster: Roster,
+  files: ReadonlyMap<NodeId, NodeFiles>,
+  isOverdue: boolean,
+): KeyChange["phase"] {
+  const all = (holds: (own: NodeFiles) => boolean) =>
+    [...files.values()].every(holds) && roster.nodes.every(({ id }) => files.has(id));
+  switch (phase) {
+    case "learn":
+      if (all(({ key, otherKey }) => key === fingerprint || otherKey === fingerprint)) return "use";
+      return isOverdue || !all(() => true) ? "dropped" : phase;
+    case "use":
+      return all(({ key }) => key === fingerprint) ? "forget" : phase;
+    case "forget":
+      return all(({ otherKey }) => otherKey === undefined) ? "done" : phase;
+    default:
+      return phase;
+  }
+}
+
+/** What a node with these files has to do in the committed phase. */
+export function keyOrder(change: KeyChange | undefined, { key, otherKey }: NodeFiles): RosterOrder | undefined {
+  if (change === undefined) return undefined;
+  const { fingerprint, phase, generated } = change;
+  if (phase === "use" && key !== fingerprint) return { order: "key", step: "use", fingerprint };
+  if (phase === "forget" && otherKey !== undefined) return { order: "key", step: "forget", fingerprint };
+  if (phase === "dropped" && generated && otherKey === fingerprint) return { order: "key", step: "drop", fingerprint };
+  return undefined;
+}

@@ -1,0 +1,220 @@
+// Changes of the list of nodes, as functions from one roster to the next.
+//
+// Commands change the roster at once, and mark the entry as outdated in every node's file until that node has rewritten it. Files change
+// the roster when all members agree on an entry that none of them has outdated. So an old file is never mistaken for an edit.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { didYouMean } from "../../model/nearest.ts";
+import {
+  collide,
+  entryOf,
+  isSameEntry,
+  isSameList,
+  MAX_NODES,
+  mergeLists,
+  type NodeEntry,
+  type NodeList,
+  votesOf,
+} from "../../model/node-list.ts";
+import { outdatedEntries, type Roster } from "../../model/roster.ts";
+import { nodeState } from "../attributes/edits.ts";
+import { activeResources } from "../controller/history.ts";
+import { isDown } from "../controller/node-states.ts";
+import { committedArbiter, committedVoters } from "../controller/voters.ts";
+import type { Refusal, RosterCommand } from "./contract.ts";
+
+/** Older removals are remembered by `lastId` alone. */
+const MAX_REMOVED = 64;
+
+/** What the coordinator of a primary view knows. */
+export interface ClusterFacts {
+  /** With the status that the coordinator has not committed yet. */
+  readonly cib: Element;
+  readonly members: readonly NodeId[];
+  /** The list in each member's file. Members of earlier releases report none. */
+  readonly files: ReadonlyMap<NodeId, NodeList>;
+  readonly expectedVotes: number | undefined;
+}
+
+/** The first roster: the nodes that all files list, and those that the CIB knows and any file lists. */
+export function firstRoster({ cib, files }: ClusterFacts): Roster {
+  const lists = [...files.values()];
+  const counts = (node: NodeEntry) => isListed(cib, node) || lists.every((list) => entryOf(list, node.id));
+  const nodes = mergeLists(...lists.map((list) => list.filter(counts)));
+  const known = [...listedNodes(cib).map(({ attributes }) => Number(attributes["id"])), ...voterIds(cib)];
+  const lastId = Math.max(...[...nodes.map(({ id }) => id), ...known].filter(isNodeId));
+  return { version: 1, nodes, lastId, removed: [], unstarted: [], outdated: [] };
+}
+
+/** The roster with a new node. A node that it has already changes nothing, least of all whether that node counts as down. */
+export function addNode(
+  roster: Roster,
+  { node }: Extract<RosterCommand, { command: "add" }>,
+  facts: ClusterFacts,
+): Roster | Refusal {
+  const present = roster.nodes.find(({ name }) => name === node.name);
+  const added: NodeEntry = { ...present, ...node, id: node.id ?? present?.id ?? idFor(roster, node.name, facts.cib) };
+  if (present !== undefined) {
+    if (isSameEntry(present, added)) return roster;
+    if (!isSameEntry(present, { ...added, votes: votesOf(present) }))
+      return { refused: `There is a node ${node.name} already, with another id or address.` };
+    return commanded(withNodes(roster, mergeLists([added], roster.nodes), facts.cib), added.id);
+  }
+  const other = roster.nodes.find((one) => collide(one, added));
+  if (other !== undefined) return { refused: `${other.name} has the same id or address as ${node.name}.` };
+  if (isRetired(roster, added))
+    return { refused: `The id ${added.id} belonged to another node. Ids are never reused.` };
+  if (roster.nodes.length >= MAX_NODES) return { refused: `A cluster has at most ${MAX_NODES} nodes.` };
+  if (!isNodeId(added.id)) return { refused: "The highest id is taken. Name a free one." };
+  return commanded(withNodes(roster, mergeLists(roster.nodes, [added]), facts.cib), added.id);
+}
+
+/** The roster without a node that is known to be down. A running node that the others need for their quorum loses its vote instead. */
+export function removeNode(roster: Roster, name: string, facts: ClusterFacts): Roster | Refusal {
+  const { cib, members } = facts;
+  const node = roster.nodes.find((one) => one.name === name);
+  if (node === undefined) {
+    if (roster.removed.some((one) => one.name === name)) return roster;
+    const names = roster.nodes.map((one) => one.name);
+    return { refused: `There is no node ${name}.${didYouMean(name, names)} The nodes: ${names.join(", ")}.` };
+  }
+  if (members.includes(node.id)) {
+    if (!isNeeded(node.id, roster, facts)) return { refused: `${name} runs. Run "systole stop" there first.` };
+    if (votesOf(node) === 0) return roster;
+    return commanded(withNodes(roster, mergeLists([{ ...node, votes: 0 }], roster.nodes), cib), node.id);
+  }
+  const obstacle = whyNotDown(cib, node);
+  if (obstacle !== undefined) return { refused: obstacle };
+  if (committedArbiter(cib) !== undefined && isNeeded(node.id, roster, facts)) {
+    const why = `Without ${name} the others have quorum only by the arbiter, and then votes cannot change`;
+    const how = `Start ${name}, run this command, and then stop it. If it is lost for good, set up another machine as ${name}`;
+    return { refused: `${why}. ${how}.` };
+  }
+  const nodes = roster.nodes.filter((one) => one !== node);
+  return commanded(withNodes(roster, nodes, cib), node.id);
+}
+
+/** What follows from the files and the view alone; the same roster when nothing does. */
+export function followFiles(roster: Roster, facts: ClusterFacts): Roster {
+  const outdated = roster.outdated.flatMap((one) => {
+    const file = facts.files.get(one.node);
+    if (file === undefined) return [one];
+    const entries = one.entries.filter((id) => !isSameEntry(entryOf(file, id), entryOf(roster.nodes, id)));
+    return entries.length === one.entries.length ? [one] : entries.length === 0 ? [] : [{ ...one, entries }];
+  });
+  const unstarted = roster.unstarted.filter((id) => !facts.members.includes(id));
+  const isSame = unstarted.length === roster.unstarted.length && isSameItems(outdated, roster.outdated);
+  if (!isSame) return { ...roster, outdated, unstarted };
+  const nodes = agreedNodes(roster, facts);
+  return isSameList(nodes, roster.nodes) ? roster : withNodes(roster, nodes, facts.cib);
+}
+
+/** Whether this id belongs to a removed node of another name. */
+export function isRetired({ removed }: Roster, { id, name }: Pick<NodeEntry, "id" | "name">): boolean {
+  return removed.some((one) => one.id === id && one.name !== name);
+}
+
+function agreedNodes(roster: Roster, { cib, members, files }: ClusterFacts): NodeList {
+  const [first = [], ...others] = files.values();
+  const outdated = new Set(members.flatMap((id) => outdatedEntries(roster, id)));
+  const isAgreed = (id: NodeId) =>
+    !outdated.has(id) && others.every((list) => isSameEntry(entryOf(list, id), entryOf(first, id)));
+  const agreed = first.filter((node) => isAgreed(node.id) && !isRetired(roster, node));
+  // A node that no file lists stays until it is known to be down.
+  const kept = roster.nodes.filter(
+    (node) => !isAgreed(node.id) || members.includes(node.id) || whyNotDown(cib, node) !== undefined,
+  );
+  // An agreed entry that collides with one that stays (the same name under a new id, say) replaces it: it is the same machine.
+  return mergeLists(agreed, kept);
+}
+
+function withNodes(roster: Roster, nodes: NodeList, cib: Element): Roster {
+  const has = (id: NodeId) => entryOf(nodes, id) !== undefined;
+  const added = nodes.filter((node) => entryOf(roster.nodes, node.id) === undefined);
+  // A node that was renumbered lives on under its name.
+  const gone = roster.nodes.filter(({ id, name }) => !has(id) && !nodes.some((node) => node.name === name));
+  const unused = added.filter((node) => runsNothing(roster, node, cib)).map(({ id }) => id);
+  return {
+    ...roster,
+    version: roster.version + 1,
+    nodes,
+    lastId: Math.max(roster.lastId, ...nodes.map(({ id }) => id)),
+    removed: [...roster.removed.filter(({ id }) => !has(id)), ...gone].slice(-MAX_REMOVED),
+    unstarted: [...roster.unstarted.filter(has), ...unused],
+    outdated: roster.outdated.filter(({ node }) => has(node)),
+  };
+}
+
+/** Marks an entry as outdated in the files of all nodes. A node that has not started yet gets a file that is made afterwards. */
+function commanded(roster: Roster, entry: NodeId): Roster {
+  const outdated = roster.nodes
+    .filter(({ id }) => id !== entry || !roster.unstarted.includes(id))
+    .map(({ id }) => {
+      const entries = outdatedEntries(roster, id).filter((other) => other !== entry);
+      return { node: id, entries: [...entries, entry] };
+    });
+  return { ...roster, outdated };
+}
+
+/** Whether a node that enters the list is new to the cluster, or was down when it left the list. */
+function runsNothing(roster: Roster, node: NodeEntry, cib: Element): boolean {
+  if (roster.nodes.some((one) => collide(one, node))) return false;
+  if (nodeState(cib, `${node.id}`) !== undefined) return whyNotDown(cib, node) === undefined;
+  return entryOf(roster.removed, node.id) !== undefined || !(isListed(cib, node) || voterIds(cib).includes(node.id));
+}
+
+function whyNotDown(cib: Element, { id, name }: NodeEntry): string | undefined {
+  const state = nodeState(cib, `${id}`);
+  if (state === undefined || !isDown(state)) {
+    const what = state === undefined ? "has not been seen since the cluster started" : "is lost";
+    const how = `Run "systole fence ${name}", or make sure that it is off and run "systole fence confirm ${name}"`;
+    return `${name} ${what}, and services may still run there. ${how}.`;
+  }
+  const left = activeResources(cib, `${id}`);
+  if (left.length === 0) return undefined;
+  const how = `Start ${name} and stop it without --keep-services. If it cannot come back, run "systole fence ${name}"`;
+  return `${name} has stopped, but ${left.join(", ")} may still run there. ${how}.`;
+}
+
+/** Whether the other members would have no quorum without this node. */
+function isNeeded(id: NodeId, roster: Roster, { cib, members, expectedVotes }: ClusterFacts): boolean {
+  const votes = committedVoters(cib) ?? new Map(roster.nodes.map((node) => [node.id, votesOf(node)]));
+  const sum = (ids: Iterable<NodeId>) => [...ids].reduce((total, each) => total + (votes.get(each) ?? 0), 0);
+  const others = members.filter((each) => each !== id);
+  return (votes.get(id) ?? 0) > 0 && sum(others) * 2 <= Math.max(sum(votes.keys()), expectedVotes ?? 0);
+}
+
+/** The id that this name had before, or one that no node has ever had. */
+function idFor(roster: Roster, name: string, cib: Element): NodeId {
+  const before = roster.removed.findLast((one) => one.name === name)?.id;
+  if (before !== undefined) return before;
+  const listed = listedNodes(cib).map(({ attributes }) => ({
+    id: Number(attributes["id"]),
+    name: attributes["uname"],
+  }));
+  const own = listed.find((one) => one.name === name)?.id;
+  const isFree = (id: NodeId) => entryOf([...roster.nodes, ...roster.removed], id) === undefined;
+  if (own !== undefined && isNodeId(own) && isFree(own)) return own;
+  return Math.max(roster.lastId, ...voterIds(cib), ...listed.map(({ id }) => id).filter(isNodeId)) + 1;
+}
+
+function listedNodes(cib: Element): readonly Element[] {
+  return childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
+}
+
+function isListed(cib: Element, { id, name }: NodeEntry): boolean {
+  return listedNodes(cib).some(({ attributes }) => attributes["id"] === `${id}` || attributes["uname"] === name);
+}
+
+function voterIds(cib: Element): NodeId[] {
+  return [...(committedVoters(cib)?.keys() ?? [])];
+}
+
+function isNodeId(id: number): boolean {
+  return Number.isInteger(id) && id >= 1 && id < 2 ** 31;
+}
+
+function isSameItems<Item>(a: readonly Item[], b: readonly Item[]): boolean {
+  return a.length === b.length && a.every((item, index) => item === b[index]);
+}

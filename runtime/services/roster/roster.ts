@@ -1,0 +1,361 @@
+// The roster service: keeps this node's list of nodes, its files and its key in step with the replicated log, and on the coordinator
+// makes the changes of that log. Every step follows from committed state, so a change that is interrupted anywhere goes on by itself.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
+import type { NodeId, View } from "../../kernel/membership/view.ts";
+import type { ChangeOutcome, ChangeRequest, Standing } from "../../kernel/messages.ts";
+import type { Plantable } from "../../kernel/planted-fault.ts";
+import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
+import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
+import { keyStateOf, ROSTER_REQUEST, type Roster, rosterOf } from "../../model/roster.ts";
+import type { ClusterEvent, RequestOutcome } from "../messages.ts";
+import {
+  type Announcement,
+  LEVEL_OF_ROSTER,
+  type NodeFiles,
+  type RosterHostEffect,
+  type RosterHostInput,
+  type RosterMessage,
+  type RosterOrder,
+  type RosterRequest,
+} from "./contract.ts";
+import { automaticChange, commandedChange, type Decision, type Situation } from "./coordinator.ts";
+import { keyOrder, LEARN_TIMEOUT_MS } from "./key-changes.ts";
+import { isRetired } from "./node-changes.ts";
+import { entriesToWrite, type ListSources, notifiedNodes, ownNodes } from "./own-list.ts";
+
+/** Between announcements to nodes that stay outside of the view, and between attempts at a file or a change that has failed. */
+export const RETRY_MS = 3_000;
+
+export interface RosterConfig extends Plantable {
+  readonly self: NodeId;
+  readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
+  readonly runId: string;
+  readonly quorum: (cib: Element) => QuorumConfig;
+  /** On the coordinator: the CIB with the status that is not committed yet. */
+  readonly workingCib: () => Element | undefined;
+}
+
+export type RosterInput =
+  | Tick
+  | RosterHostInput
+  | (RosterMessage & { readonly from: NodeId })
+  | { readonly type: "cib"; readonly cib: Element }
+  | { readonly type: "standing"; readonly standing: Standing }
+  | { readonly type: "request"; readonly from: NodeId; readonly request: RosterRequest }
+  | { readonly type: "answer"; readonly requestId: string; readonly outcome: ChangeOutcome };
+
+export type RosterEffect =
+  | RosterHostEffect
+  | { readonly type: "send"; readonly to: NodeId; readonly message: RosterMessage }
+  | { readonly type: "change"; readonly request: ChangeRequest }
+  | {
+      readonly type: "request-answer";
+      readonly to: NodeId;
+      readonly requestId: string;
+      readonly outcome: RequestOutcome;
+    }
+  | { readonly type: "event"; readonly event: Omit<ClusterEvent, "epochMs"> }
+  /** This node does not belong to the cluster, and ends. */
+  | { readonly type: "step-out"; readonly code: string; readonly text: string };
+
+type Asked = Extract<RosterInput, { type: "request" }>;
+type Host = Extract<RosterHostInput, { report: "files" }>;
+
+interface Submitted {
+  readonly request: ChangeRequest;
+  readonly view: View | undefined;
+  readonly isRoutine: boolean;
+  readonly asked: Asked | undefined;
+}
+
+export class RosterService implements Machine<RosterInput, RosterEffect> {
+  readonly #config: RosterConfig;
+  #cib: Element;
+  #standing: Standing | undefined;
+  #host: Host | undefined;
+  #effects: RosterEffect[] = [];
+  #nowMs = 0;
+  /** The roster as it was in the last primary view. */
+  #committed: Roster | undefined;
+  #announced: Announcement | undefined;
+  /** What the host was last ordered to use, and what that followed from. */
+  #used: { readonly sources: ListSources; readonly nodes: NodeList; readonly removed: NodeList } | undefined;
+  /** The host works on an order for the files. */
+  #isWriting = false;
+  #writeRetryMs: number | undefined;
+  #reportedIn: { readonly view: View; readonly files: NodeFiles } | undefined;
+  #announceMs: number | undefined;
+
+  // On the coordinator:
+  readonly #files = new Map<NodeId, NodeFiles>();
+  #asked: Asked[] = [];
+  #change: Submitted | undefined;
+  #changeRetryMs: number | undefined;
+  #changes = 0;
+  #learnUntilMs: number | undefined;
+  /** Nothing that a decision rests on has changed since the last one. */
+  #isDecided = false;
+
+  constructor(config: RosterConfig, cib: Element) {
+    this.#config = config;
+    this.#cib = cib;
+  }
+
+  deadlineMs(): number | undefined {
+    const learnMs =
+      this.#learnUntilMs !== undefined && this.#learnUntilMs > this.#nowMs ? this.#learnUntilMs : undefined;
+    return earliest(this.#writeRetryMs, this.#announceMs, this.#changeRetryMs, learnMs);
+  }
+
+  step(input: RosterInput, nowMs: number): RosterEffect[] {
+    this.#effects = [];
+    this.#nowMs = nowMs;
+    if (nowMs >= (this.#writeRetryMs ?? nowMs)) this.#writeRetryMs = undefined;
+    if (nowMs >= (this.#changeRetryMs ?? nowMs)) this.#changeRetryMs = undefined;
+    this.#take(input);
+    if (this.#host !== undefined) {
+      this.#follow(this.#host);
+      this.#report(this.#host.files);
+      this.#announce(this.#host);
+      this.#coordinate(this.#host);
+    }
+    return this.#effects;
+  }
+
+  get #isPrimary(): boolean {
+    return this.#standing?.established === true && this.#standing.primary;
+  }
+
+  get #roster(): Roster | undefined {
+    return rosterOf(this.#cib);
+  }
+
+  #take(input: RosterInput): void {
+    const before = this.#cib;
+    if (input.type === "cib") this.#cib = input.cib;
+    else if (input.type === "standing") this.#setStanding(input.standing);
+    else if (input.type === "node-files") this.#files.set(input.from, input.files);
+    else if (input.type === "request") this.#asked.push(input);
+    else if (input.type === "answer") this.#answered(input.requestId, input.outcome);
+    else if (input.type === "roster") this.#fromHost(input);
+    // Most steps are for a new status, which matters only where a node that no file lists waits to be down.
+    const isSame = this.#roster === rosterOf(before) && keyStateOf(this.#cib) === keyStateOf(before);
+    if (input.type !== "cib" || !isSame || this.#hasUnlistedNode()) this.#isDecided = false;
+  }
+
+  #hasUnlistedNode(): boolean {
+    const file = this.#host?.files.nodes ?? [];
+    return this.#roster?.nodes.some(({ id }) => entryOf(file, id) === undefined) === true;
+  }
+
+  #setStanding(standing: Standing): void {
+    if (standing.view !== this.#standing?.view && !standing.established) {
+      this.#files.clear();
+      this.#announceMs = undefined;
+    }
+    this.#standing = standing;
+  }
+
+  #fromHost(input: RosterHostInput): void {
+    if (input.report === "files") {
+      const { problem } = input;
+      if (problem !== undefined && problem !== this.#host?.problem)
+        this.#event("files-unwritten", "error", `This node cannot update its files: ${problem}. It keeps trying.`);
+      if (problem !== undefined) this.#writeRetryMs = this.#nowMs + RETRY_MS;
+      this.#isWriting = false;
+      this.#host = input;
+    } else if (input.report === "removed-node-runs") {
+      // Outside of a primary view, this node may not know that the other was added again.
+      const isRemoved = entryOf(this.#roster?.removed ?? [], input.node) !== undefined;
+      if (this.#isPrimary && isRemoved) this.#order({ order: "notify-removed", node: input.node });
+    } else if (this.#isPrimary) {
+      // A member of a primary view has the log itself.
+    } else if (input.report === "removed") {
+      this.#stepOut(`${this.#nameOf(input.by)} says that this node was removed from the cluster`);
+    } else if (input.announcement.version >= Math.max(this.#roster?.version ?? 0, this.#announced?.version ?? 0)) {
+      this.#announced = input.announcement;
+    }
+  }
+
+  // --- on every node ----------------------------------------------------------------------------------------------------------
+
+  #follow({ files, takesPeers }: Host): void {
+    const { self } = this.#config;
+    const roster = this.#roster;
+    if (this.#isPrimary && roster !== undefined) {
+      this.#committed = roster;
+      this.#announced = undefined;
+    }
+    const isCommitted = roster !== undefined && roster.version === this.#committed?.version;
+    const sources = { self, file: files.nodes, roster, isCommitted, announced: this.#announced, takesPeers };
+    this.#useNodes(sources);
+    if (!this.#isPrimary || roster === undefined) return;
+    const own = entryOf(files.nodes, self);
+    if (own !== undefined && isRetired(roster, own))
+      this.#stepOut(`The id ${self} belonged to a node that was removed, and ids are never reused`);
+    if (this.#isWriting || this.#writeRetryMs !== undefined) return;
+    const entries = entriesToWrite(sources);
+    const order: RosterOrder | undefined =
+      entries.length > 0
+        ? { order: "write-nodes", entries, nodes: roster.nodes }
+        : keyOrder(keyStateOf(this.#cib).change, files);
+    if (order === undefined) return;
+    this.#isWriting = true;
+    this.#order(order);
+  }
+
+  #useNodes(sources: ListSources): void {
+    const used = this.#used;
+    const keys = ["file", "roster", "isCommitted", "announced"] as const;
+    if (used !== undefined && keys.every((key) => used.sources[key] === sources[key])) return;
+    const nodes = ownNodes(sources);
+    const removed = notifiedNodes(sources, nodes);
+    this.#used = { sources, nodes, removed };
+    const isSame = isSameList(nodes, used?.nodes ?? sources.file) && isSameList(removed, used?.removed ?? []);
+    if (!isSame) this.#order({ order: "use-nodes", nodes, removed });
+  }
+
+  /** After the view is established: the coordinator has installed it by then, and has forgotten the reports of the view before. */
+  #report(files: NodeFiles): void {
+    const standing = this.#standing;
+    if (standing?.established !== true) return;
+    const { view, coordinator } = standing;
+    if (this.#reportedIn?.view === view && this.#reportedIn.files === files) return;
+    this.#reportedIn = { view, files };
+    const level = view.members.find(({ id }) => id === coordinator)?.featureLevel ?? 0;
+    if (level >= LEVEL_OF_ROSTER)
+      this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files } });
+  }
+
+  /** A node that does not know all members cannot join their view, where it would get the log. */
+  #announce({ takesPeers }: Host): void {
+    const standing = this.#standing;
+    const roster = this.#roster;
+    const nodes = roster?.nodes ?? this.#used?.nodes ?? [];
+    const announces = takesPeers && standing?.established === true && (roster !== undefined || standing.primary);
+    if (!announces || standing.coordinator !== this.#config.self || standing.view.members.length >= nodes.length) {
+      this.#announceMs = undefined;
+      return;
+    }
+    this.#announceMs ??= this.#nowMs + RETRY_MS;
+    if (this.#nowMs < this.#announceMs) return;
+    this.#announceMs = this.#nowMs + RETRY_MS;
+    const to = nodes.map(({ id }) => id).filter((id) => !standing.view.members.some((member) => member.id === id));
+    const announcement = { version: roster?.version ?? 0, nodes };
+    this.#order({ order: "announce", announcement, to, toOlder: standing.primary });
+  }
+
+  // --- on the coordinator -----------------------------------------------------------------------------------------------------
+
+  #coordinate(host: Host): void {
+    const standing = this.#standing;
+    if (standing?.established !== true || this.#change !== undefined) return;
+    if (!standing.primary || standing.coordinator !== this.#config.self) {
+      this.#learnUntilMs = undefined;
+      const reason = `The cluster has no quorum now, so nothing was changed. "systole status" says why.`;
+      const code = standing.primary ? "coordinator-changed" : "no-quorum";
+      for (const asked of this.#asked.splice(0)) this.#answer(asked, { outcome: "refused", code, reason });
+      return;
+    }
+    const isLearning = keyStateOf(this.#cib).change?.phase === "learn";
+    this.#learnUntilMs = isLearning ? (this.#learnUntilMs ?? this.#nowMs + LEARN_TIMEOUT_MS) : undefined;
+    const { view } = standing;
+    if (
+      this.#isDecided ||
+      view.members.some(({ id, featureLevel }) => featureLevel >= LEVEL_OF_ROSTER && !this.#files.has(id))
+    )
+      return;
+    this.#isDecided = true;
+    const situation = this.#situation(view, host);
+    const automatic = this.#changeRetryMs === undefined ? automaticChange(situation) : undefined;
+    if (automatic !== undefined) this.#submit(automatic, `coordinator ${this.#nameOf(this.#config.self)}`);
+    while (this.#change === undefined) {
+      const asked = this.#asked.shift();
+      if (asked === undefined) return;
+      this.#command(asked, situation);
+    }
+  }
+
+  #command(asked: Asked, situation: Situation): void {
+    const decision = commandedChange(asked.request.command, situation);
+    if ("refused" in decision) {
+      const reason = `${decision.refused} Nothing was changed.`;
+      this.#answer(asked, { outcome: "refused", code: "members-refused", reason });
+    } else if (decision.edits.length === 0) this.#answer(asked, { outcome: "done", text: decision.why });
+    else this.#submit(decision, asked.request.who, asked);
+  }
+
+  #situation(view: View, { takesPeers }: Host): Situation {
+    const { quorum, workingCib, planted } = this.#config;
+    const { twoNode, expectedVotes } = quorum(this.#cib);
+    const members = view.members.map(({ id }) => id);
+    const files = new Map([...this.#files].filter(([id]) => members.includes(id)).sort(([a], [b]) => a - b));
+    const lists = new Map([...files].map(([id, { nodes }]) => [id, nodes]));
+    return {
+      roster: this.#roster,
+      keys: keyStateOf(this.#cib),
+      facts: { cib: workingCib() ?? this.#cib, members, files: lists, expectedVotes },
+      view,
+      files,
+      twoNode,
+      takesPeers,
+      isKeyOverdue: this.#nowMs >= (this.#learnUntilMs ?? Number.POSITIVE_INFINITY),
+      nameOf: (id) => this.#nameOf(id),
+      planted,
+    };
+  }
+
+  /** One at a time, and in this view only: each rests on who is a member and on the change before. */
+  #submit({ edits, why, isRoutine = false }: Decision, who: string, asked?: Asked): void {
+    this.#changes += 1;
+    const request = { id: `${this.#config.runId}${ROSTER_REQUEST}${this.#changes}`, edits, who, why };
+    this.#change = { request, view: this.#standing?.view, isRoutine, asked };
+    this.#effects.push({ type: "change", request });
+  }
+
+  #answered(id: string, outcome: ChangeOutcome): void {
+    if (this.#change?.request.id !== id) return;
+    const { request, view, isRoutine, asked } = this.#change;
+    const { why } = request;
+    // It may still be committed, and the next change would overwrite it.
+    if (outcome.outcome === "unknown" && view === this.#standing?.view) {
+      this.#effects.push({ type: "change", request });
+      return;
+    }
+    this.#change = undefined;
+    if (outcome.outcome === "done") {
+      if (asked !== undefined) this.#answer(asked, { outcome: "done", text: why });
+      if (!isRoutine) this.#event("roster", "info", why);
+    } else if (asked === undefined) {
+      if (outcome.outcome === "refused" && this.#isPrimary) this.#changeRetryMs = this.#nowMs + RETRY_MS;
+    } else {
+      const code = outcome.outcome === "refused" ? outcome.code : "coordinator-changed";
+      this.#answer(asked, { outcome: "refused", code, reason: outcome.reason });
+    }
+  }
+
+  // --- effects ----------------------------------------------------------------------------------------------------------------
+
+  #order(order: RosterOrder): void {
+    this.#effects.push({ type: "roster", ...order });
+  }
+
+  #answer({ from, request }: Asked, outcome: RequestOutcome): void {
+    this.#effects.push({ type: "request-answer", to: from, requestId: request.id, outcome });
+  }
+
+  #event(code: string, severity: ClusterEvent["severity"], text: string): void {
+    this.#effects.push({ type: "event", event: { kind: "view", code, severity, text } });
+  }
+
+  #stepOut(cause: string): void {
+    const how = `To add this machine again, delete its configuration, key and state directory, and run "systole cluster invite" on a node of the cluster`;
+    this.#effects.push({ type: "step-out", code: "node-removed", text: `${cause}, so it stops. ${how}.` });
+  }
+
+  #nameOf(id: NodeId): string {
+    return this.#config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+  }
+}
