@@ -60,6 +60,8 @@ export interface TransportConnection {
   readonly links: number;
   /** Returns at once and never throws; loss is legal. `to`: a configured peer; anything else is dropped with a log line. */
   send(to: string, link: number, bytes: Uint8Array): void;
+  /** Links (0, 1, ...) that this node cannot use now for a reason of its own, such as a missing address. `systole status` shows them. */
+  downLinks?(): readonly number[];
   /** May be called twice. After it has resolved, nothing reaches the sink. */
   close(): Promise<void>;
 }

@@ -1,12 +1,26 @@
 // Unicast UDP between the configured nodes, over one or several links. Each node has one address a link and sends from it, so
 // the source address says which peer speaks, on which link; what comes from anywhere else is dropped here.
+//
+// A link whose address this machine does not have (a dead card, a late DHCP lease) is down until the address appears. One link is enough to start.
 
-import { defineTransport, type TransportPeer, type TransportSink, Type, type UdpSocket } from "systole/sdk";
+import {
+  type BaseContext,
+  defineTransport,
+  type TransportPeer,
+  type TransportSink,
+  Type,
+  type Udp,
+  type UdpSocket,
+} from "systole/sdk";
 
 interface Endpoint {
   readonly address: string;
   readonly port: number;
 }
+
+const REBIND_INTERVAL_MS = 1_000;
+/** The address, its interface (of a link-local address: EINVAL) or its family is not on this machine. Other errors do not pass by waiting. */
+const ADDRESS_MISSING = /\b(EADDRNOTAVAIL|ENODEV|EINVAL|EAFNOSUPPORT)\b/;
 
 export default defineTransport({
   name: "udp",
@@ -15,40 +29,115 @@ export default defineTransport({
   permissions: { net: ["{self}/udp", "{peers}/udp"] },
   // The largest that IPv4 carries, less some for options. Small ones are never in pieces; the kernel keeps bulk small.
   provides: { maxBytes: 60_000, ordered: false, views: false },
-  async open(sink, { self, peers, udp, log, signal }) {
-    const links = self.addresses.map(endpoint);
+  async open(sink, ctx) {
+    const { self, peers, log, signal } = ctx;
     const targets = new Map(peers.map((peer) => [peer.id, peer.addresses.map(endpoint)]));
-    const sockets: UdpSocket[] = [];
-    let open = true;
-    const close = async (): Promise<void> => {
-      open = false;
-      await Promise.all(sockets.map((socket) => socket.close()));
-    };
-    try {
-      for (const [link, local] of links.entries()) {
-        const receive = receiver(sink, peers, link, log.warn);
-        sockets.push(await udp.bind(local, (bytes, address, port) => open && receive(bytes, address, port)));
-      }
-    } catch (error) {
-      await close();
-      throw error;
-    }
-    signal.addEventListener("abort", () => void close(), { once: true });
+    const links = new Links(
+      ctx,
+      self.addresses.map((address, link) => ({ address, receive: receiver(sink, peers, link, log.warn) })),
+    );
+    await links.open();
+    signal.addEventListener("abort", () => void links.close(), { once: true });
     let unknown = 0;
     return {
-      links: links.length,
+      links: self.addresses.length,
       send(to, link, bytes) {
         const target = targets.get(to)?.[link];
-        const socket = sockets[link];
-        if (!open) return;
-        if (target !== undefined && socket !== undefined) socket.send(bytes, target.address, target.port);
+        if (!links.isOpen) return;
+        if (target !== undefined && link < self.addresses.length) links.send(link, bytes, target);
         else if (isTimeToTell(++unknown))
           log.warn(`Nothing can be sent to "${to}" on link ${link}: it is not configured.`);
       },
-      close,
+      downLinks: () => links.down(),
+      close: () => links.close(),
     };
   },
 });
+
+interface Link {
+  /** Of this node, with its port. */
+  readonly address: string;
+  readonly receive: (bytes: Uint8Array, address: string, port: number) => void;
+}
+
+type LinksContext = Pick<BaseContext<unknown>, "log" | "sleep"> & { readonly udp: Udp };
+
+/** The sockets of this node, one for each link that has its address. */
+class Links {
+  isOpen = true;
+  readonly #ctx: LinksContext;
+  readonly #links: readonly Link[];
+  readonly #sockets = new Map<number, UdpSocket>();
+  /** By link: why it is down. */
+  readonly #failures = new Map<number, unknown>();
+  #binding: Promise<void> | undefined;
+
+  constructor(ctx: LinksContext, links: readonly Link[]) {
+    this.#ctx = ctx;
+    this.#links = links;
+  }
+
+  /** Rejects if no link can be bound, or if one cannot for another reason than its address. */
+  async open(): Promise<void> {
+    await this.#bindAll();
+    const failures = [...this.#failures.values()];
+    const fatal = failures.find((error) => this.#sockets.size === 0 || !ADDRESS_MISSING.test(String(error)));
+    if (fatal !== undefined) {
+      await this.close();
+      throw fatal;
+    }
+    // `sleep` rejects when the node goes down.
+    this.#rebind().catch(() => undefined);
+  }
+
+  down(): number[] {
+    return [...this.#failures.keys()];
+  }
+
+  /** On a link that is down, the datagram is lost. */
+  send(link: number, bytes: Uint8Array, { address, port }: Endpoint): void {
+    this.#sockets.get(link)?.send(bytes, address, port);
+  }
+
+  /** Waits for a bind in progress: the transport may be opened again at once, on the same ports. */
+  async close(): Promise<void> {
+    this.isOpen = false;
+    await this.#binding;
+    await Promise.all([...this.#sockets.values()].map((socket) => socket.close()));
+  }
+
+  async #rebind(): Promise<void> {
+    const logged = new Map<number, string>();
+    while (this.#failures.size > 0) {
+      for (const [link, error] of this.#failures) {
+        const text = `Link ${link} is down, and is used as soon as it works. ${error instanceof Error ? error.message : error}`;
+        if (logged.get(link) !== text) this.#ctx.log.warn(text);
+        logged.set(link, text);
+      }
+      await this.#ctx.sleep(REBIND_INTERVAL_MS);
+      if (!this.isOpen) return;
+      this.#binding = this.#bindAll();
+      await this.#binding;
+    }
+  }
+
+  /** Binds the links that are not bound yet. Never rejects. */
+  async #bindAll(): Promise<void> {
+    for (const [link, { address, receive }] of this.#links.entries()) {
+      if (this.#sockets.has(link)) continue;
+      try {
+        const socket = await this.#ctx.udp.bind(
+          endpoint(address),
+          (...datagram) => this.isOpen && receive(...datagram),
+        );
+        this.#sockets.set(link, socket);
+        if (this.#failures.delete(link)) this.#ctx.log.info(`Link ${link} (${address}) is up.`);
+      } catch (error) {
+        this.#failures.set(link, error);
+      }
+    }
+  }
+}
 
 /** `127.0.0.1:7001`, `[::1]:7001`. */
 function endpoint(written: string): Endpoint {

@@ -79,6 +79,8 @@ function lostLinks(report: StatusReport, peer: StatusReport["transport"]["peers"
   const freshestMs = Math.min(...silences);
   return peer.links.flatMap((link, index) => {
     const silenceMs = silences[index] ?? 0;
+    // This node's own link is down, which is said once.
+    if (report.transport.downLinks?.includes(report.transport.links[index] ?? "")) return [];
     if (silenceMs - freshestMs < LOST_LINK_MS) return [];
     const since = link.silenceMs === undefined ? "yet" : `for ${Math.round(silenceMs / 1_000)} s`;
     return [
@@ -115,6 +117,11 @@ function problemsOf(report: StatusReport): string[] {
   if (report.stopping) problems.push("This node is stopping.");
   problems.push(...(report.alertProblems ?? []), ...(report.fencingProblems ?? []));
   if (report.precedenceProblem !== undefined) problems.push(report.precedenceProblem);
+  for (const link of report.transport.downLinks ?? []) {
+    problems.push(
+      `The link ${link} is down: ${report.node.name} cannot listen there, as when it does not have that address. It is used as soon as it works. "ip address" shows the addresses.`,
+    );
+  }
   for (const peer of report.transport.peers) {
     if (peer.lastDrop !== undefined) problems.push(`From ${peer.name}: ${peer.lastDrop}`);
     problems.push(...lostLinks(report, peer));

@@ -29,8 +29,8 @@ export default defineTransport({
   }),
   // The addresses are in ha.cf, not in a parameter.
   permissions: { net: ["*:*/udp"], read: ["{haCf}", "{authkeys}"] },
-  // With all that stands around it, and two long names, it still fits an Ethernet frame.
-  provides: { maxBytes: 1_100, ordered: false, views: false },
+  // With all that stands around it, and two long names, it still fits an MTU of 1,280.
+  provides: { maxBytes: 900, ordered: false, views: false },
   async open(sink, { self, peers, params, fs, udp, log, state, sleep, signal }) {
     refuseTwins([self.id, ...peers.map(({ id }) => id)]);
     const cf = await readSettings(fs, params.haCf, readHaCf);

@@ -7,7 +7,7 @@
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
 
-/** Pieces in flight at most: what the default receive buffer of a UDP socket holds at 1,400 bytes each. */
+/** Pieces in flight at most: what the default receive buffer of a UDP socket holds of full datagrams. */
 export const MAX_WINDOW_FRAGMENTS = 64;
 const MIN_WINDOW_FRAGMENTS = 8;
 
