@@ -199,6 +199,11 @@ export interface UdpLocal {
 export interface Udp {
   /** Binds. Rejects with AgentError `generic` naming address and reason; `denied`. */
   bind(local: UdpLocal, receive: (bytes: Uint8Array, address: string, port: number) => void): Promise<UdpSocket>;
+  /**
+   * The IP addresses of a host name that `permissions.net` has with this port. Sockets of this call may then send to them. Rejects with
+   * AgentError `generic` (no such name); `denied`. A node always has it; a fake network need not.
+   */
+  resolve?(host: string, port: number): Promise<readonly string[]>;
 }
 
 /** Whom to connect to. */

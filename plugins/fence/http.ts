@@ -95,6 +95,8 @@ export default defineFenceDevice({
   parameters,
   permissions: { net: ["{server}/*"] },
   timeouts: { power: "10s", setPower: "10s", check: "10s" },
+  settleTime: "2s",
+  minOffTime: "5s",
   async power(target, ctx): Promise<Power> {
     checkPlug(ctx.params);
     const { powerPath, onText, offText } = ctx.params;

@@ -7,6 +7,8 @@ const ON: ReadonlySet<string> = new Set(["running", "idle", "paused", "in shutdo
 const OFF_REASONS: ReadonlySet<string> = new Set(["destroyed", "shutdown", "crashed", "failed", "saved"]);
 /** What it says of a machine that is as it is wanted already. */
 const IS_SO_ALREADY = /domain is (not|already) (running|active)/i;
+/** What it says of a machine that does not exist. */
+const IS_GONE = /failed to get domain|domain not found/i;
 const QUOTED_CHARACTERS = 300;
 
 interface Surroundings {
@@ -21,7 +23,24 @@ async function virsh({ run, params }: Surroundings, ...words: readonly string[])
 
 function fault({ uri }: Surroundings["params"], what: string, { stderr, code }: RunResult): AgentError {
   const said = stderr.trim().slice(0, QUOTED_CHARACTERS) || `exit code ${code}`;
-  return new AgentError("generic", `virsh cannot ${what} at ${uri}: ${said}`);
+  const gone = IS_GONE.test(stderr)
+    ? ". A machine that is not there never counts as off: it may run on another host. Check its name, and make a transient machine persistent (virsh define)."
+    : "";
+  return new AgentError("generic", `virsh cannot ${what} at ${uri}: ${said}${gone}`);
+}
+
+/** Whether libvirt keeps the memory of the machine, to resume it at the next start. Undefined: it does not say, as drivers that cannot save. */
+async function hasSavedState(ctx: Surroundings, target: string): Promise<boolean | undefined> {
+  const { stdout } = await virsh(ctx, "dominfo", "--domain", target);
+  const said = /^Managed save:\s*(yes|no)\s*$/m.exec(stdout)?.[1];
+  return said === undefined ? undefined : said === "yes";
+}
+
+/** Why a machine that is shut off does not count as off; undefined if it does. */
+async function doubtAbout(ctx: Surroundings, target: string, reason: string): Promise<string | undefined> {
+  if (!OFF_REASONS.has(reason)) return `its reason is "${reason}", so it may have moved to another host`;
+  const isSaved = (await hasSavedState(ctx, target)) ?? reason === "saved";
+  return isSaved ? "its memory is saved, so it would resume with its services" : undefined;
 }
 
 export default defineFenceDevice({
@@ -40,12 +59,21 @@ export default defineFenceDevice({
     if (answer.code !== 0) throw fault(ctx.params, `read the state of "${target}"`, answer);
     const [, state = "", reason = ""] = /^(.*?) \((.*)\)$/.exec(answer.stdout.trim()) ?? [];
     if (ON.has(state)) return "on";
-    return state === "shut off" && OFF_REASONS.has(reason) ? "off" : "unknown";
+    if (state !== "shut off") return "unknown";
+    const doubt = await doubtAbout(ctx, target, reason);
+    if (doubt === undefined) return "off";
+    ctx.log.warn(`The machine "${target}" is shut off, but does not count as off: ${doubt}.`);
+    return "unknown";
   },
   async setPower(target, want, ctx) {
-    const answer = await virsh(ctx, want === "off" ? "destroy" : "start", "--domain", target);
+    // A plain start would resume a saved machine, with the mounts and services that have moved meanwhile.
+    const command = want === "off" ? ["destroy"] : ["start", "--force-boot"];
+    const answer = await virsh(ctx, ...command, "--domain", target);
     if (answer.code !== 0 && !IS_SO_ALREADY.test(answer.stderr))
       throw fault(ctx.params, `switch "${target}" ${want}`, answer);
+    if (want === "on" || (await hasSavedState(ctx, target)) !== true) return;
+    const removal = await virsh(ctx, "managedsave-remove", "--domain", target);
+    if (removal.code !== 0) throw fault(ctx.params, `remove the saved memory of "${target}"`, removal);
   },
   async list(ctx) {
     const answer = await virsh(ctx, "list", "--all", "--name");

@@ -32,10 +32,13 @@ const REFUSALS: ReadonlySet<number> = new Set([400, UNAUTHORIZED, 403]);
 const BUSY = 503;
 const BUSY_TRIES = 3;
 const BUSY_PAUSE_MS = 1_000;
+/** The same request is to be made elsewhere. Not 303, which says that a POST was carried out. */
+const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 307, 308]);
+const MAX_REDIRECTS = 3;
 const QUOTED_CHARACTERS = 200;
 
 const parameters = Type.Object({
-  addresses: Words("Addresses of the BMCs; pcmk_host_map says which node has which"),
+  addresses: Words("IP addresses or host names of the BMCs; pcmk_host_map says which node has which"),
   port: Type.Integer({ description: "HTTPS port of the BMCs", default: 443, minimum: 1, maximum: 65_535 }),
   username: Type.String({ description: "User of the BMCs" }),
   password: Secret("Password of that user"),
@@ -147,13 +150,35 @@ class Bmc {
     return status === CREATED && !isOpen ? MISSING : status;
   }
 
+  /** Follows redirects within the Redfish service of this BMC: some add a slash to each path. */
   async #request(method: string, path: string, body?: object): Promise<FetchResult> {
-    const { fetch, sleep, params } = this.#around;
     const host = this.address.includes(":") ? `[${this.address}]` : this.address;
+    const origin = `https://${host}:${this.#around.params.port}`;
+    let url = `${origin}${path}`;
+    for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects += 1) {
+      const answer = await this.#send(method, url, body);
+      const location = answer.headers["location"];
+      if (!REDIRECTS.has(answer.status) || location === undefined) return answer;
+      const next = URL.canParse(location, url) ? new URL(location, url) : undefined;
+      if (next?.hostname !== new URL(origin).hostname || !next.pathname.startsWith("/redfish/")) {
+        const where = location.slice(0, QUOTED_CHARACTERS);
+        const text = `${this.name} redirects ${path} to ${where}, which is not its own Redfish service. The password is not sent there. Check addresses and port.`;
+        throw new AgentError("not-configured", text);
+      }
+      // Behind a forwarded port, a BMC does not know under which port it is reached.
+      url = `${origin}${next.pathname}${next.search}`;
+    }
+    throw new AgentError(
+      "generic",
+      `${this.name} redirects ${path} more than ${MAX_REDIRECTS} times. Check addresses and port.`,
+    );
+  }
+
+  async #send(method: string, url: string, body?: object): Promise<FetchResult> {
+    const { fetch, sleep, params } = this.#around;
     const headers = { accept: "application/json", "content-type": "application/json", ...this.#login };
     const options = { method, headers, timeoutMs: params.answerTimeout, ...this.#tls };
     for (let attempt = 1; ; attempt += 1) {
-      const url = `https://${host}:${params.port}${path}`;
       const request = { ...options, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
       const answer = await fetch(url, request).catch((error: unknown) => {
         throw this.#unreachable(error);
@@ -163,9 +188,12 @@ class Bmc {
     }
   }
 
-  /** Nearly every BMC has signed its certificate itself. */
   #unreachable(error: unknown): unknown {
-    const code = /\((\w*(?:SELF_SIGNED|UNABLE_TO|CERT_)\w*)\)/.exec(error instanceof Error ? error.message : "")?.[1];
+    const said = error instanceof Error ? error.message : "";
+    if (said.includes("TLS 1.2"))
+      return new AgentError("not-configured", `${said} Update the firmware of the BMC, or use the device ipmi.`);
+    // Nearly every BMC has signed its certificate itself.
+    const code = /\((\w*(?:SELF_SIGNED|UNABLE_TO|CERT_)\w*)\)/.exec(said)?.[1];
     if (code === undefined) return error;
     const next = "Give the SHA-256 of its certificate in the parameter fingerprints.";
     return new AgentError(
@@ -284,11 +312,18 @@ export default defineFenceDevice({
   parameters,
   permissions: { net: ["https://{addresses}:{port}/redfish/*"] },
   timeouts: { power: "30s", setPower: "30s", check: "30s" },
+  bmcParameter: "addresses",
   power: (target, ctx) => withSystem(target, ctx, async (_bmc, system) => powerOf(system)),
   async setPower(target, want, ctx) {
     await withSystem(target, ctx, async (bmc, system) => {
-      // Some refuse to switch off what is off.
-      if (powerOf(system) !== want) await reset(bmc, system, want);
+      // "Off" is no reason to leave ForceOff out: OpenBMC says so of a host that has power and does not answer it.
+      if (want === "on" && powerOf(system) === "on") return;
+      try {
+        await reset(bmc, system, want);
+      } catch (error) {
+        // Some refuse to switch off what is off.
+        if (powerOf(await systemOf(bmc, target.split("/")[1], ctx.state)) !== want) throw error;
+      }
     });
   },
   identity: (target, ctx) =>

@@ -219,7 +219,7 @@ export interface Devices {
   };
   /** Switches servers through their BMC, over IPMI 2.0 (lanplus) */
   readonly ipmi: {
-    /** IP addresses of the BMCs; pcmk_host_map says which node has which */
+    /** IP addresses or host names of the BMCs; pcmk_host_map says which node has which */
     readonly addresses: string;
     /** UDP port of the BMCs. Default: 623 */
     readonly port?: Numeric;
@@ -249,7 +249,7 @@ export interface Devices {
   };
   /** Switches outlets of power switches in the rack (APC, Eaton, Raritan and others), by SNMP */
   readonly pdu: {
-    /** IP address of the power switch */
+    /** IP address or host name of the power switch */
     readonly address: string;
     /** Its UDP port for SNMP. Default: 161 */
     readonly port?: Numeric;
@@ -291,7 +291,7 @@ export interface Devices {
   };
   /** Switches servers through their BMC, by Redfish over HTTPS */
   readonly redfish: {
-    /** Addresses of the BMCs; pcmk_host_map says which node has which */
+    /** IP addresses or host names of the BMCs; pcmk_host_map says which node has which */
     readonly addresses: string;
     /** HTTPS port of the BMCs. Default: 443 */
     readonly port?: Numeric;

@@ -103,7 +103,7 @@ test("an answer that is too short says nothing about the power", async () => {
   const short = new FakeBmc({
     alter: (message) => (message[5] === 0x01 ? Uint8Array.from([...message.subarray(0, 7), 0]) : message),
   });
-  await assert.rejects(power(short), /stopped answering/);
+  assert.equal(await power(short), "unknown");
 });
 
 test(`${MUTATIONS} garbled answers, half of them under a valid seal: no crash and no false "off"`, async () => {

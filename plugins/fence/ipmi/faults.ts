@@ -27,9 +27,25 @@ function hex(code: number): string {
   return `0x${code.toString(16).padStart(2, "0")}`;
 }
 
+/** The algorithms are refused. */
+const NO_SUCH_SUITE: ReadonlySet<number> = new Set([0x04, 0x05, 0x06, 0x07, 0x10, 0x11]);
+
+/** No cipher suite opened a session. `refusals`: the status for each suite that was answered, in order. */
+export function openFault(account: Account, refusals: readonly number[]): AgentError {
+  const { cipherSuite } = account;
+  const other = refusals.findLast((status) => !NO_SUCH_SUITE.has(status));
+  const next = "Enable one there, or set cipherSuite to one that it has.";
+  if (other === undefined) {
+    const which = cipherSuite === "auto" ? "neither cipher suite 17 nor 3" : `no cipher suite ${cipherSuite}`;
+    return new AgentError("not-configured", `${at(account)} offers ${which}. ${next}`);
+  }
+  const { code, message } = loginFault(account, other);
+  return new AgentError(code, `${message} Some BMCs also answer so when the cipher suite is disabled.`);
+}
+
 /** Status codes of the login; IPMI 2.0 specification, table 13-15. */
 export function loginFault(account: Account, status: number): AgentError {
-  const { username, privilege, cipherSuite } = account;
+  const { username, privilege } = account;
   switch (status) {
     case 0x01:
     case 0x0b:
@@ -48,20 +64,8 @@ export function loginFault(account: Account, status: number): AgentError {
     case 0x0a:
       return new AgentError(
         "not-configured",
-        `The user "${username}" may not log in as ${privilege} at ${account.address}. Give it that privilege there, or set privilege to operator.`,
+        `The user "${username}" may not log in as ${privilege} at ${account.address}. Give it that privilege there${privilege === "administrator" ? ", or set privilege to operator" : ""}.`,
       );
-    case 0x04:
-    case 0x05:
-    case 0x06:
-    case 0x07:
-    case 0x10:
-    case 0x11: {
-      const which = cipherSuite === "auto" ? "neither cipher suite 17 nor 3" : `no cipher suite ${cipherSuite}`;
-      return new AgentError(
-        "not-configured",
-        `${at(account)} offers ${which}. Enable one there, or set cipherSuite to one that it has.`,
-      );
-    }
     default:
       return new AgentError("generic", `${at(account)} refuses the login (status ${hex(status)}).`);
   }

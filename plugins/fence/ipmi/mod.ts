@@ -1,17 +1,7 @@
 // The power of servers through their management controllers (BMC, iDRAC, iLO, XCC and others), over IPMI 2.0 on the network.
 // One device for all nodes: a node's target is the address of its BMC, by pcmk_host_map.
 
-import {
-  AgentError,
-  Duration,
-  defineFenceDevice,
-  type Power,
-  readOffTwice,
-  Secret,
-  type Static,
-  Type,
-  Words,
-} from "systole/sdk";
+import { AgentError, Duration, defineFenceDevice, type Power, Secret, type Static, Type, Words } from "systole/sdk";
 import type { Account } from "./account.ts";
 import { type Session, withSession } from "./session.ts";
 
@@ -28,7 +18,7 @@ const REST_OF_STATUS = 2;
 const DEFAULT_PORT = 623;
 
 const parameters = Type.Object({
-  addresses: Words("IP addresses of the BMCs; pcmk_host_map says which node has which"),
+  addresses: Words("IP addresses or host names of the BMCs; pcmk_host_map says which node has which"),
   port: Type.Integer({ description: "UDP port of the BMCs", default: DEFAULT_PORT, minimum: 1, maximum: 65_535 }),
   username: Type.String({ description: "User of the BMCs, at most 16 characters" }),
   password: Secret("Password of that user, at most 20 characters"),
@@ -57,16 +47,19 @@ function accountFor(target: string, params: Static<typeof parameters>): Account 
   return { address: target, port, username, password, bmcKey, privilege, cipherSuite, timeoutMs: answerTimeout };
 }
 
+const readStatus = (session: Session): Promise<Uint8Array> =>
+  session.command({ function: CHASSIS, command: STATUS, data: [] });
+
+/** "Off" is believed when two answers are the same in every byte: the checksum has only eight bits, and some BMCs get it wrong. */
 async function readPower(session: Session): Promise<Power> {
-  const [state, ...rest] = await session.command({ function: CHASSIS, command: STATUS, data: [] });
+  const status = await readStatus(session);
+  const [state, ...rest] = status;
   if (state === undefined || rest.length < REST_OF_STATUS) return "unknown";
-  return (state & POWER_IS_ON) === 0 ? "off" : "on";
+  if ((state & POWER_IS_ON) !== 0) return "on";
+  return (await readStatus(session)).join() === status.join() ? "off" : "unknown";
 }
 
 const errorText = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-
-/** The checksum within a message has only eight bits. */
-const provenPower = (session: Session): Promise<Power> => readOffTwice(() => readPower(session));
 
 export default defineFenceDevice({
   name: "ipmi",
@@ -74,7 +67,8 @@ export default defineFenceDevice({
   parameters,
   permissions: { net: ["{addresses}:{port}/udp", "0.0.0.0:0/udp", "[::]:0/udp"] },
   timeouts: { power: "20s", setPower: "20s", check: "20s" },
-  power: (target, ctx) => withSession(ctx, accountFor(target, ctx.params), provenPower),
+  bmcParameter: "addresses",
+  power: (target, ctx) => withSession(ctx, accountFor(target, ctx.params), readPower),
   async setPower(target, want, ctx) {
     await withSession(ctx, accountFor(target, ctx.params), async (session) => {
       await session.raise();
@@ -96,7 +90,7 @@ export default defineFenceDevice({
     }),
   async check(ctx) {
     const readings = ctx.params.addresses.map((address) =>
-      withSession(ctx, accountFor(address, ctx.params), readPower),
+      withSession(ctx, accountFor(address, ctx.params), readStatus),
     );
     const wrong = (await Promise.allSettled(readings)).filter((reading) => reading.status === "rejected");
     ctx.signal.throwIfAborted();

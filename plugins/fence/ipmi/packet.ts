@@ -159,6 +159,11 @@ export function requestMessage({ function: netFunction, command, data }: Command
   return Uint8Array.from([...to, checksum(...to), ...rest, checksum(...rest)]);
 }
 
+/** Whether both checksums within a message are right. */
+export function hasRightChecksums(message: Uint8Array): boolean {
+  return checksum(...message.subarray(0, 2)) === message[2] && checksum(...message.subarray(3, -1)) === message.at(-1);
+}
+
 /** The completion code and the data of an answer to exactly that request. */
 export function readResponse(
   message: Uint8Array,
@@ -167,8 +172,6 @@ export function readResponse(
 ): { readonly completion: number; readonly data: Uint8Array } | undefined {
   const [to = 0, answered = 0] = message;
   if (message.length < 8 || to !== OWN_ADDRESS || answered >> 2 !== netFunction + 1) return undefined;
-  if (checksum(...message.subarray(0, 2)) !== message[2] || checksum(...message.subarray(3, -1)) !== message.at(-1))
-    return undefined;
   if ((message[4] ?? 0) >> 2 !== number || message[5] !== command) return undefined;
   return { completion: message[6] ?? 0xff, data: message.subarray(7, -1) };
 }

@@ -4,9 +4,10 @@
 import { randomBytes } from "node:crypto";
 import { AgentError, connectUdp, type DatagramContext, type DatagramPeer } from "systole/sdk";
 import { type Account, PRIVILEGES } from "./account.ts";
-import { busyFault, commandFault, loginFault, silence } from "./faults.ts";
+import { busyFault, commandFault, loginFault, openFault, silence } from "./faults.ts";
 import {
   type Command,
+  hasRightChecksums,
   number32,
   Payload,
   plainDatagram,
@@ -39,8 +40,6 @@ const PASSING_PAUSE_MS = 200;
 const LOGINS = 3;
 /** Where something else can be tried afterwards. */
 const FEW_TRIES = 3;
-/** The algorithms are refused: another suite may do. */
-const NO_SUCH_SUITE: ReadonlySet<number> = new Set([0x04, 0x05, 0x06, 0x07, 0x10, 0x11]);
 
 function keyOf(what: string, text: string): Uint8Array {
   return filled(what, new TextEncoder().encode(text));
@@ -160,14 +159,18 @@ function answerFor(own: number, payload: Uint8Array | undefined): Uint8Array | u
   return number32(own).every((byte, at) => payload[4 + at] === byte) ? payload : undefined;
 }
 
-/** The suites in question take turns, so that a BMC that is silent about one of them is found by the other. */
+/**
+ * The suites in question take turns, so that a BMC that is silent about one of them is found by the other. Any refusal leads to the next suite:
+ * makers refuse a disabled one with all sorts of codes.
+ */
 async function open(
   peer: DatagramPeer,
   account: Account,
 ): Promise<{ readonly suite: Suite; readonly own: number; readonly theirs: number }> {
-  const { cipherSuite, timeoutMs } = account;
+  const { cipherSuite, privilege, timeoutMs } = account;
   let suites: readonly Suite[] = cipherSuite === "auto" ? [SUITES["17"], SUITES["3"]] : [SUITES[cipherSuite]];
   const own = randomBytes(4).readUInt32LE() || 1;
+  const refusals: number[] = [];
   let tag = 0;
   for (;;) {
     const tried = new Map<number, Suite>();
@@ -176,7 +179,7 @@ async function open(
         const suite = suites[(attempt - 1) % suites.length] ?? SUITES["3"];
         tag = (tag + 1) & 0xff;
         tried.set(tag, suite);
-        return plainDatagram(Payload.OpenRequest, openRequest(tag, own, suite));
+        return plainDatagram(Payload.OpenRequest, openRequest(tag, own, privilege, suite));
       },
       read: (bytes) => {
         const payload = answerFor(own, readPlain(bytes, Payload.OpenResponse));
@@ -185,22 +188,28 @@ async function open(
       },
       timeoutMs,
     });
-    if (answer === undefined) throw silence(account);
+    if (answer === undefined) throw refusals.length === 0 ? silence(account) : openFault(account, refusals);
     const { payload, suite } = answer;
     const status = payload[1] ?? 0xff;
     if (status === 0 && payload.length >= 12)
       return { suite, own, theirs: new DataView(payload.buffer, payload.byteOffset).getUint32(8, true) };
     suites = suites.filter((one) => one !== suite);
-    if (!NO_SUCH_SUITE.has(status) || suites.length === 0) throw loginFault(account, status);
+    refusals.push(status);
+    if (suites.length === 0) throw openFault(account, refusals);
   }
 }
 
-/** Privilege 0: the highest that the suite allows. Then three records: authentication, integrity, confidentiality. */
-function openRequest(tag: number, own: number, { authentication, integrity, confidentiality }: Suite): Uint8Array {
+/**
+ * The privilege is written as ipmitool does it, because some BMCs make their keys from this byte and are tested with that tool: 0, the highest that
+ * the suite allows, only for an administrator. Then three records: authentication, integrity, confidentiality.
+ */
+function openRequest(tag: number, own: number, privilege: Account["privilege"], suite: Suite): Uint8Array {
+  const { authentication, integrity, confidentiality } = suite;
+  const level = privilege === "administrator" ? 0 : PRIVILEGES[privilege];
   const records = [authentication, integrity, confidentiality].flatMap((algorithm, type) => [
     ...[type, 0, 0, 8, algorithm, 0, 0, 0],
   ]);
-  return Uint8Array.from([tag, 0, 0, 0, ...number32(own), ...records]);
+  return Uint8Array.from([tag, level, 0, 0, ...number32(own), ...records]);
 }
 
 class OpenSession implements Session {
@@ -250,7 +259,9 @@ class OpenSession implements Session {
       read: (bytes) => {
         const datagram = readSealed(seal, own, bytes);
         if (datagram === undefined || this.#heard.has(datagram.sequence)) return undefined;
+        // Some BMCs send wrong checksums. Where the HMAC is right, they add nothing.
         if (seal.suite.integrity !== 0) this.#heard.add(datagram.sequence);
+        else if (!hasRightChecksums(datagram.payload)) return undefined;
         return readResponse(datagram.payload, command, number);
       },
       timeoutMs: this.#account.timeoutMs,

@@ -19,7 +19,7 @@ import { CIPHERS, HASHES } from "./security.ts";
 const DEFAULT_PORT = 161;
 
 const parameters = Type.Object({
-  address: Type.String({ description: "IP address of the power switch" }),
+  address: Type.String({ description: "IP address or host name of the power switch" }),
   port: Type.Integer({ description: "Its UDP port for SNMP", default: DEFAULT_PORT, minimum: 1, maximum: 65_535 }),
   username: Type.Optional(Type.String({ description: "User of SNMP version 3, the only one that is protected" })),
   password: Type.Optional(Secret("Password of that user, for authentication")),
@@ -69,6 +69,8 @@ export default defineFenceDevice({
   parameters,
   permissions: { net: ["{address}:{port}/udp", "0.0.0.0:0/udp", "[::]:0/udp"] },
   timeouts: { power: "20s", setPower: "20s", check: "20s" },
+  settleTime: "2s",
+  minOffTime: "5s",
   /** Twice from the search for the outlet on: that can go wrong as well. */
   power: async (target, ctx) => await readOffTwice(async () => await readPower(target, ctx)),
   async setPower(target, want, ctx) {

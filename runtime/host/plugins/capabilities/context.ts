@@ -51,7 +51,7 @@ export interface HostContext extends Omit<BaseContext<Readonly<Record<string, un
   readonly run?: Run;
   readonly daemon?: Daemon;
   readonly fetch?: Fetch;
-  readonly udp?: Udp;
+  readonly udp?: Required<Udp>;
   readonly tcp?: Tcp;
   readonly attributes?: Attributes;
   readonly fs?: Partial<ReadFiles & WriteFiles>;

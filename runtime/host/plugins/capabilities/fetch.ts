@@ -128,7 +128,7 @@ export async function fetchWhole(
       if (signal.aborted) throw signal.reason;
       if (error instanceof AgentError || error instanceof PluginError) throw error;
       if (limited.aborted) throw new AgentError("generic", `${address} did not answer within ${timeoutMs} ms.`);
-      throw new AgentError("generic", `${address} cannot be reached (${systemCode(error) || errorText(error)}).`);
+      throw unreachable(address, error);
     }
   };
   try {
@@ -136,6 +136,19 @@ export async function fetchWhole(
   } finally {
     own?.destroy().catch(() => undefined);
   }
+}
+
+/** What OpenSSL says when the server has only versions of TLS that Node.js refuses. */
+const OLD_TLS: ReadonlySet<string> = new Set(["ERR_SSL_UNSUPPORTED_PROTOCOL", "ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION"]);
+
+function unreachable(address: string, error: unknown): AgentError {
+  const code = systemCode(error);
+  if (OLD_TLS.has(code))
+    return new AgentError(
+      "generic",
+      `${new URL(address).host} does not offer TLS 1.2 or later, and older versions are refused (${code}).`,
+    );
+  return new AgentError("generic", `${address} cannot be reached (${code || errorText(error)}).`);
 }
 
 async function wholeText(body: AsyncIterable<unknown>, address: string): Promise<string> {

@@ -14,15 +14,15 @@ export interface ResolvedAddress {
   readonly family: 4 | 6;
 }
 
-/** This machine, its link, everybody, nobody: no place for a name to lead to. */
-const NEAR = new BlockList();
+/** This machine, its link, everybody, nobody: no place for a name to lead to. A list for each family: in one, ::ffff:0:0/96 matches all of IPv4. */
+const NEAR = { 4: new BlockList(), 6: new BlockList() } as const;
 for (const [network, bits] of [
   ["0.0.0.0", 8],
   ["127.0.0.0", 8],
   ["169.254.0.0", 16],
   ["224.0.0.0", 3],
 ] as const) {
-  NEAR.addSubnet(network, bits, "ipv4");
+  NEAR[4].addSubnet(network, bits, "ipv4");
 }
 for (const [network, bits] of [
   ["::", 127],
@@ -31,7 +31,7 @@ for (const [network, bits] of [
   ["64:ff9b::", 96],
   ["::ffff:0:0", 96],
 ] as const) {
-  NEAR.addSubnet(network, bits, "ipv6");
+  NEAR[6].addSubnet(network, bits, "ipv6");
 }
 
 /** Names that mean this machine whoever answers. */
@@ -40,14 +40,19 @@ function isLocalhost(name: string): boolean {
 }
 
 function isNear({ address, family }: ResolvedAddress): boolean {
-  return NEAR.check(address, family === 6 ? "ipv6" : "ipv4");
+  return NEAR[family].check(address, family === 6 ? "ipv6" : "ipv4");
 }
 
 /**
  * The addresses of a host that was granted as it is written; `port`: for which. Rejects with AgentError `generic` (no such name) or
  * PluginError `permission-denied`, when the name leads nowhere but to where it may not.
  */
-export async function resolveGranted(host: string, port: number, grants: Grants): Promise<readonly ResolvedAddress[]> {
+export async function resolveGranted(
+  host: string,
+  port: number,
+  grants: Grants,
+  protocol: "tcp" | "udp" = "tcp",
+): Promise<readonly ResolvedAddress[]> {
   const bare = host.replace(/^\[|\]$/g, "");
   const written = isIP(bare);
   if (written === 4 || written === 6) return [{ address: bare, family: written }];
@@ -62,6 +67,6 @@ export async function resolveGranted(host: string, port: number, grants: Grants)
   const far = addresses.filter((address) => !isNear(address));
   if (far.length > 0) return far;
   const granted = addresses.slice(0, 1);
-  for (const { address } of granted) grants.check({ kind: "net", address, port, protocol: "tcp" });
+  for (const { address } of granted) grants.check({ kind: "net", address, port, protocol });
   return granted;
 }

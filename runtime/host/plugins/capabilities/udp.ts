@@ -6,6 +6,7 @@ import { AgentError } from "../../../../sdk/errors.ts";
 import type { Udp, UdpSocket } from "../../../../sdk/mod.ts";
 import { systemCode } from "../../errors.ts";
 import type { Grants } from "./grants.ts";
+import { resolveGranted } from "./names.ts";
 import { plainBytes } from "./plain-bytes.ts";
 import { openReach, type Reach } from "./udp-reach.ts";
 
@@ -16,7 +17,7 @@ const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
 /** An unreachable network fails each datagram; one line in this time is enough. */
 const WARN_INTERVAL_MS = 10_000;
 
-/** Addresses are numbers, so nothing is looked up: a name has no grant. */
+/** `send` looks nothing up: a name goes through `resolve`, which checks where it leads. */
 const asItIs: NonNullable<SocketOptions["lookup"]> = (address, _options, done) => {
   const family = isIP(address);
   done(family === 0 ? new Error(`${address} is not an IP address`) : null, address, family);
@@ -60,8 +61,18 @@ function bindError(address: string, port: number, cause: unknown): AgentError {
 }
 
 /** UDP under these grants. `warn` gets socket errors. */
-export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: string) => void): Udp {
+export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: string) => void): Required<Udp> {
+  /** Destinations that a granted name has led to. */
+  const resolved = new Set<string>();
   return {
+    async resolve(host, port) {
+      signal.throwIfAborted();
+      grants.check({ kind: "net", address: host, port, protocol: "udp" });
+      const addresses = (await resolveGranted(host, port, grants, "udp")).map(({ address }) => address);
+      signal.throwIfAborted();
+      for (const address of addresses) if (resolved.size < REMEMBERED_DESTINATIONS) resolved.add(`${address} ${port}`);
+      return addresses;
+    },
     async bind(local, receive) {
       const { address, port } = local;
       const family = isIP(address);
@@ -86,14 +97,22 @@ export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: str
       } catch {
         // The system's default then.
       }
-      return openSocket(socket, { grants, signal, warn, reach: openReach(socket, local, warn) }, receive);
+      return openSocket(socket, { grants, resolved, signal, warn, reach: openReach(socket, local, warn) }, receive);
     },
   };
 }
 
+interface SocketParts {
+  readonly grants: Grants;
+  readonly resolved: ReadonlySet<string>;
+  readonly signal: AbortSignal;
+  readonly warn: (text: string) => void;
+  readonly reach: Reach;
+}
+
 function openSocket(
   socket: Socket,
-  { grants, signal, warn, reach }: { grants: Grants; signal: AbortSignal; warn: (text: string) => void; reach: Reach },
+  { grants, resolved, signal, warn, reach }: SocketParts,
   receive: (bytes: Uint8Array, address: string, port: number) => void,
 ): UdpSocket {
   const granted = new Set<string>();
@@ -113,7 +132,7 @@ function openSocket(
   };
   const allowed = (address: string, port: number): boolean => {
     const destination = `${address} ${port}`;
-    if (granted.has(destination)) return true;
+    if (granted.has(destination) || resolved.has(destination)) return true;
     try {
       grants.check({ kind: "net", address, port, protocol: "udp" });
     } catch {

@@ -187,6 +187,11 @@ const METHODS: ReadonlyMap<string, Answer> = new Map([
     number = sockets.open(socket);
     return { socket: number, port: socket.port };
   }),
+  method(
+    "udp.resolve",
+    Form({ host: Text(), port: Integer({ minimum: 1, maximum: 65_535 }) }),
+    (context, { host, port }) => granted(context, "udp", `${host}:${port}/udp`).resolve(host, port),
+  ),
   method("udp.close", Form({ socket: Integer() }), (_, { socket }, sockets) => sockets.close(socket)),
   method("tcp.connect", Form({ peer: tcpPeer }), async (context, { peer }, sockets) =>
     sockets.open(await granted(context, "tcp", `${peer.host}:${peer.port}/tcp`).connect(peer)),

@@ -37,6 +37,7 @@ function numberIn(value: unknown, name: string): number {
 
 function udpOf(ask: Ask, link: HostLink, call: number) {
   return {
+    resolve: ask("udp.resolve"),
     async bind(local: unknown, receive: Receive): Promise<UdpSocket> {
       const answer = await ask("udp.bind")(local);
       const socket = numberIn(answer, "socket");
