@@ -13,7 +13,7 @@ import type { Finding } from "./schema/checkup.ts";
 /** The store of a large cluster fits in, several times. */
 const LITTLE_SPACE_BYTES = 200 * 1024 * 1024;
 /** The largest datagram of the pulse, and so the payload that must arrive in one piece. */
-const DATAGRAM_BYTES = 1_400;
+const DATAGRAM_BYTES = 1_232;
 /** Of IPv6 and UDP. */
 const HEADER_BYTES = 48;
 /** A datagram that passes wherever anything does. */

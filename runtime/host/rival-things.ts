@@ -2,6 +2,7 @@
 // and agents, and may well have different things that look alike.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { primitivesIn } from "../model/cib/resources.ts";
 
 /** Agents that only watch, or do nothing: several clusters may have them alike. */
 const HARMLESS = new Set([
@@ -17,7 +18,7 @@ export function thingsIn(cib: Element, resolve: (path: string) => string): Reado
   const resources = childNamed(cib.name === "configuration" ? cib : childNamed(cib, "configuration"), "resources");
   const templates = new Map(childrenNamed(resources, "template").map((one) => [one.attributes["id"], one]));
   return new Map(
-    (resources === undefined ? [] : primitivesOf(resources)).map((primitive) => {
+    primitivesIn(resources).map((primitive) => {
       const template = templates.get(primitive.attributes["template"]);
       return [primitive.attributes["id"] ?? "", thingsOf(primitive, template, resolve)];
     }),
@@ -34,10 +35,6 @@ export function thingsInHaresources(file: string, resolve: (path: string) => str
     if (address !== undefined) return addressesIn(address.replace(/\/.*/, ""));
     return agent === "Filesystem" ? diskOf(first, resolve) : [`service ${agent}`];
   });
-}
-
-function primitivesOf(element: Element): readonly Element[] {
-  return element.name === "primitive" ? [element] : element.children.flatMap(primitivesOf);
 }
 
 type Pair = readonly [name: string, value: string];

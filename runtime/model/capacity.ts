@@ -3,8 +3,9 @@
 
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import { bytesOf, MAX_CIB_BYTES } from "../kernel/cib/size.ts";
-import { propertiesOf } from "./status/options.ts";
-import { parseBoolean } from "./text.ts";
+import { lastWritten } from "./cib/moment.ts";
+import { propertiesOf } from "./cib/properties.ts";
+import { primitivesIn } from "./cib/resources.ts";
 import type { Problem } from "./validate/problem.ts";
 
 /** The most that was measured: docs/performance.md. */
@@ -20,8 +21,8 @@ export function overCapacity(next: Element, previous: Element, nodes: number): s
   const resources = childNamed(configuration, "resources");
   const before = childNamed(childNamed(previous, "configuration"), "resources");
   if (configuration === undefined || resources === before) return undefined;
-  const count = primitivesIn(resources);
-  if (count <= primitivesIn(before)) return undefined;
+  const count = primitivesIn(resources).length;
+  if (count <= primitivesIn(before).length) return undefined;
   const histories = 1 + (probesEverywhere(next) ? nodes : 1);
   const eachBytes = bytesOf(configuration) / count + histories * HISTORY_BYTES;
   const most = Math.min(MAX_PRIMITIVES, Math.floor(MAX_CIB_BYTES / eachBytes));
@@ -43,19 +44,12 @@ function nodesIn(cib: Element): number {
 /** Whether a plan takes so long that other work should not wait for it. */
 export function isLarge(cib: Element): boolean {
   const configuration = childNamed(cib, "configuration");
-  return primitivesIn(childNamed(configuration, "resources")) * nodesIn(cib) >= LARGE_FROM;
-}
-
-function primitivesIn(parent: Element | undefined): number {
-  return (parent?.children ?? []).reduce(
-    (sum, child) => sum + (child.name === "primitive" ? 1 : primitivesIn(child)),
-    0,
-  );
+  return primitivesIn(childNamed(configuration, "resources")).length * nodesIn(cib) >= LARGE_FROM;
 }
 
 /** Otherwise only a plan could say how many histories there will be. */
 function probesEverywhere(cib: Element): boolean {
-  if (parseBoolean(propertiesOf(cib).get("enable-startup-probes")) === false) return false;
+  if (!propertiesOf(cib, lastWritten(cib)).startupProbes) return false;
   const constraints = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
   return constraints.every(({ attributes }) => (attributes["resource-discovery"] ?? "always") === "always");
 }

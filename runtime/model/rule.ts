@@ -38,21 +38,23 @@ export function replaceMatches(text: string, matches: readonly (string | undefin
   return text.replace(/%(\d)/g, (_, digit: string) => matches[Number(digit)] ?? "");
 }
 
-/** Whether a rule holds. */
-export function ruleHolds(rule: Element, input: RuleInput): boolean {
+/**
+ * Whether a rule holds.
+ * @param within the rules that it stands in: one that refers to itself by id-ref does not hold
+ */
+export function ruleHolds(rule: Element, input: RuleInput, within: readonly Element[] = []): boolean {
   const resolved = input.resolve(rule);
-  if (resolved === undefined || !resolved.attributes["id"]) return false;
+  if (resolved === undefined || !resolved.attributes["id"] || within.includes(resolved)) return false;
   const combine = (resolved.attributes["boolean-op"] ?? "and").toLowerCase();
   if (combine !== "and" && combine !== "or") return false;
   if (resolved.children.length === 0) return true;
-  if (combine === "and") return resolved.children.every((condition) => conditionHolds(condition, input));
-  return resolved.children.some((condition) => conditionHolds(condition, input));
+  const holds = (condition: Element): boolean =>
+    condition.name === "rule" ? ruleHolds(condition, input, [...within, resolved]) : conditionHolds(condition, input);
+  return combine === "and" ? resolved.children.every(holds) : resolved.children.some(holds);
 }
 
 function conditionHolds(condition: Element, input: RuleInput): boolean {
   switch (condition.name) {
-    case "rule":
-      return ruleHolds(condition, input);
     case "expression":
       return expressionHolds(condition, input);
     case "date_expression":
@@ -135,7 +137,8 @@ function leadingNumber(text: string): number | undefined {
   return Number.isNaN(number) ? undefined : number;
 }
 
-function dateHolds(condition: Element, input: RuleInput): boolean {
+/** Whether a <date_expression> holds. */
+export function dateHolds(condition: Element, input: RuleInput): boolean {
   if (!condition.attributes["id"]) return false;
   const operation = (condition.attributes["operation"] ?? "in_range").toLowerCase();
   if (operation === "in_range") return inRange(condition, input);

@@ -4,13 +4,16 @@
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/members.ts";
 import type { Standing } from "../kernel/messages.ts";
+import { configurationAt } from "./cib/configuration.ts";
+import { lastWritten, momentAt } from "./cib/moment.ts";
+import { propertiesIn } from "./cib/properties.ts";
+import { baseId } from "./cib/resources.ts";
+import type { ZoneOffset } from "./iso8601.ts";
 import { INFINITY, parseScore } from "./score.ts";
 import { Configured, type Connection, REMOTE_AGENT } from "./status/configured.ts";
 import { historiesOf, type ResourceOnNode } from "./status/history.ts";
-import { plainId } from "./status/instances.ts";
 import { leftBehind } from "./status/left-behind.ts";
 import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
-import { isFencingEnabled, pairsOf, propertiesOf } from "./status/options.ts";
 import { resourceTree } from "./status/resources.ts";
 import type {
   ClusterStatus,
@@ -24,12 +27,13 @@ import type {
 } from "./status/schema.ts";
 import { saidInVain } from "./status/without-effect.ts";
 import { atOnce, eachInSteps, type Steps } from "./steps.ts";
-import { isTrue, parseBoolean } from "./text.ts";
+import { isTrue } from "./text.ts";
 
 /** What the CIB does not say. */
 export interface StatusExtras {
-  /** Now; for failures that are over by time. */
+  /** Now, for date rules and for failures that expire. Without it, rules count as of the last change. */
   readonly epochMs?: number;
+  readonly zoneMinutes?: ZoneOffset;
   readonly cluster?: string;
   /** Name of the node that answers. */
   readonly localNode?: string;
@@ -56,11 +60,12 @@ export function clusterStatus(cib: Element, standing?: Standing, extras: StatusE
 /** The same. The first status of thousands of resources takes long. */
 export function* statusSteps(cib: Element, standing: Standing | undefined, extras: StatusExtras): Steps<ClusterStatus> {
   const inVain = yield* saidInVain(childNamed(cib, "configuration") ?? cib);
-  const properties = propertiesOf(cib);
-  const fencing = isFencingEnabled(properties);
-  const startupFencing = parseBoolean(properties.get("startup-fencing")) !== false;
-  const found = readNodes(cib, extras.nodes ?? [], { standing, fencing, startupFencing });
-  const configured = yield* Configured.of(cib);
+  const moment = extras.epochMs === undefined ? lastWritten(cib) : momentAt(extras.epochMs, extras.zoneMinutes);
+  const configuration = configurationAt(cib, moment);
+  const properties = propertiesIn(configuration);
+  const fencing = properties.fencingEnabled;
+  const found = readNodes(cib, extras.nodes ?? [], { standing, configuration });
+  const configured = yield* Configured.of(configuration);
   const { nodes, histories } = settle(
     found,
     yield* readHistories(found, configured, { epochMs: extras.epochMs ?? 0, fencing }),
@@ -70,7 +75,7 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
   const coordinator = coordinatorName(cib, standing, nodes);
   const { devices } = configured;
   return {
-    cluster: properties.get("cluster-name") ?? extras.cluster ?? "",
+    cluster: properties.clusterName ?? extras.cluster ?? "",
     epochMs: extras.epochMs ?? 0,
     ...given({ localNode: extras.localNode, coordinator }),
     version: {
@@ -82,7 +87,7 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
       ...quorumStatus(cib, standing, nodes, extras.acceptsLoss === true),
       ...given({ arbiter: extras.arbiter }),
     },
-    maintenance: isTrue(properties.get("maintenance-mode")),
+    maintenance: properties.maintenance,
     fencing: { enabled: fencing, devices },
     nodes: nodeStatuses(nodes, histories, configured, { coordinator, localNode: extras.localNode, fencing }),
     resources: tree,
@@ -93,7 +98,7 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
     ...given({ transition: extras.transition }),
     inFlight: [...(extras.inFlight ?? [])],
     ...given({ plugins: extras.plugins }),
-    leftBehind: leftBehind(cib, extras.epochMs ?? 0).map((one) => ({
+    leftBehind: leftBehind(cib, extras.epochMs ?? 0, extras.zoneMinutes).map((one) => ({
       ...one,
       ...given({ sinceEpochMs: extras.changedAt?.[one.element ?? ""] }),
     })),
@@ -202,7 +207,8 @@ function nodeStatuses(
       running.set(history.node, (running.get(history.node) ?? 0) + 1);
       if (remote.size > 0) active.add(history.base);
     }
-    if (history.stopFailed && !isBlocking(history.base, configured)) stopFailed.set(history.node, history.id);
+    if (history.stopFailed && configured.primitives.get(history.base)?.fencesOnFailedStop !== false)
+      stopFailed.set(history.node, history.id);
   }
   const all = nodes.map((node): NodeStatus => {
     const connection = remote.get(node.name);
@@ -254,15 +260,6 @@ function remoteStatus(
   return { id, name, kind: connection.guest ? "guest" : "remote", state, ...flags };
 }
 
-/** A stop that fails leads to a fence, unless the operation says that it is to be ignored or waited for. */
-function isBlocking(id: string, configured: Configured): boolean {
-  const resource = configured.primitives.get(id);
-  const operations = childNamed(resource?.element, "operations");
-  const stop = operations?.children.find((op) => op.name === "op" && op.attributes["name"] === "stop");
-  const onFail = stop?.attributes["on-fail"] ?? pairsOf(stop, "meta_attributes").get("on-fail");
-  return onFail === "block" || onFail === "ignore";
-}
-
 const FAIL_COUNT = /^fail-count-(.+?)(?:#(.+)_(\d+))?$/;
 
 /** Fail counts of all operations of a resource on a node, added up. */
@@ -275,7 +272,7 @@ function failuresOf(nodes: readonly NodeFacts[], configured: Configured): Failur
       if (resource === undefined || added === 0) continue;
       const key = `${resource} ${node.name}`;
       const before = found.get(key);
-      const limit = configured.primitives.get(plainId(resource))?.migrationThreshold;
+      const limit = configured.primitives.get(baseId(resource))?.migrationThreshold;
       const threshold = limit === undefined ? undefined : parseScore(limit);
       const last = Math.max(
         before?.lastFailureEpochSeconds ?? 0,

@@ -3,22 +3,22 @@
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/members.ts";
 import type { CibEdit, CibPath } from "../kernel/messages.ts";
-import { parseIntervalMs } from "./duration.ts";
-import { isFencingEnabled, pairsOf, propertiesOf } from "./status/options.ts";
+import { cachedPerConfiguration, configurationAt } from "./cib/configuration.ts";
+import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
+import { propertiesIn } from "./cib/properties.ts";
+import { fenceDevicesOf, hasServicesIn, isDisabled, readParameters } from "./cib/resources.ts";
 import { sameText } from "./text.ts";
 
 /** The type of the fence device that stands for the watchdogs of all nodes. */
 export const WATCHDOG = "systole:watchdog";
 /** The id of the device where only the property is set, as in Pacemaker. */
 export const IMPLICIT_WATCHDOG = "watchdog";
-/** The cluster property with the time after which a lost node counts as off. */
-const TIMEOUT = "stonith-watchdog-timeout";
 const DEFAULT_MS = 15_000;
 /** The attribute by which a node has promised that its watchdog resets it in time; milliseconds. */
 const PROMISE = "systole-watchdog";
 
 /** With these, a node without quorum stops its services by itself. */
-const STOPPING_POLICIES = ["stop", "suicide", "fence"];
+const STOPPING_POLICIES = ["stop", "fence"];
 
 /** How watchdogs are used. */
 export interface WatchdogUse {
@@ -31,54 +31,27 @@ export interface WatchdogUse {
 
 /** Whether there is anything that could run besides fence devices. */
 export function hasServices(cib: Element): boolean {
-  const look = (parent: Element | undefined): boolean =>
-    parent?.children.some((child) =>
-      child.name === "primitive" ? child.attributes["class"] !== "stonith" : child.name !== "template" && look(child),
-    ) === true;
-  return look(childNamed(childNamed(cib, "configuration"), "resources"));
+  // The class of a resource does not depend on the time.
+  return hasServicesIn(configurationAt(cib, momentAt(0)));
 }
-
-/** By configuration: most changes concern the status alone. */
-const uses = new WeakMap<Element, { readonly use: WatchdogUse | undefined }>();
 
 /** Undefined where nobody counts on watchdogs. */
-export function watchdogUse(cib: Element): WatchdogUse | undefined {
-  const configuration = childNamed(cib, "configuration");
-  if (configuration === undefined) return undefined;
-  let known = uses.get(configuration);
-  if (known === undefined) {
-    known = { use: readUse(cib) };
-    uses.set(configuration, known);
-  }
-  return known.use;
+export function watchdogUse(cib: Element, moment: Moment = lastWritten(cib)): WatchdogUse | undefined {
+  return useIn(configurationAt(cib, moment));
 }
 
-function readUse(cib: Element): WatchdogUse | undefined {
-  const options = propertiesOf(cib);
-  const configuredMs = parseIntervalMs(options.get(TIMEOUT));
-  const device = findWatchdog(childNamed(childNamed(cib, "configuration"), "resources"));
-  if (!isFencingEnabled(options) || (device === undefined && configuredMs <= 0)) return undefined;
-  const disk = pairsOf(device, "instance_attributes").get("disk");
-  const use = { totalMs: configuredMs > 0 ? configuredMs : DEFAULT_MS, ...given({ disk }) };
-  const policy = options.get("no-quorum-policy") ?? "stop";
-  if (STOPPING_POLICIES.includes(policy)) return use;
-  const objection = `Watchdogs fence nobody while no-quorum-policy is ${policy}, because services then run on without quorum. Set it to stop.`;
+const useIn = cachedPerConfiguration((configuration): WatchdogUse | undefined => {
+  const { fencingEnabled, watchdogTimeoutMs, noQuorumPolicy } = propertiesIn(configuration);
+  const device = fenceDevicesOf(configuration).find(
+    (one) => one.config.attributes["type"] === WATCHDOG && !isDisabled(one),
+  );
+  if (!fencingEnabled || (device === undefined && watchdogTimeoutMs === 0)) return undefined;
+  const disk = device && readParameters(device, configuration.input).get("disk");
+  const use = { totalMs: watchdogTimeoutMs > 0 ? watchdogTimeoutMs : DEFAULT_MS, ...given({ disk }) };
+  if (STOPPING_POLICIES.includes(noQuorumPolicy)) return use;
+  const objection = `Watchdogs fence nobody while no-quorum-policy is ${noQuorumPolicy}, because services then run on without quorum. Set it to stop.`;
   return { ...use, objection };
-}
-
-function findWatchdog(parent: Element | undefined): Element | undefined {
-  for (const child of parent?.children ?? []) {
-    const found = child.name !== "primitive" ? findWatchdog(child) : isUsed(child) ? child : undefined;
-    if (found !== undefined) return found;
-  }
-  return undefined;
-}
-
-function isUsed(primitive: Element): boolean {
-  const { class: resourceClass, type } = primitive.attributes;
-  const role = pairsOf(primitive, "meta_attributes").get("target-role");
-  return resourceClass === "stonith" && type === WATCHDOG && role?.toLowerCase() !== "stopped";
-}
+});
 
 function nodeOf(cib: Element, id: string): Element | undefined {
   return childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", id);

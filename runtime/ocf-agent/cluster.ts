@@ -4,7 +4,7 @@
 import { spawnSync } from "node:child_process";
 import type { RunningInstance } from "../../sdk/mod.ts";
 import type { ClusterView } from "../host/plugins/types.ts";
-import { plainId } from "../model/status/instances.ts";
+import { baseId } from "../model/cib/resources.ts";
 
 const TOOL_MS = 10_000;
 
@@ -29,11 +29,11 @@ export function clusterOfPacemaker(): PacemakerCluster {
         return name === undefined ? [] : [{ name, online: state !== "lost" }];
       }),
     instances: (resource) =>
-      linesOf(ask("crm_resource", "--locate", "--resource", plainId(resource))).flatMap((line): RunningInstance[] => {
+      linesOf(ask("crm_resource", "--locate", "--resource", baseId(resource))).flatMap((line): RunningInstance[] => {
         const [, node, role] = /is running on: (\S+) ?(\S*)/.exec(line) ?? [];
         if (node === undefined) return [];
         const isPromoted = role === "Promoted" || role === "Master";
-        return [{ instance: plainId(resource), node, role: isPromoted ? "promoted" : "running" }];
+        return [{ instance: baseId(resource), node, role: isPromoted ? "promoted" : "running" }];
       }),
     attribute: (node, name) =>
       /value="(.*)"/.exec(ask("attrd_updater", "--query", "--name", name, "--node", node))?.[1],

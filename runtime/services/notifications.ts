@@ -1,7 +1,7 @@
 // What a notification says, from the cluster's lists of names (padded text under Pacemaker's names) to lists of instances.
 
 import type { CloneInstance, Notification } from "../../sdk/mod.ts";
-import { plainId } from "../model/status/instances.ts";
+import { baseId } from "../model/cib/resources.ts";
 import { compareText } from "../model/text.ts";
 import type { AgentCall } from "./calls.ts";
 
@@ -13,10 +13,10 @@ function words(text = ""): string[] {
 function instancesIn({ meta, resource }: AgentCall, kind: string): CloneInstance[] {
   const nodes = words(meta[`notify_${kind}_uname`]);
   // Only where instances differ do they have a number of their own; elsewhere it changes from plan to plan.
-  const isUnique = resource.id !== plainId(resource.id);
+  const isUnique = resource.id !== baseId(resource.id);
   const found = words(meta[`notify_${kind}_resource`]).flatMap((instance, index) => {
     const node = nodes[index];
-    return node === undefined ? [] : [{ instance: isUnique ? instance : plainId(instance), node }];
+    return node === undefined ? [] : [{ instance: isUnique ? instance : baseId(instance), node }];
   });
   return found.sort((a, b) => compareText(a.node, b.node) || compareText(a.instance, b.instance));
 }

@@ -5,7 +5,8 @@
 // and then itself with an error; what does not stop in time is killed. With fence-reaction=panic the machine is
 // rebooted first, where that can be done. Source of the property: Pacemaker Explained, "Cluster Options".
 
-import { childNamed, childrenNamed, type Element, element, withChildren } from "../kernel/cib/element.ts";
+import { childNamed, type Element, element, withChildren } from "../kernel/cib/element.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
 import type { Scheduler } from "./controller/effects.ts";
 import { operationOf } from "./controller/operations.ts";
 import { namesOnlyCutting } from "./fencer/cutting.ts";
@@ -61,11 +62,13 @@ export class Survivor {
     const { name } = this.#config;
     this.#untilMs = nowMs + FORCED_STOP_MS;
     const { cib } = this.#parts.kernel;
+    const { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes = 0 } = this.#config.options();
+    const moment = { nowEpochSeconds, zoneMinutes };
     this.#isCutOff = namesOnlyCutting(cib, device);
     this.#why = this.#isCutOff
       ? `${device} has cut ${name} off from its storage. Reboot ${name}: it runs no services before that`
       : `${device} said that ${name} is off, and the others count on it, but ${name} lives. Check which machine ${device} switches for ${name}`;
-    if (fenceReaction(cib) === "panic") {
+    if (propertiesOf(cib, moment).fenceReaction === "panic") {
       this.#config.emit({ type: "panic", text: `${this.#why}. The machine reboots now (fence-reaction=panic)` });
     }
     this.#parts.hand({ part: "executor", input: { type: "activation", allowed: false } });
@@ -105,16 +108,4 @@ function withOnly(cib: Element, state: Element): Element {
   const configuration = childNamed(cib, "configuration") ?? element("configuration");
   const others = configuration.children.filter((child) => child.name !== "crm_config");
   return withChildren(cib, [withChildren(configuration, [options, ...others]), element("status", {}, [state])]);
-}
-
-/** Both names of the option. */
-const REACTION = /^fenc(e|ing)-reaction$/;
-
-function fenceReaction(cib: Element): "stop" | "panic" {
-  const options = childNamed(childNamed(cib, "configuration"), "crm_config");
-  for (const set of childrenNamed(options, "cluster_property_set")) {
-    const pair = childrenNamed(set, "nvpair").find(({ attributes }) => REACTION.test(attributes["name"] ?? ""));
-    if (pair !== undefined) return pair.attributes["value"]?.toLowerCase() === "panic" ? "panic" : "stop";
-  }
-  return "stop";
 }

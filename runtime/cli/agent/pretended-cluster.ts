@@ -7,7 +7,7 @@ import Type, { type Static } from "typebox";
 import { Compile } from "typebox/compile";
 import type { RunningInstance } from "../../../sdk/mod.ts";
 import type { ClusterView } from "../../host/plugins/types.ts";
-import { plainId } from "../../model/status/instances.ts";
+import { baseId } from "../../model/cib/resources.ts";
 
 const FILE = "node.json";
 
@@ -39,7 +39,7 @@ export class PretendedCluster implements ClusterView {
   instances(resource: string): RunningInstance[] {
     return this.#names().flatMap((node) =>
       Object.entries(this.#read(node).roles)
-        .filter(([instance]) => plainId(instance) === plainId(resource))
+        .filter(([instance]) => baseId(instance) === baseId(resource))
         .map(([instance, role]) => ({ instance, node, role })),
     );
   }

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type PluginWish, written } from "../../host/plugins/capabilities/wishes.ts";
 import type { PluginEvent, PluginLogLine } from "../../host/plugins/types.ts";
-import { RESULTS } from "../../model/status/history.ts";
+import { ocfResultText } from "../../model/cib/ocf-codes.ts";
 import type { AgentOutcome } from "../../services/calls.ts";
 import type { Ending } from "../../services/executor/ocf.ts";
 import { type CliIo, renderOptions } from "../io.ts";
@@ -118,7 +118,7 @@ export class Report {
       return rc;
     }
     this.#tellRepeated(this.#calls.at(-1));
-    const words = status === "timeout" ? "timed out" : (RESULTS[rc] ?? "failed");
+    const words = status === "timeout" ? "timed out" : ocfResultText(rc);
     const why = reason === "" ? "" : `: ${reason}`;
     this.#io.out(`${verb}: ${words} (exit code ${rc})${why}\n`);
     return rc;

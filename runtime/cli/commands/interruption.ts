@@ -1,6 +1,7 @@
 // How long people will miss a service: as long as its last stops and starts took. Where nothing is recorded, nothing is said.
 
 import type { ApiClient } from "../../api/client.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import type { PlannedAction } from "../../services/scheduler/result.ts";
 
 /** How far back the history is asked. */
@@ -26,8 +27,7 @@ export async function interruptionsOf(
   client: ApiClient,
   actions: readonly PlannedAction[],
 ): Promise<readonly Interruption[]> {
-  const plain = (id: string): string => id.replace(/:\d+$/, "");
-  const ids = [...new Set(actions.filter(({ verb }) => INTERRUPTING.has(verb)).map(({ subject }) => plain(subject)))];
+  const ids = [...new Set(actions.filter(({ verb }) => INTERRUPTING.has(verb)).map(({ subject }) => baseId(subject)))];
   if (ids.length === 0) return [];
   const now = Date.now();
   const question = { sinceEpochMs: now - SINCE_MS, untilEpochMs: now, resources: ids, limit: EVENTS };
@@ -35,7 +35,7 @@ export async function interruptionsOf(
   return ids.flatMap((resource): Interruption[] => {
     const last = (code: string): number[] =>
       events
-        .filter((event) => event.code === code && plain(event.resource ?? "") === resource)
+        .filter((event) => event.code === code && baseId(event.resource ?? "") === resource)
         .flatMap(({ durationMs }) => durationMs ?? [])
         .slice(-LAST);
     const [stops, starts] = [last("stop-done"), last("start-done")];

@@ -3,6 +3,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { parseIntervalMs } from "../../model/duration.ts";
 import { clusterProperties, nodeAttributeEdits, nodePairs, propertyEdits } from "../../model/edits/cluster.ts";
 import { findNode, freshId } from "../../model/edits/plan.ts";
@@ -38,7 +39,7 @@ type Scope = "status" | "nodes" | "crm_config";
 
 /** The node attribute of a promotion score: instances of a clone share the name. */
 function promotionName(resource: string): string {
-  return `master-${resource.replace(/:\d+$/, "")}`;
+  return `master-${baseId(resource)}`;
 }
 
 /** The older name of `crm_attribute --promotion`. */

@@ -3,11 +3,13 @@
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-import { pairsOf } from "../status/options.ts";
+import { configurationAt } from "../cib/configuration.ts";
+import { lastWritten } from "../cib/moment.ts";
+import { permanentAttributes } from "../cib/node-attributes.ts";
 import type { ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { isTrue } from "../text.ts";
-import { type EditResult, findAnyNode, findNode, findResource, plan } from "./plan.ts";
+import { type EditResult, findAnyNode, findResource, plan } from "./plan.ts";
 
 /** Where to, and for how long. */
 export interface MoveOptions {
@@ -96,8 +98,7 @@ function waitFor(cib: Element, name: string): string | undefined {
 
 /** Whether standby is set in the configuration, and not only until the node restarts. */
 function standsByItself(cib: Element, name: string): boolean {
-  const node = findNode(cib, name);
-  return !("refused" in node) && isTrue(pairsOf(node.element, "instance_attributes").get("standby"));
+  return isTrue(permanentAttributes(configurationAt(cib, lastWritten(cib)), name).get("standby"));
 }
 
 function put(made: Element): CibEdit {

@@ -3,6 +3,8 @@
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { valuesOf } from "../cib/attribute-sets.ts";
+import { momentAt } from "../cib/moment.ts";
 import { didYouMean } from "../nearest.ts";
 import { HOLD } from "../standstill.ts";
 import type { ValueKind } from "../validate/values.ts";
@@ -41,19 +43,18 @@ function findPairs(home: OptionHome, name: string): FoundPair[] {
 
 /** The value that stands there now. */
 export function readOption(home: OptionHome, name: string): string | undefined {
-  return findPairs(home, name)[0]?.value;
+  return plainValues(home).get(name);
 }
 
-/** All pairs that stand there, by name. */
+/** All pairs that stand there, by name; of several with one name, that which has precedence. */
 export function readOptions(home: OptionHome): Record<string, string> {
-  const values: Record<string, string> = {};
-  for (const set of plainSets(home)) {
-    for (const pair of childrenNamed(set, "nvpair")) {
-      const { name, value } = pair.attributes;
-      if (name !== undefined && value !== undefined && !Object.hasOwn(values, name)) values[name] = value;
-    }
-  }
-  return values;
+  return Object.fromEntries(plainValues(home));
+}
+
+function plainValues(home: OptionHome): Map<string, string> {
+  // Plain sets have no rules, so the time does not matter.
+  const input = { ...momentAt(0), resolve: (part: Element) => part };
+  return valuesOf(element("sets", {}, plainSets(home)), home.set, input);
 }
 
 /** Sets it: where it stands already, otherwise in the first set, otherwise in a new one. Empty when it has that value. */

@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath, PathStep } from "../../kernel/messages.ts";
+import { baseId } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
 import { isTrue } from "../text.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
@@ -72,7 +73,7 @@ export function stepTo(element: Element): PathStep {
 /** The resource of that id, or a refusal with the nearest name. An instance (`db:0`) stands for its primitive. */
 export function findResource(cib: Element, id: string): ResourcePlace | Refused {
   const places = resourcePlaces(cib);
-  const found = places.get(id) ?? places.get(id.replace(/:\d+$/, ""));
+  const found = places.get(id) ?? places.get(baseId(id));
   if (found !== undefined) return found;
   const ids = [...places.keys()];
   const list = ids.length === 0 ? " No resources are configured." : "";

@@ -2,17 +2,11 @@
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-import { isTrue } from "../text.ts";
-import { clusterProperties } from "./cluster.ts";
-import {
-  type EditResult,
-  findResource,
-  plan,
-  type Refused,
-  type ResourcePlace,
-  resourcePlaces,
-  stepTo,
-} from "./plan.ts";
+import { configurationAt } from "../cib/configuration.ts";
+import { lastWritten } from "../cib/moment.ts";
+import { propertiesIn } from "../cib/properties.ts";
+import { fenceDevicesOf, isResource } from "../cib/resources.ts";
+import { type EditResult, findResource, plan, type Refused, type ResourcePlace, stepTo } from "./plan.ts";
 
 const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
 /** Attributes of constraints that name a resource. */
@@ -58,7 +52,7 @@ export function wholeOf(cib: Element, id: string): ResourcePlace | Refused {
 }
 
 function resourcesIn(parent: Element): Element[] {
-  return parent.children.filter(({ name }) => ["primitive", "group", "clone", "master", "bundle"].includes(name));
+  return parent.children.filter(isResource);
 }
 
 function idsIn(resource: Element): string[] {
@@ -134,12 +128,10 @@ function loserOf(constraint: Element, left: Element, ids: ReadonlySet<string>): 
 
 /** With fencing on and no device, the cluster starts nothing. */
 function lastDevice(cib: Element, ids: ReadonlySet<string>): string[] {
-  const devices = [...resourcePlaces(cib)].flatMap(([id, { element }]) =>
-    element.attributes["class"] === "stonith" ? [id] : [],
-  );
-  const isLast = devices.length > 0 && devices.every((id) => ids.has(id));
-  const { "stonith-enabled": old, "fencing-enabled": enabled = old } = clusterProperties(cib);
-  if (!isLast || (enabled !== undefined && !isTrue(enabled))) return [];
+  const configuration = configurationAt(cib, lastWritten(cib));
+  const devices = fenceDevicesOf(configuration);
+  const isLast = devices.length > 0 && devices.every(({ id }) => ids.has(id));
+  if (!isLast || !propertiesIn(configuration).fencingEnabled) return [];
   return ["without a fence device, the cluster starts nothing and moves nothing"];
 }
 

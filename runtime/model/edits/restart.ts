@@ -3,6 +3,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { baseId, primitivesIn } from "../cib/resources.ts";
 import { metaHome } from "./meta.ts";
 import { setOption } from "./options.ts";
 import { type EditResult, findResource, plan, stepTo } from "./plan.ts";
@@ -17,14 +18,14 @@ const RESTARTED = "systole-restarted";
 export function restartEdits(cib: Element, id: string, moment: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
-  const ids = new Set(primitivesIn(place.element));
+  const ids = new Set(primitivesIn(place.element).map(({ attributes }) => attributes["id"] ?? ""));
   const edits: CibEdit[] = [];
   for (const state of childrenNamed(childNamed(cib, "status"), "node_state")) {
     const lrm = childNamed(state, "lrm");
     const list = childNamed(lrm, "lrm_resources");
     if (lrm === undefined || list === undefined) continue;
     for (const resource of list.children) {
-      if (!ids.has((resource.attributes["id"] ?? "").replace(/:\d+$/, "")) || !hasStarted(resource)) continue;
+      if (!ids.has(baseId(resource.attributes["id"] ?? "")) || !hasStarted(resource)) continue;
       const path: CibPath = [{ name: "status" }, ...[state, lrm, list, resource].map(stepTo)];
       for (const operation of resource.children.filter(isRecordOfStart)) {
         const attributes = { "op-digest": RESTART_ASKED, "op-restart-digest": null, "op-secure-digest": null };
@@ -46,15 +47,10 @@ export function isRestartDue(cib: Element, ids: ReadonlySet<string>): boolean {
   return childrenNamed(childNamed(cib, "status"), "node_state").some((state) =>
     (childNamed(childNamed(state, "lrm"), "lrm_resources")?.children ?? []).some(
       (resource) =>
-        ids.has((resource.attributes["id"] ?? "").replace(/:\d+$/, "")) &&
+        ids.has(baseId(resource.attributes["id"] ?? "")) &&
         resource.children.some(({ attributes }) => attributes["op-digest"] === RESTART_ASKED),
     ),
   );
-}
-
-function primitivesIn(resource: Element): string[] {
-  if (resource.name === "primitive") return [resource.attributes["id"] ?? ""];
-  return resource.children.flatMap(primitivesIn);
 }
 
 /** What was done last, or was found by a look, left it running. */

@@ -2,12 +2,13 @@
 // thousands of resources few have changed in between: so this is remembered with each resource, and with each history.
 
 import { childNamed, childrenNamed, type Element, sameElements } from "../../kernel/cib/element.ts";
+import { valuesOf } from "../cib/attribute-sets.ts";
+import { type Configuration, variableParts } from "../cib/configuration.ts";
+import { agentOf, baseId, type ConfiguredResource, isResource, primitivesOf, readResource } from "../cib/resources.ts";
 import { parseIntervalMs } from "../duration.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
 import { type HistoryContext, type ResourceOnNode, readHistory } from "./history.ts";
-import { plainId } from "./instances.ts";
-import { MetaReader } from "./options.ts";
-import { isPromotable, isResource, stoppedStatus } from "./resources.ts";
+import { isPromotable, stoppedStatus } from "./resources.ts";
 import type { ResourceStatus } from "./schema.ts";
 
 /** The agent of a connection to a remote node. */
@@ -15,17 +16,18 @@ export const REMOTE_AGENT = "ocf:pacemaker:remote";
 
 /** What is read of a primitive. */
 interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutMs"> {
-  readonly element: Element;
+  readonly id: string;
   readonly agent: string;
   /** The node that lives inside of it. */
   readonly guest: string | undefined;
   readonly migrationThreshold: string | undefined;
+  readonly fencesOnFailedStop: boolean;
 }
 
 /** What is read of a child of <resources>. */
 interface Whole {
   /** All that it depends on besides itself. */
-  readonly inherited: readonly Element[];
+  readonly inherited: readonly Element[] | undefined;
   readonly stopped: ResourceStatus;
   readonly primitives: readonly Primitive[];
 }
@@ -42,30 +44,42 @@ export interface Connection {
   readonly guest: boolean;
 }
 
-const known = new WeakMap<Element, Configured>();
+const known = new WeakMap<Configuration, Configured>();
 const wholes = new WeakMap<Element, Whole>();
 /** Of histories without failures: what a failure means depends on the time, and on fencing. */
 const readings = new WeakMap<Element, Reading | "stopped">();
 
-function primitivesIn(element: Element, parents: readonly Element[], meta: MetaReader): Primitive[] {
-  if (element.name !== "primitive")
-    return element.children.filter(isResource).flatMap((child) => primitivesIn(child, [...parents, element], meta));
-  const primitive = {
-    element,
-    agent: meta.agent(element),
-    guest: meta.own(element, "remote-node"),
-    promotable: parents.some((parent) => isPromotable(parent, meta)),
-    failureTimeoutMs: parseIntervalMs(meta.meta(element, parents, "failure-timeout")),
-    migrationThreshold: meta.meta(element, parents, "migration-threshold"),
-  };
-  return [primitive];
+/** A stop that fails leads to a fence, unless the operation says that it is to be ignored or waited for. */
+function fencesOnFailedStop({ config }: ConfiguredResource, { input }: Configuration): boolean {
+  const stop = childrenNamed(childNamed(config, "operations"), "op").find((op) => op.attributes["name"] === "stop");
+  const onFail = stop && (stop.attributes["on-fail"] ?? valuesOf(stop, "meta_attributes", input).get("on-fail"));
+  return onFail !== "block" && onFail !== "ignore";
 }
 
-function wholeOf(element: Element, inherited: readonly Element[], meta: MetaReader): Whole {
+function primitiveOf(resource: ConfiguredResource, configuration: Configuration): Primitive {
+  const { id, meta } = resource;
+  let top = resource;
+  while (top.parent !== undefined) top = top.parent;
+  return {
+    id,
+    agent: agentOf(resource),
+    guest: meta.get("remote-node"),
+    promotable: isPromotable(top),
+    failureTimeoutMs: parseIntervalMs(meta.get("failure-timeout")),
+    migrationThreshold: meta.get("migration-threshold"),
+    fencesOnFailedStop: fencesOnFailedStop(resource, configuration),
+  };
+}
+
+/** `inherited`: the defaults and templates; undefined when they have rules or references, so that nothing can be reused. */
+function wholeOf(element: Element, inherited: readonly Element[] | undefined, configuration: Configuration): Whole {
   const before = wholes.get(element);
-  if (before !== undefined && sameElements(before.inherited, inherited)) return before;
-  const whole = { inherited, stopped: stoppedStatus(element, [], meta), primitives: primitivesIn(element, [], meta) };
-  wholes.set(element, whole);
+  if (before?.inherited !== undefined && inherited !== undefined && sameElements(before.inherited, inherited))
+    return before;
+  const resource = readResource(configuration, element);
+  const primitives = primitivesOf(resource).map((primitive) => primitiveOf(primitive, configuration));
+  const whole = { inherited, stopped: stoppedStatus(resource), primitives };
+  if (variableParts(element).length === 0) wholes.set(element, whole);
   return whole;
 }
 
@@ -78,34 +92,25 @@ export class Configured {
   readonly tree: ResourceStatus[] = [];
   /** How many fence devices there are. */
   devices = 0;
-  readonly #defaults: readonly Element[];
 
-  private constructor(defaults: readonly Element[]) {
-    this.#defaults = defaults;
-  }
-
-  static *of(cib: Element): Steps<Configured> {
-    const configuration = childNamed(cib, "configuration");
-    const resources = childNamed(configuration, "resources");
-    const defaults = childrenNamed(configuration, "rsc_defaults");
-    const before = resources && known.get(resources);
-    if (before !== undefined && sameElements(before.#defaults, defaults)) return before;
-    const configured = new Configured(defaults);
-    if (resources === undefined) return configured;
-    const inherited = [...defaults, ...childrenNamed(resources, "template")];
-    const meta = new MetaReader(cib);
-    yield* eachInSteps(resources.children, (element) => {
-      if (isResource(element)) configured.#add(wholeOf(element, inherited, meta));
+  static *of(configuration: Configuration): Steps<Configured> {
+    const before = known.get(configuration);
+    if (before !== undefined) return before;
+    const configured = new Configured();
+    const resources = childNamed(configuration.element, "resources");
+    const shared = [...childrenNamed(configuration.element, "rsc_defaults"), ...childrenNamed(resources, "template")];
+    const inherited = shared.every((element) => variableParts(element).length === 0) ? shared : undefined;
+    yield* eachInSteps(resources?.children ?? [], (element) => {
+      if (isResource(element)) configured.#add(wholeOf(element, inherited, configuration));
     });
-    known.set(resources, configured);
+    known.set(configuration, configured);
     return configured;
   }
 
   #add({ stopped, primitives }: Whole): void {
     this.tree.push(stopped);
     for (const primitive of primitives) {
-      const { element, agent, guest } = primitive;
-      const { id = "" } = element.attributes;
+      const { id, agent, guest } = primitive;
       this.primitives.set(id, primitive);
       if (agent.startsWith("stonith:")) this.devices += 1;
       if (guest !== undefined) this.connections.set(guest, { resource: id, guest: true });
@@ -121,7 +126,7 @@ export class Configured {
   ): ResourceOnNode | undefined {
     const before = readings.get(element);
     if (before === "stopped") return undefined;
-    const base = before?.history.base ?? plainId(element.attributes["id"] ?? "");
+    const base = before?.history.base ?? baseId(element.attributes["id"] ?? "");
     const { promotable = false, failureTimeoutMs = 0 } = this.primitives.get(base) ?? {};
     if (before?.history.node === node && before.promotable === promotable) return before.history;
     const history = readHistory(element, node, { epochMs, fencing, promotable, failureTimeoutMs });

@@ -6,6 +6,8 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/members.ts";
+import { ocfResultText } from "../cib/ocf-codes.ts";
+import { baseId } from "../cib/resources.ts";
 import type { Activity, FailedOperation } from "./schema.ts";
 
 /** What one resource is on one node. */
@@ -23,22 +25,6 @@ export interface ResourceOnNode {
   /** A stop failed: only a fence or a person can go on. */
   readonly stopFailed: boolean;
 }
-
-/** Words for OCF exit codes. */
-export const RESULTS: Readonly<Record<number, string>> = {
-  0: "ok",
-  1: "error",
-  2: "wrong parameters",
-  3: "not implemented",
-  4: "insufficient privileges",
-  5: "not installed",
-  6: "not configured",
-  7: "not running",
-  8: "promoted",
-  9: "failed while promoted",
-  190: "degraded",
-  191: "degraded while promoted",
-};
 
 const STATUS_PENDING = -1;
 const STATUS_CANCELLED = 1;
@@ -108,7 +94,7 @@ export interface HistoryContext {
 /** Reads one <lrm_resource>. */
 export function readHistory(resource: Element, node: string, context: HistoryContext): ResourceOnNode {
   const id = resource.attributes["id"] ?? "";
-  const base = id.replace(/:\d+$/, "");
+  const base = baseId(id);
   const state: State = { role: "Stopped", pending: undefined, failed: false, stopFailed: false, degraded: undefined };
   const failures = new Map<string, FailedOperation>();
   let hasFailures = false;
@@ -210,7 +196,7 @@ function applyMonitor(entry: Entry, failed: boolean, state: State, context: Hist
 }
 
 function failedOperation(entry: Entry, resource: string, node: string): FailedOperation {
-  const result = entry.status === STATUS_TIMED_OUT ? "timed out" : (RESULTS[entry.rc] ?? `exit code ${entry.rc}`);
+  const result = entry.status === STATUS_TIMED_OUT ? "timed out" : ocfResultText(entry.rc);
   const execTime = Number.parseInt(entry.element.attributes["exec-time"] ?? "", 10);
   return {
     resource,

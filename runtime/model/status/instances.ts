@@ -5,48 +5,55 @@
 import type { ClusterNode, RunningInstance } from "../../../sdk/context.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Standing } from "../../kernel/messages.ts";
-import { parseBoolean } from "../text.ts";
+import { configurationAt } from "../cib/configuration.ts";
+import { lastWritten, type Moment } from "../cib/moment.ts";
+import { propertiesIn } from "../cib/properties.ts";
+import { baseId } from "../cib/resources.ts";
 import { historiesOf, readHistory } from "./history.ts";
 import { type NodeFacts, readNodes } from "./nodes.ts";
-import { isFencingEnabled, propertiesOf } from "./options.ts";
 
-/** The id of a resource without the number of a clone's instance. */
-export function plainId(resource: string): string {
-  return resource.replace(/:\d+$/, "");
-}
+export { baseId as plainId };
 
-function membersOf(cib: Element, standing: Standing | undefined): { nodes: NodeFacts[]; fencing: boolean } {
-  const properties = propertiesOf(cib);
-  const fencing = isFencingEnabled(properties);
-  const startupFencing = parseBoolean(properties.get("startup-fencing")) !== false;
-  const nodes = readNodes(cib, [], { standing, fencing, startupFencing }).filter(
+function membersOf(
+  cib: Element,
+  standing: Standing | undefined,
+  moment: Moment,
+): { nodes: NodeFacts[]; fencing: boolean } {
+  const configuration = configurationAt(cib, moment);
+  const fencing = propertiesIn(configuration).fencingEnabled;
+  const nodes = readNodes(cib, [], { standing, configuration }).filter(
     ({ type }) => type !== "remote" && type !== "ping",
   );
   return { nodes: nodes.sort((a, b) => (a.name < b.name ? -1 : 1)), fencing };
 }
 
 /** All nodes, sorted by name. */
-export function clusterNodes(cib: Element, standing?: Standing): ClusterNode[] {
-  return membersOf(cib, standing).nodes.map(({ name, state }) => ({ name, online: state === "online" }));
+export function clusterNodes(cib: Element, standing?: Standing, moment = lastWritten(cib)): ClusterNode[] {
+  return membersOf(cib, standing, moment).nodes.map(({ name, state }) => ({ name, online: state === "online" }));
 }
 
 /** An attribute of a node, set for good or until it leaves; undefined if it is not set, or there is no such node. */
-export function nodeAttribute(cib: Element, node: string, name: string): string | undefined {
-  return membersOf(cib, undefined)
+export function nodeAttribute(cib: Element, node: string, name: string, moment = lastWritten(cib)): string | undefined {
+  return membersOf(cib, undefined, moment)
     .nodes.find((one) => one.name === node)
     ?.attributes.get(name);
 }
 
 /** Where instances of the same resource run, sorted by node. */
-export function runningInstances(cib: Element, resource: string, standing?: Standing): RunningInstance[] {
-  const base = plainId(resource);
-  const { nodes, fencing } = membersOf(cib, standing);
+export function runningInstances(
+  cib: Element,
+  resource: string,
+  standing?: Standing,
+  moment = lastWritten(cib),
+): RunningInstance[] {
+  const base = baseId(resource);
+  const { nodes, fencing } = membersOf(cib, standing, moment);
   const context = { promotable: false, failureTimeoutMs: 0, epochMs: 0, fencing };
   return nodes.flatMap(({ name, state, nodeState }) => {
     // What was active on a node that went away may run there until it was fenced, which empties its history.
     if (nodeState === undefined || (state === "offline" && !fencing)) return [];
     return historiesOf(nodeState)
-      .filter(({ attributes }) => plainId(attributes["id"] ?? "") === base)
+      .filter(({ attributes }) => baseId(attributes["id"] ?? "") === base)
       .map((history) => readHistory(history, name, context))
       .filter(({ activity }) => activity.role !== "Stopped" && activity.pending !== "starting")
       .map(({ id, activity }) => ({

@@ -2,8 +2,13 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/members.ts";
+import { readSets } from "../cib/attribute-sets.ts";
+import { cachedPerConfiguration, configurationAt } from "../cib/configuration.ts";
+import { momentAt } from "../cib/moment.ts";
+import { isResource } from "../cib/resources.ts";
 import { commandLine } from "../command-line.ts";
-import { parseInstant } from "../iso8601.ts";
+import { parseInstant, type ZoneOffset } from "../iso8601.ts";
+import type { RuleInput } from "../rule.ts";
 import { HOLD, holdOf } from "../standstill.ts";
 import { isTrue, parseBoolean } from "../text.ts";
 import type { LeftBehind } from "./schema.ts";
@@ -12,22 +17,13 @@ import type { LeftBehind } from "./schema.ts";
 export type Leftover = Omit<LeftBehind, "sinceEpochMs">;
 
 /** All that is in force at that moment. */
-export function leftBehind(cib: Element, epochMs: number): Leftover[] {
-  const configuration = childNamed(cib, "configuration");
-  const constraints = childrenNamed(childNamed(configuration, "constraints"), "rsc_location");
-  const nodes = childrenNamed(childNamed(configuration, "nodes"), "node");
+export function leftBehind(cib: Element, epochMs: number, zoneMinutes: ZoneOffset = 0): Leftover[] {
+  const written = childNamed(childNamed(cib, "configuration"), "constraints");
   return [
     ...stoppedCluster(cib),
-    ...optionsOf(childNamed(configuration, "crm_config")).flatMap((pair) => clusterMaintenance(pair)),
-    ...nodes.flatMap(nodeLeftovers),
-    ...leftOfResources(childNamed(configuration, "resources")),
-    ...constraints.flatMap((location) => moveLeftover(location, epochMs)),
+    ...optionLeftovers(configurationAt(cib, momentAt(epochMs, zoneMinutes))),
+    ...childrenNamed(written, "rsc_location").flatMap((location) => moveLeftover(location, epochMs)),
   ];
-}
-
-/** The name-value pairs directly below an element's sets. */
-function optionsOf(owner: Element | undefined): Element[] {
-  return (owner?.children ?? []).flatMap((set) => childrenNamed(set, "nvpair"));
 }
 
 /** `systole cluster stop` holds all services. */
@@ -37,57 +33,68 @@ function stoppedCluster(cib: Element): Leftover[] {
   return hold === undefined ? [] : [{ kind: "stopped", text, command: commandLine("cluster", "start"), element: HOLD }];
 }
 
-function clusterMaintenance({ attributes }: Element): Leftover[] {
-  if (attributes["name"] !== "maintenance-mode" || !isTrue(attributes["value"])) return [];
+/** An option that is in effect, with the id of its nvpair. */
+interface Option {
+  readonly name: string;
+  readonly value: string;
+  readonly element?: string;
+}
+
+function optionsOf(owner: Element | undefined, kind: string, input: RuleInput): Option[] {
+  const values = new Map<string, string>();
+  const sources = new Map<string, Element>();
+  readSets(owner, kind, values, input, sources);
+  return [...values].map(([name, value]) => ({
+    name,
+    value,
+    ...given({ element: sources.get(name)?.attributes["id"] }),
+  }));
+}
+
+const optionLeftovers = cachedPerConfiguration(({ element, input }): readonly Leftover[] => [
+  ...optionsOf(childNamed(element, "crm_config"), "cluster_property_set", input).flatMap(clusterMaintenance),
+  ...childrenNamed(childNamed(element, "nodes"), "node").flatMap((node) => nodeLeftovers(node, input)),
+  ...resourceLeftovers(childNamed(element, "resources"), input),
+]);
+
+function clusterMaintenance({ name, value, ...source }: Option): Leftover[] {
+  if (name !== "maintenance-mode" || !isTrue(value)) return [];
   const text = "the cluster is in maintenance";
-  return [
-    { kind: "maintenance", text, command: commandLine("maintenance", "off"), ...given({ element: attributes["id"] }) },
-  ];
+  return [{ kind: "maintenance", text, command: commandLine("maintenance", "off"), ...source }];
 }
 
-function nodeLeftovers(node: Element): Leftover[] {
-  const name = node.attributes["uname"] ?? node.attributes["id"] ?? "";
-  const sets = childrenNamed(node, "instance_attributes");
-  return sets
-    .flatMap((set) => childrenNamed(set, "nvpair"))
-    .flatMap(({ attributes }): Leftover[] => {
-      const element = given({ element: attributes["id"] });
-      if (!isTrue(attributes["value"])) return [];
-      if (attributes["name"] === "standby") {
-        return [{ kind: "standby", text: `${name} is in standby`, command: commandLine("online", name), ...element }];
-      }
-      if (attributes["name"] !== "maintenance") return [];
-      const command = commandLine("maintenance", "off", "--node", name);
-      return [{ kind: "maintenance", text: `${name} is in maintenance`, command, ...element }];
-    });
+function nodeLeftovers(node: Element, input: RuleInput): Leftover[] {
+  const uname = node.attributes["uname"] ?? node.attributes["id"] ?? "";
+  return optionsOf(node, "instance_attributes", input).flatMap(({ name, value, ...source }): Leftover[] => {
+    if (!isTrue(value)) return [];
+    if (name === "standby") {
+      return [{ kind: "standby", text: `${uname} is in standby`, command: commandLine("online", uname), ...source }];
+    }
+    if (name !== "maintenance") return [];
+    const command = commandLine("maintenance", "off", "--node", uname);
+    return [{ kind: "maintenance", text: `${uname} is in maintenance`, command, ...source }];
+  });
 }
 
-/** Asked for with every status, and changes seldom. */
-const known = new WeakMap<Element, readonly Leftover[]>();
-
-function leftOfResources(resources: Element | undefined): readonly Leftover[] {
-  if (resources === undefined) return [];
-  const found = known.get(resources) ?? resourceLeftovers(resources);
-  known.set(resources, found);
+function resourceLeftovers(parent: Element | undefined, input: RuleInput, found: Leftover[] = []): Leftover[] {
+  for (const child of parent?.children ?? []) {
+    if (!isResource(child) && child.name !== "template") continue;
+    const { id = "", class: resourceClass, provider, type } = child.attributes;
+    if (childNamed(child, "meta_attributes") !== undefined) {
+      const options = optionsOf(child, "meta_attributes", { ...input, resourceClass, provider, type });
+      found.push(...options.flatMap((option) => resourceLeftover(id, option)));
+    }
+    resourceLeftovers(child, input, found);
+  }
   return found;
 }
 
-function resourceLeftovers(parent: Element, found: Leftover[] = []): Leftover[] {
-  const id = parent.attributes["id"] ?? "";
-  for (const set of parent.children)
-    if (set.name === "meta_attributes")
-      found.push(...childrenNamed(set, "nvpair").flatMap((pair) => optionLeftover(id, pair)));
-  for (const child of parent.children) resourceLeftovers(child, found);
-  return found;
-}
-
-function optionLeftover(id: string, { attributes }: Element): Leftover[] {
-  const { name = "", value } = attributes;
+function resourceLeftover(id: string, { name, value, ...source }: Option): Leftover[] {
   const unmanaged = name === "is-managed" && parseBoolean(value) === false;
   if (!unmanaged && !(name === "maintenance" && isTrue(value))) return [];
   const text = unmanaged ? `${id} is not managed` : `${id} is in maintenance`;
   const command = commandLine("resource", "update", id, "--meta", `${name}=`);
-  return [{ kind: "maintenance", text, command, ...given({ element: attributes["id"] }) }];
+  return [{ kind: "maintenance", text, command, ...source }];
 }
 
 /** What `resource move` has made, here or under Pacemaker. */

@@ -2,8 +2,10 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { Standing } from "../../kernel/messages.ts";
+import type { Configuration } from "../cib/configuration.ts";
+import { nodeAttributes } from "../cib/node-attributes.ts";
+import { propertiesIn } from "../cib/properties.ts";
 import { isTrue } from "../text.ts";
-import { pairsOf } from "./options.ts";
 import type { NodeState } from "./schema.ts";
 
 /** The attribute of <node_state> in which a node says which release it runs. */
@@ -24,8 +26,7 @@ export interface NodeFacts {
 /** What else decides how a node is judged. */
 export interface NodeContext {
   readonly standing: Standing | undefined;
-  readonly fencing: boolean;
-  readonly startupFencing: boolean;
+  readonly configuration: Configuration;
 }
 
 /** All nodes that the configuration or the status names, sorted as the configuration has them. */
@@ -73,10 +74,7 @@ function facts(
   nodeState: Element | undefined,
   context: NodeContext,
 ): NodeFacts {
-  const attributes = pairsOf(element, "instance_attributes");
-  for (const [key, value] of pairsOf(childNamed(nodeState, "transient_attributes"), "instance_attributes")) {
-    attributes.set(key, value);
-  }
+  const attributes = nodeAttributes(context.configuration, id, nodeState);
   const judged =
     type === "remote" || type === "ping" ? { state: "offline" as const } : judge(id, nodeState, attributes, context);
   return { id, name, type, element, nodeState, attributes, ...judged };
@@ -110,7 +108,7 @@ function judge(
   const left = account === "left" || view.departures.some((one) => `${one.id}` === id && one.cause === "left");
   if (left || account === "fenced" || account === "loss-accepted") return { state: "offline" };
   if (written.state === "offline" || written.state === "unclean") return written;
-  if (!context.fencing) return { state: "offline" };
+  if (!propertiesIn(context.configuration).fencingEnabled) return { state: "offline" };
   return { state: "unclean", reason: "it is no longer a member, and not confirmed off yet" };
 }
 
@@ -120,8 +118,9 @@ function judgeWritten(
   attributes: ReadonlyMap<string, string>,
   context: NodeContext,
 ): Judgement {
+  const { fencingEnabled, startupFencing } = propertiesIn(context.configuration);
   if (nodeState === undefined) {
-    if (!context.fencing || !context.startupFencing) return { state: "offline" };
+    if (!startupFencing) return { state: "offline" };
     return { state: "unclean", reason: "it has not been seen since the cluster started" };
   }
   const { in_ccm: inView, crmd, join, expected = "down" } = nodeState.attributes;
@@ -132,7 +131,7 @@ function judgeWritten(
   if (leaving || expected === "down") {
     return member || talks ? { state: "pending", reason: "it is not ready to run resources" } : { state: "offline" };
   }
-  if (!context.fencing) return member && talks ? { state: "pending" } : { state: "offline" };
+  if (!fencingEnabled) return member && talks ? { state: "pending" } : { state: "offline" };
   if (!member) return { state: "unclean", reason: "it is no longer part of the cluster and not confirmed off" };
   if (!talks) return { state: "unclean", reason: "its Systole process is no longer there" };
   return { state: "pending", reason: "it has not joined yet" };

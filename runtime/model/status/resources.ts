@@ -1,11 +1,9 @@
 // The tree of resources with what each does where: the configuration's shape, filled from the history of operations.
 
-import type { Element } from "../../kernel/cib/element.ts";
+import { agentOf, type ConfiguredResource, isDisabled } from "../cib/resources.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
 import { parseBoolean } from "../text.ts";
-import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import type { ResourceOnNode } from "./history.ts";
-import type { MetaReader } from "./options.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
 /** Fills the tree of stopped resources; those that run without being configured stand at its end. */
@@ -25,20 +23,15 @@ export function* resourceTree(
   return [...tree, ...orphans(byBase, used, tree)];
 }
 
-/** A template is none. */
-export function isResource(element: Element): boolean {
-  return RESOURCE_ELEMENTS.some((name) => name === element.name);
+/** Whether a resource is a clone with promoted instances. */
+export function isPromotable({ config, meta }: ConfiguredResource): boolean {
+  return config.name === "master" || (config.name === "clone" && parseBoolean(meta.get("promotable")) === true);
 }
 
-/** Whether a clone has promoted instances. */
-export function isPromotable(clone: Element, meta: MetaReader): boolean {
-  return clone.name === "master" || (clone.name === "clone" && parseBoolean(meta.own(clone, "promotable")) === true);
-}
-
-function kindOf(element: Element, meta: MetaReader): ResourceStatus["kind"] {
-  if (element.name === "clone" || element.name === "master")
-    return isPromotable(element, meta) ? "promotable" : "clone";
-  return element.name === "group" || element.name === "bundle" ? element.name : "primitive";
+function kindOf(resource: ConfiguredResource): ResourceStatus["kind"] {
+  const { name } = resource.config;
+  if (name === "clone" || name === "master") return isPromotable(resource) ? "promotable" : "clone";
+  return name === "group" || name === "bundle" ? name : "primitive";
 }
 
 function filled(
@@ -57,20 +50,20 @@ function filled(
 }
 
 /** A configured resource, as if nothing ran. */
-export function stoppedStatus(element: Element, parents: readonly Element[], meta: MetaReader): ResourceStatus {
-  const id = element.attributes["id"] ?? "";
-  const kind = kindOf(element, meta);
+export function stoppedStatus(resource: ConfiguredResource): ResourceStatus {
+  const { id, meta } = resource;
+  const kind = kindOf(resource);
   return {
     id,
     kind,
-    ...(kind === "primitive" ? { agent: meta.agent(element) } : {}),
-    disabled: meta.meta(element, parents, "target-role")?.toLowerCase() === "stopped",
-    managed: parseBoolean(meta.meta(element, parents, "is-managed")) !== false,
-    maintenance: parseBoolean(meta.meta(element, parents, "maintenance")) === true,
+    ...(kind === "primitive" ? { agent: agentOf(resource) } : {}),
+    disabled: isDisabled(resource),
+    managed: parseBoolean(meta.get("is-managed")) !== false,
+    maintenance: parseBoolean(meta.get("maintenance")) === true,
     orphan: false,
     failed: false,
     activities: [],
-    members: element.children.filter(isResource).map((child) => stoppedStatus(child, [...parents, element], meta)),
+    members: resource.children.map(stoppedStatus),
   };
 }
 

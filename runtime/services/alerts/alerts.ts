@@ -8,18 +8,18 @@
 
 import type { Alert } from "../../../sdk/mod.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { childNamed } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import { given } from "../../kernel/members.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { Standing } from "../../kernel/messages.ts";
+import { makeResolver } from "../../model/cib/attribute-sets.ts";
+import { type Moment, momentAt } from "../../model/cib/moment.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
 import type { ZoneOffset } from "../../model/iso8601.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/fence.ts";
 import type { OperationResult } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
-import { makeResolver } from "../scheduler/cluster.ts";
-import { readBlocks } from "../scheduler/state/attributes.ts";
 import { attributeChanges } from "./attribute-changes.ts";
 import { type AlertEvent, attributeChanged, fenced, joined, lost, type NamedNode, operationEnded } from "./facts.ts";
 import { Recipient } from "./recipient.ts";
@@ -166,7 +166,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     if (before === undefined || !this.#isCoordinator || !(listening || this.#depends)) return;
     // With a node that is gone its attributes go too, which its being gone says.
     for (const id of [...this.#announced.keys()].sort((a, b) => a - b)) {
-      for (const { name, value } of attributeChanges(before, cib, `${id}`)) {
+      for (const { name, value } of attributeChanges(before, cib, `${id}`, this.#momentAt(nowMs))) {
         this.#tell(attributeChanged(this.#nodeOf(id), name, value), nowMs);
       }
     }
@@ -201,11 +201,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       this.#sinks = [];
       return 0;
     }
-    const all = readSinks(section, {
-      nowEpochSeconds: Math.floor((nowMs + this.#epochOffsetMs) / 1000),
-      zoneMinutes: this.#config.timeZoneOffsetMinutes,
-      resolve: makeResolver(cib),
-    });
+    const all = readSinks(section, { ...this.#momentAt(nowMs), resolve: makeResolver(cib) });
     this.#sinks = all.slice(0, MAX_RECIPIENTS);
     return all.length;
   }
@@ -242,7 +238,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     if (wanted.length === 0) return;
     this.#sequence += 1;
     const epochMs = Math.max(0, Math.round(nowMs + this.#epochOffsetMs));
-    const cluster = this.#clusterName();
+    const cluster = this.#clusterName(nowMs);
     for (const sink of wanted) {
       const { id, recipient, timestampFormat } = sink;
       const alert: Alert = {
@@ -259,13 +255,12 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     }
   }
 
-  #clusterName(): string | undefined {
-    const cib = this.#cib;
-    const values = new Map<string, string>();
-    const config = childNamed(childNamed(cib, "configuration"), "crm_config");
-    const input = { nowEpochSeconds: 0, zoneMinutes: 0, resolve: (element: Element) => element };
-    readBlocks(config, "cluster_property_set", values, input);
-    return values.get("cluster-name") ?? this.#config.cluster;
+  #clusterName(nowMs: number): string | undefined {
+    return (this.#cib && propertiesOf(this.#cib, this.#momentAt(nowMs)).clusterName) ?? this.#config.cluster;
+  }
+
+  #momentAt(nowMs: number): Moment {
+    return momentAt(nowMs + this.#epochOffsetMs, this.#config.timeZoneOffsetMinutes);
   }
 
   #nodeOf(id: NodeId): NamedNode {

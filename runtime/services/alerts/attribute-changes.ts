@@ -1,7 +1,10 @@
 // Which attributes of a node differ between two CIBs: those that last as long as it is in the cluster, and those of the configuration.
 // What is the same object in both is not looked at.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { compareText } from "../../model/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 
@@ -17,28 +20,14 @@ function homesOf(cib: Element, nodeId: string): readonly (Element | undefined)[]
   return [childNamed(nodes, "node", nodeId), childNamed(nodeState(cib, nodeId), "transient_attributes")];
 }
 
-function valuesOf(homes: readonly (Element | undefined)[]): Map<string, string> {
-  const values = new Map<string, string>();
-  for (const home of homes) {
-    const own = new Map<string, string>();
-    for (const set of childrenNamed(home, "instance_attributes")) {
-      for (const { attributes } of childrenNamed(set, "nvpair")) {
-        const { name, value } = attributes;
-        if (name !== undefined && value !== undefined && !own.has(name)) own.set(name, value);
-      }
-    }
-    for (const [name, value] of own) values.set(name, value);
-  }
-  return values;
-}
-
 /** What has changed of a node's attributes, by name. */
-export function attributeChanges(before: Element, after: Element, nodeId: string): AttributeChange[] {
+export function attributeChanges(before: Element, after: Element, nodeId: string, moment: Moment): AttributeChange[] {
   const oldHomes = homesOf(before, nodeId);
   const newHomes = homesOf(after, nodeId);
   if (oldHomes.every((home, at) => home === newHomes[at])) return [];
-  const old = valuesOf(oldHomes);
-  const fresh = valuesOf(newHomes);
+  const valuesOf = (cib: Element) => nodeAttributes(configurationAt(cib, moment), nodeId, nodeState(cib, nodeId));
+  const old = valuesOf(before);
+  const fresh = valuesOf(after);
   const changes: AttributeChange[] = [];
   for (const [name, value] of fresh) if (old.get(name) !== value) changes.push({ name, value });
   for (const name of old.keys()) if (!fresh.has(name)) changes.push({ name, value: null });

@@ -4,11 +4,11 @@
 import type { Alert } from "../../../sdk/mod.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/members.ts";
+import { readSets } from "../../model/cib/attribute-sets.ts";
 import { parseIntervalMs } from "../../model/duration.ts";
 import type { RuleInput } from "../../model/rule.ts";
 import { isTrue } from "../../model/text.ts";
 import type { AlertSink } from "../calls.ts";
-import { readBlocks } from "../scheduler/state/attributes.ts";
 import { DEFAULT_TIMESTAMP_FORMAT } from "./timestamp.ts";
 
 /** How long one delivery may take, where the CIB does not say (Pacemaker's default). */
@@ -49,7 +49,7 @@ export function hasRules(element: Element): boolean {
 
 function settings(owners: readonly Element[], set: string, input: RuleInput): ReadonlyMap<string, string> {
   const values = new Map<string, string>();
-  for (const owner of owners) readBlocks(owner, set, values, input);
+  for (const owner of owners) readSets(owner, set, values, input);
   return values;
 }
 

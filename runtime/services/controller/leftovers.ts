@@ -1,6 +1,7 @@
 // What a node that has left in maintenance goes on running. Its history stands in the status although the node is down.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { primitivesIn } from "../../model/cib/resources.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { GraphAction } from "../transition.ts";
 import { activeResources, isPromotedOn } from "./history.ts";
@@ -27,8 +28,7 @@ export function leftoverWords(resource: string, node: string): string {
 }
 
 function isCloned(cib: Element, id: string): boolean {
-  const holds = (parent: Element): boolean =>
-    parent.children.some((child) => (child.name === "primitive" ? child.attributes["id"] === id : holds(child)));
+  const holds = (parent: Element): boolean => primitivesIn(parent).some(({ attributes }) => attributes["id"] === id);
   const resources = childNamed(childNamed(cib, "configuration"), "resources")?.children ?? [];
   return resources.some((child) => ["clone", "master"].includes(child.name) && holds(child));
 }

@@ -3,6 +3,7 @@
 // When a new plan is made while an operation of the old one still runs, what has nothing to do with it need not wait for it.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { baseId, isResource } from "../../model/cib/resources.ts";
 
 /** Gives each resource the name of the set it belongs to; equal names mean related. */
 export class Related {
@@ -16,13 +17,13 @@ export class Related {
 
   /** Instances of a clone (`db:0`) belong to what they are instances of. */
   setOf(resource: string): string {
-    return this.#find(resource.replace(/:\d+$/, ""));
+    return this.#find(baseId(resource));
   }
 
   #addResources(parent: Element | undefined, owner: string | undefined): void {
     for (const child of parent?.children ?? []) {
       const id = child.attributes["id"];
-      if (id === undefined || !["primitive", "group", "clone", "master", "bundle"].includes(child.name)) continue;
+      if (id === undefined || !isResource(child)) continue;
       if (owner !== undefined) this.#join(owner, id);
       this.#addResources(child, id);
     }

@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { compareText } from "../../model/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { RequestOutcome } from "../messages.ts";
@@ -33,7 +34,7 @@ export function cleanUp(request: Cleanup, desk: Desk, answer: (outcome: RequestO
     // Nobody can look afresh at what runs on a node that is away: without its history it would be started a second time.
     const runsOn = new Set(desk.lifeOf(node.id) === undefined ? activeResources(writer.working, id) : []);
     for (const resource of resourcesIn(writer.working, id)) {
-      if (wanted !== undefined && !wanted.has(resource.replace(/:\d+$/, "")) && !wanted.has(resource)) continue;
+      if (wanted !== undefined && !wanted.has(baseId(resource)) && !wanted.has(resource)) continue;
       if (runsOn.has(resource)) {
         kept.add(`${resource} on ${node.name}`);
         continue;

@@ -1,5 +1,6 @@
 // What the controller does, in sentences: what happens, to what, because of what.
 
+import { ocfResultText } from "../../model/cib/ocf-codes.ts";
 import type { OperationResult } from "../messages.ts";
 import type { GraphAction } from "../transition.ts";
 
@@ -23,19 +24,6 @@ const DONE: Readonly<Record<string, string>> = {
   migrate_from: "has arrived",
   "reload-agent": "has reloaded its parameters",
   reload: "has reloaded its parameters",
-};
-
-const RESULTS: Readonly<Record<number, string>> = {
-  0: "it runs",
-  1: "an error",
-  2: "its parameters are wrong",
-  3: "the agent does not know this action",
-  4: "it lacks privileges",
-  5: "something is not installed",
-  6: "it is not configured",
-  7: "it is not running",
-  8: "it runs promoted",
-  9: "it failed while promoted",
 };
 
 /** What an action is about to do; undefined for probes, monitors and notifications, which nobody needs to read. */
@@ -70,7 +58,7 @@ export function resultWords(result: OperationResult, node: string, failed: boole
 }
 
 function foundWords(result: OperationResult): string {
-  return RESULTS[result.rc] ?? `result ${result.rc}`;
+  return result.rc === 0 ? "running" : ocfResultText(result.rc);
 }
 
 function detail(result: OperationResult): string {

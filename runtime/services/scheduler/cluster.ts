@@ -1,12 +1,13 @@
 // Stage: from a CIB to the scheduler's working state: what is configured, and what is the case now.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { makeResolver } from "../../model/cib/attribute-sets.ts";
+import { type Properties, readProperties } from "../../model/cib/properties.ts";
 import { leadingInteger } from "../../model/score.ts";
 import { isTrue } from "../../model/text.ts";
 import { upgradeCib } from "../../model/upgrade.ts";
 import { type RecordedCluster, Recorder } from "./explain/recorder.ts";
 import { unpackNodes, unpackRemoteNodes } from "./read/nodes.ts";
-import { haveWatchdog, readProperties } from "./read/options.ts";
 import { unpackResources } from "./read/resources.ts";
 import { unpackStatus } from "./read/status.ts";
 import type { AssignmentLine, ScheduleOptions } from "./result.ts";
@@ -17,32 +18,11 @@ import type { Cluster } from "./state/state.ts";
 import { findNode } from "./state/tree.ts";
 import { VARIANTS } from "./variants.ts";
 
-/** Follows id-ref; an index of all ids is made when the first reference is met. */
-export function makeResolver(cib: Element): (element: Element) => Element | undefined {
-  let index: Map<string, Element> | undefined;
-  return (element) => {
-    const reference = element.attributes["id-ref"];
-    if (reference === undefined) return element;
-    if (index === undefined) {
-      index = new Map();
-      addIds(cib, index);
-    }
-    const target = index.get(`${element.name} ${reference}`);
-    const name = element.attributes["name"];
-    if (target === undefined || name === undefined || element.name !== "nvpair") return target;
-    // A pair may lend its value to another name.
-    return { ...target, attributes: { ...target.attributes, name } };
-  };
-}
-
-function addIds(element: Element, index: Map<string, Element>): void {
-  const { id } = element.attributes;
-  if (id !== undefined) {
-    const key = `${element.name} ${id}`;
-    if (!index.has(key)) index.set(key, element);
-  }
-  if (element.name === "status") return;
-  for (const child of element.children) addIds(child, index);
+/** A cluster that never had quorum must not fence: it may be the small half of one that is already running. */
+function withQuorumHistory(properties: Properties, cib: Element): Properties {
+  const hadQuorum = (leadingInteger(cib.attributes["no-quorum-panic"] ?? "0") ?? 0) !== 0;
+  const mayFence = hadQuorum || isTrue(cib.attributes["have-quorum"]);
+  return properties.noQuorumPolicy !== "fence" || mayFence ? properties : { ...properties, noQuorumPolicy: "stop" };
 }
 
 function wantsUnfencing(resources: Element | undefined): boolean {
@@ -63,12 +43,13 @@ function makeCluster(cib: Element, options: ScheduleOptions): RecordedCluster {
   const zoneMinutes = options.timeZoneOffsetMinutes ?? 0;
   const now = options.nowEpochSeconds;
   const moments: number[] = [];
-  const properties = readProperties(cib, {
+  const configured = readProperties(configuration, {
     nowEpochSeconds: now,
     zoneMinutes,
     resolve,
     changesAt: (at) => void moments.push(at),
   });
+  const properties = withQuorumHistory(configured, cib);
   const resources = childNamed(configuration, "resources");
   const assignment: AssignmentLine[] = [];
   const resourceDefaults = childNamed(configuration, "rsc_defaults");
@@ -82,7 +63,7 @@ function makeCluster(cib: Element, options: ScheduleOptions): RecordedCluster {
     variants: VARIANTS,
     properties,
     quorate: isTrue(cib.attributes["have-quorum"]),
-    haveFencing: haveWatchdog(properties),
+    haveFencing: properties.haveWatchdog,
     haveRemoteNodes: false,
     hasReferences: hasReferences(resources),
     unfencing: wantsUnfencing(resources) || wantsUnfencing(resourceDefaults),

@@ -1,8 +1,8 @@
 // A plugin at work for one resource or device: parameters read, grants made, log marked, secrets kept out of every text.
 
 import type { Log, PluginKind } from "../../../../sdk/mod.ts";
+import { baseId } from "../../../model/cib/resources.ts";
 import { KINDS, referenceOf } from "../../../model/plugin-kinds.ts";
-import { plainId } from "../../../model/status/instances.ts";
 import { type PluginUse, withPlaceholders } from "../capabilities/audit.ts";
 import { type Caller, type ContextParts, createContext, type HostContext } from "../capabilities/context.ts";
 import type { Daemons } from "../capabilities/daemons.ts";
@@ -74,7 +74,7 @@ function markedLog(
 
 /** The node attribute of a promotion score: clone instances share one, by the resource's plain name. */
 export function promotionAttribute(resource: string): string {
-  return `master-${plainId(resource)}`;
+  return `master-${baseId(resource)}`;
 }
 
 /** Tells the cluster an attribute of this node. Monitors say the same again and again: what stands already costs nothing, and counts for no limit. */

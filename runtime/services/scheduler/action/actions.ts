@@ -2,6 +2,7 @@
 //
 // Fencing lives here too, because an action that cannot run may need it, and fencing is itself an action.
 
+import type { NoQuorumPolicy } from "../../../model/cib/properties.ts";
 import { has } from "../state/node-table.ts";
 import {
   type Action,
@@ -10,7 +11,6 @@ import {
   Flag,
   Needs,
   type Node,
-  type NoQuorumPolicy,
   type Relation,
   type Resource,
   Role,

@@ -1,9 +1,10 @@
 // Digests of operation parameters: did the configuration change since the operation ran?
 // Source of the form: op-digest, op-restart-digest, op-secure-digest in lrm_rsc_op; MD5 of " <parameters A="…" B="…"/>\n", names sorted.
 
+import { readSets } from "../../../model/cib/attribute-sets.ts";
 import { BLOT } from "../../../model/secrets.ts";
 import { compareText, compareVersions } from "../../../model/text.ts";
-import { parametersOf, readBlocks, ruleInput } from "../state/attributes.ts";
+import { parametersOf, ruleInput } from "../state/attributes.ts";
 import type { Cluster, HistoryOperation, Node, OperationConfig, OperationDigests, Resource } from "../state/state.ts";
 import { currentNode, nodeAttribute, outermost } from "../state/tree.ts";
 import { operationConfig, operationMeta } from "./operation-meta.ts";
@@ -90,7 +91,7 @@ export function operationParameters(
 ): ReadonlyMap<string, string> {
   if (config === undefined || config.element.children.length === 0) return NO_PARAMETERS;
   const values = new Map<string, string>();
-  readBlocks(config.element, "instance_attributes", values, ruleInput(cluster, { nodeAttributes: node?.attributes }));
+  readSets(config.element, "instance_attributes", values, ruleInput(cluster, { nodeAttributes: node?.attributes }));
   return values;
 }
 

@@ -1,10 +1,11 @@
 // What the configuration says of an operation: its meta attributes, what it needs, what its failure leads to.
 // Source of names and defaults: Pacemaker Explained, "Resource Operations".
 
+import { readSets } from "../../../model/cib/attribute-sets.ts";
 import { millisecondsToSeconds, parseMilliseconds } from "../../../model/duration.ts";
 import { parseInstant } from "../../../model/iso8601.ts";
 import type { RuleInput } from "../../../model/rule.ts";
-import { parametersOf, readBlocks, ruleInput } from "../state/attributes.ts";
+import { parametersOf, ruleInput } from "../state/attributes.ts";
 import {
   type ActionKind,
   type ActionList,
@@ -136,7 +137,7 @@ function readOperationMeta(
   const { resourceClass, provider, type } = resource;
   const input = (): RuleInput => ruleInput(cluster, { resourceClass, provider, type, operation: name, intervalMs });
   if (config !== undefined) {
-    if (config.element.children.length > 0) readBlocks(config.element, "meta_attributes", meta, input());
+    if (config.element.children.length > 0) readSets(config.element, "meta_attributes", meta, input());
     for (const attribute in config.element.attributes) {
       const value = config.element.attributes[attribute];
       if (value !== undefined) meta.set(attribute, value);
@@ -146,7 +147,7 @@ function readOperationMeta(
     const timeout = mostFrequentMonitor(resource)?.element.attributes["timeout"];
     if (timeout !== undefined) meta.set("timeout", timeout);
   }
-  if (cluster.operationDefaults !== undefined) readBlocks(cluster.operationDefaults, "meta_attributes", meta, input());
+  if (cluster.operationDefaults !== undefined) readSets(cluster.operationDefaults, "meta_attributes", meta, input());
   meta.delete("id");
   if (intervalMs > 0) meta.set("interval", String(intervalMs));
   else meta.delete("interval");

@@ -3,6 +3,7 @@
 
 import { childNamed, childrenNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../../kernel/messages.ts";
+import { baseId } from "../../../model/cib/resources.ts";
 import { commandLine } from "../../../model/command-line.ts";
 import { maintenanceEdits, onlineEdits, standbyEdits } from "../../../model/edits/cluster.ts";
 import { clearEdits, moveEdits } from "../../../model/edits/move.ts";
@@ -182,7 +183,7 @@ function primitivesOf(neighbour: Neighbour): string[] {
 }
 
 function isOf(id: string, primitives: readonly string[]): boolean {
-  return primitives.includes(id) || primitives.includes(id.replace(/:\d+$/, ""));
+  return primitives.includes(id) || primitives.includes(baseId(id));
 }
 
 function failCounts(node: AnyNode, state: Element | undefined, primitives: readonly string[]): CibEdit[] {

@@ -1,14 +1,10 @@
 // Which element of the CIB says something: the nvpair behind a meta attribute, a cluster property or a node attribute.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { propertyNames } from "../../../model/cib/properties.ts";
 import { sameText } from "../../../model/text.ts";
 import type { Cluster, Node, Resource } from "../state/state.ts";
 import { layers } from "./action-notes.ts";
-
-const PROPERTY_ALIASES: Readonly<Record<string, readonly string[]>> = {
-  "fencing-enabled": ["fencing-enabled", "stonith-enabled"],
-  "symmetric-cluster": ["symmetric-cluster"],
-};
 
 /** The pair with that name, and of several that with the value that counts. */
 function pairIn(
@@ -39,7 +35,7 @@ export function metaElement(cluster: Cluster, resource: Resource, name: string):
 /** The nvpair of a cluster property. */
 export function propertyElement(cluster: Cluster, name: string): string | undefined {
   const section = childNamed(childNamed(cluster.cib, "configuration"), "crm_config");
-  for (const alias of PROPERTY_ALIASES[name] ?? [name]) {
+  for (const alias of propertyNames(name)) {
     const found = pairIn(cluster, section, "cluster_property_set", alias, cluster.properties.values.get(alias));
     if (found !== undefined) return found;
   }

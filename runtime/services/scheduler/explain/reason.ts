@@ -2,6 +2,7 @@
 // behind "because", where "it" is the resource that the reason is about.
 
 import { given } from "../../../kernel/members.ts";
+import { ocfResultText } from "../../../model/cib/ocf-codes.ts";
 import { inWords, millisecondsToSeconds } from "../../../model/duration.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { formatScore, INFINITY } from "../../../model/score.ts";
@@ -22,19 +23,6 @@ import {
 } from "../state/state.ts";
 import { collectNodes, isClone, isGroup, outermost } from "../state/tree.ts";
 import { idText, metaElement, nodeAttributeElement } from "./option-elements.ts";
-
-const RESULTS: Readonly<Record<number, string>> = {
-  0: "it ran",
-  1: "an error",
-  2: "wrong parameters",
-  3: "the agent does not know this action",
-  4: "missing privileges",
-  5: "something is not installed",
-  6: "it is not configured properly",
-  7: "not running",
-  8: "running promoted",
-  9: "failed while promoted",
-};
 
 const TIMED_OUT = 2;
 /** More of an agent's words stands in `systole status`. */
@@ -299,7 +287,7 @@ function lastFailed(cluster: Cluster, resource: Resource, node?: Node): FailedOp
 /** What the agent said of a failure, and what kind of failure that is. */
 function errorWords({ operation }: FailedOperation): string {
   const { result, status, element } = operation;
-  const kind = status === TIMED_OUT ? "timed out" : (RESULTS[result ?? -1] ?? `result ${result}`);
+  const kind = status === TIMED_OUT ? "timed out" : ocfResultText(result ?? -1);
   const said = oneLine(element.attributes["exit-reason"] ?? "", MAX_SAID).replace(/\.$/, "");
   return said === "" ? kind : `${said} (${kind})`;
 }

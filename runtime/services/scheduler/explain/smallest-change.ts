@@ -7,7 +7,8 @@ import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/ele
 import { formatPath } from "../../../kernel/cib/version.ts";
 import { given } from "../../../kernel/members.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
-import { clusterProperties } from "../../../model/edits/cluster.ts";
+import { lastWritten } from "../../../model/cib/moment.ts";
+import { propertiesOf } from "../../../model/cib/properties.ts";
 import { stepTo } from "../../../model/edits/plan.ts";
 import { isTrue } from "../../../model/text.ts";
 import type { Reason, Schedule } from "../result.ts";
@@ -99,7 +100,7 @@ export function smallestChange(search: ChangeSearch): SearchResult {
 
 /** Nobody can change anything in a partition without quorum. */
 function noChanges(cib: Element): Reason | undefined {
-  const policy = clusterProperties(cib)["no-quorum-policy"];
+  const policy = propertiesOf(cib, lastWritten(cib)).noQuorumPolicy;
   if (isTrue(cib.attributes["have-quorum"]) || policy === "ignore") return undefined;
   const text = "this partition has no quorum, and without it nothing can be changed. Start the nodes that are missing";
   return { code: "no-quorum", text };

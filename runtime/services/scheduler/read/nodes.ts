@@ -1,9 +1,10 @@
 // Stage: the nodes of the configuration, and those that remote connections and guests bring with them.
 
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
+import { readSets } from "../../../model/cib/attribute-sets.ts";
 import { parseScore } from "../../../model/score.ts";
 import { compareNames, isTrue } from "../../../model/text.ts";
-import { readBlocks, ruleInput } from "../state/attributes.ts";
+import { ruleInput } from "../state/attributes.ts";
 import { type Cluster, type Node, ProbeMode } from "../state/state.ts";
 import { findNode, nodeAttribute } from "../state/tree.ts";
 
@@ -111,12 +112,12 @@ export function readNodeAttributes(cluster: Cluster, node: Node, from: Element |
   const input = ruleInput(cluster);
   if (overwrite) {
     const fresh = new Map<string, string>();
-    readBlocks(from, "instance_attributes", fresh, input);
+    readSets(from, "instance_attributes", fresh, input);
     for (const [name, value] of fresh) attributes.set(name, value);
   } else {
-    readBlocks(from, "instance_attributes", attributes, input);
+    readSets(from, "instance_attributes", attributes, input);
   }
-  readBlocks(from, "utilization", node.utilization, input);
+  readSets(from, "utilization", node.utilization, input);
   if (!attributes.has("#site-name")) {
     const site = attributes.get("site-name") ?? clusterName;
     if (site !== undefined) attributes.set("#site-name", site);

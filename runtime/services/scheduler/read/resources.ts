@@ -1,10 +1,12 @@
 // Stage: resources of the configuration: templates, meta attributes, groups and clones with their instances.
 
 import { type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
+import { readSets } from "../../../model/cib/attribute-sets.ts";
+import { readMeta } from "../../../model/cib/resources.ts";
 import { parseIntervalMs } from "../../../model/duration.ts";
 import { INFINITY, parseScore } from "../../../model/score.ts";
 import { isTrue, parseBoolean } from "../../../model/text.ts";
-import { integerAtLeast, parametersOf, readBlocks, ruleInput } from "../state/attributes.ts";
+import { integerAtLeast, parametersOf, ruleInput } from "../state/attributes.ts";
 import { addDefaultScores, banEverywhere } from "../state/location-scores.ts";
 import { withOwnReferences } from "../state/own-references.ts";
 import { parseRole } from "../state/roles.ts";
@@ -14,7 +16,7 @@ import { unpackBundle } from "./bundle.ts";
 import { limitedInstances } from "./instance-limits.ts";
 import { newResource } from "./new-resource.ts";
 import { assumeUnseen, isRemoteConnection } from "./nodes.ts";
-import { withTemplate } from "./templates.ts";
+import { expandTemplate } from "./templates.ts";
 
 const VARIANTS: Readonly<Record<string, Variant>> = {
   primitive: Variant.Primitive,
@@ -98,32 +100,6 @@ export function linkRemoteNode(cluster: Cluster, resource: Resource): void {
   else node.attributes.set("#kind", "container");
 }
 
-/** Meta attributes: the resource's own, its parents', the defaults, and what the parent came to. */
-function readMeta(cluster: Cluster, config: Element, parent: Resource | undefined, meta: Map<string, string>): void {
-  for (const name in config.attributes) {
-    const value = config.attributes[name];
-    if (value !== undefined && value.toLowerCase() !== "#default" && !meta.has(name)) meta.set(name, value);
-  }
-  const { class: resourceClass, provider, type } = config.attributes;
-  const input = ruleInput(cluster, { resourceClass, provider, type });
-  readBlocks(config, "meta_attributes", meta, input);
-  if (parent !== undefined) {
-    const inherited = new Map<string, string>();
-    for (let above: Resource | undefined = parent; above !== undefined; above = above.parent) {
-      readBlocks(above.config, "meta_attributes", inherited, input);
-    }
-    addMissing(meta, inherited);
-  }
-  readBlocks(cluster.resourceDefaults, "meta_attributes", meta, input);
-  if (parent !== undefined) addMissing(meta, parent.meta);
-}
-
-function addMissing(meta: Map<string, string>, from: ReadonlyMap<string, string>): void {
-  for (const [name, value] of from) {
-    if (value.toLowerCase() !== "#default" && !meta.has(name)) meta.set(name, value);
-  }
-}
-
 /**
  * Makes a resource and everything in it.
  * @param instance number of the clone instance that it is (part of)
@@ -135,7 +111,7 @@ export function unpackResource(
   instance?: string,
 ): Resource | undefined {
   const configId = original.attributes["id"];
-  const expanded = withTemplate(cluster, original);
+  const expanded = expandTemplate(cluster, original);
   if (configId === undefined || expanded === undefined) return undefined;
   const merged = withOwnReferences(cluster, expanded);
   const variant = VARIANTS[merged.name];
@@ -151,7 +127,8 @@ export function unpackResource(
   // The instance number counts as an attribute of the element, where meta attributes look first.
   const config = instance === undefined ? merged : withAttributes(merged, { clone: instance });
   const resource = newResource(cluster, config, configId, variant, parent, instance);
-  readMeta(cluster, config, parent, resource.meta);
+  const { class: resourceClass, provider, type } = config.attributes;
+  readMeta(resource, cluster.resourceDefaults, resource.meta, ruleInput(cluster, { resourceClass, provider, type }));
   readFlags(cluster, resource);
   readLimits(cluster, resource);
   readTargetRole(cluster, resource);
@@ -161,7 +138,7 @@ export function unpackResource(
     return undefined;
   }
   addDefaultScores(cluster, resource);
-  if (config.children.length > 0) readBlocks(config, "utilization", resource.utilization, ruleInput(cluster));
+  if (config.children.length > 0) readSets(config, "utilization", resource.utilization, ruleInput(cluster));
   const template = original.attributes["template"];
   if (template !== undefined) {
     const list = cluster.templates.get(template);

@@ -1,8 +1,7 @@
 // What the configuration says, read once: options of the cluster, operations, groups, tickets.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import type { HealthColors } from "../../../model/score.ts";
-import type { NoQuorumPolicy, Role } from "./kinds.ts";
+import type { Role } from "./kinds.ts";
 
 /** A configured operation (op). */
 export interface OperationConfig {
@@ -31,37 +30,6 @@ export interface TicketConstraint {
   readonly ticket: Ticket;
   readonly role: Role;
   readonly lossPolicy: "stop" | "demote" | "fence" | "freeze";
-}
-
-/** Cluster properties, read once. */
-export interface Properties {
-  readonly values: ReadonlyMap<string, string>;
-  readonly startupProbes: boolean;
-  readonly fencingEnabled: boolean;
-  readonly fencingAction: string;
-  readonly fencingTimeout: string;
-  readonly concurrentFencing: boolean;
-  readonly priorityFencingMs: number;
-  readonly stopAll: boolean;
-  readonly symmetric: boolean;
-  readonly noQuorumPolicy: NoQuorumPolicy;
-  readonly stopRemoved: boolean;
-  readonly cancelRemoved: boolean;
-  readonly maintenance: boolean;
-  readonly startFailureFatal: boolean;
-  readonly startupFencing: boolean;
-  readonly placement: string;
-  readonly shutdownLock: boolean;
-  readonly shutdownLockMs: number;
-  readonly nodePendingMs: number;
-  readonly fenceRemoteWithoutQuorum: boolean;
-  readonly healthStrategy: string;
-  readonly healthBase: number;
-  readonly colors: HealthColors;
-  readonly clusterDelay: string;
-  readonly batchLimit: string;
-  readonly migrationLimit: string;
-  readonly clusterName: string | undefined;
 }
 
 /** A rule of a location constraint, or a set of another constraint. */

@@ -31,7 +31,6 @@ export type OnFail = (typeof OnFail)[keyof typeof OnFail];
 export const Needs = { Nothing: 0, Quorum: 1, Fencing: 2 } as const;
 export type Needs = (typeof Needs)[keyof typeof Needs];
 
-export type NoQuorumPolicy = "stop" | "freeze" | "ignore" | "demote" | "fence";
 export type MultipleActive = "stop_start" | "stop_only" | "block" | "stop_unexpected";
 
 /** State of an action, as bits. */

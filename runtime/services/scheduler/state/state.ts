@@ -7,16 +7,10 @@
 // in facts.ts, configured.ts and history-records.ts.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import type { Properties } from "../../../model/cib/properties.ts";
 import type { ZoneOffset } from "../../../model/iso8601.ts";
 import type { AssignmentLine, PlannedAction, Problem, Reason } from "../result.ts";
-import type {
-  GroupData,
-  OperationConfig,
-  PartOfConstraint,
-  Properties,
-  Ticket,
-  TicketConstraint,
-} from "./configured.ts";
+import type { GroupData, OperationConfig, PartOfConstraint, Ticket, TicketConstraint } from "./configured.ts";
 import type {
   ActionMeta,
   ExportedAttributes,

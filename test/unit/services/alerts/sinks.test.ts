@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { makeResolver } from "../../../../runtime/model/cib/attribute-sets.ts";
 import { DEFAULT_TIMEOUT_MS, isWanted, readSinks } from "../../../../runtime/services/alerts/sinks.ts";
 import { DEFAULT_TIMESTAMP_FORMAT } from "../../../../runtime/services/alerts/timestamp.ts";
-import { makeResolver } from "../../../../runtime/services/scheduler/cluster.ts";
 
 function pairs(owner: string, values: Readonly<Record<string, string>>): string {
   return Object.entries(values)

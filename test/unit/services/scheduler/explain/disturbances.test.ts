@@ -43,7 +43,7 @@ function told(...parts: Parameters<typeof clusterOf>): string[] {
 test("a failure, a constraint and a lost node each say so", () => {
   const failed = ran("web", "monitor", 1, 'exit-reason="process 7 has gone."');
   assert.deepEqual(told(state(1, HERE, failed) + state(2, HERE)), [
-    "web is restarted on n1, because its probe failed on n1: process 7 has gone (an error)",
+    "web is restarted on n1, because its probe failed on n1: process 7 has gone (error)",
   ]);
   const there = '<rsc_location id="l" rsc="web" node="n2" score="INFINITY"/>';
   assert.deepEqual(told(state(1, HERE, ran("web", "start", 0)) + state(2, HERE), there), [

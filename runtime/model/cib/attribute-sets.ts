@@ -1,0 +1,132 @@
+// Attribute sets (instance_attributes, meta_attributes, cluster_property_set, utilization): precedence, rules and id-ref.
+// Source of the order: Pacemaker Explained, "score" of meta_attributes and instance_attributes.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { type RuleInput, ruleHolds } from "../rule.ts";
+import { parseScore } from "../score.ts";
+
+/** Follows id-ref; undefined when the reference leads nowhere. */
+export type Resolver = RuleInput["resolve"];
+
+/** The set of cluster properties that wins over all others, whatever their scores. */
+export const BOOTSTRAP_SET = "cib-bootstrap-options";
+
+/** An index of all ids is built when the first reference is met. */
+export function makeResolver(root: Element): Resolver {
+  let index: Map<string, Element> | undefined;
+  return (element) => {
+    const reference = element.attributes["id-ref"];
+    if (reference === undefined) return element;
+    if (index === undefined) {
+      index = new Map();
+      addIds(root, index);
+    }
+    const target = index.get(`${element.name} ${reference}`);
+    const name = element.attributes["name"];
+    if (target === undefined || name === undefined || element.name !== "nvpair") return target;
+    // A pair may lend its value to another name.
+    return { ...target, attributes: { ...target.attributes, name } };
+  };
+}
+
+function addIds(element: Element, index: Map<string, Element>): void {
+  const { id } = element.attributes;
+  if (id !== undefined) {
+    const key = `${element.name} ${id}`;
+    if (!index.has(key)) index.set(key, element);
+  }
+  if (element.name === "status") return;
+  for (const child of element.children) addIds(child, index);
+}
+
+function scoreOf(set: Element): number {
+  const text = set.attributes["score"];
+  return text === undefined ? 0 : (parseScore(text) ?? 0);
+}
+
+function rankOf(set: Element): number {
+  return set.name === "cluster_property_set" && set.attributes["id"] === BOOTSTRAP_SET ? 1 : 0;
+}
+
+const NO_SETS: readonly Element[] = [];
+
+/** The sets of one kind below an owner, by precedence: the highest score first, and of equal scores the one that stands last. */
+export function setsByPrecedence(owner: Element, kind: string, resolve: Resolver): readonly Element[] {
+  let sets: Element[] | undefined;
+  for (const child of owner.children) {
+    if (child.name !== kind) continue;
+    const set = resolve(child);
+    if (set === undefined) continue;
+    if (sets === undefined) sets = [set];
+    else sets.unshift(set);
+  }
+  if (sets === undefined) return NO_SETS;
+  if (sets.length < 2) return sets;
+  return sets.sort((one, other) => rankOf(other) - rankOf(one) || scoreOf(other) - scoreOf(one));
+}
+
+/**
+ * Adds the pairs of an owner's sets to `values`, where the name is not there yet.
+ * @param sources receives the nvpair behind each value that is added
+ */
+export function readSets(
+  owner: Element | undefined,
+  kind: string,
+  values: Map<string, string>,
+  input: RuleInput,
+  sources?: Map<string, Element>,
+): void {
+  if (owner === undefined) return;
+  for (const set of setsByPrecedence(owner, kind, input.resolve)) {
+    const rule = set.children.find((child) => child.name === "rule");
+    if (rule !== undefined && !ruleHolds(rule, input)) continue;
+    const inner = set.children[0]?.name === "attributes" ? set.children[0] : set;
+    for (const child of inner.children) {
+      const pair = child.name === "nvpair" ? input.resolve(child) : undefined;
+      const name = pair?.attributes["name"];
+      const value = pair?.attributes["value"];
+      if (name === undefined || value === undefined) continue;
+      if (isDefault(value)) values.delete(name);
+      else if (!values.has(name)) {
+        values.set(name, value);
+        sources?.set(name, child);
+      }
+    }
+  }
+}
+
+/** The effective values of an owner's sets of one kind. */
+export function valuesOf(owner: Element | undefined, kind: string, input: RuleInput): Map<string, string> {
+  const values = new Map<string, string>();
+  readSets(owner, kind, values, input);
+  return values;
+}
+
+/** The value that withdraws what was set before it. */
+export function isDefault(value: string): boolean {
+  return value.toLowerCase() === "#default";
+}
+
+/** Whether an owner's sets of one kind depend on the time or on the node. */
+export function hasRules(owner: Element, kind: string, resolve: Resolver): boolean {
+  for (const child of owner.children) {
+    if (child.name === kind && resolve(child)?.children.some((part) => part.name === "rule")) return true;
+  }
+  return false;
+}
+
+/**
+ * A pair as it is written: the first of that name in a set without a rule. For state that every node of every release must read
+ * alike, whatever its clock says (votes). Options are read with `readSets`.
+ */
+export function literalValue(owner: Element | undefined, kind: string, name: string): string | undefined {
+  for (const set of owner?.children ?? []) {
+    if (set.name !== kind || set.children.some((child) => child.name === "rule")) continue;
+    for (const { name: element, attributes } of set.children) {
+      if (element === "nvpair" && attributes["name"] === name && attributes["value"] !== undefined) {
+        return attributes["value"];
+      }
+    }
+  }
+  return undefined;
+}

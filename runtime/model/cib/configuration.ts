@@ -1,0 +1,112 @@
+// The configuration as the scheduler reads it at one moment: upgraded to the newest schema, with its references and date rules.
+//
+// `configurationAt` returns the same object until the configuration changes or a date rule of an attribute set changes its result. So
+// whatever is derived from attribute sets is cached by this object (`cachedPerConfiguration`), never by an element.
+
+import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { earliest } from "../../kernel/machine.ts";
+import { dateHolds, type RuleInput } from "../rule.ts";
+import { upgradeCib } from "../upgrade.ts";
+import { makeResolver, type Resolver } from "./attribute-sets.ts";
+import type { Moment } from "./moment.ts";
+
+export interface Configuration {
+  /** The <configuration> element. */
+  readonly element: Element;
+  /** For `readSets`. Its time is one at which the date rules of attribute sets give the same results as at the moment asked for. */
+  readonly input: RuleInput;
+}
+
+/** What does not depend on the time. */
+interface Parsed {
+  readonly schema: string | undefined;
+  readonly element: Element;
+  readonly resolve: Resolver;
+  /** The date expressions that attribute sets depend on. */
+  readonly dates: readonly Element[];
+  /** By the results of `dates`. */
+  readonly readings: Map<string, Configuration>;
+}
+
+const MAX_READINGS = 16;
+const EMPTY = element("configuration");
+const parsed = new WeakMap<Element, Parsed>();
+
+function parse(cib: Element): Parsed {
+  const written = childNamed(cib, "configuration") ?? EMPTY;
+  const schema = cib.attributes["validate-with"];
+  const known = parsed.get(written);
+  if (known !== undefined && known.schema === schema) return known;
+  const upgraded = childNamed(upgradeCib(cib), "configuration") ?? EMPTY;
+  const resolve = makeResolver(upgraded);
+  const fresh: Parsed = { schema, element: upgraded, resolve, dates: datesOf(upgraded, resolve), readings: new Map() };
+  parsed.set(written, fresh);
+  return fresh;
+}
+
+function datesOf(configuration: Element, resolve: Resolver): Element[] {
+  // Rules of constraints are the scheduler's business, unless an attribute set refers to one.
+  const sections = configuration.children.filter(({ name }) => name !== "constraints");
+  const found = new Set(sections.flatMap(({ children }) => children.flatMap(variableParts)));
+  for (const part of found) {
+    const target = part.name === "rule" ? resolve(part) : undefined;
+    for (const inner of target?.children ?? []) found.add(inner);
+  }
+  return [...found].filter(({ name }) => name === "date_expression");
+}
+
+const variable = new WeakMap<Element, readonly Element[]>();
+
+/** The rules and references within an element: without any, its meaning depends neither on the time nor on other elements. */
+export function variableParts(owner: Element): readonly Element[] {
+  const known = variable.get(owner);
+  if (known !== undefined) return known;
+  const found: Element[] = [];
+  const collect = (part: Element): void => {
+    if (part.name === "rule" || part.attributes["id-ref"] !== undefined) found.push(part);
+    else for (const child of part.children) collect(child);
+  };
+  collect(owner);
+  variable.set(owner, found);
+  return found;
+}
+
+export function configurationAt(cib: Element, { nowEpochSeconds, zoneMinutes }: Moment): Configuration {
+  const known = parse(cib);
+  const input = { nowEpochSeconds, zoneMinutes, resolve: known.resolve };
+  const results = known.dates.map((date) => Number(dateHolds(date, input))).join("");
+  let reading = known.readings.get(results);
+  if (reading === undefined) {
+    if (known.readings.size >= MAX_READINGS) known.readings.clear();
+    reading = { element: known.element, input };
+    known.readings.set(results, reading);
+  }
+  return reading;
+}
+
+/** The next second at which `configurationAt` may give another answer for this CIB; undefined when it never will. */
+export function nextRuleChange(cib: Element, { nowEpochSeconds, zoneMinutes }: Moment): number | undefined {
+  const { dates, resolve } = parse(cib);
+  let next: number | undefined;
+  const changesAt = (epochSeconds: number): void => {
+    next = earliest(next, epochSeconds);
+  };
+  for (const date of dates) {
+    dateHolds(date, { nowEpochSeconds, zoneMinutes, resolve, changesAt });
+    // A calendar pattern does not say when it changes, so it is polled at its resolution.
+    const pattern = childNamed(date, "date_spec");
+    const step = pattern?.attributes["seconds"] === undefined ? 60 : 1;
+    if (pattern !== undefined) changesAt((Math.floor(nowEpochSeconds / step) + 1) * step);
+  }
+  return next;
+}
+
+/** Remembers the result of `derive` for as long as the configuration has the same meaning. */
+export function cachedPerConfiguration<T>(derive: (configuration: Configuration) => T): (of: Configuration) => T {
+  const known = new WeakMap<Configuration, { readonly value: T }>();
+  return (configuration) => {
+    const result = known.get(configuration) ?? { value: derive(configuration) };
+    known.set(configuration, result);
+    return result.value;
+  };
+}

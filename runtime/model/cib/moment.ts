@@ -1,0 +1,22 @@
+// The time at which date rules are evaluated.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { parseInstant, type ZoneOffset } from "../iso8601.ts";
+import type { RuleInput } from "../rule.ts";
+
+/** An instant, with the time zone of dates that name none. */
+export type Moment = Pick<RuleInput, "nowEpochSeconds" | "zoneMinutes">;
+
+export function momentAt(epochMs: number, zoneMinutes: ZoneOffset = 0): Moment {
+  return { nowEpochSeconds: Math.floor(epochMs / 1000), zoneMinutes };
+}
+
+const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+const LAST_WRITTEN = /^\w{3} (\w{3}) +(\d{1,2}) (\d\d:\d\d:\d\d) (\d{4})$/;
+
+/** When the configuration was last changed: the best time that a caller without a clock has. */
+export function lastWritten(cib: Element): Moment {
+  const [, month = "", day = "", time, year] = LAST_WRITTEN.exec(cib.attributes["cib-last-written"] ?? "") ?? [];
+  const date = [year, `${MONTHS.indexOf(month) + 1}`.padStart(2, "0"), day.padStart(2, "0")].join("-");
+  return { nowEpochSeconds: time === undefined ? 0 : (parseInstant(`${date}T${time}Z`) ?? 0), zoneMinutes: 0 };
+}

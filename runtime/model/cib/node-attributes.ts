@@ -1,0 +1,48 @@
+// Node attributes: permanent ones from the configuration, transient ones from the status, and those that rules get built in.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { sameText } from "../text.ts";
+import { valuesOf } from "./attribute-sets.ts";
+import { type Configuration, configurationAt } from "./configuration.ts";
+import type { Moment } from "./moment.ts";
+import { propertiesOf } from "./properties.ts";
+
+function nodesOf({ element }: Configuration): readonly Element[] {
+  return childrenNamed(childNamed(element, "nodes"), "node");
+}
+
+/** The attributes of the node with this id. Those in its `nodeState` override the permanent ones. */
+export function nodeAttributes(configuration: Configuration, id: string, nodeState?: Element): Map<string, string> {
+  const { element, input } = configuration;
+  const values = valuesOf(childNamed(childNamed(element, "nodes"), "node", id), "instance_attributes", input);
+  for (const [name, value] of valuesOf(childNamed(nodeState, "transient_attributes"), "instance_attributes", input)) {
+    values.set(name, value);
+  }
+  return values;
+}
+
+/** The permanent attributes of the node with this name. */
+export function permanentAttributes(configuration: Configuration, name: string): Map<string, string> {
+  const node = nodesOf(configuration).find(({ attributes }) => sameText(attributes["uname"], name));
+  return valuesOf(node, "instance_attributes", configuration.input);
+}
+
+/** What a rule sees of the cluster node with this name: its attributes, with #uname and the other built-in ones. */
+export function ruleAttributes(cib: Element, moment: Moment, name: string): ReadonlyMap<string, string> {
+  const configuration = configurationAt(cib, moment);
+  const node = nodesOf(configuration).find(({ attributes }) => sameText(attributes["uname"], name));
+  const { id = name, uname = name } = node?.attributes ?? {};
+  const values = nodeAttributes(configuration, id, childNamed(childNamed(cib, "status"), "node_state", id));
+  const { clusterName } = propertiesOf(cib, moment);
+  const site = permanentAttributes(configuration, name).get("site-name") ?? clusterName ?? values.get("site-name");
+  const builtIn = {
+    "#kind": "cluster",
+    "#uname": uname,
+    "#id": id,
+    "#is_dc": `${sameText(cib.attributes["dc-uuid"], id)}`,
+    "#cluster-name": clusterName,
+    "#site-name": values.get("#site-name") ?? site,
+  };
+  for (const [key, value] of Object.entries(builtIn)) if (value !== undefined) values.set(key, value);
+  return values;
+}

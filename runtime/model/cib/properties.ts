@@ -1,0 +1,198 @@
+// Cluster properties: typed, with their aliases and defaults.
+// Source of names and defaults: Pacemaker Explained, "Cluster Options"; names of before 3.0 are understood.
+
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { parseIntervalMs, parseMilliseconds } from "../duration.ts";
+import type { RuleInput } from "../rule.ts";
+import { type HealthColors, INFINITY, leadingInteger, parseScore } from "../score.ts";
+import { parseBoolean } from "../text.ts";
+import { valuesOf } from "./attribute-sets.ts";
+import { cachedPerConfiguration, configurationAt } from "./configuration.ts";
+import type { Moment } from "./moment.ts";
+
+export type NoQuorumPolicy = "stop" | "freeze" | "ignore" | "demote" | "fence";
+
+export interface Properties {
+  /** The effective pairs, under the names with which they are written. */
+  readonly values: ReadonlyMap<string, string>;
+  readonly startupProbes: boolean;
+  readonly fencingEnabled: boolean;
+  readonly fencingAction: string;
+  readonly fencingTimeout: string;
+  readonly concurrentFencing: boolean;
+  readonly priorityFencingMs: number;
+  readonly stopAll: boolean;
+  readonly symmetric: boolean;
+  readonly noQuorumPolicy: NoQuorumPolicy;
+  readonly stopRemoved: boolean;
+  readonly cancelRemoved: boolean;
+  readonly maintenance: boolean;
+  readonly startFailureFatal: boolean;
+  readonly startupFencing: boolean;
+  readonly placement: string;
+  readonly shutdownLock: boolean;
+  readonly shutdownLockMs: number;
+  readonly nodePendingMs: number;
+  readonly fenceRemoteWithoutQuorum: boolean;
+  readonly healthStrategy: string;
+  readonly healthBase: number;
+  readonly colors: HealthColors;
+  readonly clusterDelay: string;
+  readonly batchLimit: string;
+  readonly migrationLimit: string;
+  readonly clusterName: string | undefined;
+  /** Set by Pacemaker itself where SBD runs. */
+  readonly haveWatchdog: boolean;
+  /** After this time a lost node counts as reset by its watchdog; 0 when it is not set. */
+  readonly watchdogTimeoutMs: number;
+  readonly fenceReaction: "stop" | "panic";
+  /** 0: never. */
+  readonly recheckIntervalMs: number;
+  /** How long a cluster that starts waits for nodes that were not seen yet. */
+  readonly deadtimeMs: number;
+  /** How long a node that shuts down waits for its resources to move. */
+  readonly shutdownEscalationMs: number;
+}
+
+/** The names of one property; the first that is set counts. */
+const ALIASES: readonly (readonly string[])[] = [
+  ["fencing-enabled", "stonith-enabled"],
+  ["fencing-action", "stonith-action"],
+  ["fencing-timeout", "stonith-timeout"],
+  ["fencing-watchdog-timeout", "stonith-watchdog-timeout"],
+  ["fencing-max-attempts", "stonith-max-attempts"],
+  ["fencing-reaction", "fence-reaction"],
+  ["stop-removed-resources", "stop-orphan-resources"],
+  ["cancel-removed-actions", "stop-orphan-actions"],
+];
+
+const NAMES = new Map(ALIASES.flatMap((names) => names.map((name) => [name, names] as const)));
+
+/** All names of a property, by precedence. */
+export function propertyNames(name: string): readonly string[] {
+  return NAMES.get(name) ?? [name];
+}
+
+class Reader {
+  readonly values: ReadonlyMap<string, string>;
+
+  constructor(values: ReadonlyMap<string, string>) {
+    this.values = values;
+  }
+
+  text(name: string): string | undefined {
+    return this.values.get(propertyNames(name).find((alias) => this.values.has(alias)) ?? name);
+  }
+
+  flag(name: string, fallback: boolean): boolean {
+    return parseBoolean(this.text(name)) ?? fallback;
+  }
+
+  duration(name: string, fallback: string): string {
+    const value = this.text(name);
+    if (value === undefined) return fallback;
+    return value.startsWith("P") || (parseMilliseconds(value) ?? -1) >= 0 ? value : fallback;
+  }
+
+  integer(name: string, fallback: string): string {
+    const value = this.text(name);
+    if (value === undefined) return fallback;
+    return /^[+-]?INFINITY$/.test(value) || leadingInteger(value) !== undefined ? value : fallback;
+  }
+
+  choice(name: string, allowed: readonly string[], fallback: string): string {
+    const value = this.text(name);
+    return value !== undefined && allowed.includes(value) ? value : fallback;
+  }
+}
+
+/** The cluster properties in effect at that moment. */
+export function propertiesOf(cib: Element, moment: Moment): Properties {
+  return propertiesIn(configurationAt(cib, moment));
+}
+
+export const propertiesIn = cachedPerConfiguration(({ element, input }) => readProperties(element, input));
+
+/** Reads the properties of an upgraded <configuration>; what is absent or not valid has its default. */
+export function readProperties(configuration: Element | undefined, input: RuleInput): Properties {
+  const reader = new Reader(valuesOf(childNamed(configuration, "crm_config"), "cluster_property_set", input));
+  const fencingEnabled = reader.flag("fencing-enabled", true);
+  const shutdownLock = reader.flag("shutdown-lock", false);
+  const healthStrategy = healthStrategyOf(reader);
+  return {
+    values: reader.values,
+    startupProbes: reader.flag("enable-startup-probes", true),
+    fencingEnabled,
+    fencingAction: reader.choice("fencing-action", ["reboot", "off"], "reboot"),
+    fencingTimeout: reader.duration("fencing-timeout", "60s"),
+    concurrentFencing: reader.flag("concurrent-fencing", true),
+    priorityFencingMs: parseIntervalMs(reader.duration("priority-fencing-delay", "0")),
+    stopAll: reader.flag("stop-all-resources", false),
+    symmetric: reader.flag("symmetric-cluster", true),
+    noQuorumPolicy: noQuorumPolicyOf(reader, fencingEnabled),
+    stopRemoved: reader.flag("stop-removed-resources", true),
+    cancelRemoved: reader.flag("cancel-removed-actions", true),
+    maintenance: reader.flag("maintenance-mode", false),
+    startFailureFatal: reader.flag("start-failure-is-fatal", true),
+    startupFencing: fencingEnabled && reader.flag("startup-fencing", true),
+    placement: reader.choice("placement-strategy", ["default", "utilization", "minimal", "balanced"], "default"),
+    shutdownLock,
+    shutdownLockMs: shutdownLock ? parseIntervalMs(reader.duration("shutdown-lock-limit", "0")) : 0,
+    nodePendingMs: parseIntervalMs(reader.duration("node-pending-timeout", "0")),
+    fenceRemoteWithoutQuorum: reader.flag("fence-remote-without-quorum", false),
+    healthStrategy,
+    healthBase: parseScore(reader.integer("node-health-base", "0")) ?? 0,
+    colors: healthColors(reader, healthStrategy),
+    clusterDelay: reader.duration("cluster-delay", "60s"),
+    batchLimit: reader.integer("batch-limit", "0"),
+    migrationLimit: reader.integer("migration-limit", "-1"),
+    clusterName: reader.text("cluster-name"),
+    haveWatchdog: reader.flag("have-watchdog", false),
+    watchdogTimeoutMs: Math.max(0, parseIntervalMs(reader.duration("fencing-watchdog-timeout", "0"))),
+    fenceReaction: reader.text("fencing-reaction")?.toLowerCase() === "panic" ? "panic" : "stop",
+    recheckIntervalMs: parseIntervalMs(reader.duration("cluster-recheck-interval", "15min")),
+    deadtimeMs: parseIntervalMs(reader.duration("dc-deadtime", "20s")),
+    shutdownEscalationMs: parseIntervalMs(reader.duration("shutdown-escalation", "20min")),
+  };
+}
+
+function noQuorumPolicyOf(reader: Reader, fencingEnabled: boolean): NoQuorumPolicy {
+  switch ((reader.text("no-quorum-policy") ?? "stop").toLowerCase()) {
+    case "ignore":
+      return "ignore";
+    case "freeze":
+      return "freeze";
+    case "demote":
+      return "demote";
+    case "fence":
+    case "suicide":
+      return fencingEnabled ? "fence" : "stop";
+    default:
+      return "stop";
+  }
+}
+
+function healthStrategyOf(reader: Reader): string {
+  const strategies = ["none", "migrate-on-red", "only-green", "progressive", "custom"];
+  const value = (reader.text("node-health-strategy") ?? "none").toLowerCase();
+  return strategies.includes(value) ? value : "none";
+}
+
+function healthColors(reader: Reader, strategy: string): HealthColors {
+  switch (strategy) {
+    case "none":
+      return { red: 0, yellow: 0, green: 0 };
+    case "migrate-on-red":
+      return { red: -INFINITY, yellow: 0, green: 0 };
+    case "only-green":
+      return { red: -INFINITY, yellow: -INFINITY, green: 0 };
+    default: {
+      const score = (name: string, fallback: string) => parseScore(reader.integer(name, fallback)) ?? 0;
+      return {
+        red: score("node-health-red", "-INFINITY"),
+        yellow: score("node-health-yellow", "0"),
+        green: score("node-health-green", "0"),
+      };
+    }
+  }
+}

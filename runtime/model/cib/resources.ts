@@ -1,0 +1,197 @@
+// Configured resources: templates, inheritance of meta attributes and parameters, and the walk over primitives.
+
+import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import { inheritedOperations } from "../operations.ts";
+import type { RuleInput } from "../rule.ts";
+import { isDefault, readSets } from "./attribute-sets.ts";
+import { type Configuration, cachedPerConfiguration, variableParts } from "./configuration.ts";
+
+/** The id of a resource without the number of a clone's instance. */
+export function baseId(resource: string): string {
+  return resource.replace(/:\d+$/, "");
+}
+
+const RESOURCE_ELEMENTS: ReadonlySet<string> = new Set(["primitive", "group", "clone", "master", "bundle"]);
+
+/** A template is not a resource. */
+export function isResource({ name }: Element): boolean {
+  return RESOURCE_ELEMENTS.has(name);
+}
+
+/** The primitives below <resources> or within a resource (itself, if it is one), as written and in document order. */
+export function primitivesIn(parent: Element | undefined, found: Element[] = []): Element[] {
+  if (parent?.name === "primitive") found.push(parent);
+  else for (const child of parent?.children ?? []) if (isResource(child)) primitivesIn(child, found);
+  return found;
+}
+
+/** The template's content first, then the primitive's own; operations of the primitive replace those of the template. */
+export function withTemplate(primitive: Element, template: Element): Element {
+  const own = childNamed(primitive, "operations");
+  const inherited = childNamed(template, "operations");
+  let children = [...template.children, ...primitive.children];
+  if (own !== undefined && inherited !== undefined) {
+    const missing = inheritedOperations(own.children, inherited.children);
+    const merged: Element = { ...own, children: [...own.children, ...missing] };
+    children = children.filter((child) => child !== inherited).map((child) => (child === own ? merged : child));
+  }
+  const { id = "" } = primitive.attributes;
+  return { name: primitive.name, attributes: { ...template.attributes, id }, children };
+}
+
+const SETS = new Set(["meta_attributes", "instance_attributes", "utilization"]);
+
+function contains(scope: Element, name: string, id: string): boolean {
+  return scope.children.some(
+    (child) => (child.name === name && child.attributes["id"] === id) || contains(child, name, id),
+  );
+}
+
+/** The id that a set, or a rule in it, refers to outside of `scope`. */
+function foreignReference(part: Element, scope: Element): string | undefined {
+  const reference = part.attributes["id-ref"];
+  if (reference !== undefined) return contains(scope, part.name, reference) ? undefined : reference;
+  for (const child of part.children) {
+    const found = child.name === "rule" ? foreignReference(child, scope) : undefined;
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+/**
+ * A resource (with its template) without the sets that refer to a set or a rule outside of it. Pacemaker 3 ignores those, and the
+ * parameters of a running resource must not change with who manages it.
+ */
+export function withoutForeignSets(resource: Element, onIgnored?: (reference: string) => void): Element {
+  const filtered = (owner: Element): Element => {
+    const kept = owner.children.filter((part) => {
+      const reference = SETS.has(part.name) ? foreignReference(part, resource) : undefined;
+      if (reference !== undefined) onIgnored?.(reference);
+      return reference === undefined;
+    });
+    return withChildren(owner, kept);
+  };
+  const bare = filtered(resource);
+  const children = bare.children.map((part) =>
+    part.name === "operations" ? withChildren(part, part.children.map(filtered)) : part,
+  );
+  return withChildren(bare, children);
+}
+
+/** What inheritance needs of a resource. The scheduler's resources have this shape too. */
+export interface Lineage {
+  /** Merged with its template, and without foreign sets. */
+  readonly config: Element;
+  readonly parent: Lineage | undefined;
+  readonly meta: ReadonlyMap<string, string>;
+}
+
+function addMissing(meta: Map<string, string>, from: ReadonlyMap<string, string>): void {
+  for (const [name, value] of from) if (!isDefault(value) && !meta.has(name)) meta.set(name, value);
+}
+
+/**
+ * Adds the meta attributes of a resource to `meta`: its own, its ancestors', the defaults, and what its parent came to.
+ * @param input with the class, provider and type of the resource
+ */
+export function readMeta(
+  { config, parent }: Omit<Lineage, "meta">,
+  defaults: Element | undefined,
+  meta: Map<string, string>,
+  input: RuleInput,
+): void {
+  for (const name in config.attributes) {
+    const value = config.attributes[name];
+    if (value !== undefined && !isDefault(value) && !meta.has(name)) meta.set(name, value);
+  }
+  readSets(config, "meta_attributes", meta, input);
+  if (parent !== undefined) {
+    const inherited = new Map<string, string>();
+    for (let above: Lineage | undefined = parent; above !== undefined; above = above.parent) {
+      readSets(above.config, "meta_attributes", inherited, input);
+    }
+    addMissing(meta, inherited);
+  }
+  readSets(defaults, "meta_attributes", meta, input);
+  if (parent !== undefined) addMissing(meta, parent.meta);
+}
+
+/** The parameters of a resource, and those of its ancestors where it has none. `input` has the attributes of the node that runs it. */
+export function readParameters(resource: Lineage, input: RuleInput): Map<string, string> {
+  const values = new Map<string, string>();
+  for (let part: Lineage | undefined = resource; part !== undefined; part = part.parent) {
+    readSets(part.config, "instance_attributes", values, input);
+  }
+  return values;
+}
+
+/** A resource, for readers other than the scheduler. A clone has one child, not one for each instance. */
+export interface ConfiguredResource extends Lineage {
+  readonly id: string;
+  readonly parent: ConfiguredResource | undefined;
+  readonly children: readonly ConfiguredResource[];
+}
+
+const templatesOf = cachedPerConfiguration(({ element }) => {
+  const templates = childrenNamed(childNamed(element, "resources"), "template");
+  return new Map(templates.map((template) => [template.attributes["id"] ?? "", template]));
+});
+
+function templateOf(configuration: Configuration, { attributes }: Element): Element | undefined {
+  const id = attributes["template"];
+  return id === undefined ? undefined : templatesOf(configuration).get(id);
+}
+
+/** Reads a child of <resources> with everything in it. */
+export function readResource(
+  configuration: Configuration,
+  written: Element,
+  parent?: ConfiguredResource,
+): ConfiguredResource {
+  const template = templateOf(configuration, written);
+  const merged = template === undefined ? written : withTemplate(written, template);
+  const config = variableParts(merged).length === 0 ? merged : withoutForeignSets(merged);
+  const { id = "", class: resourceClass, provider, type } = config.attributes;
+  const meta = new Map<string, string>();
+  const children: ConfiguredResource[] = [];
+  const resource = { id, config, parent, meta, children };
+  const defaults = childNamed(configuration.element, "rsc_defaults");
+  readMeta(resource, defaults, meta, { ...configuration.input, resourceClass, provider, type });
+  for (const child of written.children) {
+    if (isResource(child)) children.push(readResource(configuration, child, resource));
+  }
+  return resource;
+}
+
+/** The primitives within a resource; itself, if it is one. */
+export function primitivesOf(resource: ConfiguredResource): ConfiguredResource[] {
+  return resource.config.name === "primitive" ? [resource] : resource.children.flatMap(primitivesOf);
+}
+
+/** CLASS:PROVIDER:TYPE, or CLASS:TYPE. */
+export function agentOf({ config }: Lineage): string {
+  const { class: resourceClass, provider, type } = config.attributes;
+  return [resourceClass, provider, type].filter((part) => part !== undefined).join(":");
+}
+
+/** Whether target-role keeps it stopped. */
+export function isDisabled({ meta }: Lineage): boolean {
+  return meta.get("target-role")?.toLowerCase() === "stopped";
+}
+
+function isFenceDevice(configuration: Configuration, primitive: Element): boolean {
+  return (templateOf(configuration, primitive) ?? primitive).attributes["class"] === "stonith";
+}
+
+/** All primitives of class stonith, disabled ones included. */
+export const fenceDevicesOf = cachedPerConfiguration((configuration): readonly ConfiguredResource[] =>
+  (childNamed(configuration.element, "resources")?.children ?? [])
+    .filter((top) => primitivesIn(top).some((primitive) => isFenceDevice(configuration, primitive)))
+    .flatMap((top) => primitivesOf(readResource(configuration, top)))
+    .filter(({ config }) => config.attributes["class"] === "stonith"),
+);
+
+/** Whether there is a primitive that is not a fence device. */
+export const hasServicesIn = cachedPerConfiguration((configuration) =>
+  primitivesIn(childNamed(configuration.element, "resources")).some((one) => !isFenceDevice(configuration, one)),
+);

@@ -1,0 +1,43 @@
+// The time of a node for date rules. When a rule of an attribute set changes its result, the same CIB means something else, and the
+// parts of the node get it again: so none of them needs a clock or a deadline for this, and all change over in the same step.
+
+import type { Element } from "../kernel/cib/element.ts";
+import { type Configuration, configurationAt, nextRuleChange } from "../model/cib/configuration.ts";
+import { lastWritten, type Moment, momentAt } from "../model/cib/moment.ts";
+import type { ZoneOffset } from "../model/iso8601.ts";
+
+export class RuleClock {
+  readonly #zone: ZoneOffset;
+  #epochOffsetMs = 0;
+  #reading: Configuration;
+  #deadlineMs: number | undefined;
+
+  /** Until they get a moment, the parts read the CIB as of its last change. */
+  constructor(zone: ZoneOffset, cib: Element) {
+    this.#zone = zone;
+    this.#reading = configurationAt(cib, lastWritten(cib));
+  }
+
+  setWallClock(epochMs: number, nowMs: number): void {
+    this.#epochOffsetMs = epochMs - nowMs;
+  }
+
+  momentAt(nowMs: number): Moment {
+    return momentAt(nowMs + this.#epochOffsetMs, this.#zone);
+  }
+
+  /** `read` is due no later than this. */
+  deadlineMs(): number | undefined {
+    return this.#deadlineMs;
+  }
+
+  /** Reads the CIB as of now; whether its configuration means something else than at the last call. */
+  read(cib: Element, nowMs: number): boolean {
+    const moment = this.momentAt(nowMs);
+    const before = this.#reading;
+    this.#reading = configurationAt(cib, moment);
+    const next = nextRuleChange(cib, moment);
+    this.#deadlineMs = next === undefined ? undefined : Math.max(nowMs + 1, next * 1000 - this.#epochOffsetMs);
+    return this.#reading !== before;
+  }
+}
