@@ -1,12 +1,12 @@
 // Runs one command for a plugin: no shell, a process group of its own, output capped, ended with the call's deadline.
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { statSync } from "node:fs";
 import { AgentError, type RunOptions, type RunResult } from "../../../sdk/mod.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText, systemCode } from "../errors.ts";
 import { startAs } from "../precedence.ts";
 import { environmentFor } from "./environment.ts";
+import { isInstalled, visibleStats } from "./find-program.ts";
 import { startAsUser } from "./user.ts";
 
 /** Of stdout and stderr each. */
@@ -16,11 +16,18 @@ const KILL_GRACE_MS = 500;
 /** How long output may still come after the command's own end: something that it left behind may hold the pipe open. */
 const OUTPUT_GRACE_MS = 200;
 
-/** Why a program could not be started, as an AgentError. */
-export function startError(program: string, directory: string, error: unknown): AgentError {
+/** Why a program could not be started, as an AgentError. `path` is the PATH in which it was searched. */
+export function startError(
+  program: string,
+  directory: string,
+  error: unknown,
+  path = environmentFor({})["PATH"],
+): AgentError {
   const code = systemCode(error);
-  if (code === "ENOENT" || code === "ENOTDIR") {
-    if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) {
+  // execvp(3) reports EACCES for a missing program, too, if any directory in PATH may not be searched.
+  const isNotInPath = code === "EACCES" && !program.includes("/") && !isInstalled(program, directory, path);
+  if (code === "ENOENT" || code === "ENOTDIR" || isNotInPath) {
+    if (visibleStats(directory)?.isDirectory() !== true) {
       return new AgentError(
         "arguments",
         `The working directory ${directory} does not exist on this node, so ${program} was not started.`,
@@ -122,7 +129,7 @@ export function runCommand(
     const stdout = collect(child.stdout, isAgent ? undefined : tooMuch);
     const stderr = collect(child.stderr, isAgent ? undefined : tooMuch);
     signal.addEventListener("abort", onAbort, { once: true });
-    child.once("error", (error) => fail(startError(program, directory, error)));
+    child.once("error", (error) => fail(startError(program, directory, error, started.env["PATH"])));
     child.once("exit", () => {
       setTimeout(() => {
         child.stdout?.destroy();

@@ -3,9 +3,9 @@
 //
 // Source: setpriv(1) of util-linux; passwd(5).
 
-import { existsSync, readFileSync, statSync } from "node:fs";
-import { resolve } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
 import { AgentError } from "../../../sdk/errors.ts";
+import { isInstalled } from "./find-program.ts";
 
 const SETPRIV = "/usr/bin/setpriv";
 const PASSWD = "/etc/passwd";
@@ -33,12 +33,6 @@ function findAccount(name: string): Account | undefined {
   return /^\d+$/.test(uid) && /^\d+$/.test(gid) ? { uid: Number(uid), gid: Number(gid), home: home || "/" } : undefined;
 }
 
-/** Whether there is such a file: setpriv would say that there is none on the program's own output. */
-function isInstalled(program: string, directory: string, path = ""): boolean {
-  const places = program.includes("/") ? [program] : path.split(":").map((folder) => `${folder}/${program}`);
-  return places.some((place) => statSync(resolve(directory, place), { throwIfNoEntry: false })?.isFile() === true);
-}
-
 /**
  * What to start so that the program runs as this user (undefined: as this node). `environment` makes its environment, with these variables in it.
  * Throws AgentError.
@@ -62,6 +56,7 @@ export function startAsUser(
     new AgentError("privileges", `${program} cannot be started as the user ${user}: ${why}.`);
   if (own !== 0) throw refuse("this node does not run as root");
   if (!existsSync(SETPRIV)) throw refuse(`${SETPRIV} is missing; install the package util-linux`);
+  // setpriv would report a missing program on the program's own output.
   if (!isInstalled(program, directory, env["PATH"]))
     throw new AgentError(
       "not-installed",

@@ -1,7 +1,7 @@
 // One command for a plugin, with real programs.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -49,6 +49,19 @@ test("what cannot be run says why", async () => {
   await assert.rejects(sh("true", { directory: "/no/such" }), { code: "arguments", message: /working directory/ });
 });
 
+test("a missing program is reported as missing, also with a directory in PATH that may not be searched", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-run-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  chmodSync(directory, 0o755);
+  mkdirSync(join(directory, "closed"), { mode: 0o600 });
+  writeFileSync(join(directory, "not-executable"), "");
+  // Root may search any directory.
+  const ordinary = process.getuid?.() === 0 ? { ...around, user: { uid: 65_534, gid: 65_534 } } : around;
+  const env = { PATH: `${directory}/closed:${directory}` };
+  await assert.rejects(runCommand("no-such-program", [], { env }, ordinary), { code: "not-installed" });
+  await assert.rejects(runCommand("not-executable", [], { env }, ordinary), { code: "privileges" });
+});
+
 test("too much output ends the command", async () => {
   await assert.rejects(sh("yes"), { code: "generic", message: /printed more than 1048576 bytes/ });
 });
@@ -61,7 +74,7 @@ test("an aborted command and its children are ended, and the caller does not wai
 });
 
 test("something left behind with the pipe in hand does not hold the call", async () => {
-  const began = performance.now();
-  assert.equal((await sh("sleep 5 & echo done")).stdout, "done\n");
-  assert.ok(performance.now() - began < 4_000);
+  const { stdout } = await sh("sleep 1000 & echo $!");
+  assert.match(stdout, /^[1-9]\d*\n$/);
+  assert.ok(process.kill(Number(stdout), "SIGKILL"), "it still ran when the call returned");
 });
