@@ -9,8 +9,8 @@ import { build, type Metafile, type Plugin } from "esbuild";
 /** Stands in for import.meta, which would speak of the bundle. */
 const META = { url: "__ownUrl", dirname: "__ownFolder", filename: "__ownFile" } as const;
 
-/** These load as they are: the kits find the file of a plugin by its code, and tests with processes spend their time elsewhere. */
-const WHOLE = /\/test\/(conformance|process|interop|sim)\//;
+/** These load as they are: the kits find the file of a plugin by its code, and tests of whole clusters spend their time elsewhere. */
+const WHOLE = /\/test\/((conformance|interop|sim)\/|process\/[^/]+$)/;
 
 /** An import whose file is known only when it runs: that can be TypeScript. */
 const LATE_IMPORT = /\bimport\((?!["'`)])/;

@@ -1,9 +1,10 @@
 // What a broken device or wire can make of an answer.
 
 import type { Random } from "../../runtime/sim/random.ts";
+import { runs } from "../runs.ts";
 
 /** How many answers are garbled in one test; SYSTOLE_MUTATIONS for more. */
-export const MUTATIONS = Number(process.env["SYSTOLE_MUTATIONS"] ?? 3_000);
+export const MUTATIONS = Number(process.env["SYSTOLE_MUTATIONS"] ?? runs(3_000));
 
 /** Changes, cuts or lengthens. */
 export function mutated(bytes: Uint8Array, random: Random): Uint8Array {

@@ -7,6 +7,7 @@ import { createFakeWorld } from "systole/sdk/testing";
 import redfish from "../../plugins/fence/redfish.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import { FakeRedfish, type RedfishOptions } from "../../runtime/testing/devices/redfish.ts";
+import { MUTATIONS } from "./mutated.ts";
 
 const ADDRESS = "192.0.2.7";
 
@@ -113,8 +114,6 @@ test("states between on and off are neither", async () => {
     assert.equal(await power(bmc), "unknown", state);
   }
 });
-
-const MUTATIONS = Number(process.env["SYSTOLE_MUTATIONS"] ?? 3_000);
 
 test(`${MUTATIONS} garbled answers: no crash and no false "off"`, async () => {
   const random = new Random("redfish");

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { manPages } from "../../runtime/cli/docs/manual.ts";
+import { skipIfQuick } from "../runs.ts";
 
 const pages = manPages();
 
@@ -27,7 +28,7 @@ test("there is a page for each word of the program, and for both kinds of settin
 
 const hasMan = spawnSync("man", ["--version"]).status === 0 && spawnSync("groff", ["--version"]).status === 0;
 
-test("man has nothing to complain of", { skip: hasMan ? false : "man or groff is not installed" }, (t) => {
+test("man has nothing to complain of", { skip: skipIfQuick || (!hasMan && "man or groff is not installed") }, (t) => {
   const folder = mkdtempSync(join(tmpdir(), "systole-man-"));
   t.after(() => rmSync(folder, { recursive: true }));
   for (const [name, text] of pages) {

@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { findProcesses } from "../../runtime/host/processes/find.ts";
+import { skipIfQuick } from "../runs.ts";
 
 const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "../../dist/systole.mjs");
 /** Shorter than people's default, so that the test is short; the figures must not be below it. */
@@ -44,7 +45,9 @@ async function once(...options: readonly string[]): Promise<Run> {
 
 describe("the demonstration, without interaction", () => {
   for (const kill of ["kill", "stop", "coordinator"]) {
-    test(`fails over after --kill ${kill} and leaves nothing behind`, async () => {
+    test(`fails over after --kill ${kill} and leaves nothing behind`, {
+      skip: kill !== "kill" && skipIfQuick,
+    }, async () => {
       const run = await once("--kill", kill);
       assert.equal(run.status, 0, run.stdout);
       const result = JSON.parse(run.stdout.trimEnd().split("\n").at(-1) ?? "");
@@ -56,14 +59,16 @@ describe("the demonstration, without interaction", () => {
     });
   }
 
-  test("--json prints the one line and nothing else", async () => {
+  test("--json prints the one line and nothing else", { skip: skipIfQuick }, async () => {
     const run = await once("--json");
     assert.equal(run.stdout.trimEnd().split("\n").length, 1);
     assert.equal(JSON.parse(run.stdout).ok, true);
   });
 });
 
-test("who stops reading ends nothing but the reading: the nodes are stopped all the same", async () => {
+test("who stops reading ends nothing but the reading: the nodes are stopped all the same", {
+  skip: skipIfQuick,
+}, async () => {
   const directory = mkdtempSync(join(tmpdir(), "systole-test-"));
   const child = spawn(process.execPath, [PROGRAM, "demo", "--once", "--detection-timeout", `${DETECTION_MS}`], {
     env: { ...process.env, TMPDIR: directory, SYSTOLE_TEST_RUN: directory },

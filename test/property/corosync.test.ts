@@ -9,10 +9,11 @@ import { Seal } from "../../runtime/host/seal.ts";
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import { mutated } from "../conformance/mutated.ts";
+import { runs } from "../runs.ts";
 import { CONVERSATION, type Heard, listen } from "../unit/plugins/comms/corosync/recorded.ts";
 import { keptBytes, MOST_GROWTH_BYTES } from "./memory.ts";
 
-const RUNS = Number(process.env["SYSTOLE_MUTATIONS"] ?? 20_000);
+const RUNS = Number(process.env["SYSTOLE_MUTATIONS"] ?? runs(20_000));
 /** Between two turns in which what was begun can end. */
 const TURN = 1_000;
 

@@ -12,10 +12,11 @@ import { sign } from "../../plugins/comms/heartbeat/digests.ts";
 import { createDrops, type Drop } from "../../plugins/comms/heartbeat/drops.ts";
 import { Members } from "../../plugins/comms/heartbeat/members.ts";
 import { Random } from "../../runtime/sim/random.ts";
+import { IS_QUICK, runs } from "../runs.ts";
 import { KEYS, optionsOf } from "../unit/plugins/heartbeat/lan.ts";
 import { keptBytes, MOST_GROWTH_BYTES } from "./memory.ts";
 
-const RUNS = Number(process.env["SYSTOLE_MUTATIONS"] ?? 20_000);
+const RUNS = Number(process.env["SYSTOLE_MUTATIONS"] ?? runs(20_000));
 /** What one message may cause: the answer to a request for many, and what was due anyway. */
 const MOST_EFFECTS = 600;
 /** So many messages, at the most, does the younger one hear. */
@@ -149,7 +150,8 @@ test(`${RUNS} broken messages stop nobody, each is counted, and none is kept`, a
   }
   assert.ok(grownBytes < MOST_GROWTH_BYTES, `${grownBytes} bytes more`);
   assert.ok(lines < 600, `${lines} lines in the log`);
-  for (const one of ["read", "foreign", "wrong-key", "unknown-key", "malformed", "incomplete"] as const)
+  const rare = IS_QUICK ? [] : (["unknown-key"] as const);
+  for (const one of ["read", "foreign", "wrong-key", "malformed", "incomplete", ...rare] as const)
     assert.ok((outcomes.get(one) ?? 0) > 0, `${one} never came: ${JSON.stringify([...outcomes])}`);
   process.stdout.write(`${RUNS} messages, ${grownBytes} bytes more: ${JSON.stringify(Object.fromEntries(outcomes))}\n`);
 });

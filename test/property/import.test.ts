@@ -10,6 +10,7 @@ import { decodeFile, importText } from "../../runtime/cli/import/work.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { parseConfig } from "../../runtime/host/config.ts";
 import { TEST_MACHINE } from "../golden/import/machine.ts";
+import { runs } from "../runs.ts";
 
 const GOLDEN = join(import.meta.dirname, "../golden/import");
 
@@ -106,9 +107,9 @@ test("any file gives a good result or a sentence", async () => {
       if (result.kind === "haresources") parseXml(result.content);
       else parseConfig(result.content, "FILE");
     }),
-    { seed: 7, numRuns: 600 },
+    { seed: 7, numRuns: runs(600) },
   );
-  assert.ok(results > 50, `only ${results} files were good`);
+  assert.ok(results > runs(50), `only ${results} files were good`);
 });
 
 test("any bytes give a sentence", async () => {
@@ -116,6 +117,6 @@ test("any bytes give a sentence", async () => {
     fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
       await outcome(bytes, new Map());
     }),
-    { seed: 7, numRuns: 400 },
+    { seed: 7, numRuns: runs(400) },
   );
 });

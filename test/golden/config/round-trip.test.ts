@@ -2,7 +2,7 @@
 // cluster changes nothing. Applied to a cluster that has only nodes, it leads to the same plan.
 
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import * as words from "systole/config";
@@ -17,9 +17,9 @@ import { isMove } from "../../../runtime/model/as-code/settle.ts";
 import { fileText } from "../../../runtime/model/as-code/text.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { ROOT } from "../../docs/pages.ts";
+import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 import { CIB_TEXT } from "../../unit/cli/fake-node.ts";
 
-const CASES = join(ROOT, "../shared/data/scheduler");
 const OWN = join(ROOT, "test/golden/cli/files");
 const OPTIONS = { nowEpochSeconds: 1_795_000_000, md5Hex, timeZoneOffsetMinutes: () => 0 };
 
@@ -84,11 +84,9 @@ function storedCibs(folder: string): [string, Element][] {
   });
 }
 
-const skip = existsSync(CASES) ? false : "no reference cases: ../shared/data/scheduler is not there";
-
 for (const family of ["cts", "mut"]) {
-  test(`the scheduler's cases survive a file (${family})`, { skip }, () => {
-    const cibs = storedCibs(join(CASES, family));
+  test(`the scheduler's cases survive a file (${family})`, { skip: skipReferenceCases }, () => {
+    const cibs = storedCibs(join(REFERENCE_CASES, family));
     assert.ok(cibs.length > 500);
     const lost = cibs.flatMap(([name, cib]) => {
       const loss = lossOf(cib);
@@ -98,8 +96,8 @@ for (const family of ["cts", "mut"]) {
   });
 }
 
-test("a new cluster with the file plans what the old one does", { skip }, () => {
-  const others = storedCibs(join(CASES, "cts")).filter(([, cib]) => !isPlannedAlike(cib));
+test("a new cluster with the file plans what the old one does", { skip: skipReferenceCases }, () => {
+  const others = storedCibs(join(REFERENCE_CASES, "cts")).filter(([, cib]) => !isPlannedAlike(cib));
   assert.deepEqual(
     others.map(([name]) => name),
     [],

@@ -2,16 +2,16 @@
 // names in known-misses.txt. A case that got worse fails, and so does one that got better and is still listed.
 
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { dateOf, readIndex, scoresText } from "../../../runtime/cli/simulate/batch.ts";
 import { simulate, textOf } from "../../../runtime/cli/simulate/report.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { md5Hex } from "../../../runtime/host/md5.ts";
+import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 import { differences } from "./reference.ts";
 
-const CASES = join(import.meta.dirname, "../../../../shared/data/scheduler");
 const KNOWN_MISSES = join(import.meta.dirname, "known-misses.txt");
 
 function known(): Set<string> {
@@ -20,7 +20,7 @@ function known(): Set<string> {
 }
 
 function missesOf(family: string, name: string, date: string | undefined): string[] {
-  const path = (extension: string) => join(CASES, family, `${name}.${extension}`);
+  const path = (extension: string) => join(REFERENCE_CASES, family, `${name}.${extension}`);
   const read = (extension: string) => readFileSync(path(extension), "utf8");
   const text = read("xml");
   const got = simulate(parseXml(text), {
@@ -47,14 +47,12 @@ function missesOf(family: string, name: string, date: string | undefined): strin
   });
 }
 
-const skip = existsSync(CASES) ? false : "no reference cases: ../shared/data/scheduler is not there";
-
-test("plans are the reference's plans", { skip }, () => {
+test("plans are the reference's plans", { skip: skipReferenceCases }, () => {
   const wrong: string[] = [];
   const better: string[] = [];
   const misses = known();
   let count = 0;
-  for (const [family, cases] of readIndex(CASES)) {
+  for (const [family, cases] of readIndex(REFERENCE_CASES)) {
     for (const [name, { args }] of cases) {
       count += 1;
       const found = missesOf(family, name, dateOf(args ?? []));

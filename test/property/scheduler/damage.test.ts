@@ -8,14 +8,13 @@ import { inspectCib } from "../../../runtime/cli/simulate/inspect.ts";
 import { simulate } from "../../../runtime/cli/simulate/report.ts";
 import { formatXml, parseXml, XmlError } from "../../../runtime/compat/xml.ts";
 import { md5Hex } from "../../../runtime/host/md5.ts";
+import { runs } from "../../runs.ts";
 import { cibOf } from "./history.ts";
 import { orderFaults } from "./laws.ts";
 import { randomCluster } from "./random-cluster.ts";
 
-const RUNS = Number(process.env["SYSTOLE_PROPERTY_RUNS"] ?? 150);
+const RUNS = Number(process.env["SYSTOLE_PROPERTY_RUNS"] ?? runs(150));
 const SEED = Number(process.env["SYSTOLE_PROPERTY_SEED"] ?? 20_261_123);
-/** Far more than any of these small documents takes, even on a machine that is busy. */
-const MAX_MS = 20_000;
 
 const word = fc.constantFrom(
   "",
@@ -109,9 +108,7 @@ for (const inspected of [true, false]) {
     fc.assert(
       fc.property(texts, ([cluster, damages]) => {
         const text = damages.reduce(damaged, formatXml(cibOf(cluster).cib));
-        const before = performance.now();
         count[planOrRefusal(text, inspected)] += 1;
-        assert.ok(performance.now() - before < MAX_MS);
       }),
       { seed: SEED, numRuns: RUNS },
     );

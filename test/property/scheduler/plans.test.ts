@@ -9,11 +9,12 @@ import fc from "fast-check";
 import { md5Hex } from "../../../runtime/host/md5.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
+import { runs } from "../../runs.ts";
 import { cibOf } from "./history.ts";
 import { doubleStartFaults, orderFaults, reasonLeft, settle } from "./laws.ts";
 import { type RandomCluster, randomCluster } from "./random-cluster.ts";
 
-const RUNS = Number(process.env["SYSTOLE_PROPERTY_RUNS"] ?? 150);
+const RUNS = Number(process.env["SYSTOLE_PROPERTY_RUNS"] ?? runs(150));
 const SEED = Number(process.env["SYSTOLE_PROPERTY_SEED"] ?? 20_261_123);
 /** Of so many clusters one may be left with something to do, for a reason that is known. */
 const ONE_UNSETTLED_OF = 50;

@@ -8,9 +8,10 @@ import { createDigest } from "../../../runtime/kernel/cib/digest.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { elementAt, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { View } from "../../../runtime/kernel/membership/view.ts";
+import { runs } from "../../runs.ts";
 import { Cluster, type FakeNode, nodeState, property, seeded, sha256 } from "./cluster.ts";
 
-const SEEDS = Number(process.env["SYSTOLE_KERNEL_SEEDS"] ?? 100);
+const SEEDS = Number(process.env["SYSTOLE_KERNEL_SEEDS"] ?? runs(100));
 const FIRST_SEED = Number(process.env["SYSTOLE_KERNEL_FIRST_SEED"] ?? 1);
 const STEPS = 1500;
 const OPTIONS = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];

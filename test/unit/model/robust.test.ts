@@ -10,6 +10,7 @@ import { moveEdits } from "../../../runtime/model/edits/move.ts";
 import { startEdits, stopEdits } from "../../../runtime/model/edits/resource.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";
+import { runs } from "../../runs.ts";
 import { CIB_TEXT } from "../cli/fake-node.ts";
 
 const CIB = parseXml(CIB_TEXT);
@@ -57,6 +58,6 @@ test("spoiled documents are judged and drawn", () => {
         assert.ok("refused" in result || result.summary !== "");
       }
     }),
-    { seed: 20261122, numRuns: 1_000 },
+    { seed: 20261122, numRuns: runs(1_000) },
   );
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
@@ -10,6 +10,7 @@ import type { Standing } from "../../../runtime/kernel/messages.ts";
 import type { ResourceStatus } from "../../../runtime/model/status/schema.ts";
 import { resourceLook } from "../../../runtime/model/status/words.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
+import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 
 const ONLINE = 'in_ccm="true" crmd="online" join="member" expected="member"';
 const GONE = 'in_ccm="false" crmd="offline" join="down"';
@@ -152,10 +153,9 @@ describe("resources", () => {
   });
 });
 
-const CASES = join(import.meta.dirname, "../../../../shared/data/scheduler/cts");
-const skip = existsSync(CASES) ? false : "the reference cases of the scheduler are not here (../shared/data/scheduler)";
+const CASES = join(REFERENCE_CASES, "cts");
 
-test("nodes are judged as Pacemaker does in nearly all reference cases", { skip }, () => {
+test("nodes are judged as Pacemaker does in nearly all reference cases", { skip: skipReferenceCases }, () => {
   let same = 0;
   let other = 0;
   for (const file of readdirSync(CASES).filter((name) => name.endsWith(".summary"))) {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
@@ -7,6 +7,7 @@ import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../../runtime/model/validate/limits.ts";
 import { MAX_PROBLEMS } from "../../../runtime/model/validate/problem.ts";
 import { problemText, validateCib, validateConfiguration } from "../../../runtime/model/validate.ts";
+import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 
 const POWER = '<primitive id="power" class="stonith" type="systole:dummy"/>';
 
@@ -110,13 +111,9 @@ test("names that objects have by themselves are names like any other", () => {
   assert.deepEqual(found, ["unknown-attribute", "unknown-attribute", "unknown-element"]);
 });
 
-const CORPUS = join(import.meta.dirname, "../../../../shared/data/scheduler");
 for (const folder of ["cts", "mut"]) {
-  const path = join(CORPUS, folder);
-  const skip = existsSync(path)
-    ? false
-    : "the reference cases of the scheduler are not here (../shared/data/scheduler)";
-  test(`no CIB of the reference cases is refused without cause (${folder})`, { skip }, () => {
+  const path = join(REFERENCE_CASES, folder);
+  test(`no CIB of the reference cases is refused without cause (${folder})`, { skip: skipReferenceCases }, () => {
     const refused: string[] = [];
     for (const file of readdirSync(path).filter((name) => name.endsWith(".xml"))) {
       const problems = validateCib(parseXml(readFileSync(join(path, file), "utf8")));

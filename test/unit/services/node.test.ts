@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { skipIfQuick } from "../../runs.ts";
 import { AGENT_MS, Cluster, DEVICE_MS, MESSAGE_MS } from "./cluster.ts";
 
 const SETTLE_MS = 3000;
@@ -54,21 +55,28 @@ function assertIdleBut(cluster: Cluster, what: string): void {
   );
 }
 
-/** Debian's crm_simulate sees nothing to do; says nothing where it is not installed. */
+const skipPacemaker =
+  skipIfQuick ||
+  (spawnSync("crm_simulate", ["--version"]).status !== 0 && "missing: crm_simulate (pacemaker-cli-utils)");
+
+/** Pacemaker's crm_simulate plans nothing for this node's CIB. Where it cannot judge, the test below is reported as skipped. */
 function assertNothingToDo(cluster: Cluster, id: number): void {
+  if (skipPacemaker) return;
   const directory = mkdtempSync(join(tmpdir(), "systole-node-"));
   const file = join(directory, "cib.xml");
   const graph = join(directory, "graph.xml");
   writeFileSync(file, cluster.xml(id));
   const run = spawnSync("crm_simulate", ["--simulate", "-x", file, "-G", graph], { encoding: "utf8" });
-  if (run.error === undefined) {
-    const summary = /Transition Summary:([\s\S]*?)Executing/.exec(run.stdout)?.[1]?.trim();
-    assert.equal(summary, "", run.stdout + run.stderr);
-    const executing = /Executing Cluster Transition:([\s\S]*?)(Using|Revised)/.exec(run.stdout)?.[1]?.trim();
-    assert.equal(executing, "", run.stdout);
-  }
+  const summary = /Transition Summary:([\s\S]*?)Executing/.exec(run.stdout)?.[1]?.trim();
+  assert.equal(summary, "", run.stdout + run.stderr);
+  const executing = /Executing Cluster Transition:([\s\S]*?)(Using|Revised)/.exec(run.stdout)?.[1]?.trim();
+  assert.equal(executing, "", run.stdout);
   rmSync(directory, { recursive: true });
 }
+
+test("Pacemaker judges the clusters of this file to be idle", { skip: skipPacemaker }, () => {
+  assertNothingToDo(running(), 1);
+});
 
 test("a cluster starts: everything is probed, then runs, and there is nothing left to do", () => {
   const group = `<group id="shop">${primitive("catalogue")}${primitive("basket")}</group>`;

@@ -12,6 +12,7 @@ import { neighboursOf } from "../../../../runtime/services/scheduler/explain/nei
 import { smallestChange } from "../../../../runtime/services/scheduler/explain/smallest-change.ts";
 import type { Planner } from "../../../../runtime/services/scheduler/explain/trials.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
+import { runs } from "../../../runs.ts";
 import {
   PAIRS,
   PROMOTABLE_PAIRS,
@@ -21,7 +22,7 @@ import {
 } from "../../services/scheduler/explain/random-cib.ts";
 import { FakeNode } from "../fake-node.ts";
 
-const RUNS = 25;
+const RUNS = runs(25);
 const SEED = 20261220;
 /** These ask the node's services, which write what the edits of the part say. */
 const ASKS = / cleanup | --transient/;

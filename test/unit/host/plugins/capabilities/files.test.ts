@@ -18,6 +18,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { checkPath, grantedFiles } from "../../../../../runtime/host/plugins/capabilities/files.ts";
 import { createGrants } from "../../../../../runtime/host/plugins/capabilities/grants.ts";
+import { skipIfQuick } from "../../../../runs.ts";
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-files-")));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -97,7 +98,7 @@ test("links in what the operator wrote are followed, as /var/run on every machin
 });
 
 test("a link that somebody else has made is not followed", {
-  skip: process.getuid?.() !== 0 && "needs root",
+  skip: skipIfQuick || (process.getuid?.() !== 0 && "needs root"),
 }, async () => {
   symlinkSync("closed", join(folder, "foreign"));
   lchownSync(join(folder, "foreign"), 65_534, 65_534);

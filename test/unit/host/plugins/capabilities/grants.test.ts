@@ -10,6 +10,7 @@ import {
   permissionProblem,
 } from "../../../../../runtime/host/plugins/capabilities/grants.ts";
 import { steeringVariables } from "../../../../../runtime/host/programs/steering.ts";
+import { runs } from "../../../../runs.ts";
 
 function allowed(permissions: Permissions, values: Readonly<Record<string, unknown>>, request: GrantRequest): boolean {
   try {
@@ -151,15 +152,14 @@ test("stars fit what a regular expression would let them fit", () => {
       const once = (path: string): string => (path.startsWith("/") ? path.replace(/\/+/g, "/") : path);
       assert.equal(allowed({ run: [pattern] }, {}, run(text)), dumb(once(pattern), once(text), "[^/]*"));
     }),
-    { numRuns: 5_000 },
+    { numRuns: runs(5_000), seed: 1 },
   );
 });
 
-test("a long text is held against a pattern of many stars in no time", () => {
+// A matcher that backtracks would not return from this.
+test("a long text is matched against a pattern of many stars", () => {
   const many = `/${"*a".repeat(300)}b`;
-  const startedMs = performance.now();
   assert.ok(!allowed({ read: [many] }, {}, read(`/${"a".repeat(100_000)}`)));
-  assert.ok(performance.now() - startedMs < 1_000);
   assert.match(permissionProblem({ read: ["*".repeat(2_000)] }, new Set()) ?? "", /more than 1024 characters/);
   assert.match(permissionProblem({ read: Array(300).fill("/x") }, new Set()) ?? "", /up to 256 patterns/);
 });

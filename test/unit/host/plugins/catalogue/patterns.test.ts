@@ -8,6 +8,7 @@ import fc from "fast-check";
 import * as Type from "typebox";
 import { boundedPattern, EndlessPattern } from "../../../../../runtime/host/plugins/catalogue/bounded-pattern.ts";
 import { readParameters } from "../../../../../runtime/host/plugins/catalogue/parameters.ts";
+import { runs } from "../../../../runs.ts";
 
 function agrees(pattern: string, text: string): void {
   const native = new RegExp(pattern, "u").test(text);
@@ -82,7 +83,7 @@ test("random patterns mean what they mean in JavaScript", () => {
   const text = fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 6 });
   fc.assert(
     fc.property(pattern, text, (one, value) => agrees(String(one), value)),
-    { numRuns: 5_000 },
+    { numRuns: runs(5_000), seed: 1 },
   );
 });
 

@@ -9,9 +9,10 @@ import { explainReport } from "../../../../../runtime/services/scheduler/explain
 import type { PlanWish } from "../../../../../runtime/services/scheduler/explain/trials.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
+import { runs } from "../../../../runs.ts";
 import { randomCluster } from "./random-cib.ts";
 
-const RUNS = 200;
+const RUNS = runs(200);
 const SEED = 20261122;
 
 function plan(cib: Element, wish?: PlanWish) {

@@ -2,7 +2,7 @@
 // does, and what is said to be impossible is not in it. On random clusters, and on reference cases where they are.
 
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -19,12 +19,13 @@ import type {
   Schedule,
 } from "../../../../../runtime/services/scheduler/result.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
+import { REFERENCE_CASES, skipReferenceCases } from "../../../../reference-cases.ts";
+import { runs } from "../../../../runs.ts";
 import { randomCluster } from "./random-cib.ts";
 
 const NOW_EPOCH_SECONDS = 1_000_600;
-const RUNS = 300;
+const RUNS = runs(300);
 const SEED = 20261123;
-const REFERENCE = join(import.meta.dirname, "../../../../../../shared/data/scheduler");
 /** Every so many of the reference cases is looked at. */
 const REFERENCE_STEP = 12;
 /** Operations that only look, or tell. */
@@ -171,19 +172,15 @@ test("in random clusters, each cause names what is there", () => {
   );
 });
 
-test("in reference cases, each cause names what is there", (context) => {
-  if (!existsSync(REFERENCE)) {
-    context.skip("the reference cases are not here");
-    return;
-  }
+test("in reference cases, each cause names what is there", { skip: skipReferenceCases }, () => {
   const step = Number(process.env["SYSTOLE_REFERENCE_STEP"] ?? REFERENCE_STEP);
   let place = 0;
   const wrong: string[] = [];
-  for (const [family, cases] of readIndex(REFERENCE)) {
+  for (const [family, cases] of readIndex(REFERENCE_CASES)) {
     for (const name of cases.keys()) {
       place += 1;
       if (place % step !== 0) continue;
-      const cib = parseXml(readFileSync(join(REFERENCE, family, `${name}.xml`), "utf8"));
+      const cib = parseXml(readFileSync(join(REFERENCE_CASES, family, `${name}.xml`), "utf8"));
       try {
         check(cib, executionDate(cib) ?? NOW_EPOCH_SECONDS);
       } catch (error) {

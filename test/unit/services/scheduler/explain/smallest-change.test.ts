@@ -1,7 +1,7 @@
 // The smallest change does what it says, and no proper part of it does: on random clusters, and on reference cases where they are.
 
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -19,12 +19,13 @@ import type { PlanWish } from "../../../../../runtime/services/scheduler/explain
 import type { Schedule } from "../../../../../runtime/services/scheduler/result.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
+import { REFERENCE_CASES, skipReferenceCases } from "../../../../reference-cases.ts";
+import { runs } from "../../../../runs.ts";
 import { PAIRS, PROMOTABLE_PAIRS, type RandomCluster, randomCluster, randomPromotable } from "./random-cib.ts";
 
 const NOW_EPOCH_SECONDS = 1_000_600;
-const RUNS = 60;
+const RUNS = runs(60);
 const SEED = 20261122;
-const REFERENCE = join(import.meta.dirname, "../../../../../../shared/data/scheduler");
 /** Every so many of the reference cases is looked at. */
 const REFERENCE_STEP = 60;
 
@@ -118,19 +119,15 @@ test("in random clusters with a promotable clone, what takes it off a node does 
   judgeRandom(randomPromotable, PROMOTABLE_PAIRS, "absent", 0.9);
 });
 
-test("in reference cases, the change helps and no part of it does", (context) => {
-  if (!existsSync(REFERENCE)) {
-    context.skip("the reference cases are not here");
-    return;
-  }
+test("in reference cases, the change helps and no part of it does", { skip: skipReferenceCases }, () => {
   let asked = 0;
   let found = 0;
   let place = 0;
-  for (const [family, cases] of readIndex(REFERENCE)) {
+  for (const [family, cases] of readIndex(REFERENCE_CASES)) {
     for (const name of cases.keys()) {
       place += 1;
       if (place % REFERENCE_STEP !== 0) continue;
-      const cib = parseXml(readFileSync(join(REFERENCE, family, `${name}.xml`), "utf8"));
+      const cib = parseXml(readFileSync(join(REFERENCE_CASES, family, `${name}.xml`), "utf8"));
       const plan = planAt(executionDate(cib) ?? NOW_EPOCH_SECONDS);
       const { placements } = plan(cib);
       const nodes = [...new Set(placements.flatMap(({ node }) => node ?? []))];

@@ -1,0 +1,73 @@
+// The test files of each kind of run. Paths are relative to test/.
+
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+export const TEST_DIRECTORY = import.meta.dirname;
+
+/** In the order in which they start: the slow ones first, so that none of them runs alone at the end. */
+const DIRECTORIES = ["process/", "interop/", "sim/", "conformance/", "golden/", "property/", "unit/", "docs/"];
+
+/** Left out of `npm test`: these are slow, or need root, Debian's programs or ../shared. */
+const SLOW = [
+  "process/",
+  "interop/",
+  "conformance/sandbox/",
+  "conformance/templates.test.ts",
+  "conformance/from-ocf.test.ts",
+  "conformance/planted.test.ts",
+  "sim/planted",
+  "sim/foundation.test.ts",
+  "sim/split.test.ts",
+];
+
+/** In `npm test` all the same: the failover of three real nodes. */
+const SMOKE = ["process/demo.test.ts"];
+
+/** Code that may read the date or the time zone. Kernel, model and services have no clock, which test/tidy.test.ts checks. */
+const DATED = ["process/host/log", "process/host/plugins/trust/signature", "golden/", "unit/", "docs/"];
+const TIMELESS = ["golden/kernel/", "unit/kernel/", "unit/model/", "unit/services/"];
+
+const isIn = (file: string, prefixes: readonly string[]): boolean => prefixes.some((prefix) => file.startsWith(prefix));
+const isQuick = (file: string): boolean => isIn(file, SMOKE) || !isIn(file, SLOW);
+
+export interface Suite {
+  readonly includes: (file: string) => boolean;
+  /** Properties at a tenth of their runs, and no reference cases: see runs.ts. */
+  readonly quick: boolean;
+}
+
+export const SUITES = {
+  /** `npm test` */
+  quick: { includes: isQuick, quick: true },
+  /** `npm run test:all` */
+  all: { includes: () => true, quick: false },
+  /** What `all` does beyond `quick`. */
+  rest: { includes: (file) => !isQuick(file) || dependsOnSize(file), quick: false },
+  golden: { includes: (file) => isIn(file, ["golden/", "docs/"]), quick: false },
+  /** CI repeats these on another day and in another time zone. */
+  dated: { includes: (file) => isIn(file, DATED) && !isIn(file, TIMELESS), quick: true },
+} as const satisfies Record<string, Suite>;
+
+/** Every test file, wherever below test/ it is. */
+export function testFiles(): string[] {
+  const rank = (file: string): number => DIRECTORIES.findIndex((directory) => file.startsWith(directory));
+  return readdirSync(TEST_DIRECTORY, { recursive: true, encoding: "utf8" })
+    .filter((file) => file.endsWith(".test.ts") && !file.includes("node_modules"))
+    .sort()
+    .sort((a, b) => rank(a) - rank(b));
+}
+
+/** Whether a test file imports runs.ts, however indirectly, and so does more in a full run. */
+function dependsOnSize(file: string): boolean {
+  const modules = new Set([file]);
+  for (const module of modules) {
+    const text = readFileSync(join(TEST_DIRECTORY, module), "utf8");
+    for (const [, specifier = ""] of text.matchAll(/^(?:import|export|\}).* from "(\.[^"]+\.ts)";$/gm)) {
+      const imported = join(dirname(module), specifier);
+      // Test files also hold the source of plugins as text, with imports that lead nowhere.
+      if (!imported.startsWith("..") && existsSync(join(TEST_DIRECTORY, imported))) modules.add(imported);
+    }
+  }
+  return modules.has("runs.ts");
+}
