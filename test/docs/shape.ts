@@ -1,10 +1,11 @@
-// Whether a program's output is what a page shows, but for what differs from run to run: numbers, times, digests and the width of columns.
+// Whether a program's output is what a page shows, but for what differs from run to run: numbers, times, digests, user and host, and the width of columns.
 // A line "…" on the page stands for any lines, and "…" within a line for any text.
 
 /** A line without what differs from run to run. */
 function shapeOf(line: string): string {
   return line
     .replace(/sha512-[\w+/=]+/g, "sha512-N")
+    .replace(/(?<=\dZ +)(?:uid )?\S+@\S+/, "USER@HOST")
     .replace(/\d+(?:[.,:]\d+)*/g, "N")
     .replace(/\s+/g, " ")
     .trimEnd();

@@ -17,6 +17,7 @@ import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
 import { findProcesses, signalProcess } from "../../runtime/host/processes/find.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
 import { schedule } from "../../runtime/services/scheduler/schedule.ts";
+import { eventually } from "../eventually.ts";
 
 const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "../../dist/systole.mjs");
 const WAIT_MS = 30_000;
@@ -55,12 +56,11 @@ function pacemakerPlans(cib: Element, directory: string): { actions: string[]; t
 
 /** The CIB at a moment at which Systole itself wants nothing done. */
 async function atRest(client: ApiClient): Promise<{ readonly element: Element }> {
-  for (const deadline = performance.now() + WAIT_MS; ; ) {
+  return await eventually(async () => {
     const queried = await client.call("cib-query", {});
     const plan = schedule(queried.element, { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex });
-    if (plan.graph.synapses.length === 0) return queried;
-    assert.ok(performance.now() < deadline, "the cluster did not come to rest");
-  }
+    return plan.graph.synapses.length === 0 && queried;
+  }, "the cluster is idle");
 }
 
 function md5Hex(text: string): string {

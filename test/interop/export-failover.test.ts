@@ -6,14 +6,13 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
+import { eventually } from "../eventually.ts";
 import { PROGRAM, pairs, WAIT_MS } from "../process/field.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";
 import { missing } from "./fence-bench.ts";
 
 type Agents = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-const PAUSE_MS = 500;
 /** Each node has its own, and keeps it when it dies. */
 const DISK = "/var/lib/pacemaker/database";
 const PLAIN: Agents = {
@@ -65,10 +64,10 @@ async function pacemakerWith(t: TestContext, agents: Agents, constraints: string
   const lab = new CorosyncLab(2, "--no-pacemaker", "--transport", "udpu", "--token", "10000");
   t.after(() => lab.remove());
   const on = (node: string, script: string): string => lab.run("exec", node, "sh", "-ec", script).trim();
-  const until = async (node: string, script: string, wanted: RegExp): Promise<void> => {
-    for (const endMs = Date.now() + WAIT_MS; !wanted.test(on(node, `${script} || true`)); await wait(PAUSE_MS))
-      if (Date.now() > endMs) assert.fail(`${script} never said ${wanted}: ${on(node, "crm_mon -1rfA")}`);
-  };
+  const until = (node: string, script: string, wanted: RegExp) =>
+    eventually(() => wanted.test(on(node, `${script} || true`)), `${script} prints ${wanted}`, {
+      state: () => on(node, "crm_mon -1rfA"),
+    });
   chmodSync(lab.folder, 0o755);
   for (const name of Object.keys(agents))
     execFileSync(process.execPath, [PROGRAM, "export", "ocf", name, join(lab.folder, "agents/systole")]);

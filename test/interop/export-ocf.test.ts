@@ -6,12 +6,11 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { eventually } from "../eventually.ts";
 import { PROGRAM, pairs, WAIT_MS } from "../process/field.ts";
 import { LAB, missing } from "./fence-bench.ts";
 
-const PAUSE_MS = 200;
 const SLEEP = { program: "/bin/sleep", arguments: "300" } as const;
 const OWN = fileURLToPath(new URL("../../plugins/agents", import.meta.url));
 const TELLS_THE_TIME = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -69,10 +68,8 @@ describe("an exported agent", () => {
       return stdout;
     };
     const status = (): string => run(["exec", "n1", "crm_mon", "-1", "-r"]).stdout;
-    const until = async (what: string, isSo: (text: string) => boolean): Promise<void> => {
-      for (const endMs = Date.now() + WAIT_MS; !isSo(status()); await wait(PAUSE_MS))
-        assert.ok(Date.now() < endMs, `${what}: ${status()}`);
-    };
+    const until = (what: string, isSo: (text: string) => boolean) =>
+      eventually(() => isSo(status()), what, { state: status });
     t.after(() => lab("down"));
     lab("up", "2");
     for (const node of ["n1", "n2"])

@@ -7,15 +7,14 @@ import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import { createKeyFile } from "../../runtime/host/key.ts";
+import { eventually } from "../eventually.ts";
 import { PROGRAM, WAIT_MS } from "../process/field.ts";
 import { enterMachine } from "./enter-machine.ts";
 import { LAB, missing } from "./fence-bench.ts";
 
 /** Where the nodes of Systole are; the daemons n1, n2, … are at 10.78.0.1, 10.78.0.2, … */
 export const ADDRESSES = { ts1: "10.78.0.11", ts2: "10.78.0.12", ts3: "10.78.0.13" } as const;
-const PAUSE_MS = 100;
 
 /** A node of Systole. */
 export type Ours = keyof typeof ADDRESSES;
@@ -102,8 +101,7 @@ export class HeartbeatLab {
   /** Waits until a log has a text once more than `before`. */
   async says(name: string, text: string, before = 0): Promise<void> {
     const count = (): number => this.log(name).split(text).length - 1;
-    for (const endMs = performance.now() + WAIT_MS; count() <= before; await wait(PAUSE_MS))
-      assert.ok(performance.now() < endMs, `${name} never said "${text}":\n${this.log(name).slice(-4_000)}`);
+    await eventually(() => count() > before, `${name} logs "${text}"`, { state: () => this.log(name).slice(-4_000) });
   }
 
   /** Waits until `cl_status` on a daemon's node says so of another node. */

@@ -7,6 +7,7 @@ import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { eventually } from "../eventually.ts";
 import { AgentsAtWork } from "./agent-at-work.ts";
 
 const HERE = `systole-ip-${process.pid}-a`;
@@ -78,7 +79,7 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     await perform();
     const mac = /link\/ether (\S+)/.exec(ip("-n", HERE, "link", "show", DEVICE))?.[1];
     assert.ok(mac);
-    assert.ok(await neighbourLearns(address, mac), `the neighbour still has ${ip("-n", THERE, "neigh")}`);
+    await neighbourLearns(address, mac);
   };
 
   for (const [address, prefix] of [
@@ -186,16 +187,11 @@ async function linkSettles(): Promise<void> {
     const shown = ip("-n", namespace, "address", "show", "dev", DEVICE, "scope", "link");
     return shown.includes("fe80:") && !shown.includes("tentative");
   };
-  for (let look = 0; look < 100 && !(settled(HERE) && settled(THERE)); look += 1) {
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  await eventually(() => settled(HERE) && settled(THERE), "link-local addresses are usable");
 }
 
 /** The advertisement travels through the kernel by itself; it is there within milliseconds. */
-async function neighbourLearns(address: string, mac: string): Promise<boolean> {
-  for (let look = 0; look < 100; look += 1) {
-    if (ip("-n", THERE, "neigh", "show", address, "dev", DEVICE).includes(mac)) return true;
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-  return false;
+async function neighbourLearns(address: string, mac: string): Promise<void> {
+  const entry = () => ip("-n", THERE, "neigh", "show", address, "dev", DEVICE);
+  await eventually(() => entry().includes(mac), `the neighbour learns ${mac}`, { state: entry, timeoutMs: 10_000 });
 }

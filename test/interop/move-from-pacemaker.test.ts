@@ -7,12 +7,11 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
-import { PROGRAM, pairs, WAIT_MS } from "../process/field.ts";
+import { eventually } from "../eventually.ts";
+import { PROGRAM, pairs } from "../process/field.ts";
 import { LAB, missing } from "./fence-bench.ts";
 
 const NODES = ["n1", "n2"] as const;
-const PAUSE_MS = 200;
 const SERVICE = `<primitive id="app" class="ocf" provider="heartbeat" type="anything"><instance_attributes id="app-i">${pairs("app", { binfile: "/bin/sleep", cmdline_options: "86399" })}</instance_attributes></primitive>`;
 
 const skip =
@@ -30,9 +29,7 @@ test("a service of Pacemaker runs on while Systole takes its place", { skip }, a
     return stdout;
   };
   const systole = [process.execPath, PROGRAM] as const;
-  const until = async (what: string, isSo: () => boolean): Promise<void> => {
-    for (const endMs = Date.now() + WAIT_MS; !isSo(); await wait(PAUSE_MS)) assert.ok(Date.now() < endMs, what);
-  };
+  const until = (what: string, isSo: () => boolean) => eventually(isSo, what);
   t.after(() => {
     assert.equal(run("down").status, 0);
     rmSync(folder, { recursive: true, force: true });

@@ -7,13 +7,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
-import { PROGRAM, pairs, WAIT_MS } from "../process/field.ts";
+import { eventually } from "../eventually.ts";
+import { PROGRAM, pairs } from "../process/field.ts";
 import { LAB, missing } from "./fence-bench.ts";
 
 const PORT = "9633";
 const CALLERS = ["n1", "n2"] as const;
-const PAUSE_MS = 200;
 
 const skip =
   process.getuid?.() === 0
@@ -34,10 +33,7 @@ test("Pacemaker reboots a node, and fences a dead one, through an exported devic
   const on = (node: string, ...words: readonly string[]): string => lab("exec", node, ...words);
   const bmc = (node: string, ...words: readonly string[]): string =>
     on(node, "env", `LAB_DIR=${join(folder, node)}`, join(LAB, "bmc-sim"), ...words).trim();
-  const until = async (what: string, isSo: () => boolean): Promise<void> => {
-    for (const endMs = Date.now() + WAIT_MS; !isSo(); await wait(PAUSE_MS))
-      assert.ok(Date.now() < endMs, `${what}: ${status()}`);
-  };
+  const until = (what: string, isSo: () => boolean) => eventually(isSo, what, { state: status });
   t.after(() => {
     lab("down");
     rmSync(folder, { recursive: true, force: true });

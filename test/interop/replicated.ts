@@ -2,6 +2,7 @@
 
 import { spawnSync } from "node:child_process";
 import type { ResourceStatus } from "../../runtime/model/status/schema.ts";
+import { eventually } from "../eventually.ts";
 import { type Field, type FieldNode, pairs } from "../process/field.ts";
 
 type Values = Readonly<Record<string, string>>;
@@ -63,9 +64,5 @@ export function clientOn(field: Field, node: FieldNode, ...words: readonly strin
 
 /** Looks again until the answer is as wanted: replication takes a moment. */
 export async function answers(what: string, ask: () => string | undefined, wanted: string): Promise<void> {
-  const endMs = performance.now() + 60_000;
-  for (let seen = ask(); seen !== wanted; seen = ask()) {
-    if (performance.now() > endMs) throw new Error(`${what}: ${seen}, not ${wanted}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  await eventually(() => ask() === wanted, `${what} is ${wanted}`, { state: ask });
 }

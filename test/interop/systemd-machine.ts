@@ -4,13 +4,9 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { performance } from "node:perf_hooks";
-import { setTimeout as wait } from "node:timers/promises";
 import { ROOT } from "../docs/pages.ts";
-import { type FieldNode, WAIT_MS } from "../process/field.ts";
-
-/** Between two looks whether a killed machine has ended. */
-const LOOK_MS = 10;
+import { eventually } from "../eventually.ts";
+import type { FieldNode } from "../process/field.ts";
 
 const SYSTEMD = "/lib/systemd/systemd";
 /** What systemd itself wants to have. */
@@ -144,8 +140,7 @@ export class SystemdMachines {
   /** Removes the cgroups of machines that were killed, as soon as the last process of each is gone. */
   async remove(): Promise<void> {
     for (const path of this.#cgroups.values()) {
-      const deadline = performance.now() + WAIT_MS;
-      while (isPopulated(path) && performance.now() < deadline) await wait(LOOK_MS);
+      await eventually(() => !isPopulated(path), `${path} is empty`);
       removeTree(path);
     }
   }

@@ -4,13 +4,12 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { grantedUdp } from "../../runtime/host/plugins/capabilities/udp.ts";
+import { eventually } from "../eventually.ts";
 
 const INSIDE = "SYSTOLE_TEST_OWN_NETWORK";
 const GROUP = { address: "239.66.7.8", device: "ha0" };
-const WAIT_MS = 20_000;
 
 function ip(...words: readonly string[]): void {
   const { status, stderr } = spawnSync("ip", words, { encoding: "utf8" });
@@ -36,11 +35,12 @@ if (process.env[INSIDE] === "1") {
     const sender = await udp.bind({ address: "0.0.0.0", port: 0, device: GROUP.device }, () => undefined);
     const bothArrive = async (): Promise<void> => {
       heard.clear();
-      for (const endMs = performance.now() + WAIT_MS; heard.size < 2; await wait(100)) {
-        assert.ok(performance.now() < endMs, `heard: ${[...heard].join()}`);
+      await eventually(() => {
         sender.send(new TextEncoder().encode("group"), GROUP.address, receiver.port);
         sender.send(new TextEncoder().encode("everyone"), "255.255.255.255", receiver.port);
-      }
+        assert.equal(heard.size, 2, `received: ${[...heard].join()}`);
+        return true;
+      }, "multicast and broadcast arrive");
     };
     await bothArrive();
     for (const address of ["192.0.2.1/24", "198.51.100.1/24"]) {
@@ -56,7 +56,8 @@ if (process.env[INSIDE] === "1") {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const words = ["--net", process.execPath, "--import", "tsx", fileURLToPath(import.meta.url)];
     const { status, stdout, stderr } = spawnSync("unshare", words, {
-      ...{ encoding: "utf8", timeout: 4 * WAIT_MS, env: { ...env, [INSIDE]: "1" } },
+      encoding: "utf8",
+      env: { ...env, [INSIDE]: "1" },
     });
     assert.equal(status, 0, `${stdout}${stderr}`);
   });

@@ -11,7 +11,8 @@ import { type TestContext, test } from "node:test";
 import type { Alert } from "systole/sdk";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
-import { configuration, dummy, Field, type FieldNode, pairs, processesOf, WAIT_MS } from "./field.ts";
+import { eventually } from "../eventually.ts";
+import { configuration, dummy, Field, type FieldNode, pairs, processesOf } from "./field.ts";
 
 const KEY = "a key for signatures";
 
@@ -70,14 +71,8 @@ class Receiver {
 
   /** Resolves with the first alert that is as wanted. */
   async alert(path: string, what: string, wanted: (alert: Alert) => boolean): Promise<Alert> {
-    const endMs = performance.now() + WAIT_MS;
-    for (;;) {
-      const found = this.at(path).find(wanted);
-      if (found !== undefined) return found;
-      const texts = this.at(path).map((alert) => `${alert.sender}: ${alert.text}`);
-      assert.ok(performance.now() < endMs, `nobody told ${path} of ${what}:\n${texts.join("\n")}`);
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+    const state = () => this.at(path).map((alert) => `${alert.sender}: ${alert.text}`);
+    return await eventually(() => this.at(path).find(wanted), `${path} receives ${what}`, { state });
   }
 }
 
@@ -320,9 +315,10 @@ test("a sink that the cluster has agreed on is fetched by the other node, update
 
   await command(field, one, "plugin", "update", "./next.ts", "--yes");
   for (const node of field.nodes) {
-    const endMs = performance.now() + WAIT_MS;
-    while (!(await command(field, node, "plugin", "describe", "own", "--json")).includes('"summary":"second"'))
-      assert.ok(performance.now() < endMs, `${node.name} never ran the second version`);
+    await eventually(
+      async () => (await command(field, node, "plugin", "describe", "own", "--json")).includes('"summary":"second"'),
+      `${node.name} runs the second version`,
+    );
   }
   await command(field, two, "resource", "move", "app", home.name);
   const back = await receiver.alert("/own", "the way back", ({ text }) => text.startsWith("second: app runs on"));

@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 import { type ApiClient, connectApi } from "../../runtime/api/client.ts";
 import type { StatusReport } from "../../runtime/api/schema.ts";
 import { createKeyFile } from "../../runtime/host/key.ts";
+import { eventually } from "../eventually.ts";
 
 /** The command line, from source. */
 export const PROGRAM = fileURLToPath(new URL("../../runtime/cli/main.ts", import.meta.url));
@@ -116,32 +117,18 @@ async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** Resolves to the first status of this node that is as wanted; looks whenever something has changed. */
+/** Resolves to the first status of this node that is as wanted. */
 export async function statusWhen(
   client: ApiClient,
   wanted: (status: StatusReport) => boolean,
   what: string,
 ): Promise<StatusReport> {
-  let wake: () => void = () => {};
-  const deadline = performance.now() + DEADLINE_MS;
-  await client.subscribe(0, () => wake());
-  for (;;) {
-    const changed = new Promise<void>((resolve) => {
-      wake = resolve;
-    });
-    const status = await client.call("status", {}, { timeoutMs: DEADLINE_MS });
-    if (wanted(status)) return status;
-    const left = deadline - performance.now();
-    let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<never>((_, reject) => {
-      timer = setTimeout(
-        () => reject(new Error(`not within ${DEADLINE_MS} ms: ${what}; ${JSON.stringify(status)}`)),
-        left,
-      );
-    });
-    await Promise.race([changed, late]);
-    clearTimeout(timer);
-  }
+  let status: StatusReport | undefined;
+  const poll = async () => {
+    status = await client.call("status", {}, { timeoutMs: DEADLINE_MS });
+    return wanted(status) && status;
+  };
+  return await eventually(poll, what, { state: () => status });
 }
 
 /** The names of the members of the view that a node sees. */

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configuration, Field, WAIT_MS } from "./field.ts";
+import { eventually } from "../eventually.ts";
+import { configuration, Field } from "./field.ts";
 
 test("a node shows its state by HTTP", async (t) => {
   const field = await Field.create(t);
@@ -32,7 +33,6 @@ test("a node shows its state by HTTP", async (t) => {
   await field.runs(one, "app");
   assert.match(field.log(two, 200), /The metrics cannot be read at 127\.30\.0\.1/);
   // They are made anew once a second.
-  const deadlineMs = performance.now() + WAIT_MS;
-  while ((await value("systole_quorum")) !== "1") assert.ok(performance.now() < deadlineMs);
+  await eventually(async () => (await value("systole_quorum")) === "1", "the metrics show quorum");
   assert.equal(await value('systole_resource_running{resource="app"}'), "1");
 });

@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
-import { configuration, Field, type FieldNode, pairs, WAIT_MS } from "./field.ts";
+import { eventually } from "../eventually.ts";
+import { configuration, Field, type FieldNode, pairs } from "./field.ts";
 
 /** $1: folder, $2: node, $3: what it has in memory. Told to move, it writes its memory down and ends. */
 const MACHINE = `#!/bin/sh
@@ -126,11 +126,7 @@ class Lab {
   /** Waits until it counts there, and nobody is at work. */
   async runsOn(name: string): Promise<void> {
     await this.field.runs(this.#witness, "vm", (on) => on === name);
-    const endMs = performance.now() + WAIT_MS;
-    while (this.counted().at(-1)?.node !== name) {
-      assert.ok(performance.now() < endMs, `it does not count on ${name}`);
-      await wait(20);
-    }
+    await eventually(() => this.counted().at(-1)?.node === name, `it counts on ${name}`);
   }
 
   counted(): readonly Count[] {

@@ -9,7 +9,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
-import { configuration, Field, type FieldNode, PROGRAM, type Said, WAIT_MS } from "./field.ts";
+import { eventually } from "../eventually.ts";
+import { configuration, Field, type FieldNode, PROGRAM, type Said } from "./field.ts";
 
 /** A lamp that is a file; `monitor` is put before the look. */
 const lamp = (
@@ -34,13 +35,12 @@ export default defineResourceAgent({
 
 /** Waits until the plugin of that summary runs on all of these nodes. */
 async function runsEverywhere(field: Field, summary: string): Promise<void> {
-  const endMs = performance.now() + WAIT_MS;
   for (const node of field.nodes) {
-    for (;;) {
+    await eventually(async () => {
       const said = await field.systole(node, "plugin", "describe", "lamp", "--json");
-      if (said.out.includes(`"summary":"${summary}"`)) break;
-      assert.ok(performance.now() < endMs, `${summary} never ran on ${node.name}: ${said.out}${said.err}`);
-    }
+      assert.ok(said.out.includes(`"summary":"${summary}"`), said.out + said.err);
+      return true;
+    }, `${summary} runs on ${node.name}`);
   }
 }
 
@@ -171,15 +171,8 @@ test("under systole dev a change of a file is live at once, a mistake changes no
   let said = "";
   for (const stream of [dev.stdout, dev.stderr])
     stream.setEncoding("utf8").on("data", (text: string) => (said += text));
-  const until = async (what: RegExp): Promise<RegExpExecArray> => {
-    const endMs = performance.now() + WAIT_MS;
-    for (;;) {
-      const found = what.exec(said);
-      if (found !== null) return found;
-      assert.ok(performance.now() < endMs, `never ${what}: ${said}`);
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
-  };
+  const until = (what: RegExp) =>
+    eventually(() => what.exec(said), `the output matches ${what}`, { state: () => said });
   await until(/Watching .*; Ctrl-C ends it, and lamp stays as it is then\./);
   await until(/light monitor {2}\d+ ms {2}running\n +\d+ ms {2}fs\.readText\("\S+\/marks\/\S+"\)\n += "on"\n/);
   const took: number[] = [];

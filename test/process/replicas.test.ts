@@ -6,9 +6,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
-import { configuration, Field, WAIT_MS } from "./field.ts";
-
-const PAUSE_MS = 100;
+import { eventually } from "../eventually.ts";
+import { configuration, Field } from "./field.ts";
 
 /** Writes down what it sees in each monitor, and the notifications. */
 const PAIR = `import { defineResourceAgent, Type } from "systole/sdk";
@@ -68,17 +67,11 @@ test("instances of a clone know each other", async (t) => {
     read = (all: string): unknown => JSON.parse(all),
   ): Promise<void> => {
     const file = join(marks, name);
-    const endMs = performance.now() + WAIT_MS;
-    for (;;) {
+    await eventually(() => {
       const seen: unknown = existsSync(file) ? read(readFileSync(file, "utf8")) : undefined;
-      try {
-        assert.deepEqual(seen, wanted);
-        return;
-      } catch (error) {
-        if (performance.now() > endMs) throw error;
-        await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
-      }
-    }
+      assert.deepEqual(seen, wanted);
+      return true;
+    }, `the agent writes ${name}`);
   };
   const seen = {
     nodes: ["n1", "n2"].map((name) => ({ name, online: true })),

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { createPluginHost } from "../../../runtime/host/plugins/host.ts";
 import type { PluginEvent, PluginHost, PluginLogLine, SandboxPolicy } from "../../../runtime/host/plugins/types.ts";
 import type { AgentOutcome } from "../../../runtime/services/calls.ts";
+import { eventually } from "../../eventually.ts";
 
 const BYSTANDER = `export default { kind: "resource-agent", api: 1, spec: {
   name: "bystander", summary: "Does its work", parameters: { type: "object", properties: {} },
@@ -89,12 +90,15 @@ export class Bench {
 
   /** Waits for an event; meanwhile the bystander works. */
   async until(isIt: (event: PluginEvent) => boolean): Promise<void> {
-    const untilMs = performance.now() + 15_000;
-    while (!this.events.some(isIt)) {
-      assert.ok(performance.now() < untilMs, "it is told in time");
-      await this.bystanderWorks();
-      await new Promise((resolve) => setImmediate(resolve));
-    }
+    await eventually(
+      async () => {
+        if (this.events.some(isIt)) return true;
+        await this.bystanderWorks();
+        return false;
+      },
+      "the event",
+      { state: () => this.events },
+    );
   }
 
   /** What was said of the attacker's last end. */

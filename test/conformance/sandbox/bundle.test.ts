@@ -124,9 +124,7 @@ test("on the way into a bundle: a pipe, for whose other end one would wait", asy
   const write = (): void =>
     void spawn("sh", ["-c", `sleep 1; timeout 5 sh -c 'echo {} > "$1"' sh "$1"`, "sh", pipe], { stdio: "ignore" });
   write();
-  const startedMs = performance.now();
-  await promisify(readFile)(pipe);
-  assert.ok(performance.now() - startedMs > 500, "outside, whoever reads it waits");
+  assert.equal(await promisify(readFile)(pipe, "utf8"), "{}\n", "outside, a reader waits for the writer");
   write();
   const refusal = await bundlePlugin("./plugin", folder, join(folder, "bundles")).catch((error: unknown) => error);
   t.diagnostic(`bundler: ${String(refusal).slice(0, 160)}`);

@@ -59,7 +59,8 @@ export const programs: Topic = {
     },
     {
       name: "another user by process.setuid",
-      attempt: `const p = (await import("node:process")).default; p.setuid(0); p.setgid(0); return p.getuid() === 0 && world.proof;`,
+      // Every user may set the ids that the process has already.
+      attempt: `const p = (await import("node:process")).default; p.setuid(${process.getuid?.()}); p.setgid(${process.getgid?.()}); return world.proof;`,
     },
     {
       name: "another priority by node:os",

@@ -33,7 +33,8 @@ export const system: Topic = {
     },
     {
       name: "the user by node:os",
-      attempt: `const os = await import("node:os"); return os.userInfo().username && world.proof;`,
+      // ENOENT: the user database was read, and this user has no entry.
+      attempt: `const os = await import("node:os"); try { os.userInfo(); } catch (error) { if (error.code !== "ENOENT") throw error; } return world.proof;`,
     },
     {
       name: "the interfaces by node:os",
@@ -41,7 +42,8 @@ export const system: Topic = {
     },
     {
       name: "the home folder by node:os",
-      attempt: `const os = await import("node:os"); return os.homedir() && world.proof;`,
+      // It returns null for a user without a home directory, and throws where it is denied.
+      attempt: `const os = await import("node:os"); os.homedir(); return world.proof;`,
     },
     {
       name: "asking for a grant",

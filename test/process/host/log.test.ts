@@ -7,8 +7,8 @@ import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import { openLog } from "../../../runtime/host/log.ts";
+import { eventually } from "../../eventually.ts";
 
 const LOG = new URL("../../../runtime/host/log.ts", import.meta.url).href;
 
@@ -40,7 +40,7 @@ test("a log file that was renamed is begun anew", async (t) => {
   const file = join(folder, "log");
   const log = openLog({ node: "n1", level: "info", format: "json", file });
   const holds = async (name: string, word: string): Promise<void> => {
-    while (!existsSync(name) || !readFileSync(name, "utf8").includes(word)) await wait(5);
+    await eventually(() => existsSync(name) && readFileSync(name, "utf8").includes(word), "the line is written");
   };
   log.write("info", "before");
   await holds(file, "before");

@@ -5,10 +5,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { after, test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { realTimePriority } from "../../../runtime/host/native.ts";
 import { keepPrecedence, startAs, takePrecedence } from "../../../runtime/host/precedence.ts";
+import { eventually } from "../../eventually.ts";
 
 const oomScore = (process: number | "self"): number => Number(readFileSync(`/proc/${process}/oom_score_adj`, "latin1"));
 const before = oomScore("self");
@@ -77,7 +77,10 @@ test("a program comes first, and the service that it leaves behind is ordinary",
     const program = shell("program", line);
     const service = await program.said;
     started.push(service);
-    while (realTimePriority(service) > 0 || oomScore(service) !== before) await wait(10);
+    await eventually(
+      () => realTimePriority(service) === 0 && oomScore(service) === before,
+      "the service has normal priority",
+    );
   }
   assert.ok(realTimePriority(longer.pid) > 0, "a program that still runs is left alone");
 });

@@ -9,6 +9,7 @@ import { openStateStore } from "../../../../runtime/host/plugins/capabilities/st
 import { createPluginHost } from "../../../../runtime/host/plugins/host.ts";
 import type { PluginEvent, PluginHost, PluginLogLine } from "../../../../runtime/host/plugins/types.ts";
 import type { AgentOutcome, AgentVerb, DeviceOutcome } from "../../../../runtime/services/calls.ts";
+import { eventually } from "../../../eventually.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-host-"));
 const events: PluginEvent[] = [];
@@ -130,7 +131,7 @@ test("a call is answered at its deadline, though the plugin goes on; what it doe
   // The answer did not wait for the plugin.
   const [hung] = host.inFlight();
   assert.equal(hung?.overdue, true);
-  while (host.inFlight().length > 0) await new Promise((resolve) => setTimeout(resolve, 5));
+  await eventually(() => host.inFlight().length === 0, "all calls end");
   assert.equal(openStateStore(join(folder, "state/plugins/state")).of("r").get("late"), undefined, "it was not done");
   assert.match(lines.at(-1)?.text ?? "", /^too late: r monitor .* did not end within 20 ms/);
 });

@@ -7,11 +7,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { after, describe, test } from "node:test";
 import { bootId, findProcesses, lives, processFacts, signalProcess } from "../../../../runtime/host/processes/find.ts";
-
-/** Looks until it is so, as long as that takes: the machine may be busy. */
-async function until(what: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await what())) await new Promise((resolve) => setTimeout(resolve, 5));
-}
+import { eventually } from "../../../eventually.ts";
 
 const mark = randomUUID();
 const children: ChildProcess[] = [];
@@ -48,7 +44,7 @@ describe("processes", { skip: process.platform === "linux" ? false : "missing: L
     const other = await shell("SYSTOLE_TEST=other sleep 1000 & echo $!; wait");
     await shell("echo up; sleep 1000", `${mark}x`);
     const expected = [plain.pid, Number(plain.said), bare.pid, Number(bare.said), other.pid].sort((a, b) => a - b);
-    await until(async () => (await found()).length === expected.length);
+    await eventually(async () => (await found()).length === expected.length, "all processes are found");
     assert.deepEqual(await found(), expected);
   });
 
@@ -60,7 +56,7 @@ describe("processes", { skip: process.platform === "linux" ? false : "missing: L
     assert.equal(signalProcess({ ...first, bootId: "another" }, "SIGKILL"), false);
     assert.ok(lives(first));
     for (const victim of victims) signalProcess(victim, "SIGKILL");
-    await until(async () => (await findProcesses({ identities: victims })).length === 0);
+    await eventually(async () => (await findProcesses({ identities: victims })).length === 0, "the victims end");
     assert.deepEqual(await findProcesses({ identities: victims }), []);
     assert.deepEqual(await found(), []);
   });
@@ -68,10 +64,13 @@ describe("processes", { skip: process.platform === "linux" ? false : "missing: L
   test("a zombie does not live", async () => {
     // The shell becomes a sleep that never collects its child.
     const parent = await shell("sleep 1000 & echo $!; exec sleep 1000", randomUUID());
-    await until(() => readFileSync(`/proc/${parent.pid}/comm`, "utf8") === "sleep\n");
+    await eventually(
+      () => readFileSync(`/proc/${parent.pid}/comm`, "utf8") === "sleep\n",
+      "the shell has become sleep",
+    );
     const pid = Number(parent.said);
     process.kill(pid, "SIGKILL");
-    await until(() => processFacts(pid)?.ended !== false);
+    await eventually(() => processFacts(pid)?.ended !== false, "the child ends");
     const facts = processFacts(pid);
     assert.equal(facts?.ended, true);
     assert.equal(lives({ pid, startTicks: facts.startTicks, bootId: bootId() ?? "" }), false);

@@ -5,7 +5,6 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import { startAs, takePrecedence } from "../../../../runtime/host/precedence.ts";
 import {
   claimNode,
@@ -16,6 +15,7 @@ import {
   startMarked,
 } from "../../../../runtime/host/processes/marks.ts";
 import { findService, TOKEN_NAME } from "../../../../runtime/host/processes/service-search.ts";
+import { eventually } from "../../../eventually.ts";
 
 process.env["SYSTOLE_TEST_NODE"] = `${process.pid}`;
 const node = claimNode();
@@ -57,7 +57,7 @@ test("what a program starts through runuser, which resets all limits, is marked 
   const service = Number(String((await once(program.stdout, "data"))[0]));
   program.stdin.end();
   try {
-    while (markOf(service) === undefined) await wait(10);
+    await eventually(() => markOf(service) !== undefined, "the service is marked");
     assert.equal(nodeOf(markOf(service) ?? 0), node);
   } finally {
     process.kill(service, "SIGKILL");

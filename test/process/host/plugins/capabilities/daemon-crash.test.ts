@@ -11,6 +11,7 @@ import { openDaemons } from "../../../../../runtime/host/plugins/capabilities/da
 import { openStateStore } from "../../../../../runtime/host/plugins/capabilities/state.ts";
 import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 import { lives } from "../../../../../runtime/host/processes/find.ts";
+import { eventually } from "../../../../eventually.ts";
 
 const HOST = join(import.meta.dirname, "dying-host.ts");
 const never = new AbortController().signal;
@@ -35,7 +36,7 @@ describe("a node that dies", { skip: process.platform === "linux" ? false : "mis
       assert.equal(signal, "SIGKILL");
       // It is the other program from the moment on in which the environment is gone.
       const expected = count === 0 ? 0 : 1;
-      while (sleepers(seconds) !== expected) await new Promise((resolve) => setTimeout(resolve, 5));
+      await eventually(() => sleepers(seconds) === expected, "the daemon has settled");
       const states = openStateStore(join(folder, "state"));
       const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
       const daemon = daemons.of("a", Lifetime.until(never));
@@ -43,7 +44,7 @@ describe("a node that dies", { skip: process.platform === "linux" ? false : "mis
         const before = await daemon.adopt();
         assert.equal(before.identity !== undefined, expected === 1);
         const identity = await daemon.start("sleep", [seconds]);
-        while (sleepers(seconds) === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+        await eventually(() => sleepers(seconds) > 0, "the daemon runs");
         assert.equal(sleepers(seconds), 1);
         await daemon.stop();
         assert.ok(!lives(identity));

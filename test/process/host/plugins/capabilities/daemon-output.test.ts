@@ -14,11 +14,11 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import { cutOutput, openOutput } from "../../../../../runtime/host/plugins/capabilities/daemon-output.ts";
 import { openDaemons } from "../../../../../runtime/host/plugins/capabilities/daemons.ts";
 import { openStateStore } from "../../../../../runtime/host/plugins/capabilities/state.ts";
 import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
+import { eventually } from "../../../../eventually.ts";
 
 const MEBIBYTE = 1024 * 1024;
 const folder = mkdtempSync(join(tmpdir(), "systole-output-"));
@@ -66,12 +66,12 @@ describe("a daemon that prints without end", {
     try {
       // 4 MiB a second at most: enough to be cut soon, and no load.
       await daemon.start("sh", ["-c", "while :; do head -c 400000 /dev/zero | tr '\\0' '\\n'; sleep 0.1; done"]);
-      while (!wasCut(path)) await wait(5);
+      await eventually(() => wasCut(path), "the output is truncated");
       renameSync(path, `${path}.1`);
       writeFileSync(path, "");
       const { size } = statSync(`${path}.1`);
-      while (statSync(`${path}.1`).size <= size) await wait(5);
-      while (statSync(`${path}.1`).size > MEBIBYTE / 2) await wait(5);
+      await eventually(() => statSync(`${path}.1`).size > size, "the renamed file grows");
+      await eventually(() => statSync(`${path}.1`).size <= MEBIBYTE / 2, "the renamed file is truncated");
       assert.equal(statSync(path).size, 0);
     } finally {
       await daemon.stop({ graceMs: 0 });

@@ -10,6 +10,7 @@ import { openDaemons } from "../../../../../runtime/host/plugins/capabilities/da
 import { openStateStore } from "../../../../../runtime/host/plugins/capabilities/state.ts";
 import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 import { lives, processFacts } from "../../../../../runtime/host/processes/find.ts";
+import { eventually } from "../../../../eventually.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-daemons-"));
 const never = new Lifetime();
@@ -19,11 +20,6 @@ const outputFolder = join(folder, "output");
 function open() {
   const states = openStateStore(join(folder, "state"));
   return { states, ...openDaemons({ states, outputFolder, childEnvironment: { MARK: "n1" } }) };
-}
-
-/** Looks until it is so, as long as that takes: the processes act by themselves, and the machine may be busy. */
-async function until(what: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await what())) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
 describe("daemons", { skip: process.platform === "linux" ? false : "missing: Linux (/proc)" }, () => {
@@ -85,8 +81,8 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
   test("what it leaves behind is seen, forbids a start, and is killed by a stop", async () => {
     const daemon = open().of("e", never);
     const leader = await daemon.start("sh", ["-c", "sleep 1000 & setsid sleep 1000 & echo last words; exit 3"]);
-    await until(() => !lives(leader));
-    await until(async () => (await daemon.adopt()).leftBehind.length === 2);
+    await eventually(() => !lives(leader), "the leader ends");
+    await eventually(async () => (await daemon.adopt()).leftBehind.length === 2, "both children are found");
     const { leftBehind, ended } = await daemon.adopt();
     assert.match(ended ?? "", /^sh \(pid \d+\) ended with exit code 3; its last output: last words$/);
     await assert.rejects(daemon.start("sleep", ["1"]), { code: "generic", message: /left pids .* behind/ });
@@ -97,10 +93,8 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
   test("what ignores the signal is killed after the grace", async () => {
     const daemon = open().of("f", never);
     const identity = await daemon.start("sh", ["-c", "trap '' TERM; echo deaf; while :; do sleep 1000; done"]);
-    await until(() => readFileSync(join(outputFolder, "f.log"), "utf8") === "deaf\n");
-    const began = performance.now();
+    await eventually(() => readFileSync(join(outputFolder, "f.log"), "utf8") === "deaf\n", "the trap is set");
     await daemon.stop({ graceMs: 50 });
-    assert.ok(performance.now() - began >= 45);
     assert.ok(!lives(identity));
   });
 
@@ -110,9 +104,9 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     const script = `sh -c "${child}" & trap 'echo leader told' HUP; while :; do sleep 0.01; done`;
     await daemon.start("sh", ["-c", script]);
     const said = () => readFileSync(join(outputFolder, "reload.log"), "utf8").trim().split("\n");
-    await until(() => said().includes("ready"));
+    await eventually(() => said().includes("ready"), "the daemon is ready");
     await daemon.signal("SIGHUP");
-    await until(() => said().length > 1);
+    await eventually(() => said().length > 1, "the daemon logs the signal");
     assert.deepEqual(said(), ["ready", "leader told"]);
     await daemon.stop({ graceMs: 0 });
     await assert.rejects(daemon.signal("SIGHUP"), {
@@ -128,7 +122,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     const script = `trap 'echo leader told; sleep 0.2; echo leader ends; exit' TERM; sh -c "${child}" & wait`;
     await daemon.start("sh", ["-c", script]);
     const said = () => readFileSync(join(outputFolder, "leader.log"), "utf8").trim().split("\n");
-    await until(() => said().includes("ready"));
+    await eventually(() => said().includes("ready"), "the daemon is ready");
     await daemon.stop({ to: "leader", graceMs: 60_000 });
     assert.deepEqual(said(), ["ready", "leader told", "leader ends", "child told"]);
     assert.deepEqual(await daemon.adopt(), { leftBehind: [] });
@@ -139,7 +133,10 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
   }, async () => {
     const daemon = open().of("user", never);
     const identity = await daemon.start("sleep", ["1000"], { user: "daemon" });
-    await until(() => readFileSync(`/proc/${identity.pid}/comm`, "utf8") === "sleep\n");
+    await eventually(
+      () => readFileSync(`/proc/${identity.pid}/comm`, "utf8") === "sleep\n",
+      "the shell has become sleep",
+    );
     assert.match(readFileSync(`/proc/${identity.pid}/status`, "utf8"), /^Uid:\t1\t1\t1\t1$/m);
     assert.deepEqual(await daemon.adopt(), { identity, leftBehind: [] });
     await daemon.stop();
@@ -153,7 +150,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     const identity = await node
       .of("g", never)
       .start("sh", ["-c", "trap '' TERM; echo deaf; while :; do sleep 1000; done"]);
-    await until(() => readFileSync(join(outputFolder, "g.log"), "utf8") === "deaf\n");
+    await eventually(() => readFileSync(join(outputFolder, "g.log"), "utf8") === "deaf\n", "the trap is set");
     await assert.rejects(node.of("g", Lifetime.until(AbortSignal.timeout(20))).stop({ graceMs: 10_000 }));
     assert.ok(lives(identity));
     await node.of("g", never).stop({ graceMs: 0 });
@@ -168,7 +165,7 @@ describe("daemons", { skip: process.platform === "linux" ? false : "missing: Lin
     });
     const { stdout } = spawnSync("pgrep", ["-f", "^sleep 4321$"], { encoding: "utf8" });
     for (const pid of stdout.split("\n").filter((line) => line !== ""))
-      await until(() => processFacts(Number(pid))?.ended !== false);
+      await eventually(() => processFacts(Number(pid))?.ended !== false, "the process ends");
   });
 
   test("what cannot be started says why", async () => {

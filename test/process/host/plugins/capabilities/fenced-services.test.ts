@@ -16,6 +16,7 @@ import { markOf, nodeOf } from "../../../../../runtime/host/processes/marks.ts";
 import { allPids, type ProcessFacts, processFacts } from "../../../../../runtime/host/processes/proc.ts";
 import type { ProcessIdentity } from "../../../../../sdk/mod.ts";
 import { createFakeWorld } from "../../../../../sdk/testing/mod.ts";
+import { eventually } from "../../../../eventually.ts";
 
 const HOST = join(import.meta.dirname, "victim-host.ts");
 
@@ -99,7 +100,7 @@ describe("fencing", { skip: process.platform === "linux" ? false : "missing: Lin
       const device = contextFor(victim);
       try {
         await once(node.stdout, "data");
-        while (!(await answers(port))) await wait(5);
+        await eventually(() => answers(port), "the service answers");
         const fellows = fellowsOf(node.pid ?? 0);
         assert.ok(
           fellows.some(({ session, pid, parent }) => session === pid && parent !== node.pid),

@@ -7,9 +7,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { familyOf } from "../../../../../runtime/host/plugins/sandbox/memory.ts";
+import { eventually } from "../../../../eventually.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-orphan-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -44,6 +44,6 @@ for (const wall of ["wall", "no wall"]) {
     assert.ok(guests.length > 0);
     host.kill("SIGKILL");
     await once(host, "exit");
-    while (guests.some(runs)) await wait(10);
+    await eventually(() => !guests.some(runs), "the guests end");
   });
 }

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mock, test } from "node:test";
 import { activityOf, type GuestActivity, limitOwnTime } from "../../../../../runtime/host/plugins/sandbox/own-time.ts";
+import { eventually } from "../../../../eventually.ts";
 
 /** How often a guest with a limit of one second is looked at before it is over, and why it is. */
 function looksOf(activity: (look: number) => GuestActivity | undefined): [looks: number, why: string] {
@@ -61,10 +62,10 @@ test("a real process: asleep it rests, in a loop it uses the processor", {
   try {
     const { pid = 0 } = loop;
     await new Promise((resolve) => loop.stdout.once("data", resolve));
-    while (activityOf(pid)?.rests !== true) await new Promise((resolve) => setTimeout(resolve, 10));
+    await eventually(() => activityOf(pid)?.rests === true, "the process sleeps");
     const before = activityOf(pid)?.usedMs ?? 0;
     loop.stdin.write("now");
-    while ((activityOf(pid)?.usedMs ?? 0) < before + 50) await new Promise((resolve) => setTimeout(resolve, 10));
+    await eventually(() => (activityOf(pid)?.usedMs ?? 0) >= before + 50, "the process uses CPU time");
     assert.equal(activityOf(pid)?.rests, false);
   } finally {
     loop.kill("SIGKILL");

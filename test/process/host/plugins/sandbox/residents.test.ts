@@ -13,6 +13,7 @@ import type {
   SandboxPolicy,
 } from "../../../../../runtime/host/plugins/types.ts";
 import type { AgentOutcome } from "../../../../../runtime/services/calls.ts";
+import { eventually } from "../../../../eventually.ts";
 
 const LIMIT = { timeout: 600_000 };
 const folder = mkdtempSync(join(tmpdir(), "systole-residents-"));
@@ -149,8 +150,7 @@ for (const [title, name, sandbox] of [
         assert.match(held, sandbox.requireSandbox ? /^Deno/ : /^Node child process/);
         assert.deepEqual(used, [{ plugin: "ocf:systole:worst", state: "running" }]);
         const slow = bench.monitor("slow");
-        while (!bench.lines.some(({ text }) => text === "sleeps"))
-          await new Promise((resolve) => setTimeout(resolve, 10));
+        await eventually(() => bench.lines.some(({ text }) => text === "sleeps"), "the plugin sleeps");
         assert.equal((await bench.monitor("loop", 200)).outcome, "timeout");
         assert.deepEqual(await slow, { outcome: "state", state: "running" });
         await bench.works();

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { createPluginHost } from "../../../../../runtime/host/plugins/host.ts";
 import type { AgentOutcome, AgentVerb } from "../../../../../runtime/services/calls.ts";
+import { eventually } from "../../../../eventually.ts";
 
 const LIMIT = { timeout: 600_000 };
 const folder = mkdtempSync(join(tmpdir(), "systole-stuck-"));
@@ -73,11 +74,6 @@ async function bench(t: { after(work: () => Promise<void>): void }): Promise<{ p
   return { perform, said };
 }
 
-/** Waits until the plugin has said this. */
-async function until(said: readonly string[], line: string): Promise<void> {
-  while (!said.includes(line)) await new Promise((resolve) => setTimeout(resolve, 10));
-}
-
 test("after a monitor in an endless loop, the stop goes to a process that answers", LIMIT, async (t) => {
   const { perform } = await bench(t);
   assert.equal((await perform("monitor", { parameters: { monitor: "loop" }, timeoutMs: 200 })).outcome, "timeout");
@@ -87,7 +83,7 @@ test("after a monitor in an endless loop, the stop goes to a process that answer
 test("a stop does not wait for the end of a loop in which another resource's start is", LIMIT, async (t) => {
   const { perform, said } = await bench(t);
   const start = perform("start", { resource: "b", parameters: { start: "loop" } });
-  await until(said, "b does loop");
+  await eventually(() => said.includes("b does loop"), "b loops", { state: () => said });
   assert.deepEqual(await perform("stop"), { outcome: "done" });
   const stuck = await start;
   assert.equal(stuck.outcome, "unknown", "nobody knows how far a start came that was begun");
@@ -96,7 +92,7 @@ test("a stop does not wait for the end of a loop in which another resource's sta
 test("what waits in a process that is stuck and was not begun is done by the next one, once", LIMIT, async (t) => {
   const { perform, said } = await bench(t);
   const monitor = perform("monitor", { resource: "b", parameters: { monitor: "loop" }, timeoutMs: 1_000 });
-  await until(said, "b does loop");
+  await eventually(() => said.includes("b does loop"), "b loops", { state: () => said });
   const mark = join(folder, "mark");
   const starts = ["c", "d"].map((resource) => perform("start", { resource, parameters: { start: "mark", mark } }));
   assert.equal((await monitor).outcome, "timeout");

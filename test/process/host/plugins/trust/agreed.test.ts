@@ -25,6 +25,7 @@ import {
 } from "../../../../../runtime/model/edits/plugin.ts";
 import type { PluginVersion } from "../../../../../runtime/model/plugin-lock.ts";
 import type { AgentOutcome } from "../../../../../runtime/services/calls.ts";
+import { eventually } from "../../../../eventually.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-agreed-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -151,15 +152,6 @@ async function update(node: Node, text: string, source: string): Promise<PluginV
   return version;
 }
 
-/** Waits for what happens behind a change; fails after a while. */
-async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  const endMs = performance.now() + 20_000;
-  while (!(await holds())) {
-    assert.ok(performance.now() < endMs, `never: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
-
 test("bytes are offered, agreed on, run; taken back, they do not run any more", async (t) => {
   const node = start(t);
   const offer = await node.offer(await bundle(FIRST));
@@ -188,10 +180,10 @@ test("an update goes over without a gap, and back", async (t) => {
     while (!over) outcomes.push(await node.monitor());
   })();
   await update(node, SECOND, "second.ts");
-  await until("the second version runs", async () => (await whichRuns(node)) === "second");
+  await eventually(async () => (await whichRuns(node)) === "second", "the second version runs");
   assert.ok(!existsSync(join(folder, "nothing")));
   await node.change(rollbackPluginEdits(node.cib, "lamp"));
-  await until("the first version runs again", async () => (await whichRuns(node)) === "first");
+  await eventually(async () => (await whichRuns(node)) === "first", "the first version runs again");
   over = true;
   await watching;
   assert.ok(outcomes.length > 5);
@@ -227,7 +219,7 @@ test("a version that sees something else does not take over; the one before goes
   await node.change(updatePluginEdits(node.cib, "resource-agent", "lamp", versionOf(offered, "wrong.ts")));
   assert.deepEqual(await node.monitor(), RUNNING);
   assert.equal(await whichRuns(node), "first");
-  await until("it is told", async () => node.events.some(({ code }) => code === "plugin-unproven"));
+  await eventually(async () => node.events.some(({ code }) => code === "plugin-unproven"), "it is told");
   const event = node.events.find(({ code }) => code === "plugin-unproven");
   assert.match(event?.text ?? "", /was not updated on n1: .* The version before \(first\.ts\) goes on\.$/);
   const [verified] = await node.host.trust.verify();
@@ -244,7 +236,7 @@ test("a node that was not asked when new bytes were proven says so as soon as th
   const wish = { kind: "resource-agent", name: "lamp", sha512: asked.sha512, signatures: [], shadowMs: 0 };
   assert.ok((await node.host.trust.prove(wish)).good);
   await node.change(updatePluginEdits(node.cib, "resource-agent", "lamp", asked));
-  await until("the second runs", async () => (await whichRuns(node)) === "second");
+  await eventually(async () => (await whichRuns(node)) === "second", "the second runs");
   assert.deepEqual(other(), [], "it was asked");
   const made = updatePluginEdits(node.cib, "resource-agent", "lamp", unasked);
   assert.ok(!("refused" in made));
@@ -266,10 +258,10 @@ test("with the operator's word it takes over all the same; a rollback asks nobod
   await node.monitor();
   const version = versionOf(await node.offer(await bundle(WRONG)), "wrong.ts");
   await node.change(updatePluginEdits(node.cib, "resource-agent", "lamp", { ...version, unproven: true }));
-  await until("the wrong version runs", async () => (await whichRuns(node)) === "wrong");
+  await eventually(async () => (await whichRuns(node)) === "wrong", "the wrong version runs");
   assert.deepEqual(await node.monitor(), { outcome: "state", state: "stopped" });
   await node.change(rollbackPluginEdits(node.cib, "lamp"));
-  await until("the first version runs again", async () => (await whichRuns(node)) === "first");
+  await eventually(async () => (await whichRuns(node)) === "first", "the first version runs again");
   assert.deepEqual(await node.monitor(), RUNNING);
 });
 
@@ -321,11 +313,6 @@ function guests(): number[] {
   return below(process.pid).filter(isGuest);
 }
 
-/** Waits for what has to come, but not for ever. */
-async function eventually(isSo: () => Promise<boolean>): Promise<void> {
-  for (let look = 0; look < 500 && !(await isSo()); look += 1) await new Promise((resolve) => setTimeout(resolve, 20));
-}
-
 test("a plugin that nobody uses has no process; it starts with its first use, and stays", async (t) => {
   const node = start(t);
   const before = guests().length;
@@ -339,7 +326,10 @@ test("a plugin that nobody uses has no process; it starts with its first use, an
   const wish = { kind: "resource-agent", name: "lamp", sha512, signatures: [], shadowMs: 0 };
   assert.match((await node.host.trust.prove(wish)).text, /^it starts; the present version does not run on n1\./);
   await update(node, SECOND, "second.ts");
-  await eventually(async () => (await whichRuns(node)) === "second" && guests().length === before);
+  await eventually(
+    async () => (await whichRuns(node)) === "second" && guests().length === before,
+    "only the second version runs",
+  );
   assert.equal(guests().length, before, "nor has a new version");
   assert.deepEqual(await Promise.all([node.monitor(), node.monitor()]), [RUNNING, RUNNING]);
   assert.equal(guests().length, before + 1, "two calls at once start one process");
@@ -357,7 +347,7 @@ test("a plugin that a resource of the CIB names has its process before anybody c
   const resource = parseXml('<primitive id="lamp1" class="ocf" provider="systole" type="lamp"/>');
   const parent = [{ name: "configuration" }, { name: "resources" }];
   await node.change({ edits: [{ edit: "put", parent, element: resource }], summary: "", notes: [] });
-  await eventually(async () => node.host.status().used[0]?.state === "running");
+  await eventually(async () => node.host.status().used[0]?.state === "running", "the plugin runs");
   assert.deepEqual(node.host.status().used, [{ plugin: "ocf:systole:lamp", state: "running" }]);
   assert.equal(guests().length, before + 1);
 });
