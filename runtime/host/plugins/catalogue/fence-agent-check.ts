@@ -6,12 +6,11 @@ import { agentRefusal, PLUG_PARAMETERS, plugArgument } from "../../../model/fenc
 import { readHostMap } from "../../../model/host-map.ts";
 import { isFenceAgent } from "../../../model/plugin-kinds.ts";
 import type { MetaReader } from "../../../model/status/options.ts";
-import type { Problems } from "../../../model/validate/problem.ts";
-import { foundNamed, type Survey } from "../../../model/validate/structure.ts";
+import { foundNamed } from "../../../model/validate/structure.ts";
 import { canFence, type FenceDevice, readDevices, readLevels } from "../../../services/fencer/devices.ts";
 import { type FenceAgent, objectionTo } from "../../programs/fence-agents.ts";
 import { agentParameterComplaint } from "./agent-schema.ts";
-import { checkParameters, ownersOf, type Used } from "./parameter-check.ts";
+import { type Checking, checkParameters, ownersOf, type Used } from "./parameter-check.ts";
 
 /** The fence agent of that type on this machine, or why it cannot be asked. */
 export type FenceAgentLookup = (type: string) => Promise<FenceAgent | string>;
@@ -20,20 +19,18 @@ export type FenceAgentLookup = (type: string) => Promise<FenceAgent | string>;
 const OF_THE_CLUSTER = /^(pcmk_.*|priority|provides|stonith-timeout|action|nodename)$/;
 
 /** Notes the problems of all such devices. An agent that is not installed here may be on the nodes, so that is none. */
-export async function checkFenceAgents(
-  survey: Survey,
-  meta: MetaReader,
-  lookup: FenceAgentLookup,
-  problems: Problems,
-): Promise<void> {
+export async function checkFenceAgents(meta: MetaReader, lookup: FenceAgentLookup, checking: Checking): Promise<void> {
+  const { survey, problems, pace } = checking;
   const agents = new Map<string, FenceAgent | string>();
-  const devices = new Map(readDevices(meta.cib).map((device) => [device.id, device]));
+  let devices: ReadonlyMap<string, FenceDevice> | undefined;
   const nodes = foundNamed(survey, "node").flatMap(({ element }) => element.attributes["uname"] ?? []);
-  const served = new ServedNodes(meta.cib, nodes);
+  const served = new ServedNodes(meta.cib, nodes, pace);
   for (const found of foundNamed(survey, "primitive")) {
+    await pace();
     const template = meta.template(found.element);
     const { class: agentClass, type = "" } = { ...template?.attributes, ...found.element.attributes };
     if (agentClass !== "stonith" || !isFenceAgent(type)) continue;
+    devices ??= new Map(readDevices(meta.cib).map((device) => [device.id, device]));
     const looked = agents.get(type) ?? (await lookup(type));
     agents.set(type, looked);
     const agent = typeof looked === "string" ? undefined : looked;
@@ -46,13 +43,13 @@ export async function checkFenceAgents(
     }
     const declared = agent?.metadata.parameters.map(({ name }) => name) ?? PLUG_PARAMETERS;
     const argument = plugArgument(settings, declared);
-    const several = device !== undefined && argument?.isFixed === true ? served.several(device) : undefined;
+    const several = device !== undefined && argument?.isFixed === true ? await served.several(device) : undefined;
     if (several !== undefined) {
       const text = `${argument?.name} is set, so this device switches the same plug for ${several}: a fence can switch off the wrong machine, and the victim runs on. Remove ${argument?.name} and give each node its plug in pcmk_host_map, or name the one node in pcmk_host_list.`;
       problems.add("warning", "shared-plug", found.place, text);
     }
     if (agent === undefined || declared.length === 0) continue;
-    checkParameters(found, ownersOf(found, template, survey), usedAgent(agent, argument?.aliases), survey, problems);
+    await checkParameters(found, ownersOf(found, template, survey), usedAgent(agent, argument?.aliases), checking);
   }
 }
 
@@ -60,22 +57,25 @@ export async function checkFenceAgents(
 class ServedNodes {
   readonly #cib: Element;
   readonly #nodes: readonly string[];
+  readonly #pace: Checking["pace"];
   /** By node: the devices of its levels; empty without a topology. */
   readonly #inLevels = new Map<string, readonly string[]>();
 
-  constructor(cib: Element, nodes: readonly string[]) {
+  constructor(cib: Element, nodes: readonly string[], pace: Checking["pace"]) {
     this.#cib = cib;
     this.#nodes = nodes;
+    this.#pace = pace;
   }
 
   /** Two of them in words; undefined if there is at most one. A file may come without its nodes: then the device's lists name them. */
-  several(device: FenceDevice): string | undefined {
+  async several(device: FenceDevice): Promise<string | undefined> {
     const { pcmk_host_list: list = "", pcmk_host_map: map = "" } = device.settings;
     const listed = [...list.split(/[\s,;]+/), ...readHostMap(map).plugs.keys()].filter((name) => name !== "");
     const candidates = new Set([...this.#nodes, ...listed].map((name) => name.toLowerCase()));
     if (candidates.size === 0) return "every node";
     const found: string[] = [];
     for (const node of candidates) {
+      await this.#pace();
       if (this.#serves(device, node) && found.push(node) === 2) return found.join(" and ");
     }
     return undefined;

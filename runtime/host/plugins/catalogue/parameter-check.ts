@@ -5,6 +5,14 @@ import { didYouMean } from "../../../model/nearest.ts";
 import type { Place, Problem, Problems } from "../../../model/validate/problem.ts";
 import type { Found, Survey } from "../../../model/validate/structure.ts";
 
+/** One check of a configuration. */
+export interface Checking {
+  readonly survey: Survey;
+  readonly problems: Problems;
+  /** Awaited in every loop: a read-only user may send a configuration of any size. */
+  readonly pace: () => Promise<void>;
+}
+
 /** What is known of the parameters of an agent or device. */
 export interface Used {
   readonly reference: string;
@@ -26,26 +34,26 @@ export function ownersOf(found: Found, template: Element | undefined, survey: Su
 }
 
 /** Sets can be shared, and chosen by rules: each value is looked at by itself, and only what no set gives is missing. */
-export function checkParameters(
+export async function checkParameters(
   { place }: Found,
   owners: readonly Found[],
   { reference, severity, names, canonical, isOther, complaint: complaintAbout, missing: missingOf }: Used,
-  survey: Survey,
-  problems: Problems,
-): void {
+  { survey, problems, pace }: Checking,
+): Promise<void> {
   const given = new Set<string>();
   for (const owner of owners) {
     for (const set of childrenNamed(owner.element, "instance_attributes")) {
       const shared = survey.byId.get(set.attributes["id-ref"] ?? "");
       const at = shared?.place ?? { parent: owner.place, name: set.name, id: set.attributes["id"] };
       for (const pair of childrenNamed(shared?.element ?? set, "nvpair")) {
+        await pace();
         const { name: written = "", value = "", id } = pair.attributes;
         const name = canonical?.(written) ?? written;
         const where: Place = { parent: at, name: "nvpair", id };
         if (name === "" || isOther(name)) continue;
         given.add(name);
         if (!names.includes(name)) {
-          const hint = didYouMean(name, names) || knownText(names);
+          const hint = problems.full ? "" : didYouMean(name, names) || knownText(names);
           problems.add(severity, "unknown-parameter", where, `${reference} has no parameter "${name}".${hint}`);
           continue;
         }

@@ -7,14 +7,15 @@ import { didYouMean } from "../../../model/nearest.ts";
 import { isFenceAgent, KINDS, referenceOf, SANDBOXED_KINDS, type SandboxedKind } from "../../../model/plugin-kinds.ts";
 import { MetaReader } from "../../../model/status/options.ts";
 import { type Place, type Problem, Problems } from "../../../model/validate/problem.ts";
-import { type Found, foundNamed, type Survey, surveyConfiguration } from "../../../model/validate/structure.ts";
+import { type Found, foundNamed, surveyConfiguration } from "../../../model/validate/structure.ts";
 import { WATCHDOG, watchdogUse } from "../../../model/watchdog.ts";
 import type { OcfName } from "../../programs/ocf-agents.ts";
+import { pacer } from "../../turns.ts";
 import type { PluginReference } from "../types.ts";
 import { agentParameterComplaint } from "./agent-schema.ts";
 import { checkFenceAgents, type FenceAgentLookup } from "./fence-agent-check.ts";
 import type { Manifest } from "./manifest.ts";
-import { checkParameters, ownersOf, type Used } from "./parameter-check.ts";
+import { type Checking, checkParameters, ownersOf, type Used } from "./parameter-check.ts";
 import { missingParameters, parameterComplaint } from "./parameters.ts";
 
 /** What a plugin says of itself, or why there is none, in a sentence. */
@@ -65,15 +66,20 @@ export async function checkUse(
   const above = { parent: undefined, name: "cib", id: undefined };
   const survey = surveyConfiguration(configuration, above, new Problems("errors"));
   const meta = new MetaReader({ name: "cib", attributes: {}, children: [configuration] });
-  for (const found of foundNamed(survey, "primitive"))
-    await checkPrimitive(found, survey, meta, { lookup, installed }, problems);
-  await checkFenceAgents(survey, meta, fenceAgents, problems);
+  const pace = pacer();
+  const checking = { survey, problems, pace };
+  for (const found of foundNamed(survey, "primitive")) {
+    await pace();
+    await checkPrimitive(found, meta, { lookup, installed }, checking);
+  }
+  await checkFenceAgents(meta, fenceAgents, checking);
   for (const [name, [severity, text]] of Object.entries(NOT_DONE)) {
     for (const { element, place } of foundNamed(survey, name)) {
       if (element.children.length > 0) problems.add(severity, "not-done", place, text);
     }
   }
   for (const { element, place } of foundNamed(survey, "alert")) {
+    await pace();
     const name = KINDS.alert.usedBy(element);
     const manifest = name === undefined ? undefined : await lookup({ kind: "alert", name });
     if (typeof manifest === "string") problems.add("warning", "plugin-missing", place, manifest);
@@ -83,11 +89,11 @@ export async function checkUse(
 
 async function checkPrimitive(
   found: Found,
-  survey: Survey,
   meta: MetaReader,
   { lookup, installed }: { readonly lookup: Lookup; readonly installed: AgentLookup },
-  problems: Problems,
+  checking: Checking,
 ): Promise<void> {
+  const { survey, problems } = checking;
   const { element, place } = found;
   const template = meta.template(element);
   const whole: Element = { ...element, attributes: { ...template?.attributes, ...element.attributes } };
@@ -124,7 +130,7 @@ async function checkPrimitive(
     // Which services its system has, only each node knows.
     if (["systemd", "lsb", "service"].includes(agentClass ?? "")) return;
     if (agentClass === "ocf" && provider !== undefined) {
-      await checkInstalled(found, owners, { agent, metadata: await installed({ provider, type }) }, survey, problems);
+      await checkInstalled(found, owners, { agent, metadata: await installed({ provider, type }) }, checking);
       return;
     }
     const isOurs = agentClass === "stonith" && /^[a-z0-9-]+$/.test(type);
@@ -139,8 +145,8 @@ async function checkPrimitive(
     problems.add("warning", "plugin-missing", place, manifest);
     return;
   }
-  checkParameters(found, owners, usedPlugin(kind, manifest), survey, problems);
-  if (kind === "resource-agent") for (const owner of owners) checkOperations(owner, agent, problems);
+  await checkParameters(found, owners, usedPlugin(kind, manifest), checking);
+  if (kind === "resource-agent") for (const owner of owners) await checkOperations(owner, agent, checking);
 }
 
 /**
@@ -151,13 +157,12 @@ async function checkInstalled(
   found: Found,
   owners: readonly Found[],
   { agent, metadata }: { readonly agent: string; readonly metadata: AgentMetadata | string },
-  survey: Survey,
-  problems: Problems,
+  checking: Checking,
 ): Promise<void> {
   if (typeof metadata === "string") {
     const own = INSTEAD[agent];
     const next = own === undefined ? "" : ` ${referenceOf("resource-agent", own)} does the same.`;
-    problems.add("warning", "plugin-missing", found.place, `${metadata}${next}`);
+    checking.problems.add("warning", "plugin-missing", found.place, `${metadata}${next}`);
     return;
   }
   const { parameters, actions } = metadata;
@@ -176,9 +181,9 @@ async function checkInstalled(
     missing: (given) =>
       parameters.filter((one) => one.required && !one.default && !given.has(one.name)).map(({ name }) => name),
   };
-  checkParameters(found, owners, used, survey, problems);
+  await checkParameters(found, owners, used, checking);
   const own = actions.map(({ name }) => name);
-  for (const owner of owners) checkOperations(owner, agent, problems, own);
+  for (const owner of owners) await checkOperations(owner, agent, checking, own);
 }
 
 function foreignText(agent: string, hint: string | undefined): string {
@@ -200,14 +205,20 @@ function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): U
 }
 
 /** One that nobody knows fails at its first run, and the resource with it. `own`: what an agent of others has besides. */
-function checkOperations({ element, place }: Found, agent: string, problems: Problems, own?: readonly string[]): void {
+async function checkOperations(
+  { element, place }: Found,
+  agent: string,
+  { problems, pace }: Checking,
+  own?: readonly string[],
+): Promise<void> {
   const known = [...new Set([...OPERATIONS, ...OF_GROUPS, ...(own ?? [])])];
   for (const section of childrenNamed(element, "operations")) {
     for (const operation of childrenNamed(section, "op")) {
+      await pace();
       const { name = "", id } = operation.attributes;
       if (name === "" || known.includes(name)) continue;
       const where = { parent: { parent: place, name: "operations", id: section.attributes["id"] }, name: "op", id };
-      const hint = didYouMean(name, known) || ` There are ${known.join(", ")}.`;
+      const hint = problems.full ? "" : didYouMean(name, known) || ` There are ${known.join(", ")}.`;
       problems.add(
         own === undefined ? "error" : "warning",
         "unknown-operation",
