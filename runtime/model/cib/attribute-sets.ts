@@ -9,7 +9,7 @@ import { parseScore } from "../score.ts";
 export type Resolver = RuleInput["resolve"];
 
 /** The set of cluster properties that wins over all others, whatever their scores. */
-export const BOOTSTRAP_SET = "cib-bootstrap-options";
+const BOOTSTRAP_SET = "cib-bootstrap-options";
 
 /** An index of all ids is built when the first reference is met. */
 export function makeResolver(root: Element): Resolver {
@@ -51,7 +51,7 @@ function rankOf(set: Element): number {
 const NO_SETS: readonly Element[] = [];
 
 /** The sets of one kind below an owner, by precedence: the highest score first, and of equal scores the one that stands last. */
-export function setsByPrecedence(owner: Element, kind: string, resolve: Resolver): readonly Element[] {
+function setsByPrecedence(owner: Element, kind: string, resolve: Resolver): readonly Element[] {
   let sets: Element[] | undefined;
   for (const child of owner.children) {
     if (child.name !== kind) continue;

@@ -6,6 +6,7 @@ import { valuesOf } from "./attribute-sets.ts";
 import { type Configuration, configurationAt } from "./configuration.ts";
 import type { Moment } from "./moment.ts";
 import { propertiesOf } from "./properties.ts";
+import { hasParameterRules, type Lineage, readParameters } from "./resources.ts";
 
 function nodesOf({ element }: Configuration): readonly Element[] {
   return childrenNamed(childNamed(element, "nodes"), "node");
@@ -28,7 +29,7 @@ export function permanentAttributes(configuration: Configuration, name: string):
 }
 
 /** What a rule sees of the cluster node with this name: its attributes, with #uname and the other built-in ones. */
-export function ruleAttributes(cib: Element, moment: Moment, name: string): ReadonlyMap<string, string> {
+function ruleAttributes(cib: Element, moment: Moment, name: string): ReadonlyMap<string, string> {
   const configuration = configurationAt(cib, moment);
   const node = nodesOf(configuration).find(({ attributes }) => sameText(attributes["uname"], name));
   const { id = name, uname = name } = node?.attributes ?? {};
@@ -45,4 +46,17 @@ export function ruleAttributes(cib: Element, moment: Moment, name: string): Read
   };
   for (const [key, value] of Object.entries(builtIn)) if (value !== undefined) values.set(key, value);
   return values;
+}
+
+/** The parameters of a resource on each configured node, by name; undefined when they have no rules, and so are the same on all. */
+export function parametersByNode(
+  cib: Element,
+  moment: Moment,
+  resource: Lineage,
+): ReadonlyMap<string, ReadonlyMap<string, string>> | undefined {
+  const configuration = configurationAt(cib, moment);
+  if (!hasParameterRules(resource, configuration.input.resolve)) return undefined;
+  const names = nodesOf(configuration).map(({ attributes }) => attributes["uname"] ?? attributes["id"] ?? "");
+  const on = (name: string) => ({ ...configuration.input, nodeAttributes: ruleAttributes(cib, moment, name) });
+  return new Map(names.map((name) => [name, readParameters(resource, on(name))]));
 }

@@ -3,7 +3,7 @@
 import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { inheritedOperations } from "../operations.ts";
 import type { RuleInput } from "../rule.ts";
-import { isDefault, readSets } from "./attribute-sets.ts";
+import { hasRules, isDefault, type Resolver, readSets } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration, variableParts } from "./configuration.ts";
 
 /** The id of a resource without the number of a clone's instance. */
@@ -123,6 +123,13 @@ export function readParameters(resource: Lineage, input: RuleInput): Map<string,
     readSets(part.config, "instance_attributes", values, input);
   }
   return values;
+}
+
+/** Whether the parameters of a resource depend on the time or on the node. */
+export function hasParameterRules({ config, parent }: Lineage, resolve: Resolver): boolean {
+  return (
+    hasRules(config, "instance_attributes", resolve) || (parent !== undefined && hasParameterRules(parent, resolve))
+  );
 }
 
 /** A resource, for readers other than the scheduler. A clone has one child, not one for each instance. */

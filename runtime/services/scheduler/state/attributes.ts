@@ -1,7 +1,6 @@
 // Attribute sets within a run of the scheduler: the input of their rules, and the parameters of a resource on a node.
 
-import { hasRules } from "../../../model/cib/attribute-sets.ts";
-import { readParameters } from "../../../model/cib/resources.ts";
+import { hasParameterRules, readParameters } from "../../../model/cib/resources.ts";
 import type { RuleInput } from "../../../model/rule.ts";
 import { leadingInteger } from "../../../model/score.ts";
 import type { Cluster, Node, Resource } from "./state.ts";
@@ -42,11 +41,7 @@ export function parametersOf(
   const known = resource.parameters ?? resource.parametersByNode?.get(node);
   if (known !== undefined) return known;
   const values = readParameters(resource, ruleInput(cluster, { nodeAttributes: node?.attributes }));
-  let varies = false;
-  for (let part: Resource | undefined = resource; part !== undefined; part = part.parent) {
-    varies ||= hasRules(part.config, "instance_attributes", cluster.resolve);
-  }
-  if (varies) {
+  if (hasParameterRules(resource, cluster.resolve)) {
     resource.parametersByNode ??= new Map();
     resource.parametersByNode.set(node, values);
   } else {

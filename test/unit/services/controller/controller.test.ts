@@ -109,7 +109,7 @@ test("a failed start counts as INFINITY, a failed monitor as one more; a probe d
   assert.doesNotMatch(bench.xml, /fail-count-d/);
   assert.match(bench.xml, /name="last-failure-a#start_0" value="1700000000"/);
   assert.match(bench.xml, /id="a_last_failure_0"[^>]*exit-reason="no"/);
-  assert(bench.events.some((text) => text === "start of a on n2 failed: an error (no)"));
+  assert(bench.events.some((text) => text === "start of a on n2 failed: error (no)"));
 });
 
 test("the same result twice counts once, and is noted when it is committed", () => {
