@@ -20,6 +20,7 @@ import { sha256Hex } from "./host/digests.ts";
 import { Discretion } from "./host/discretion.ts";
 import { EventHistory } from "./host/event-history.ts";
 import { examine } from "./host/examination.ts";
+import { KnownSecrets } from "./host/known-secrets.ts";
 import { type Log, logFailedRequest, openLog } from "./host/log.ts";
 import { md5Hex } from "./host/md5.ts";
 import { nativeProblem } from "./host/native.ts";
@@ -134,7 +135,8 @@ function clusterView(machine: NodeMachine): ClusterView {
  */
 export async function startNode(config: NodeConfig): Promise<RunningNode> {
   const startedEpochMs = epochMs();
-  const log = openLog({ node: config.self.name, ...config.log });
+  const secrets = new KnownSecrets();
+  const log = openLog({ node: config.self.name, ...config.log, redact: (text) => secrets.redact(text) });
   const keys = new KeyFiles(config.keyFile);
   // Before anything is touched: without a key, nothing starts.
   keys.read();
@@ -146,7 +148,7 @@ export async function startNode(config: NodeConfig): Promise<RunningNode> {
   try {
     refuseBeforeReset(config.stateDirectory);
     const life = { incarnation: directory.incarnation, startedEpochMs };
-    return { log, close, ...(await assemble(config, keys, life, log, closers)) };
+    return { log, close, ...(await assemble(config, keys, life, { log, secrets }, closers)) };
   } catch (error) {
     await close();
     throw error;
@@ -230,7 +232,7 @@ async function assemble(
   config: NodeConfig,
   keys: KeyFiles,
   life: Life,
-  log: Log,
+  { log, secrets }: { readonly log: Log; readonly secrets: KnownSecrets },
   closers: Closers,
 ): Promise<Pick<RunningNode, "shutdown" | "ended" | "reopenFiles">> {
   const { self, nodes, mainSilenceMs, stateDirectory } = config;
@@ -240,6 +242,7 @@ async function assemble(
   const planner = new Planner((text) => log.write("warn", text, { code: "planner" }));
   closers.push(() => void planner.rest());
   const machine = createMachine(config, life, store.initial, planner);
+  secrets.follow(machine);
   const tellOfRival = (level: "warn" | "error", text: string) => log.write(level, text, { code: "other-cluster" });
   closers.push(watchRivals(() => machine.cib, tellOfRival));
   const pulse = await startPulse(pulseStart(config, keys.read(), life.incarnation, FEATURE_LEVEL, machine.chain));
@@ -256,7 +259,7 @@ async function assemble(
   });
   closers.push(() => plugins.close());
   plugins.trust.lockChanged(machine.cib);
-  const discretion = new Discretion(plugins);
+  const discretion = new Discretion(plugins, secrets);
   const { ended, onEnd } = ending();
   const history = new EventHistory(stateDirectory);
   closers.push(() => history.close());
@@ -270,6 +273,7 @@ async function assemble(
     ...{ machine, pulse, store, plugins, log, history, planner, nodes, mainSilenceMs, onEnd },
     self: self.id,
     version: SYSTOLE_VERSION,
+    redact: (text) => secrets.redact(text),
     examine: (cib) => examine(config, cib),
     account: (cib, plans) => accountOf({ config, plugins, discretion, cib, plans, version: SYSTOLE_VERSION }),
     settings,

@@ -1,9 +1,11 @@
 // What a node answers to the requests of the control API.
 
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { epochMs, nowMs, runClock } from "../host/clock.ts";
 import type { NodeConfig } from "../host/config.ts";
 import type { Discretion } from "../host/discretion.ts";
 import { SystoleError } from "../host/errors.ts";
+import { eventFilter } from "../host/event-history.ts";
 import type { NodeHost } from "../host/node-host.ts";
 import { PluginError } from "../host/plugins/plugin-error.ts";
 import type { PluginHost } from "../host/plugins/types.ts";
@@ -18,6 +20,7 @@ import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/members.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
+import { expandedSize } from "../model/validate/expansion.ts";
 import { recounted } from "../services/judgement.ts";
 import type { Caller } from "./access.ts";
 import { testAlert } from "./alert-test.ts";
@@ -26,7 +29,8 @@ import { changedAt, documentAt, historyOf } from "./history.ts";
 import type { Invitations } from "./invitations.ts";
 import { memberHandlers } from "./member-handlers.ts";
 import { whatPeopleDo } from "./people.ts";
-import type { ApiParams, ApiResult, StatusReport } from "./schema.ts";
+import { redactedFile, withRedactedTexts } from "./redacted.ts";
+import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "./schema.ts";
 import type { ApiHandlers } from "./server.ts";
 import { stepsOfReport } from "./status-of-report.ts";
 import { answerAgent } from "./tool-answers.ts";
@@ -59,9 +63,7 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
       primary: host.standing?.primary === true,
       snapshot: host.stored,
     }),
-    "cib-check": async ({ configuration }) => ({
-      problems: [...rivalProblems(configuration), ...(await plugins.check(configuration))],
-    }),
+    "cib-check": ({ configuration }) => checkConfiguration(plugins, configuration),
     // Also while the node stops: agents ask for it in their stop.
     "cluster-tool": (question) => answerAgent(question, parts),
     "plugin-list": async () => ({ plugins: await plugins.list() }),
@@ -85,8 +87,6 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
       return { calls: [...calls], last };
     },
     "alert-test": async ({ id }) => ({ sent: await testAlert(parts, id) }),
-    fencing: async () => fencingBoard(parts.config.nodes, await host.exchanges.powers.ask()),
-    checkup: async () => ({ nodes: await checkups(parts) }),
     ...memberHandlers(parts, parts.invitations),
   };
 }
@@ -96,20 +96,19 @@ function whatIsSeen(parts: NodeApiParts) {
   const { host, config, discretion } = parts;
   const shown = async (cib: Element, { role }: Caller): Promise<Element> =>
     role === "change" ? cib : await discretion.shown(cib);
-  const cleaner = async ({ role }: Caller): Promise<(text: string) => string> =>
-    role === "change" ? (text) => text : await discretion.cleaner(host.cib);
+  const redacted = async <Answer extends object>(answer: Answer, { role }: Caller): Promise<Answer> =>
+    role === "change" ? answer : withRedactedTexts(answer, await discretion.cleaner(host.cib));
   const facts = async (caller: Caller): Promise<StatusReport> => {
     const report = statusOf(parts, await parts.pulse.report());
-    const cib = await shown(report.cib, caller);
-    return { ...withTexts(report, await cleaner(caller)), cib };
+    return await redacted({ ...report, cib: await shown(report.cib, caller) }, caller);
   };
   return {
     status: (_, caller) => facts(caller),
     overview: async (_, caller) => await inTurns(stepsOfReport(await facts(caller))),
     "cib-query": async ({ section }, caller) => queryCib(await shown(host.cib, caller), section),
-    "cib-history": async ({ limit }, caller) => {
-      const clean = await cleaner(caller);
-      return { changes: historyOf(host, limit).map((change) => ({ ...change, why: clean(change.why) })) };
+    "cib-history": async ({ limit }, { role }) => {
+      const answer = { changes: historyOf(host, limit) };
+      return role === "change" ? answer : withRedactedTexts(answer, await discretion.pastCleaner(host.cib));
     },
     "cib-document": async ({ number }, caller) => {
       const { version, element } = documentAt(host, number);
@@ -119,37 +118,39 @@ function whatIsSeen(parts: NodeApiParts) {
       placements: await parts.placements.of(resource, await shown(host.cib, caller)),
       ...given({ standing: host.standing }),
     }),
-    events: async (question, caller) => {
-      const { events, silent } = await host.pastEvents(question);
-      const clean = await cleaner(caller);
-      return {
-        events: events.map((event) => ({ ...event, text: clean(event.text) })),
-        silent: silent.map((id) => nameOf(config, id)),
-      };
+    events: async (question, { role }) => {
+      const clean = role === "change" ? undefined : await discretion.pastCleaner(host.cib);
+      const found = await host.pastEvents(question);
+      // An older node has searched its unredacted texts, so what it found must match once more.
+      const { events } = clean === undefined ? found : withRedactedTexts(found, clean);
+      return { events: events.filter(eventFilter(question)), silent: found.silent.map((id) => nameOf(config, id)) };
     },
     accounts: async () => {
-      const all = await host.exchanges.accounts.ask();
-      const nodes = all.map(({ from, files }) => ({
-        node: nameOf(config, from),
-        ...given({ files: files && [...files] }),
-      }));
+      const [all, clean] = await Promise.all([host.exchanges.accounts.ask(), discretion.pastCleaner(host.cib)]);
+      const nodes = [];
+      for (const { from, files } of all) {
+        await nextTurn();
+        nodes.push({
+          node: nameOf(config, from),
+          ...given({ files: files?.map((file) => redactedFile(file, clean)) }),
+        });
+      }
       return { nodes };
     },
+    fencing: async (_, caller) =>
+      await redacted(fencingBoard(parts.config.nodes, await host.exchanges.powers.ask()), caller),
+    checkup: async (_, caller) => await redacted({ nodes: await checkups(parts) }, caller),
   } satisfies Partial<ApiHandlers>;
 }
 
-/** Problems name addresses, and some addresses have a password in them. */
-function withTexts(report: StatusReport, clean: (text: string) => string): StatusReport {
-  const { arbiter, alertProblems, fencingProblems, fencingHistory } = report;
-  return {
-    ...report,
-    ...given({
-      arbiter: arbiter && { ...arbiter, text: clean(arbiter.text) },
-      alertProblems: alertProblems?.map(clean),
-      fencingProblems: fencingProblems?.map(clean),
-    }),
-    fencingHistory: fencingHistory.map((fence) => ({ ...fence, ...given({ text: fence.text && clean(fence.text) }) })),
-  };
+/** @throws SystoleError `request-too-large` */
+async function checkConfiguration(plugins: PluginHost, configuration: Element): Promise<ApiResult<"cib-check">> {
+  if (expandedSize(configuration) > API_LIMITS.checkedElements) {
+    const text = `With its templates and id-refs expanded, the configuration has more than ${API_LIMITS.checkedElements} elements, so it was not checked. Check what generated it.`;
+    throw new SystoleError("request-too-large", text);
+  }
+  await nextTurn();
+  return { problems: [...rivalProblems(configuration), ...(await plugins.check(configuration))] };
 }
 
 /** What is wrong with a plugin is no bug of the node. */

@@ -1,7 +1,6 @@
 // What people do to the cluster through a node. Each deed is done in the name of its author, and told to whoever looks on.
 
 import type { NodeHost } from "../host/node-host.ts";
-import { withoutMarked } from "../model/secrets.ts";
 import type { ClusterEvent } from "../services/messages.ts";
 import type { ApiParams } from "./schema.ts";
 import type { ApiHandlers } from "./server.ts";
@@ -38,7 +37,7 @@ export function whatPeopleDo(host: NodeHost, node: string, refuseWhenStopping: (
 
 /** Somebody has done something. */
 function personEvent(text: string): Omit<ClusterEvent, "epochMs"> {
-  return { kind: "person", code: "person", text: withoutMarked(text), severity: "info" };
+  return { kind: "person", code: "person", text, severity: "info" };
 }
 
 function requestText(request: ApiParams<"request">["request"]): string {

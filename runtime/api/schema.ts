@@ -55,6 +55,8 @@ export const API_LIMITS = {
   requestBytes: 32 * 1024 * 1024,
   /** JSON values in one request of a read-only caller: room for a configuration of about 100,000 elements. */
   readerValues: 1_000_000,
+  /** Elements of a configuration that is checked, with its references expanded. */
+  checkedElements: 2_000_000,
   /** Longest line a client accepts. */
   replyBytes: 128 * 1024 * 1024,
   clients: 32,

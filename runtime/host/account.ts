@@ -39,7 +39,7 @@ export interface AccountSource {
 
 /** Never rejects: what cannot be read is left out, and the file says why. */
 export async function accountOf(source: AccountSource): Promise<readonly AccountFile[]> {
-  const clean = await source.discretion.cleaner(source.cib);
+  const clean = await source.discretion.pastCleaner(source.cib);
   const log = await logOf(source).catch((error: unknown) => `The log cannot be read here: ${errorText(error)}\n`);
   return [
     { name: "machine.json", text: json(machineFacts(source.version)) },

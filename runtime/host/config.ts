@@ -101,6 +101,11 @@ export interface NodeConfig {
  * @throws SystoleError `config-unreadable`, `config-not-json`, and what `parseConfig` throws.
  */
 export function loadConfig(file: string): NodeConfig {
+  return parseConfig(readConfigText(file), file);
+}
+
+/** @throws SystoleError `config-unreadable`, `config-not-json` */
+export function readConfigText(file: string): string {
   let bytes: Uint8Array;
   try {
     bytes = readFileBounded(file, MAX_CONFIG_BYTES);
@@ -114,7 +119,7 @@ export function loadConfig(file: string): NodeConfig {
       `The configuration ${file} cannot be read, so the node does not start (${errorText(error)}). ${remedy}`,
     );
   }
-  return parseConfig(textOf(bytes, file), file);
+  return textOf(bytes, file);
 }
 
 function textOf(bytes: Uint8Array, file: string): string {

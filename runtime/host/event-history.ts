@@ -10,6 +10,7 @@ import type { ClusterEvent } from "../services/messages.ts";
 import { systemCode } from "./errors.ts";
 import type { EventQuestion } from "./schema/events.ts";
 import { eventSchema } from "./schema/services.ts";
+import { pacer } from "./turns.ts";
 
 const FILE = "events.jsonl";
 const OLDER_FILE = "events.older.jsonl";
@@ -20,13 +21,17 @@ const MAX_BACKLOG_BYTES = 1024 * 1024;
 
 const record = Compile(eventSchema);
 
-/** Whether an event is meant. */
-export function isMeant(event: ClusterEvent, question: EventQuestion): boolean {
-  const { sinceEpochMs, untilEpochMs, resources, node, text } = question;
-  if (event.epochMs < sinceEpochMs || event.epochMs > untilEpochMs) return false;
-  if (node !== undefined && event.node !== node) return false;
-  if (text !== undefined && !event.text.toLowerCase().includes(text.toLowerCase())) return false;
-  return resources === undefined || (event.resource !== undefined && resources.includes(baseId(event.resource)));
+/** The test for the events that a question means. */
+export function eventFilter(question: EventQuestion): (event: ClusterEvent) => boolean {
+  const { sinceEpochMs, untilEpochMs, node } = question;
+  const text = question.text?.toLowerCase();
+  const resources = question.resources && new Set(question.resources);
+  return (event) => {
+    if (event.epochMs < sinceEpochMs || event.epochMs > untilEpochMs) return false;
+    if (node !== undefined && event.node !== node) return false;
+    if (text !== undefined && !event.text.toLowerCase().includes(text)) return false;
+    return resources === undefined || (event.resource !== undefined && resources.has(baseId(event.resource)));
+  };
 }
 
 /** Of an instance of a clone, the resource. */
@@ -74,8 +79,8 @@ export class EventHistory {
     this.#bytes = 0;
   }
 
-  find(question: EventQuestion): Promise<ClusterEvent[]> {
-    return findEvents(this.#folder, question);
+  find(question: EventQuestion, redact: (text: string) => string): Promise<ClusterEvent[]> {
+    return findEvents(this.#folder, question, redact);
   }
 
   close(): void {
@@ -84,22 +89,34 @@ export class EventHistory {
   }
 }
 
-/** The latest of those that are meant, oldest first. Lines that nobody can read are left out. `folder`: the state directory of a node. */
-export async function findEvents(folder: string, question: EventQuestion): Promise<ClusterEvent[]> {
+/**
+ * The latest of those that are meant, oldest first. Lines that nobody can read are left out. `folder`: the state directory of a node.
+ * Older releases stored secrets, and a search in the stored text would reveal one letter by letter, so the redacted text is searched.
+ */
+export async function findEvents(
+  folder: string,
+  question: EventQuestion,
+  redact: (text: string) => string,
+): Promise<ClusterEvent[]> {
+  const { text, ...withoutText } = question;
+  const [mayBeMeant, isMeant] = [eventFilter(withoutText), eventFilter(question)];
+  const redacted = (event: ClusterEvent): ClusterEvent => ({ ...event, text: redact(event.text) });
   const found: ClusterEvent[] = [];
   for (const file of [OLDER_FILE, FILE]) {
     for await (const event of eventsIn(join(folder, file))) {
-      if (isMeant(event, question)) found.push(event);
+      if (mayBeMeant(event) && (text === undefined || isMeant(redacted(event)))) found.push(event);
       if (found.length >= 2 * question.limit) found.splice(0, found.length - question.limit);
     }
   }
-  return found.slice(-question.limit);
+  return found.slice(-question.limit).map(redacted);
 }
 
 async function* eventsIn(path: string): AsyncGenerator<ClusterEvent> {
+  const pace = pacer(Number.POSITIVE_INFINITY);
   const lines = createInterface({ input: createReadStream(path), crlfDelay: Number.POSITIVE_INFINITY });
   try {
     for await (const line of lines) {
+      await pace();
       const event = parsed(line);
       if (event !== undefined && record.Check(event)) yield event;
     }

@@ -27,6 +27,7 @@ export interface ExchangeOptions {
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly plugins: PluginHost;
   readonly history: Pick<EventHistory, "find">;
+  readonly redact: (text: string) => string;
   readonly log: Log;
   readonly send: (to: NodeId, message: HostMessage) => void;
   /** The other members of the view. */
@@ -74,7 +75,7 @@ export class HostExchanges {
       log: (text) => log.write("error", text),
     });
     this.proofs = new ProofExchange({ send, peers, prove: (wish) => plugins.trust.prove(wish) });
-    this.past = new EventExchange({ send, peers, find: (question) => history.find(question) });
+    this.past = new EventExchange({ send, peers, find: (question) => history.find(question, options.redact) });
     this.checkups = new CheckupExchange({ self, version, send, peers, examine: () => options.examine(cib()) });
     this.accounts = new AccountExchange({ self, send, peers, give: () => options.account(cib(), options.plans()) });
     this.settings = new SettingsExchange({ self, send, peers, take: options.settings.take });

@@ -37,6 +37,8 @@ export interface LogOptions {
   readonly format: "json" | "human";
   /** stderr when absent. */
   readonly file?: string;
+  /** Applied to the text of every line. */
+  readonly redact?: (text: string) => string;
 }
 
 const STDERR = 2;
@@ -60,7 +62,7 @@ export function openLog(options: LogOptions): Log {
   );
   return {
     write(level, text, fields = {}) {
-      if (!silent) logger[level](fields, text);
+      if (!silent && logger.isLevelEnabled(level)) logger[level](fields, options.redact?.(text) ?? text);
     },
     reopen() {
       if (options.file !== undefined && !silent) destination.reopen();

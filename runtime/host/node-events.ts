@@ -1,4 +1,4 @@
-// Where the events of a node go: into its log, into its history, and to those who listen.
+// Where the events of a node go, redacted: into its log, into its history, and to those who listen.
 
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { ClusterEvent } from "../services/messages.ts";
@@ -14,6 +14,7 @@ const ORDINARY_NOTES: ReadonlySet<string> = new Set(["peer-heard", "peer-left", 
 export interface NodeEventsParts {
   readonly log: Log;
   readonly history: Pick<EventHistory, "add" | "find">;
+  readonly redact: (text: string) => string;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
 }
 
@@ -35,7 +36,7 @@ export class NodeEvents {
   }
 
   add(told: ClusterEvent): void {
-    const event = told.kind === "note" ? { ...told, text: this.#withNames(told.text) } : told;
+    const event = { ...told, text: this.#parts.redact(told.kind === "note" ? this.#withNames(told.text) : told.text) };
     const level = event.severity === "warning" ? "warn" : event.severity;
     const { kind, code, node: about, resource, durationMs } = event;
     this.#parts.log.write(level, event.text, { kind, code, about, resource, durationMs });

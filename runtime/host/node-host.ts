@@ -299,7 +299,7 @@ export class NodeHost {
         );
         break;
       case "plugin-call":
-        this.#report(outcomeOf(plugins, effect));
+        this.#report(outcomeOf(plugins, effect, this.#parts.redact));
         break;
       case "plan":
         this.#report(this.#planned(effect));

@@ -9,6 +9,15 @@ export type AgentAttributes = Readonly<Record<string, string>>;
 const OF_MACHINE = /^(systemd|lsb|service):(.+)$/;
 const OF_OTHERS = /^ocf:(?!systole:)([^:]+):([^:]+)$/;
 
+/** One file name, which is neither a path, an option of systemctl nor a pattern for several units. */
+const SERVICE_NAME = /^\w[\w.@:+\\-]{0,246}$/;
+
+/** Why the type of an `lsb`, `systemd` or `service` resource names no service; undefined when it does, and for other classes. */
+export function serviceNameProblem({ class: kind, type }: Partial<AgentAttributes>): string | undefined {
+  if (type === undefined || !OF_MACHINE.test(`${kind}:x`) || SERVICE_NAME.test(type)) return undefined;
+  return `${JSON.stringify(type.slice(0, 80))} is not the name of a service. Give the name of an init script or a unit, such as "postfix", without a directory or a leading "-".`;
+}
+
 /** What `nginx`, `ocf:heartbeat:IPaddr2` and `systemd:postfix` are in the CIB. */
 export function agentNamed(word: string): AgentAttributes {
   const [, kind, service] = OF_MACHINE.exec(word) ?? [];

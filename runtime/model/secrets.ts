@@ -14,10 +14,16 @@ const NAME = /pass|community|secret|token|credential|key|kg$/i;
 const REFERENCE = /^secret:(?:file:|env:|\/)/;
 
 /** `user:password@` in an address. */
-const IN_ADDRESS = /(\w:\/\/)[^\s/@]+@/g;
-/** `DB_PASSWORD=x`, `token: x`, `--password x`, `--api-key x`, `?access_token=x`; not `secret:file:PATH`. */
-const IN_WORDS =
-  /((?:pass(?:w(?:or)?d|phrase)?|secret|token|credentials?|api[_-]?key)[\w-]*["']?\s*[=:]\s*["']?|--?[\w-]*(?:pass|secret|token|api-?key)[\w-]*\s+["']?)(?!file:|env:|\/)([^\s"'&,;]+)/gi;
+const IN_ADDRESS = /(\w:\/\/)([^\s/@]+)@/g;
+/** Texts are scanned word by word, and no pattern spans a word: one that did would take quadratic time on a long one. */
+const WORD = /[\w-]+/g;
+const MARK = /pass(?:w(?:or)?d|phrase)?|secret|token|credentials?|api[_-]?key/i;
+/** What follows a marking word: `DB_PASSWORD=x`, `?access_token=x`, `token: x`, `--api-key x`; not `secret:file:PATH`. */
+const AFTER_MARK = /(["']?\s*[=:]\s*["']?|\s+["']?)(?!file:|env:|\/)([^\s"'&,;]+)/y;
+const SIGN = /["']?\s*([=:])/y;
+/** Shorter values, and these words, stand in texts that have no secret: `passive=true`. */
+const SHORTEST_SECRET = 4;
+const TRUTH = /^(?:true|false|none)$/i;
 /** Web hooks have their key in the path. */
 const ADDRESS = /^(\w+:\/\/)(?:[^\s/@]*@)?([^\s/?#]+)[/?#](.+)$/;
 
@@ -26,9 +32,75 @@ export function soundsSecret(name: string): boolean {
   return NAME.test(name);
 }
 
-/** A text without what is marked in it as a password. */
+/** Whether a secret can be told from ordinary words, so that it is redacted wherever it stands. */
+export function isDistinctive(secret: string): boolean {
+  return secret.length >= SHORTEST_SECRET && !TRUTH.test(secret);
+}
+
+/** A text without what is marked in it as a password. Takes linear time. */
 export function withoutMarked(text: string): string {
-  return text.replace(IN_ADDRESS, `$1${BLOT}@`).replace(IN_WORDS, `$1${BLOT}`);
+  return replaceMarked(text, () => undefined);
+}
+
+function replaceMarked(whole: string, onFound: (secret: string) => void): string {
+  const text = whole.replace(IN_ADDRESS, (_, scheme: string, login: string) => {
+    if (login.includes(":")) onFound(login.slice(login.indexOf(":") + 1));
+    return `${scheme}${BLOT}@`;
+  });
+  if (!MARK.test(text)) return text;
+  let redacted = "";
+  let copied = 0;
+  for (const { 0: word, index } of text.matchAll(WORD)) {
+    if (index < copied || !MARK.test(word)) continue;
+    const end = index + word.length;
+    if (!marks(word, text, end)) continue;
+    AFTER_MARK.lastIndex = end;
+    const [all, separator = "", value = ""] = AFTER_MARK.exec(text) ?? [];
+    if (all === undefined) continue;
+    onFound(value);
+    redacted += `${text.slice(copied, end)}${separator}${BLOT}`;
+    copied = end + all.length;
+  }
+  return redacted + text.slice(copied);
+}
+
+/** An option marks the next word. Before a colon the mark must end the name: `token-service: stopped` has no secret. */
+function marks(word: string, text: string, end: number): boolean {
+  if (word.startsWith("-")) return true;
+  SIGN.lastIndex = end;
+  const sign = SIGN.exec(text)?.[1];
+  return (
+    sign === "=" ||
+    (sign === ":" &&
+      MARK.test(
+        word
+          .split("-")
+          .slice(/-key$/i.test(word) ? -2 : -1)
+          .join("-"),
+      ))
+  );
+}
+
+function isSecret(name: string, value: string, names: ReadonlySet<string>): boolean {
+  return value !== "" && !REFERENCE.test(value) && (names.has(name) || soundsSecret(name));
+}
+
+/** The value itself, or the passwords that are marked in it. `names`: of the parameters that agents call secret. */
+export function secretsInParameter(name: string, value: string, names: ReadonlySet<string>): string[] {
+  return isSecret(name, value, names) ? [value] : markedIn(value);
+}
+
+/** The password and the path of the address to which an alert goes. */
+export function secretsInRecipient(value: string): string[] {
+  const path = ADDRESS.exec(value)?.[3];
+  return [...markedIn(value), ...(path === undefined ? [] : [path])];
+}
+
+/** A number after a mark is a setting, such as `--token-ttl 3600`. */
+function markedIn(text: string): string[] {
+  const found: string[] = [];
+  replaceMarked(text, (secret) => found.push(secret));
+  return found.filter((secret) => !/^\d+$/.test(secret));
 }
 
 /** Takes the secrets out of CIBs that have one configuration. Those who look on ask again and again, so it remembers what it has done. */
@@ -38,13 +110,13 @@ export interface Blotter {
   readonly shown: (cib: Element) => Element;
 }
 
-/** `names`: of the parameters that agents call secret. */
-export function createBlotter(configuration: Element, names: ReadonlySet<string>): Blotter {
+/** `names`: of the parameters that agents call secret. `cleanText` redacts exit reasons. */
+export function createBlotter(configuration: Element, names: ReadonlySet<string>, cleanText = withoutMarked): Blotter {
   const found = new Set<string>();
   const blotted = withoutValues(configuration, names, found);
   const changed = changedResources(configuration, blotted);
   const histories = new WeakMap<Element, Element>();
-  const clean = (each: Element): Element => withoutDigests(withoutValues(each, names, new Set()), changed);
+  const clean = (each: Element): Element => withoutDigests(withoutValues(each, names, new Set()), changed, cleanText);
   const shown = (each: Element): Element => {
     if (each === configuration) return blotted;
     if (ABOVE_HISTORIES.has(each.name)) return withChildren(each, each.children.map(shown));
@@ -62,7 +134,7 @@ const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_sta
 /** Adds to `found` what it takes out. Of pairs, only instance attributes: neither options nor properties are secrets. */
 function withoutValues(top: Element, names: ReadonlySet<string>, found: Set<string>): Element {
   const value = (name: string, text: string): string => {
-    if (text === "" || REFERENCE.test(text) || !(names.has(name) || soundsSecret(name))) return withoutMarked(text);
+    if (!isSecret(name, text, names)) return withoutMarked(text);
     found.add(text);
     return BLOT;
   };
@@ -113,7 +185,11 @@ function primitivesIn(each: Element): string[] {
 }
 
 /** The digest without secrets stays where it was made without all that is gone; the scheduler compares that one (`secretsRemoved`). */
-function withoutDigests(top: Element, changed: ReadonlyMap<string, ReadonlySet<string>>): Element {
+function withoutDigests(
+  top: Element,
+  changed: ReadonlyMap<string, ReadonlySet<string>>,
+  cleanText: (text: string) => string,
+): Element {
   const clean = (each: Element, gone: ReadonlySet<string> | undefined): Element => {
     const names = each.name === "lrm_resource" ? changed.get(plainId(each.attributes["id"] ?? "")) : gone;
     const kept = withChildren(
@@ -124,7 +200,7 @@ function withoutDigests(top: Element, changed: ReadonlyMap<string, ReadonlySet<s
       return withAttributes(kept, { value: BLOT });
     if (each.name !== "lrm_rsc_op") return kept;
     const reason = each.attributes["exit-reason"];
-    const told = reason === undefined ? kept : withAttributes(kept, { "exit-reason": withoutMarked(reason) });
+    const told = reason === undefined ? kept : withAttributes(kept, { "exit-reason": cleanText(reason) });
     if (names === undefined || each.attributes["op-digest"] === undefined) return told;
     const secure = (each.attributes["op-secure-params"] ?? "").split(" ");
     const isSecure = [...names].every((name) => secure.includes(name));

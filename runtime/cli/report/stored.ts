@@ -8,6 +8,7 @@ import { loadConfig } from "../../host/config.ts";
 import { Discretion } from "../../host/discretion.ts";
 import { SystoleError } from "../../host/errors.ts";
 import { findEvents } from "../../host/event-history.ts";
+import { KnownSecrets } from "../../host/known-secrets.ts";
 import { bundledManifest } from "../../host/plugins/catalogue/bundled.ts";
 import { type AgentSources, secretNames, shownArbiter } from "../../host/plugins/catalogue/secret-names.ts";
 import { OcfAgents } from "../../host/programs/ocf-agents.ts";
@@ -32,10 +33,12 @@ export async function factsOnDisk(file: string, why: Error, time: ReportTime): P
   const config = loadConfig(file);
   const installed = new OcfAgents(config.agentFolders, {});
   const sources: AgentSources = { lookup: bundledManifest, installed: (agent) => installed.look(agent) };
-  const discretion = new Discretion({ secretNames: (configuration) => secretNames(configuration, sources) });
   const stored = snapshotOf((await recover(join(config.stateDirectory, STORE_FOLDER), realFiles)).log);
   const { cib } = stored;
-  const clean = await discretion.cleaner(cib);
+  const secrets = new KnownSecrets();
+  secrets.follow({ cib, stored });
+  const discretion = new Discretion({ secretNames: (configuration) => secretNames(configuration, sources) }, secrets);
+  const clean = await discretion.pastCleaner(cib);
   const history = historyOf({ stored, cib }, HISTORY_CHANGES).map((one) => ({ ...one, why: clean(one.why) }));
   const at = async (number: number): Promise<Element | undefined> => {
     try {
@@ -45,7 +48,7 @@ export async function factsOnDisk(file: string, why: Error, time: ReportTime): P
       throw error;
     }
   };
-  const events = await findEvents(config.stateDirectory, { ...time, limit: MAX_EVENTS });
+  const events = await findEvents(config.stateDirectory, { ...time, limit: MAX_EVENTS }, clean);
   const plugins = { shownArbiter: (setting: Parameters<typeof shownArbiter>[0]) => shownArbiter(setting, sources) };
   const about = { config, plugins, discretion, cib, plans: [], version: SYSTOLE_VERSION, unit: UNIT };
   return {
@@ -53,7 +56,7 @@ export async function factsOnDisk(file: string, why: Error, time: ReportTime): P
     takenEpochMs: Date.now(),
     cib: await discretion.shown(cib),
     history: await toldChanges(history, at),
-    events: events.map((event) => ({ ...event, text: clean(event.text) })),
+    events,
     findings: await findingsWithoutNode(why, file),
     nodes: [{ node: config.self.name, files: await accountOf(about) }],
     silent: config.nodes.map(({ name }) => name).filter((name) => name !== config.self.name),

@@ -3,10 +3,13 @@
 import type { CalledKind, PluginCall, PluginOutcome } from "../../services/calls.ts";
 import type { PluginHost } from "./types.ts";
 
-/** Makes the call that the machine asks for. */
+/** Makes the call that the machine asks for. The reason goes on into the CIB, alerts and events, so it is redacted here. */
 export async function outcomeOf<Kind extends CalledKind>(
   plugins: PluginHost,
   { kind, call }: PluginCall<Kind>,
+  redact: (text: string) => string,
 ): Promise<PluginOutcome<Kind>> {
-  return { type: "plugin-outcome", kind, id: call.id, outcome: await plugins.call(kind, call) };
+  const said = await plugins.call(kind, call);
+  const outcome = "reason" in said && typeof said.reason === "string" ? { ...said, reason: redact(said.reason) } : said;
+  return { type: "plugin-outcome", kind, id: call.id, outcome };
 }

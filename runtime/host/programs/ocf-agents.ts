@@ -25,7 +25,7 @@ export interface OcfName {
 /** Agents of one's own in another folder use the helpers that are installed. */
 const USUAL_ROOT = "/usr/lib/ocf";
 /** Names of files, which cannot lead out of their folder. */
-const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/;
+const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,254}$/;
 
 /** An agent that was found. */
 export interface FoundAgent {
@@ -52,7 +52,7 @@ export class OcfAgents {
     const folder = NAME.test(provider) && NAME.test(type) ? this.#folderOf({ provider, type }) : undefined;
     if (folder === undefined) {
       const name = `ocf:${provider}:${type}`;
-      const types = this.list().flatMap((one) => (one.provider === provider ? [one.type] : []));
+      const types = NAME.test(provider) ? this.#folders.flatMap((one) => entries(join(one, provider))).sort() : [];
       const hint = didYouMean(type, types) || " Install the package that has it.";
       const begin = subject === name ? `The agent ${name}` : `${subject}: the agent ${name}`;
       const reason = `${begin} is not installed on this node.${hint} ${text}`;
@@ -66,7 +66,7 @@ export class OcfAgents {
   }
 
   #folderOf({ provider, type }: OcfName): string | undefined {
-    return this.#folders.find((folder) => statSync(join(folder, provider, type), { throwIfNoEntry: false })?.isFile());
+    return this.#folders.find((folder) => isFile(join(folder, provider, type)));
   }
 
   /** What it says of itself; undefined when it says nothing that can be read. Never rejects. */
@@ -103,16 +103,14 @@ export class OcfAgents {
       throw error;
     }
   }
+}
 
-  /** All of them, sorted. */
-  list(): OcfName[] {
-    const found = new Map<string, OcfName>();
-    for (const folder of this.#folders) {
-      for (const provider of entries(folder)) {
-        for (const type of entries(join(folder, provider))) found.set(`${provider}:${type}`, { provider, type });
-      }
-    }
-    return [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, name]) => name);
+/** False also where a part of the path is a file, or may not be searched. */
+function isFile(path: string): boolean {
+  try {
+    return statSync(path).isFile();
+  } catch {
+    return false;
   }
 }
 

@@ -1,5 +1,6 @@
 // What a table of elements cannot say: which attributes go together, what a resource needs, what is said twice.
 
+import { serviceNameProblem } from "../agent-names.ts";
 import { parseRange } from "../rule.ts";
 import { isTrue } from "../text.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
@@ -59,6 +60,9 @@ function checkPrimitive(found: Found, problems: Problems): void {
     }
     return;
   }
+  // Only a warning, so that a stored configuration stays valid. The node refuses to add or run such a resource.
+  const objection = serviceNameProblem(found.element.attributes);
+  if (objection !== undefined) problems.add("warning", "service-name", found.place, objection);
   if (agentClass === "ocf" && provider === undefined) {
     problems.add(
       "error",

@@ -159,7 +159,7 @@ function unknownAttribute(name: string, rule: ElementRule, place: Place, problem
   // Attributes of a namespace (xml:base, xmlns) belong to XML, not to the CIB.
   if (name.includes(":") || name === "xmlns") return;
   const known = [...Object.keys(rule.required), ...Object.keys(rule.optional)];
-  const hint = didYouMean(name, known);
+  const hint = problems.full ? "" : didYouMean(name, known);
   const may = known.length === 0 ? "It takes no attributes." : `It may have: ${known.join(", ")}.`;
   problems.add(
     "error",
@@ -179,7 +179,7 @@ function checkValue(
 ): void {
   const { place } = found;
   if (!kind.accepts(value)) {
-    problems.add("error", "invalid-value", place, invalidValueText(name, value, kind));
+    problems.add("error", "invalid-value", place, problems.full ? "" : invalidValueText(name, value, kind));
     return;
   }
   if (kind.refersTo !== undefined) {
@@ -227,7 +227,7 @@ function unknownChild(child: Element, parent: Element, rule: ElementRule, above:
   const place: Place = { parent: above, name: child.name, id: child.attributes["id"] };
   const why = MISPLACED[`${parent.name} ${child.name}`];
   const known = Object.keys(rule.children);
-  const hint = didYouMean(child.name, known);
+  const hint = problems.full ? "" : didYouMean(child.name, known);
   const may = known.length === 0 ? "It holds nothing." : `It may hold: ${known.join(", ")}.`;
   const text = why ?? `<${parent.name}> cannot hold <${child.name.slice(0, 80)}>.${hint === "" ? ` ${may}` : hint}`;
   problems.add("error", why === undefined ? "unknown-element" : "misplaced-element", place, text);

@@ -12,7 +12,7 @@ import { statusOfReport } from "../../../runtime/api/status-of-report.ts";
 import type { CliIo } from "../../../runtime/cli/io.ts";
 import { runCli } from "../../../runtime/cli/program.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { isMeant } from "../../../runtime/host/event-history.ts";
+import { eventFilter } from "../../../runtime/host/event-history.ts";
 import { EventLog } from "../../../runtime/host/event-log.ts";
 import { bundledManifest } from "../../../runtime/host/plugins/catalogue/bundled.ts";
 import { checkUse } from "../../../runtime/host/plugins/catalogue/use-check.ts";
@@ -268,7 +268,7 @@ export class FakeNode {
       "plugin-prove": () => this.plugins.prove(),
       "cib-check": async ({ configuration }) => ({ problems: await checkUse(configuration, bundledManifest) }),
       events: (question) => {
-        const events = this.events.recent(question.limit).filter((event) => isMeant(event, question));
+        const events = this.events.recent(question.limit).filter(eventFilter(question));
         return { events, silent: ["n3"] };
       },
       why: () => ({ placements: [] }),

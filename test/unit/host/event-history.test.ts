@@ -51,7 +51,7 @@ test("events are found by time, resource and node, over a restart and between da
   second.add(event(4_000, "web starts", { resource: "web", node: "n2" }));
   await written(path, 5);
   const texts = async (more: Partial<EventQuestion>) =>
-    (await second.find({ ...ALL, ...more })).map(({ text }) => text);
+    (await second.find({ ...ALL, ...more }, String)).map(({ text }) => text);
   assert.deepEqual(await texts({}), ["web stops", "database stops", "web starts"]);
   assert.deepEqual(await texts({ resources: ["database"] }), ["database stops"]);
   assert.deepEqual(await texts({ node: "n2", sinceEpochMs: 2_001 }), ["web starts"]);
@@ -69,12 +69,12 @@ test("the files are of bounded size, and the older one is read as well", async (
     history.add(event(at, `event ${at}`));
     texts.push(`event ${at}`);
     // Each is on disk before the next, so that the files are the same in every run.
-    while ((await history.find(ALL)).at(-1)?.epochMs !== at) await turn();
+    while ((await history.find(ALL, String)).at(-1)?.epochMs !== at) await turn();
   }
   const sizes = readdirSync(path).map((name) => readFileSync(join(path, name)).length);
   assert.equal(sizes.length, 2);
   assert.ok(Math.max(...sizes) < 1_200, `${sizes}`);
-  const found = (await history.find(ALL)).map(({ text }) => text);
+  const found = (await history.find(ALL, String)).map(({ text }) => text);
   assert.ok(found.length > 8);
   assert.deepEqual(found, texts.slice(-found.length));
 });
@@ -82,7 +82,7 @@ test("the files are of bounded size, and the older one is read as well", async (
 test("a folder without a history has no events", async (t) => {
   const history = new EventHistory(folder(t));
   t.after(() => history.close());
-  assert.deepEqual(await history.find(ALL), []);
+  assert.deepEqual(await history.find(ALL, String), []);
 });
 
 test("all members are asked, what several say is told once, and who is silent is named", async (t) => {
@@ -155,7 +155,7 @@ test("what is told while a node closes is no error", async (t) => {
   await turn();
   history.add(event(2, "two"));
   assert.deepEqual(
-    (await history.find(ALL)).map(({ text }) => text),
+    (await history.find(ALL, String)).map(({ text }) => text),
     ["one"],
   );
 });

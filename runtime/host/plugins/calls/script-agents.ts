@@ -4,7 +4,9 @@
 
 import { AgentError, isAgentError, type RunResult } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/members.ts";
+import { serviceNameProblem } from "../../../model/agent-names.ts";
 import { oneLine } from "../../../model/one-line.ts";
+import { isDistinctive, secretsInParameter } from "../../../model/secrets.ts";
 import type { AgentCall, AgentOutcome, ParameterNotes } from "../../../services/calls.ts";
 import { errorText } from "../../errors.ts";
 import { runCommand } from "../../programs/run.ts";
@@ -48,9 +50,6 @@ const OWN = "ocf:systole:";
 /** Of what a script prints, so much goes to the log. */
 const LOGGED_LINES = 50;
 const LOGGED_CHARACTERS = 500;
-
-/** Few agents say of `replication_passwd` and the like that it is a secret, and some print the commands that fail. */
-const PASSWORD = /passw(or)?d$/i;
 
 const SUCCESS = 0;
 const NOT_RUNNING = 7;
@@ -105,8 +104,12 @@ export class ScriptAgents {
     const as = runsAs(call, started);
     const kind = this.#kindOf(as.type);
     if (kind === undefined) throw new AgentError("not-installed", `${resource.id}: nothing here runs ${as.type}.`);
+    const identity = identityOf(as.type);
+    // What an earlier release has started must still be stopped, or the node would be fenced.
+    const problem = started.as?.type === as.type && !STARTING.has(verb) ? undefined : serviceNameProblem(identity);
+    if (problem !== undefined) throw new AgentError("not-installed", `${resource.id}: ${problem}`);
     const { given: parameters, secrets } = resolveSecrets(as.parameters, ENDING.has(verb) ? undefined : resource.id);
-    const wanted = { ...call, parameters, resource: { id: resource.id, ...identityOf(as.type) } };
+    const wanted = { ...call, parameters, resource: { id: resource.id, ...identity } };
     const { childEnvironment } = this.#around;
     const around = { signal, childEnvironment, isAgent: true };
     const command = await kind.command(wanted, (program, args) =>
@@ -116,11 +119,7 @@ export class ScriptAgents {
     const { path, words, environment, notes } = command;
     if (STARTING.has(verb)) started.begin(as);
     const result = await runCommand(path, words, { env: environment, allowFailure: true }, around);
-    const isSecret = (name: string): boolean => PASSWORD.test(name) || notes?.secret?.includes(name) === true;
-    const hidden = [
-      ...secrets,
-      ...Object.keys(parameters).flatMap((name) => (isSecret(name) && parameters[name]) || []),
-    ];
+    const hidden = [...secrets, ...secretValues(parameters, notes)];
     if (result.code < 0) {
       this.#log(call, result, result.code, hidden);
       const reason = `${path} was ended by a signal at "${verb}".`;
@@ -163,6 +162,16 @@ export class ScriptAgents {
   }
 }
 
+/** Few agents declare their secrets, and many print the command that failed. A mere flag such as `passive=1` is left readable. */
+function secretValues(parameters: AgentCall["parameters"], notes: ParameterNotes | undefined): string[] {
+  const declared = new Set(notes?.secret);
+  return Object.entries(parameters).flatMap(([name, value]) =>
+    declared.has(name) || /passw(or)?d$/i.test(name)
+      ? [value]
+      : secretsInParameter(name, value, declared).filter(isDistinctive),
+  );
+}
+
 /** `ocf:heartbeat:IPaddr2`. What is started stands under it; a plugin under its name alone, which has no colon. */
 function nameOf({ class: agentClass, provider, type }: AgentCall["resource"]): string {
   return [agentClass, provider, type].filter((part) => part !== undefined).join(":");
@@ -170,7 +179,9 @@ function nameOf({ class: agentClass, provider, type }: AgentCall["resource"]): s
 
 function identityOf(name: string): Omit<AgentCall["resource"], "id"> {
   const [agentClass = "", ...rest] = name.split(":");
-  const [type = "", provider] = rest.reverse();
+  // The name of a unit may have colons.
+  const provider = agentClass === "ocf" && rest.length > 1 ? rest.shift() : undefined;
+  const type = rest.join(":");
   return { class: agentClass, type, ...given({ provider }) };
 }
 

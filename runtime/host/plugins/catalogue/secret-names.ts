@@ -3,6 +3,7 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { KINDS, SANDBOXED_KINDS } from "../../../model/plugin-kinds.ts";
 import { BLOT, soundsSecret, withoutMarked } from "../../../model/secrets.ts";
+import { pacer } from "../../turns.ts";
 import type { ArbiterSetting } from "../types.ts";
 import type { Manifest } from "./manifest.ts";
 import { describeParameters } from "./parameters.ts";
@@ -14,19 +15,30 @@ export interface AgentSources {
   readonly installed: AgentLookup;
 }
 
+/** The elements that name an agent. */
+const USERS: ReadonlySet<string> = new Set(["primitive", "template", "alert"]);
+
 /** Names of all secret parameters that the agents, devices and alerts of this configuration have. */
 export async function secretNames(configuration: Element, sources: AgentSources): Promise<ReadonlySet<string>> {
   const names = new Set<string>();
   const asked = new Map<string, Promise<readonly string[] | undefined>>();
+  const pace = pacer(Number.POSITIVE_INFINITY);
+  let hidesAll = false;
   const look = async (each: Element): Promise<void> => {
+    await pace();
+    if (!USERS.has(each.name)) {
+      for (const child of each.children) if (child.children.length > 0 || USERS.has(child.name)) await look(child);
+      return;
+    }
     const agent = JSON.stringify([each.attributes["class"], each.attributes["provider"], each.attributes["type"]]);
     const key = each.name === "alert" ? `alert ${each.attributes["path"]}` : agent;
     if (!asked.has(key)) asked.set(key, secretsOf(each, sources));
-    const secrets = (await asked.get(key)) ?? parameterNames(isShared(each) ? configuration : each);
-    for (const name of secrets) names.add(name);
-    for (const child of each.children) await look(child);
+    const declared = await asked.get(key);
+    hidesAll ||= declared === undefined && isShared(each);
+    for (const name of declared ?? parameterNames(each)) names.add(name);
   };
   await look(configuration);
+  if (hidesAll) for (const name of parameterNames(configuration)) names.add(name);
   return names;
 }
 
