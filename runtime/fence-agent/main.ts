@@ -1,9 +1,9 @@
 // The program that `systole export fence` writes: a fence device of Systole as a fence agent of Pacemaker. The device itself is a part of
 // the file, as text; everything that it does in the world is done here, as a node does it.
 
-import { text as textOf } from "node:stream/consumers";
 import { setTimeout as wait } from "node:timers/promises";
 import { AgentError } from "../../sdk/mod.ts";
+import { MAX_CREDENTIAL_BYTES, readStreamBounded } from "../host/bounded-read.ts";
 import { errorText } from "../host/errors.ts";
 import { createInstance, type InstanceSurroundings, ownContext } from "../host/plugins/calls/instance.ts";
 import { openLimits } from "../host/plugins/capabilities/limits.ts";
@@ -53,7 +53,7 @@ async function perform(
 ): Promise<number> {
   const face = FACES.find(({ names }) => names.includes(name)) ?? ownFace(manifest);
   const options = allOptions(face);
-  const given = words.length > 0 ? readArguments(words, options) : readLines(await textOf(process.stdin));
+  const given = words.length > 0 ? readArguments(words, options) : readLines(await standardInput());
   const values = new Values(given, options);
   const action = (given.get("action") ?? values.text("action") ?? "").toLowerCase();
   if (values.flag("version")) await say(version);
@@ -63,6 +63,14 @@ async function perform(
     await say(metadataText({ name, summary: manifest.summary, options, canList }).trimEnd());
   } else return await withDevice({ name, face, values, action }, plugin, manifest);
   return EXIT.ok;
+}
+
+async function standardInput(): Promise<string> {
+  try {
+    return (await readStreamBounded(process.stdin, MAX_CREDENTIAL_BYTES)).toString();
+  } catch (error) {
+    throw new AgentError("arguments", `The options on standard input cannot be read: ${errorText(error)}`);
+  }
 }
 
 /** An answer that was not written in full, to a full disk or a closed pipe, is a failure. */

@@ -11,6 +11,7 @@ import { canFence, type FenceDevice, targetName } from "../services/fencer/devic
 import { waysFor } from "../services/fencer/fence.ts";
 import { runClock } from "./clock.ts";
 import type { Machine } from "./machine.ts";
+import { BMC_BUSY } from "./plugins/calls/bmcs.ts";
 import type { PluginHost } from "./plugins/types.ts";
 import type { PowerReading } from "./schema/powers.ts";
 
@@ -18,7 +19,7 @@ const READING_TIMEOUT_MS = 10_000;
 /** Of a whole look. What is not read by then is said to be so. */
 export const LOOK_TIMEOUT_MS = 40_000;
 const LONGEST_PROBLEM = 1_000;
-export const NO_TIME = "There was no time left to read it. Ask again.";
+export const NO_TIME = "It was not read: there was no time left, or the device is busy with a fence. Ask again.";
 
 /** What it takes. */
 export interface PowerLookOptions {
@@ -79,6 +80,7 @@ export class PowerLook {
       const machine = await this.#identify(device, node, leftMs - tookMs);
       return { ...about, power: outcome.power, tookMs, ...given({ machine }) };
     }
+    if (outcome.outcome === "error" && outcome.reason === BMC_BUSY) return { ...about, problem: NO_TIME, tookMs };
     const problem = "reason" in outcome ? oneLine(outcome.reason, LONGEST_PROBLEM) : "It gave no power.";
     return { ...about, problem, tookMs };
   }
@@ -96,7 +98,7 @@ export class PowerLook {
     const { id, type, parameters } = device;
     this.#lastCall -= 1;
     const about = { id: this.#lastCall, device: { id, type, parameters }, target: targetName(device, node) };
-    return this.#options.call({ ...about, verb, timeoutMs });
+    return this.#options.call({ ...about, verb, timeoutMs, isMonitor: true });
   }
 }
 

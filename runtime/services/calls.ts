@@ -107,6 +107,8 @@ export interface DeviceCall {
   /** The victim, by node name; absent for `check`. */
   readonly target?: string;
   readonly timeoutMs: number;
+  /** A reading for the readiness board: like `check` and `identity`, it gives way to a fence. Never sent to another node. */
+  readonly isMonitor?: true;
 }
 
 /** What a device declares about switching off, counted from the moment it reads "off". */
@@ -122,7 +124,9 @@ export type DeviceOutcome =
   /** `timing`: with "off", where the device declares one. Only to members of level 5. */
   | { readonly outcome: "power"; readonly power: "on" | "off" | "unknown"; readonly timing?: OffTiming }
   | { readonly outcome: "done" }
-  | { readonly outcome: "error"; readonly reason: string }
+  /** `isPermanent`: the device cannot do that at all, so a retry is useless. Only to members of level 5. */
+  | { readonly outcome: "error"; readonly reason: string; readonly isPermanent?: true }
+  /** The call was cut short, by its deadline or by an abort: nothing is known of what it has done. */
   | { readonly outcome: "timeout"; readonly reason: string };
 
 /** Where alerts go, as the CIB says: a recipient of an alert, or an alert that has none. */

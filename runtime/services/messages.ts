@@ -7,7 +7,7 @@ import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/members
 import type { ChangeOutcome, ChangeRequest, KernelMessage, Standing, StoreRecord } from "../kernel/messages.ts";
 import type { SlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/terms.ts";
 import type { DeviceCall, DeviceOutcome, PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "./calls.ts";
-import type { FenceRecord } from "./fencer/fence.ts";
+import type { DevicesInUse, FencerMessage } from "./fencer/terms.ts";
 import type { Schedule } from "./scheduler/result.ts";
 
 /** An operation that the coordinator wants run on a node. */
@@ -77,8 +77,7 @@ export type ServiceMessage =
   | { readonly type: "fence-survived"; readonly incarnation: Incarnation; readonly device: string }
   /** To a life whose watchdog is to reset its machine, because that is how it is fenced. */
   | { readonly type: "reset"; readonly incarnation: Incarnation }
-  /** What the coordinator has fenced: new records as they come, and all it knows to those in a new view. */
-  | { readonly type: "fence-records"; readonly records: readonly FenceRecord[] }
+  | FencerMessage
   | {
       readonly type: "attribute";
       readonly node: string;
@@ -203,6 +202,7 @@ export type NodeEffect =
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
   | PluginCall
   | PluginAbort
+  | DevicesInUse
   | WatchdogOrder
   | SlotOrder
   | { readonly type: "change-answer"; readonly requestId: string; readonly outcome: ChangeOutcome }

@@ -4,6 +4,7 @@ import { given } from "../kernel/members.ts";
 import type { View } from "../kernel/membership/view.ts";
 import type { Standing } from "../kernel/messages.ts";
 import type { ClusterEvent } from "./messages.ts";
+import type { Cause } from "./transition.ts";
 
 /** An event before the time is put on it. */
 export type UntimedEvent = Omit<ClusterEvent, "epochMs">;
@@ -57,4 +58,10 @@ export function fenceEvent(target: string, action: string, why: string): Untimed
   }
   const text = `${target} is being fenced (${action}), because ${why}`;
   return { kind: "fence", code: "fence-begins", text, severity: "warning", node: target };
+}
+
+/** Another node has said why it ends. */
+export function failingEvent(node: string, { text: why }: Cause): UntimedEvent {
+  const text = `${node} has ended without stopping its services, because ${why}`;
+  return { kind: "view", code: "node-failing", text, severity: "error", node };
 }

@@ -17,11 +17,12 @@ import { unfitAttribute } from "./attributes/unfit.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { notRebootedWords } from "./controller/cut-off.ts";
 import type { TransitionStatus } from "./controller/moves.ts";
-import type { FenceRecord } from "./fencer/fencer.ts";
+import { stepOutCause } from "./fencer/causes.ts";
+import { FENCING_LEVEL, type FenceRecord } from "./fencer/terms.ts";
 import { type Departure, Leaving, STOPPED_TOGETHER_MS } from "./leaving.ts";
 import type { Message, NodeEffect, NodeInput, RequestOutcome, ServiceMessage, ServiceRequest } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
-import { standingEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
+import { failingEvent, standingEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
 import { Parts } from "./parts.ts";
 import { RemoteCalls } from "./remote-calls.ts";
 import { Survivor } from "./survivor.ts";
@@ -105,6 +106,7 @@ class ClusterNode implements NodeMachine {
           return;
         }
         this.#tell({ kind: "disk", code, text, severity: "error" });
+        this.#announceFailure(code);
         // Without a farewell: what runs here still runs, and only a fence can tell the others that it does not.
         this.#stop({ code: 1, text, farewell: false });
       },
@@ -326,7 +328,15 @@ class ClusterNode implements NodeMachine {
       case "device-call":
         if (fromCoordinator) this.#remoteCalls.begin(from, incarnation, message.call);
         break;
+      case "device-abort":
+        this.#remoteCalls.abort(from, incarnation, message.id, message.why);
+        break;
+      case "node-failing":
+        this.#tell(failingEvent(this.#nameOf(from), message.cause));
+        this.#parts.hand({ part: "fencer", input: { ...message, node: from, incarnation } });
+        break;
       case "fence-records":
+      case "fences-under-way":
         if (fromCoordinator) this.#parts.hand({ part: "fencer", input: message });
         break;
       case "device-outcome":
@@ -408,7 +418,11 @@ class ClusterNode implements NodeMachine {
   }
 
   #standingChanged(standing: Standing): void {
-    if (standing.established) this.#tell(standingEvent(standing, this.#config.self, (id) => this.#nameOf(id)));
+    if (standing.established) {
+      const { coordinator, primary } = standing;
+      this.#tell(standingEvent(standing, this.#config.self, (id) => this.#nameOf(id)));
+      this.#parts.hand({ part: "fencer", input: { type: "established", coordinator, primary } });
+    }
     if (this.#lastCoordinator !== undefined && this.#lastCoordinator !== standing.coordinator) {
       for (const requestId of this.#asked) {
         const reason =
@@ -429,6 +443,14 @@ class ClusterNode implements NodeMachine {
     this.#parts.hand({ part: "attributes", input: { type: "own", name: "shutdown", value, dampeningMs } });
     const text = `${this.#name} shuts down: its resources are moved away or stopped, then it leaves`;
     this.#tell({ kind: "view", code: "shutdown", text, severity: "info", node: this.#name });
+  }
+
+  /** Best effort: nobody is left to repeat the datagram. Without it the others only know that this node fell silent. */
+  #announceFailure(code: string): void {
+    for (const { id, featureLevel } of this.#previousView?.members ?? []) {
+      if (id !== this.#config.self && featureLevel >= FENCING_LEVEL)
+        this.#send(id, { type: "node-failing", cause: stepOutCause(code) });
+    }
   }
 
   #considerLeaving(): void {

@@ -4,9 +4,10 @@
 // which the next life has given the same number: an old "off" would count for a new fence. So it goes to the life that has asked, or nowhere;
 // and what an earlier life has asked for is aborted when the next one is here, since that one decides anew whom to fence.
 
-import type { Incarnation, NodeId, View } from "../kernel/membership/view.ts";
+import type { Incarnation, NodeId, View, ViewMember } from "../kernel/membership/view.ts";
 import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
 import type { DeviceCall, DeviceOutcome } from "./calls.ts";
+import { FENCING_LEVEL } from "./fencer/terms.ts";
 import type { NodeEffect } from "./messages.ts";
 
 /** Device calls that are made here for the coordinator on another node at once. */
@@ -32,7 +33,7 @@ export interface RemoteCallsConfig extends Plantable {
 export class RemoteCalls {
   readonly #config: RemoteCallsConfig;
   readonly #askers = new Map<number, Asker>();
-  #lives: ReadonlyMap<NodeId, Incarnation> = new Map();
+  #members: ReadonlyMap<NodeId, ViewMember> = new Map();
 
   constructor(config: RemoteCallsConfig) {
     this.#config = config;
@@ -49,6 +50,14 @@ export class RemoteCalls {
     this.#config.emit({ type: "plugin-call", kind: "fence-device", call: { ...call, id } });
   }
 
+  /** The asker does not want its call of this number any more. */
+  abort(from: NodeId, incarnation: Incarnation, askedId: number, why: string): void {
+    for (const [id, asker] of this.#askers) {
+      if (asker.from === from && asker.incarnation === incarnation && asker.id === askedId)
+        this.#config.emit({ type: "plugin-abort", kind: "fence-device", id, why });
+    }
+  }
+
   /** Says whether the call was one of these. */
   ended(id: number, outcome: DeviceOutcome): boolean {
     const asker = this.#askers.get(id);
@@ -59,10 +68,10 @@ export class RemoteCalls {
   }
 
   viewChanged(view: View): void {
-    this.#lives = new Map(view.members.map((member) => [member.id, member.incarnation]));
+    this.#members = new Map(view.members.map((member) => [member.id, member]));
     if (this.#answersAnyLife) return;
     for (const [id, { from, incarnation, isOn }] of this.#askers) {
-      const life = this.#lives.get(from);
+      const life = this.#members.get(from)?.incarnation;
       if (life === incarnation || (life === undefined && isOn !== true)) continue;
       this.#askers.delete(id);
       const why = `the node that asked for it ${life === undefined ? "is gone" : "has started again"}`;
@@ -75,7 +84,15 @@ export class RemoteCalls {
   }
 
   #answer({ from, incarnation, id }: Asker, outcome: DeviceOutcome): void {
-    if (this.#lives.get(from) !== incarnation && !this.#answersAnyLife) return;
-    this.#config.emit({ type: "send", to: from, message: { type: "device-outcome", id, outcome } });
+    const member = this.#members.get(from);
+    if (member?.incarnation !== incarnation && !this.#answersAnyLife) return;
+    const understood = (member?.featureLevel ?? 0) >= FENCING_LEVEL ? outcome : beforeLevel5(outcome);
+    this.#config.emit({ type: "send", to: from, message: { type: "device-outcome", id, outcome: understood } });
   }
+}
+
+/** Without the members that an earlier release does not know: it would drop the answer. */
+function beforeLevel5(outcome: DeviceOutcome): DeviceOutcome {
+  if (outcome.outcome === "power") return { outcome: "power", power: outcome.power };
+  return outcome.outcome === "error" ? { outcome: "error", reason: outcome.reason } : outcome;
 }

@@ -51,8 +51,8 @@ export interface GraphAction {
   readonly priorityDecides?: true;
   /** Ids of nodes for `maintenance_nodes`, with their attributes. */
   readonly maintenance?: readonly MaintenanceChange[] | undefined;
-  /** Why this action is in the plan. */
-  readonly cause?: Cause | undefined;
+  /** Why this action is in the plan, and because of which resource. A fence always has it, other actions when the plan is explained. */
+  readonly cause?: (Cause & { readonly resource?: string | undefined }) | undefined;
 }
 
 /** All attributes of an action with those that say where it happens: what an agent is told. */

@@ -4,13 +4,15 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { given } from "../../kernel/members.ts";
 import { isFenceAgent, KINDS } from "../../model/plugin-kinds.ts";
-import type { AgentCall } from "../../services/calls.ts";
+import type { AgentCall, DeviceCall } from "../../services/calls.ts";
+import type { DeviceUse } from "../../services/fencer/terms.ts";
 import { withDeadline } from "../deadline.ts";
 import { toolVariables } from "../programs/cluster-tools.ts";
 import { OcfAgents } from "../programs/ocf-agents.ts";
 import { AgentCalls } from "./calls/agents.ts";
 import { AlertCalls } from "./calls/alert-sinks.ts";
 import { ArbiterCalls } from "./calls/arbiters.ts";
+import { Bmcs } from "./calls/bmcs.ts";
 import { createCalls, type Planners } from "./calls/calls.ts";
 import { planDeviceCall } from "./calls/devices.ts";
 import { FenceAgents } from "./calls/fence-agents.ts";
@@ -26,8 +28,9 @@ import { openLimits } from "./capabilities/limits.ts";
 import { openStateStore } from "./capabilities/state.ts";
 import type { PluginWish } from "./capabilities/wishes.ts";
 import { describePlugin } from "./catalogue/describe.ts";
-import { describeInstalled } from "./catalogue/describe-installed.ts";
+import { describeFenceAgent, describeInstalled } from "./catalogue/describe-installed.ts";
 import type { PluginDescription } from "./catalogue/description.ts";
+import type { FenceAgentLookup } from "./catalogue/fence-agent-check.ts";
 import type { FoundPlugin } from "./catalogue/loader.ts";
 import { strayTimeout } from "./catalogue/manifest.ts";
 import { type AgentSources, secretNames, shownArbiter } from "./catalogue/secret-names.ts";
@@ -113,14 +116,19 @@ function openDevices(
   { fenceFolders = [], nodeName }: PluginHostOptions,
   plugins: Pick<Residents, "load">,
   around: InstanceSurroundings,
-): { readonly plan: Planners["fence-device"]; readonly cutsOff: PluginHost["cutsOff"] } {
+) {
   const agents = new FenceAgents(fenceFolders, nodeName);
+  const bmcs = new Bmcs(plugins);
   const { childEnvironment } = around;
   return {
-    plan: (call) =>
-      isFenceAgent(call.device.type) ? agents.plan(call, childEnvironment) : planDeviceCall(call, plugins, around),
-    cutsOff: (type) =>
+    plan(call: DeviceCall) {
+      const isAgent = isFenceAgent(call.device.type);
+      return bmcs.inTurn(call, isAgent ? agents.plan(call, childEnvironment) : planDeviceCall(call, plugins, around));
+    },
+    inUse: (uses: readonly DeviceUse[]) => void bmcs.reserve(uses),
+    cutsOff: (type: string) =>
       withDeadline(ASK_AGENT_MS, (signal) => agents.cutsOff(type, { signal, childEnvironment })).catch(() => undefined),
+    agent: (type: string) => agents.installed.look(type, childEnvironment),
   };
 }
 
@@ -151,9 +159,11 @@ async function describeNamed(
   name: string,
   plugins: Pick<Residents, "all">,
   installed: OcfAgents,
+  fenceAgent: FenceAgentLookup,
 ): Promise<readonly PluginDescription[]> {
   const found = (await plugins.all()).filter((one) => isMeant(name, one)).map(describePlugin);
-  return found.length > 0 ? found : await describeInstalled(name, installed);
+  if (found.length > 0) return found;
+  return [...(await describeInstalled(name, installed)), ...(await describeFenceAgent(name, fenceAgent))];
 }
 
 /** Agents that others have installed on this machine. */
@@ -216,9 +226,10 @@ export function createPluginHost(options: PluginHostOptions): PluginHost {
     callsAfter: (kind, name, after) => watch.after(kind, name, after),
     abort: calls.abort,
     cutsOff: devices.cutsOff,
+    devicesInUse: devices.inUse,
     list: async () => (await plugins.all()).map(describePlugin),
-    describe: (name) => describeNamed(name, plugins, installed),
-    check: (configuration) => checkUse(configuration, sources.lookup, sources.installed),
+    describe: (name) => describeNamed(name, plugins, installed, devices.agent),
+    check: (configuration) => checkUse(configuration, sources.lookup, sources.installed, devices.agent),
     secretNames: (configuration) => secretNames(configuration, sources),
     shownArbiter: (setting) => shownArbiter(setting, sources),
     keepReady: (used) => plugins.keepReady([...used, ...named]),

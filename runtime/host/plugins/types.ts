@@ -13,6 +13,7 @@ import type { KINDS, SandboxedKind } from "../../model/plugin-kinds.ts";
 import type { PluginsStatus } from "../../model/status/schema.ts";
 import type { Problem } from "../../model/validate/problem.ts";
 import type { CalledKind, CallId, PluginCalls } from "../../services/calls.ts";
+import type { DeviceUse } from "../../services/fencer/terms.ts";
 import type { CallNews } from "./calls/watch.ts";
 import type { Audit } from "./capabilities/audit.ts";
 import type { PluginDescription } from "./catalogue/description.ts";
@@ -144,6 +145,8 @@ export interface PluginHost {
   call<Kind extends CalledKind>(kind: Kind, call: PluginCalls[Kind]["call"]): Promise<PluginCalls[Kind]["outcome"]>;
   /** The outcome of the call comes at once, as unknown or as an error; an id that is not under way is ignored. */
   abort(kind: CalledKind, id: CallId, why: string): void;
+  /** Fences are using these devices, here or on another node: monitors keep off their BMCs. Replaces the list before it. */
+  devicesInUse?(uses: readonly DeviceUse[]): void;
   /** Whether this fence agent switches no power, and cuts nodes off from their storage; undefined if it cannot be asked here. Never rejects. */
   cutsOff(type: string): Promise<boolean | undefined>;
   /** Every plugin that was found, sorted by kind and name; loads them, so as to tell what is wrong. */

@@ -4,8 +4,8 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
-import type { FenceRecord } from "../../services/fencer/fence.ts";
 import { MAX_FENCE_HISTORY } from "../../services/fencer/records.ts";
+import type { FenceRecord } from "../../services/fencer/terms.ts";
 import type {
   ClusterEvent,
   OperationResult,
@@ -79,6 +79,7 @@ const deviceCallSchema = Type.Object(
     want: Type.Optional(Type.Union([Type.Literal("on"), Type.Literal("off")])),
     target: Type.Optional(id),
     timeoutMs: milliseconds,
+    isMonitor: Type.Optional(Type.Literal(true)),
   },
   closed,
 );
@@ -94,11 +95,13 @@ const deviceOutcomeSchema = Type.Union([
     closed,
   ),
   Type.Object({ outcome: Type.Literal("done") }, closed),
-  Type.Object({ outcome: Type.Literal("error"), reason: text }, closed),
+  Type.Object({ outcome: Type.Literal("error"), reason: text, isPermanent: Type.Optional(Type.Literal(true)) }, closed),
   Type.Object({ outcome: Type.Literal("timeout"), reason: text }, closed),
 ]);
 
-/** A fence; meaning as in runtime/services/fencer/fencer.ts. */
+const causeSchema = Type.Object({ code: Type.String(), text: Type.String() }, closed);
+
+/** A fence; meaning as in runtime/services/fencer/terms.ts. */
 export const fenceRecordSchema = Type.Object(
   {
     target: Type.String(),
@@ -109,6 +112,22 @@ export const fenceRecordSchema = Type.Object(
     epochMs: milliseconds,
     durationMs: Type.Optional(milliseconds),
     text: Type.Optional(Type.String()),
+    cause: Type.Optional(causeSchema),
+  },
+  closed,
+);
+
+const fencesUnderWaySchema = Type.Object(
+  {
+    type: Type.Literal("fences-under-way"),
+    causes: Type.Array(Type.Object({ target: text, life: count, cause: causeSchema }, closed)),
+    uses: Type.Array(Type.Object({ target: text, device: text, forMs: milliseconds }, closed)),
+    powerOns: Type.Array(
+      Type.Object(
+        { target: text, device: text, epochMs: milliseconds, waitMs: milliseconds, timeoutMs: milliseconds },
+        closed,
+      ),
+    ),
   },
   closed,
 );
@@ -188,6 +207,9 @@ export const serviceMessageSchemas = [
   Type.Object({ type: Type.Literal("history-clear"), resource: id }, closed),
   Type.Object({ type: Type.Literal("device-call"), call: deviceCallSchema }, closed),
   Type.Object({ type: Type.Literal("device-outcome"), id: count, outcome: deviceOutcomeSchema }, closed),
+  Type.Object({ type: Type.Literal("device-abort"), id: count, why: text }, closed),
+  fencesUnderWaySchema,
+  Type.Object({ type: Type.Literal("node-failing"), cause: causeSchema }, closed),
   Type.Object({ type: Type.Literal("fence-survived"), incarnation, device: text }, closed),
   Type.Object({ type: Type.Literal("reset"), incarnation }, closed),
   Type.Object(

@@ -5,7 +5,7 @@ import { given } from "../../kernel/members.ts";
 import type { DepartureCause } from "../../kernel/membership/view.ts";
 import { resultWords } from "../controller/words.ts";
 import { expectedRc, isFailure } from "../executor/history.ts";
-import type { FenceRecord } from "../fencer/fence.ts";
+import type { FenceRecord } from "../fencer/terms.ts";
 import type { OperationResult } from "../messages.ts";
 
 /** What is the same for every recipient; the rest is put on when it is queued. */
@@ -56,10 +56,11 @@ export function lost({ id, name }: NamedNode, cause: DepartureCause, sender: str
 
 /** A fence has ended. */
 export function fenced(record: FenceRecord, ok: boolean): AlertEvent {
-  const { target, action, device, by, durationMs = 0, text: reason = "" } = record;
+  const { target, action, device, by, durationMs = 0, cause, text: reason = "" } = record;
   const is = action === "on" ? "on" : "off";
   const done = `${target} is ${is}: ${device ?? "its device"} says so after ${Math.round(durationMs)} ms`;
   const why = reason === "" ? "no reason given" : reason;
+  const wanted = cause === undefined ? "" : ` (it was to be fenced because ${cause.text})`;
   return {
     kind: "fencing",
     node: target,
@@ -68,7 +69,7 @@ export function fenced(record: FenceRecord, ok: boolean): AlertEvent {
     ...given({ device, by }),
     durationMs,
     reason,
-    text: ok ? `${done} (${action}: ${why})` : `Fencing of ${target} (${action}) has failed: ${why}`,
+    text: ok ? `${done} (${action}: ${why})` : `Fencing of ${target} (${action}) has failed: ${why}${wanted}`,
   };
 }
 

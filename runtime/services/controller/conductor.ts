@@ -13,8 +13,9 @@ import type { FenceRecord } from "../fencer/fencer.ts";
 import type { Operation, OperationResult } from "../messages.ts";
 import { operationKey as keyOf, parseTransitionKey } from "../scheduler/state/operation-key.ts";
 import type { GraphAction, TransitionGraph } from "../transition.ts";
-import { clusterAction, digestAttributes } from "./cluster-actions.ts";
+import { clusterAction } from "./cluster-actions.ts";
 import { type Desk, nodeName, nodeNamed } from "./effects.ts";
+import { fenceActionOf, fenceOrderOf } from "./fence-order.ts";
 import { FenceRetries } from "./fence-retries.ts";
 import { type Flight, Flights, inheritedFlight, lateResult } from "./flights.ts";
 import { knowsOperation, lastCallId } from "./history.ts";
@@ -315,23 +316,12 @@ export class Conductor {
     const target = action.node ?? "";
     if (this.#retries.isPaused(target, desk.nowMs)) return false;
     walk.start(action.id);
-    const meta = metaOf(action, "stonith_action");
-    const wanted = meta === "off" || meta === "on" ? meta : "reboot";
+    const wanted = fenceActionOf(action);
     const waiting = { id: action.id, isOn: wanted === "on" };
     if (faultPlanted(desk.config, "recovery-before-fence")) walk.confirm(action.id);
     else this.#fences.set(target, [...(this.#fences.get(target) ?? []), waiting]);
-    if (!this.#retries.ask(target, wanted)) return true;
-    const cause = action.cause?.text ?? (wanted === "on" ? "resources there need that" : "it had stopped answering");
-    desk.emit({
-      type: "fence",
-      target,
-      action: wanted,
-      timeoutMs: walk.graph.stonithTimeoutMs,
-      delayMs: Number(metaOf(action, "priority_fencing_delay") ?? 0) * 1000,
-      why: cause,
-      isDecided: action.priorityDecides === true,
-      ...(wanted === "on" ? { letInWith: digestAttributes(action) } : {}),
-    });
+    if (this.#retries.ask(target, wanted))
+      desk.emit({ type: "fence", ...fenceOrderOf(action, walk.graph.stonithTimeoutMs, desk.writer.working) });
     return true;
   }
 

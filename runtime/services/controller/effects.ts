@@ -6,7 +6,7 @@ import type { ChangeRequest } from "../../kernel/messages.ts";
 import type { Plantable } from "../../kernel/planted-fault.ts";
 import type { ZoneOffset } from "../../model/iso8601.ts";
 import type { OperationDigest } from "../executor/history.ts";
-import type { FenceOrder, FenceRecord } from "../fencer/fence.ts";
+import type { FenceOrder, FenceRecord } from "../fencer/terms.ts";
 import type { ClusterEvent, DisturbingPlan, Plan, PlanWish, RequestOutcome, ServiceMessage } from "../messages.ts";
 import type { Schedule, ScheduleOptions } from "../scheduler/result.ts";
 import type { ConfiguredNode } from "./node-states.ts";

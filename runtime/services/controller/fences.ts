@@ -142,7 +142,8 @@ export class Fences {
     }
     this.#waiting.push({ target, requestId, from });
     const { timeoutMs } = this;
-    desk.emit({ type: "fence", target, action, timeoutMs, delayMs: 0, byHand: true, why: `${who} asked for it` });
+    const why = `${who} asked for it`;
+    desk.emit({ type: "fence", target, action, timeoutMs, delayMs: 0, byHand: true, why, code: "operator" });
   }
 
   /** Somebody answers for it that the node is off: a fence that is done. What runs operations for this cluster now is not off. */
@@ -165,7 +166,8 @@ export class Fences {
     this.#answer(from, requestId, { outcome: "done", text: `${target} counts as off, on the word of ${who}.` });
     const epochMs = Math.round(desk.epochMs);
     const device = `the word of ${who}`;
-    return { target, action: "off", state: "done", device, epochMs, durationMs: 0, text: "confirmed by hand" };
+    const cause = { code: "confirmed", text: "confirmed by hand" };
+    return { target, action: "off", state: "done", device, epochMs, durationMs: 0, text: cause.text, cause };
   }
 
   /** Another node is the coordinator: it does not know who asked here. */
@@ -210,7 +212,7 @@ function tellFence(record: FenceRecord, ok: boolean, desk: Desk): void {
     return;
   }
   const text = ok
-    ? `${record.target} is off: ${record.device ?? "the device"} says so after ${Math.round(tookMs)} ms`
+    ? `${record.target} is off: ${record.device ?? "the device"} says so after ${Math.round(tookMs)} ms${record.cause === undefined ? "" : ` (${record.cause.text})`}`
     : `fencing of ${record.target} failed (${record.text ?? "no reason given"}); what it may run is not started elsewhere until it is confirmed off. Repair the device, or switch ${record.target} off and confirm it with "systole fence confirm ${record.target}"`;
   desk.tell({
     kind: "fence",

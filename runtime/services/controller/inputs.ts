@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, Standing } from "../../kernel/messages.ts";
-import type { FenceRecord } from "../fencer/fence.ts";
+import type { FenceRecord } from "../fencer/terms.ts";
 import type { OperationResult, Planned, ServiceMessage, ServiceRequest } from "../messages.ts";
 
 export type ControllerInput =

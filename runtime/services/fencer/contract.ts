@@ -2,13 +2,13 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Tick } from "../../kernel/machine.ts";
-import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeLife } from "../../kernel/messages.ts";
 import type { Plantable } from "../../kernel/planted-fault.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
-import type { FenceOrder, FenceRecord } from "./fence.ts";
+import type { Cause } from "../transition.ts";
 import type { DuelWaits } from "./head-start.ts";
-import type { StillAlive } from "./offs.ts";
+import type { DevicesInUse, FenceAction, FenceOrder, FenceRecord, FencerMessage, StillAlive } from "./terms.ts";
 
 export interface FencerConfig extends Plantable {
   readonly self: NodeId;
@@ -21,16 +21,23 @@ export interface FencerConfig extends Plantable {
   readonly duelWaits?: (cib: Element) => DuelWaits | undefined;
 }
 
+/** A member of the view. Without a level it has this node's. */
+export type Member = NodeLife & { readonly featureLevel?: number };
+
+/** A view is established. */
+export interface Established {
+  readonly type: "established";
+  readonly coordinator: NodeId;
+  readonly primary: boolean;
+}
+
 export type FencerInput =
   | Tick
   | ({ readonly type: "fence" } & FenceOrder)
   | { readonly type: "cib"; readonly cib: Element }
   /** Who can call a device now. */
-  | {
-      readonly type: "members";
-      readonly members: readonly NodeLife[];
-      readonly gone?: readonly NodeLife[];
-    }
+  | { readonly type: "members"; readonly members: readonly Member[]; readonly gone?: readonly Departure[] }
+  | Established
   /** The pulse says whether a life that was read as off is silent, or lives. */
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
   /** The life that was to be fenced is over for certain, and a later one is there. */
@@ -39,14 +46,21 @@ export type FencerInput =
   | { readonly type: "trust"; readonly device?: string }
   /** `by`: the node that made the call. */
   | (PluginOutcome<"fence-device"> & { readonly by: NodeId })
-  /** What the coordinator has fenced, so that the history outlives it. */
-  | { readonly type: "fence-records"; readonly records: readonly FenceRecord[] }
+  /** From the coordinator on another node. */
+  | Extract<FencerMessage, { readonly type: "fence-records" | "fences-under-way" }>
+  /** This life ends without stopping its services. */
+  | { readonly type: "node-failing"; readonly node: NodeId; readonly incarnation: Incarnation; readonly cause: Cause }
+  /** An operator answers for it that the node is off. */
+  | { readonly type: "fence-confirmed"; readonly record: FenceRecord }
   | { readonly type: "wall-clock"; readonly epochMs: number };
 
 export type FencerEffect =
   /** `node`: who is to make the call. */
   | (PluginCall<"fence-device"> & { readonly node: NodeId })
   | (PluginAbort<"fence-device"> & { readonly node: NodeId })
+  | { readonly type: "send"; readonly to: NodeId; readonly message: FencerMessage }
+  | DevicesInUse
+  | { readonly type: "fence-begins"; readonly target: string; readonly action: FenceAction; readonly why: string }
   /** Answers everybody who asked: the power was read as wanted, or every device has failed. */
   | {
       readonly type: "fence-outcome";

@@ -9,7 +9,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { transientAttribute } from "../attributes/edits.ts";
 import { canFence, type FenceDevice, readDevices } from "./devices.ts";
-import type { Task } from "./fence.ts";
+import type { Task } from "./terms.ts";
 
 /** Nothing on this way switches power. */
 export function onlyCutsOff(way: readonly Task[]): boolean {

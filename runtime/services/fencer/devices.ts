@@ -4,17 +4,20 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { parseIntervalMs } from "../../model/duration.ts";
+import { staysOff } from "../../model/fence-agents.ts";
 import { topologiesFor } from "../../model/fencing-topology.ts";
 import { readHostMap } from "../../model/host-map.ts";
+import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import { parseScore } from "../../model/score.ts";
 import { compareText, sameText } from "../../model/text.ts";
+import { WATCHDOG } from "../../model/watchdog.ts";
+import type { OffTiming } from "../calls.ts";
 import type { FenceDevice } from "./device.ts";
+import type { FenceAction } from "./terms.ts";
 import { withWatchdogs } from "./watchdog-devices.ts";
 
 export type { FenceDevice } from "./device.ts";
-
-/** What a fence asks of the power. */
-export type FenceAction = "off" | "on" | "reboot";
+export type { FenceAction } from "./terms.ts";
 
 /** Attempts with one device when nothing is configured (pcmk_off_retries and the like). */
 export const DEFAULT_ATTEMPTS = 2;
@@ -139,10 +142,46 @@ function words(text: string | undefined): string[] {
   return (text ?? "").split(/[\s,;]+/).filter((word) => word !== "");
 }
 
-/** What the power is really asked for: pcmk_reboot_action and pcmk_off_action can turn one wish into another. */
-export function mappedAction(device: FenceDevice, action: FenceAction): FenceAction {
-  const mapped = device.settings[`pcmk_${action}_action`]?.toLowerCase();
-  return mapped === "off" || mapped === "reboot" || mapped === "on" ? mapped : action;
+/**
+ * Whether the device is switched on after it has fenced a node. pcmk_reboot_action and pcmk_off_action turn one action into another, and so does
+ * `action=off` of a fence agent, which Pacemaker obeys for the sake of older guides.
+ */
+export function switchesOnAgain({ type, settings, cutsOff }: FenceDevice, action: FenceAction): boolean {
+  // A node that was cut off lets itself in when it has rebooted, and one that was reset comes up by itself.
+  if (cutsOff || type === WATCHDOG || staysOff(type, settings)) return false;
+  const legacy = isFenceAgent(type) && sameText(settings["action"], "off") ? "off" : undefined;
+  const mapped = (settings[`pcmk_${action}_action`] ?? legacy)?.toLowerCase();
+  return mapped === "reboot" || (action === "reboot" && mapped !== "off" && mapped !== "on");
+}
+
+/** What is assumed of a device whose caller cannot report its timing: that of an outlet. */
+const CAUTIOUS_TIMING: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
+
+/** What the device declares, unless its resource says otherwise. */
+export function offTiming(device: FenceDevice, declared: OffTiming | "unknown" | undefined): OffTiming {
+  const switchesPower = !device.cutsOff && device.type !== WATCHDOG;
+  const preset = declared !== "unknown" ? declared : switchesPower ? CAUTIOUS_TIMING : undefined;
+  return {
+    settleMs: durationMs(device.settings["pcmk_settle_time"]) ?? preset?.settleMs ?? 0,
+    minOffMs: durationMs(device.settings["pcmk_min_off_time"]) ?? preset?.minOffMs ?? 0,
+  };
+}
+
+/** Undefined for what is no duration: a typo must not turn a settle time into 0. */
+function durationMs(text: string | undefined): number | undefined {
+  const ms = parseIntervalMs(text);
+  return ms > 0 || /^\s*0+\s*[a-z]*\s*$/i.test(text ?? "") ? ms : undefined;
+}
+
+/** How long the "on" of a reboot is tried. */
+export function powerOnTimeoutMs(device: FenceDevice, stonithTimeoutMs: number): number {
+  return deviceTimeoutMs(device, "on", deviceTimeoutMs(device, "reboot", stonithTimeoutMs));
+}
+
+/** How often the "on" of a reboot is tried: until the timeout, unless pcmk_on_retries limits it. */
+export function powerOnAttempts(device: FenceDevice): number {
+  const isLimited = device.settings["pcmk_on_retries"] !== undefined;
+  return isLimited ? deviceAttempts(device, "on", true) : Number.POSITIVE_INFINITY;
 }
 
 /** How long the device may take for the action, tries and reading back included. */
@@ -161,7 +200,7 @@ export function deviceAttempts(device: FenceDevice, action: FenceAction, isLast:
 /**
  * So many nodes can be switched through it at once. Fence agents of others may count on what Pacemaker does: many of them log in where only one can.
  */
-export function deviceActionLimit({ settings, type }: FenceDevice): number {
+export function deviceActionLimit({ settings, type }: Pick<FenceDevice, "settings" | "type">): number {
   const configured = Number(settings["pcmk_action_limit"] ?? Number.NaN);
   if (Number.isInteger(configured) && configured !== 0) return configured < 0 ? Number.POSITIVE_INFINITY : configured;
   return type.startsWith("systole:") ? Number.POSITIVE_INFINITY : 1;

@@ -3,7 +3,7 @@
 import type { NodeLife } from "../../kernel/messages.ts";
 import type { FencerEffect } from "./contract.ts";
 import { cutOffWords, onlyCutsOff } from "./cutting.ts";
-import type { Fence } from "./fence.ts";
+import { type Fence, wayOf } from "./fence.ts";
 import { SURVIVOR_MS } from "./offs.ts";
 
 /**
@@ -16,7 +16,7 @@ export function toldToEnd(
   isSelf: boolean,
   nowMs: number,
 ): readonly FencerEffect[] | undefined {
-  const way = fence.ways[fence.way] ?? [];
+  const way = wayOf(fence);
   if (!onlyCutsOff(way)) return undefined;
   const isFirst = fence.endsByMs === undefined;
   fence.endsByMs ??= nowMs + SURVIVOR_MS;

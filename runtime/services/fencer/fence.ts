@@ -2,39 +2,22 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/members.ts";
-import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import { deviceAttempts, type FenceAction, type FenceDevice, readDevices, readLevels } from "./devices.ts";
+import type { Incarnation } from "../../kernel/membership/view.ts";
+import type { OffTiming } from "../calls.ts";
+import type { Cause } from "../transition.ts";
+import { type FenceAction, type FenceDevice, readDevices, readLevels } from "./devices.ts";
+import type { Switching } from "./switching.ts";
+import type { FenceOrder, FenceRecord, Task } from "./terms.ts";
 
-/** Pause after the first reading that was not "off"; doubled each time. */
-export const READ_AGAIN_FIRST_MS = 20;
-
-/** One fence, as `status` and the history show it. */
-export interface FenceRecord {
-  readonly target: string;
-  readonly action: FenceAction;
-  readonly state: "pending" | "done" | "failed";
-  /** The device (or the devices of the level) that did it, or was tried last. */
-  readonly device?: string;
-  /** The node that called the device. */
-  readonly by?: string;
-  readonly epochMs: number;
-  readonly durationMs?: number;
-  /** Why it was asked for, or why it failed. */
-  readonly text?: string;
-}
-
-/** What is to be done to one device. */
-export interface Task {
-  readonly device: FenceDevice;
-  readonly level: number;
-}
-
-/** A fence that is under way. */
+/** A fence that is under way. It ends when it is confirmed; the "on" of a reboot is not part of it (power-ons.ts). */
 export interface Fence {
   readonly target: string;
   action: FenceAction;
+  readonly want: "off" | "on";
   readonly timeoutMs: number;
-  readonly why: string;
+  readonly cause: Cause;
+  /** The incarnation of the victim that the cause is about. */
+  readonly causeLife: Incarnation;
   readonly startedMs: number;
   readonly epochMs: number;
   /** Groups of devices, each a way to do it; the first that succeeds as a whole is enough. */
@@ -45,61 +28,65 @@ export interface Fence {
   hasBegun: boolean;
   /** The victim was not here, and that is all that speaks against it. */
   isForAbsence: boolean;
-  attempt: number;
-  /** "queue": the device is busy with others. "silence": it was read as off, and must not be heard any more. */
-  phase: "delay" | "queue" | "switch" | "read" | "pause" | "retry" | "silence";
+  /**
+   * "queue": the device is busy with others. "settle": all devices of the way read "off", and the machine may still run. "silence": it is off,
+   * and must not be heard any more.
+   */
+  phase: "delay" | "queue" | "device" | "settle" | "silence";
+  /** Present in the phase "device". */
+  switching: Switching | undefined;
+  /** End of the delay or of the settle time. */
+  wakeMs: number | undefined;
+  /** Of the devices of the way that have read "off", in their order. */
+  timings: OffTiming[];
+  /** When the last device of the way read "off". From then on devices are only read, to see that the power has stayed off. */
+  offSinceMs: number | undefined;
   /** The life of the victim that was known when it was switched off last: this one is over when the power is read as off, and any before it. */
   life: Incarnation;
   /** The same when the power was read last: if it is a later life, it went with it if it is silent then. */
   lifeAtReading: Incarnation;
-  /** What the present pass over the devices of the way wants; "on" comes after all are off. */
-  want: "off" | "on";
-  /** End of the delay or pause. */
-  wakeMs: number | undefined;
-  pauseMs: number;
-  deviceDeadlineMs: number;
-  attemptDeadlineMs: number;
-  call: { readonly id: number; readonly node: NodeId; readonly deadlineMs: number } | undefined;
   by: string | undefined;
-  lastFailure: string;
   /** Of each device that was given up, in their order. */
   readonly failures: string[];
-  /** The device said that it could not switch: reading goes on once, not until the deadline, and the next device gets its turn. */
-  refused: boolean;
-  /** The kill (or the wanted "on") is confirmed and was told. */
-  confirmed: boolean;
   /** It was cut off and is heard: until then it has to end itself. */
   endsByMs: number | undefined;
 }
 
-/** What is being done now. */
-export function taskOf(fence: Fence): Task | undefined {
-  return fence.ways[fence.way]?.[fence.task];
+/** The devices that are being tried. */
+export function wayOf(fence: Fence): readonly Task[] {
+  return fence.ways[fence.way] ?? [];
 }
 
-/** How often the device of this moment is tried. */
-export function attemptsOf({ action, way, ways }: Fence, device: FenceDevice): number {
-  return deviceAttempts(device, action, way >= ways.length - 1);
+/** What is being done now. */
+export function taskOf(fence: Fence): Task | undefined {
+  return wayOf(fence)[fence.task];
+}
+
+/** With several supplies the machine loses power only with the last one, so the longest time counts from then. */
+export function longest({ timings }: Fence, time: keyof OffTiming): number {
+  return Math.max(0, ...timings.map((timing) => timing[time]));
 }
 
 /** How far it is, for people who wait for it. */
 export function progressWords(fence: Fence, nowMs: number): string {
-  const { target, phase, attempt, wakeMs = nowMs, deviceDeadlineMs, confirmed } = fence;
-  const device = (taskOf(fence) ?? fence.ways[fence.way]?.[0])?.device;
-  const secondsTo = (untilMs: number): string => `${Math.max(0, Math.ceil((untilMs - nowMs) / 1000))} s`;
-  const what = `fencing of ${target} by ${device?.id ?? "no device"}`;
-  if (phase === "silence") return `${what} (it is off; waiting until it is silent)`;
-  if (phase === "delay") return `${what} (begins in ${secondsTo(wakeMs)})`;
-  if (phase === "queue") return `${what} (which is busy with other nodes)`;
-  const attempts = device === undefined ? attempt : attemptsOf(fence, device);
-  const aim = confirmed ? "it is off; switching it on, " : "";
-  return `${what} (${aim}try ${attempt} of ${attempts}, ${secondsTo(deviceDeadlineMs)} left)`;
+  const { target, phase, wakeMs = nowMs, switching } = fence;
+  const device = (taskOf(fence) ?? wayOf(fence)[0])?.device;
+  const wait = `${Math.max(0, Math.ceil((wakeMs - nowMs) / 1000))} s`;
+  const progress = {
+    delay: `begins in ${wait}`,
+    queue: "which is busy with other nodes",
+    device: switching?.progress(nowMs),
+    settle: `the power is off; it counts in ${wait}`,
+    silence: "it is off; waiting until it is silent",
+  }[phase];
+  return `fencing of ${target} by ${device?.id ?? "no device"} (${progress})`;
 }
 
 /** The fence as the history has it. */
 export function recordOf(fence: Fence, state: FenceRecord["state"], durationMs: number | undefined): FenceRecord {
-  const way = fence.ways[fence.way] ?? [];
-  const device = way.map((task) => task.device.id).join(",");
+  const device = wayOf(fence)
+    .map((task) => task.device.id)
+    .join(",");
   return {
     target: fence.target,
     action: fence.action,
@@ -108,56 +95,34 @@ export function recordOf(fence: Fence, state: FenceRecord["state"], durationMs: 
     ...given({ by: fence.by }),
     epochMs: fence.epochMs,
     ...given({ durationMs }),
-    text: fence.why,
+    text: fence.cause.text,
+    cause: fence.cause,
   };
 }
 
-/** What a fence is asked to do. */
-export interface FenceOrder {
-  readonly target: string;
-  readonly action: FenceAction;
-  /** How long one device may take (stonith-timeout). */
-  readonly timeoutMs: number;
-  /** Wait before the first device (priority-fencing-delay), besides what the device is configured with. */
-  readonly delayMs: number;
-  readonly why: string;
-  /** It is decided by `delayMs`, also where that is 0, which of two nodes that fence each other is first. */
-  readonly isDecided?: boolean;
-  /** A person asks for it, so the other node does not do the same at this moment. */
-  readonly byHand?: true;
-  /** Node attributes that say with which parameters the node was let in to its storage, for when it was. */
-  readonly letInWith?: Readonly<Record<string, string>>;
-}
-
 /** A fence that begins now. */
-export function newFence(order: FenceOrder, ways: readonly (readonly Task[])[], nowMs: number, epochMs: number): Fence {
+export function newFence(
+  { target, action, timeoutMs }: FenceOrder,
+  known: Pick<Fence, "ways" | "cause" | "causeLife" | "isForAbsence" | "startedMs" | "epochMs">,
+): Fence {
   return {
-    target: order.target,
-    action: order.action,
-    timeoutMs: order.timeoutMs,
-    why: order.why,
-    startedMs: nowMs,
-    epochMs,
-    ways,
+    ...known,
+    target,
+    action,
+    want: action === "on" ? "on" : "off",
+    timeoutMs,
     way: 0,
     task: 0,
     hasBegun: false,
-    isForAbsence: false,
-    attempt: 0,
-    phase: "switch",
+    phase: "queue",
+    switching: undefined,
+    wakeMs: undefined,
+    timings: [],
+    offSinceMs: undefined,
     life: 0,
     lifeAtReading: 0,
-    want: order.action === "on" ? "on" : "off",
-    wakeMs: undefined,
-    pauseMs: READ_AGAIN_FIRST_MS,
-    deviceDeadlineMs: nowMs,
-    attemptDeadlineMs: nowMs,
-    call: undefined,
     by: undefined,
-    lastFailure: "",
     failures: [],
-    refused: false,
-    confirmed: false,
     endsByMs: undefined,
   };
 }
@@ -179,3 +144,4 @@ export function waysFor(cib: Element, target: string, isUsable: (device: FenceDe
   }
   return ways;
 }
+export type { FenceRecord } from "./terms.ts";

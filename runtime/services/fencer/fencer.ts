@@ -1,9 +1,9 @@
 // The fencer: cuts a node's power through the configured devices, and believes only what it has read.
 //
 // One fence per victim at a time; who asks again while it runs joins it. A fence tries the levels of the topology in order (all devices
-// of a level must succeed) or, without a topology, one device after the other. With each device: switch off, then read the power, at once
-// and then with a growing pause, until it is read as off. Only that counts. A reboot is the same with "on" afterwards; the kill stands
-// from the moment "off" was read, so nobody waits for the "on", and its failure takes nothing back.
+// of a level must succeed) or, without a topology, one device after the other. Each device is switched off and read until it says so
+// (switching.ts). Devices that declare a settle time are read once more when that is over. Only then the node counts as off. A reboot is
+// the same with "on" afterwards, for which nobody waits (power-ons.ts).
 //
 // A device may lie, or switch another machine than the configuration says. So "off" does not count while the victim is still heard; then the next
 // way is tried, and the device is not believed any more (trust.ts). If the victim is heard later all the same, everybody is told, it too.
@@ -14,81 +14,97 @@ import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeLife } from "../../kernel/messages.ts";
 import { faultPlanted } from "../../kernel/planted-fault.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
-import type { DeviceCall, DeviceOutcome } from "../calls.ts";
+import { Callers } from "./callers.ts";
+import { Causes } from "./causes.ts";
 import type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
-import { isItsBusiness } from "./cutting.ts";
-import { deviceDelayMs, deviceTimeoutMs, type FenceDevice, mappedAction, targetName } from "./devices.ts";
-import { toldToEnd } from "./ending.ts";
 import {
-  attemptsOf,
-  type Fence,
-  type FenceRecord,
-  newFence,
-  progressWords,
-  READ_AGAIN_FIRST_MS,
-  recordOf,
-  taskOf,
-} from "./fence.ts";
+  deviceActionLimit,
+  deviceAttempts,
+  deviceDelayMs,
+  deviceTimeoutMs,
+  type FenceDevice,
+  powerOnTimeoutMs,
+  switchesOnAgain,
+} from "./devices.ts";
+import { toldToEnd } from "./ending.ts";
+import { type Fence, longest, newFence, progressWords, recordOf, taskOf, wayOf } from "./fence.ts";
 import { duelWaitMs } from "./head-start.ts";
 import { Offs, onlyWatchdogs } from "./offs.ts";
+import { Peers } from "./peers.ts";
+import { PowerOns, powerOnWords } from "./power-ons.ts";
 import { FenceRecords } from "./records.ts";
+import { READ_AGAIN_FIRST_MS, Switching, type SwitchResult } from "./switching.ts";
+import type { FenceOrder, FenceRecord } from "./terms.ts";
 import { Trust } from "./trust.ts";
-import { joins, queueOf, usersBefore, type Ways, waysNow, withPower } from "./ways.ts";
+import { joins, queueOf, type Ways, waysNow } from "./ways.ts";
 
 export type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
-export type { FenceAction } from "./devices.ts";
-export type { FenceRecord } from "./fence.ts";
+export type { FenceAction, FenceRecord } from "./terms.ts";
 
 /** Fences that may be under way at once. */
 export const MAX_FENCES = 256;
-/** The longest pause between two readings. */
-export const READ_AGAIN_MAX_MS = 1000;
-/** Least time for a reading, also when the device's own time is over: a switch that hung may have worked. */
-export const LAST_READ_MS = 2000;
+
+/** A fence or a power-on: what uses devices. */
+type DeviceUser = { switching?: Switching | undefined; phase?: Fence["phase"] };
 
 /** Fences nodes on request of the coordinator on this node. */
 export class Fencer implements Machine<FencerInput, FencerEffect> {
+  /** Which devices are believed. */
+  readonly trust = new Trust();
   readonly #config: FencerConfig;
   readonly #fences = new Map<string, Fence>();
   readonly #records = new FenceRecords();
-  #cib: Element | undefined;
-  #members: ReadonlyMap<NodeId, Incarnation> = new Map();
-  /** The last life of each node that was seen. */
-  readonly #lives = new Map<NodeId, Incarnation>();
-  /** Which devices are believed. */
-  readonly trust = new Trust();
   readonly #offs = new Offs(this.trust);
+  readonly #callers: Callers;
+  readonly #causes: Causes;
+  readonly #powerOns: PowerOns;
+  readonly #peers: Peers;
+  #cib: Element | undefined;
+  #nowMs = 0;
   #epochOffsetMs = 0;
   #effects: FencerEffect[] = [];
 
   constructor(config: FencerConfig) {
+    const emit = (effect: FencerEffect) => this.#effects.push(effect);
     this.#config = config;
+    this.#callers = new Callers(config, emit);
+    this.#causes = new Causes(this.#callers);
+    this.#powerOns = new PowerOns(this.#callers, (target, text) => this.#note(target, text, "warning"));
+    this.#peers = new Peers(config.self, this.#callers, emit, () => this.#cib);
   }
 
   /** What was fenced by the coordinators of this node's time, oldest first; what is under way here stands last, as pending. */
   get history(): readonly FenceRecord[] {
-    const pending = [...this.#fences.values()].filter((fence) => !fence.confirmed);
-    return [...this.#records.all, ...pending.map((fence) => recordOf(fence, "pending", undefined))];
+    const pending = [...this.#fences.values()].map((fence) => recordOf(fence, "pending", undefined));
+    return [...this.#records.all, ...pending];
   }
 
   /** What is being done, in words, with the time since when. */
   underWay(nowMs: number): readonly { readonly what: string; readonly sinceMs: number }[] {
-    return [...this.#fences.values()].map((fence) => ({ what: progressWords(fence, nowMs), sinceMs: fence.startedMs }));
-  }
-
-  isFencing(target: string): boolean {
-    const fence = this.#fences.get(target);
-    return fence !== undefined && !fence.confirmed;
+    return [
+      ...[...this.#fences.values()].map((fence) => ({ what: progressWords(fence, nowMs), sinceMs: fence.startedMs })),
+      ...this.#powerOns.all.map((powerOn) => ({ what: powerOnWords(powerOn, nowMs), sinceMs: powerOn.sinceMs })),
+    ];
   }
 
   deadlineMs(): number | undefined {
-    let first: number | undefined;
-    for (const fence of this.#fences.values()) first = earliest(first, fence.wakeMs, fence.call?.deadlineMs);
+    let first = this.#powerOns.deadlineMs(this.#nowMs);
+    for (const fence of this.#fences.values()) first = earliest(first, fence.wakeMs, fence.switching?.deadlineMs());
     return first;
   }
 
   step(input: FencerInput, nowMs: number): FencerEffect[] {
     this.#effects = [];
+    this.#nowMs = nowMs;
+    this.#take(input);
+    for (const { switching } of this.#users) if (switching?.result === undefined) switching?.wake(nowMs);
+    this.#advance();
+    this.#peers.publish([...this.#fences.values()], this.#powerOns, nowMs);
+    return this.#effects;
+  }
+
+  #take(input: FencerInput): void {
+    const nowMs = this.#nowMs;
     switch (input.type) {
       case "tick":
         break;
@@ -98,82 +114,114 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       case "cib":
         this.#cib = input.cib;
         break;
-      case "fence-records":
-        this.#records.learn(input.records);
-        break;
       case "members":
-        for (const { id, incarnation } of [...input.members, ...(input.gone ?? [])]) {
-          this.#lives.set(id, Math.max(incarnation, this.#lives.get(id) ?? 0));
-        }
-        this.#setMembers(input.members, nowMs);
+        this.#causes.expire(nowMs);
+        this.#callers.setMembers(input.members, input.gone ?? []);
+        this.#membersChanged();
+        break;
+      case "established":
+        for (const powerOn of this.#peers.established(input, this.#records.all, nowMs)) this.#powerOns.add(powerOn);
+        break;
+      case "fence-records":
+        for (const { target, action, epochMs } of this.#records.learn(input.records))
+          if (action !== "on") this.#powerOns.cancel(target, "another coordinator has fenced it since", epochMs);
+        break;
+      case "fences-under-way":
+        this.#peers.hear(input, nowMs);
+        for (const { target, life, cause } of input.causes) this.#causes.announce(target, life, cause, nowMs);
+        break;
+      case "node-failing":
+        this.#causes.announce(this.#callers.nameOf(input.node), input.incarnation, input.cause, nowMs);
         break;
       case "watched":
-        this.#watched(input.node, input.incarnation, input.heard, nowMs);
+        this.#watched(input.node, input.incarnation, input.heard);
         break;
-      case "needless": {
-        const fence = this.#fences.get(input.target);
-        if (fence !== undefined && !fence.confirmed)
-          this.#finish(
-            fence,
-            "its machine has booted anew, so nothing of before runs there: no need to switch it off",
-            nowMs,
-          );
+      case "needless":
+        this.#drop(
+          input.target,
+          "its machine has booted anew, so nothing of before runs there: no need to switch it off",
+        );
         break;
-      }
+      case "fence-confirmed":
+        // Whoever has seen it off may have their hands in the machine, or may start it themselves.
+        this.#drop(input.record.target, "an operator has confirmed that it is off");
+        this.#powerOns.cancel(input.record.target, "an operator has confirmed that it is off");
+        this.#remember(input.record);
+        break;
       case "trust":
         this.trust.restore(input.device);
         break;
       case "fence":
-        this.#begin(input, nowMs);
+        this.#begin(input);
         break;
       case "plugin-outcome":
-        this.#outcome(input.by, input.id, input.outcome, nowMs);
+        for (const { switching } of this.#users) switching?.outcome(input.by, input.id, input.outcome, nowMs);
         break;
     }
-    this.#wake(nowMs);
-    for (const fence of queueOf(this.#fences.values())) this.#startLate(fence, nowMs);
-    return this.#effects;
   }
 
-  #begin(input: FencerInput & { type: "fence" }, nowMs: number): void {
-    const running = this.#fences.get(input.target);
-    if (running !== undefined && joins(running, input.action)) return;
-    if (running !== undefined) this.#finish(running, "the next fence of this node was asked for", nowMs);
-    const { ways, refusal } = this.#waysFor(input);
-    const fence = newFence(input, ways, nowMs, Math.round(nowMs + this.#epochOffsetMs));
-    fence.isForAbsence = input.byHand !== true && !this.#members.has(this.#idOf(input.target) ?? 0);
+  get #users(): readonly DeviceUser[] {
+    return [...this.#fences.values(), ...this.#powerOns.all];
+  }
+
+  /** Takes every fence as far as it can go now. A device that one frees may let another begin, hence the rounds. */
+  #advance(): void {
+    do {
+      this.#powerOns.collect();
+      for (const fence of [...this.#fences.values()]) {
+        const { switching, wakeMs } = fence;
+        if (switching?.result !== undefined) this.#deviceEnded(fence, switching, switching.result);
+        else if (wakeMs !== undefined && wakeMs <= this.#nowMs) this.#waitEnded(fence);
+      }
+      for (const fence of queueOf(this.#fences.values())) this.#startLate(fence);
+      this.#powerOns.start((device) => this.#rivals(device, "on").length === 0, this.#nowMs);
+    } while (this.#users.some(({ switching }) => switching?.result !== undefined));
+  }
+
+  #begin(order: FenceOrder): void {
+    const { target, action } = order;
+    const nowMs = this.#nowMs;
+    const running = this.#fences.get(target);
+    if (running !== undefined && joins(running, action)) return;
+    this.#drop(target, "the next fence of this node was asked for");
+    this.#powerOns.cancel(target, "the next fence of this node was asked for");
+    const { ways, refusal } = this.#waysFor(order);
+    const fence = newFence(order, {
+      ways,
+      cause: this.#causes.of(order),
+      causeLife: order.life ?? this.#callers.lastLifeOf(target),
+      isForAbsence: order.byHand !== true && this.#callers.memberNamed(target) === undefined,
+      startedMs: nowMs,
+      epochMs: Math.round(nowMs + this.#epochOffsetMs),
+    });
+    if (action !== "on") this.#causes.announce(target, fence.causeLife, fence.cause, nowMs);
+    this.#effects.push({ type: "fence-begins", target, action, why: fence.cause.text });
     if (ways.length === 0 || this.#fences.size >= MAX_FENCES) {
-      fence.lastFailure = ways.length === 0 ? refusal : `${MAX_FENCES} fences are under way already`;
-      this.#fail(fence, nowMs);
+      this.#fail(fence, ways.length === 0 ? refusal : `${MAX_FENCES} fences are under way already`);
       return;
     }
-    this.#fences.set(fence.target, fence);
-    const delayMs = input.delayMs + this.#delayMs(fence, input.isDecided === true);
+    this.#fences.set(target, fence);
+    const delayMs = order.delayMs + this.#delayMs(fence, order.isDecided === true);
     if (delayMs > 0) {
       fence.phase = "delay";
       fence.wakeMs = nowMs + delayMs;
-    } else {
-      this.#startDevice(fence, nowMs);
     }
   }
 
-  #waysFor(wish: Pick<Fence, "target" | "action">): Ways {
-    const want = wish.action === "on" ? "on" : "off";
-    const isReachable = (device: FenceDevice) => this.#callerFor(device, wish.target, want) !== undefined;
-    return waysNow(this.#cib, wish, this.trust, isReachable);
+  #waysFor(order: Pick<Fence, "target" | "action">): Ways {
+    const want = order.action === "on" ? "on" : "off";
+    const isReachable = (device: FenceDevice) => this.#callers.callerFor(device, order.target, want) !== undefined;
+    return waysNow(this.#cib, order, this.trust, isReachable);
   }
 
-  /** It has waited: meanwhile somebody may have corrected the configuration. */
-  #startLate(fence: Fence, nowMs: number): void {
-    const { ways, refusal } = this.#waysFor(fence);
-    if (!fence.hasBegun) fence.ways = ways;
-    if (fence.ways.length > 0) {
-      this.#startDevice(fence, nowMs);
-      return;
+  /** It may have waited: meanwhile somebody may have corrected the configuration. */
+  #startLate(fence: Fence): void {
+    if (!fence.hasBegun && fence.way === 0) {
+      const { ways, refusal } = this.#waysFor(fence);
+      fence.ways = ways;
+      if (ways.length === 0) this.#fail(fence, refusal);
     }
-    fence.lastFailure = refusal;
-    this.#fences.delete(fence.target);
-    this.#fail(fence, nowMs);
+    this.#startDevice(fence);
   }
 
   /** What the first device is configured with, or a head start for the other node. */
@@ -183,318 +231,206 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const cib = this.#cib;
     if (device === undefined || cib === undefined) return 0;
     const isDuel = !isDecided && fence.isForAbsence && fence.action !== "on";
-    const waitMs = isDuel ? duelWaitMs(duelWaits?.(cib), self, this.#idOf(fence.target), cib) : 0;
+    const waitMs = isDuel ? duelWaitMs(duelWaits?.(cib), self, this.#callers.idOf(fence.target), cib) : 0;
     if (waitMs === 0) return deviceDelayMs(device, fence.target, random);
     const why = "so that two nodes that do not see each other do not switch off both";
-    this.#note(fence, `it begins in ${waitMs / 1000} s, ${why}`, "info");
+    this.#note(fence.target, `it begins in ${waitMs / 1000} s, ${why}`, "info");
     return waitMs;
   }
 
-  /** Who calls the device: this node if it may, else the first member that may; never the victim itself. */
-  #callerFor(device: FenceDevice, target: string, want: "off" | "on"): NodeId | undefined {
-    const may = (id: NodeId) => {
-      const name = this.#nameOf(id);
-      return isItsBusiness(name, device, target, want) && !device.bannedFrom.includes(name);
-    };
-    if (this.#members.has(this.#config.self) && may(this.#config.self)) return this.#config.self;
-    return [...this.#members.keys()].find(may);
-  }
-
-  #idOf(name: string): NodeId | undefined {
-    return this.#config.nodes.find((node) => node.name === name)?.id;
-  }
-
-  #nameOf(id: NodeId): string {
-    return this.#config.nodes.find((node) => node.id === id)?.name ?? `${id}`;
-  }
-
-  /** Who called a device and is gone, or has started again, will not answer. */
-  #setMembers(members: readonly NodeLife[], nowMs: number): void {
-    const before = this.#members;
-    this.#members = new Map([...members].sort((a, b) => a.id - b.id).map(({ id, incarnation }) => [id, incarnation]));
-    this.#effects.push(...this.#offs.returned(this.#members));
-    for (const fence of [...this.#fences.values()]) {
-      const isBack = this.#members.has(this.#idOf(fence.target) ?? 0);
-      if (isBack && fence.isForAbsence && !fence.hasBegun) {
-        this.#finish(fence, "it is here again, so it is not switched off", nowMs);
-        this.#effects.push({ type: "fence-dropped", target: fence.target });
-        continue;
-      }
-      if (fence.call === undefined || this.#members.get(fence.call.node) === before.get(fence.call.node)) continue;
-      const lost = this.#nameOf(fence.call.node);
-      fence.call = undefined;
-      this.#attemptFailed(fence, `${lost}, which called the device, has left the cluster`, nowMs);
+  #membersChanged(): void {
+    const lives = new Map(this.#callers.members.map(({ id, incarnation }) => [id, incarnation]));
+    this.#effects.push(...this.#offs.returned(lives));
+    for (const { target, isForAbsence, hasBegun } of [...this.#fences.values()]) {
+      if (!isForAbsence || hasBegun || this.#callers.memberNamed(target) === undefined) continue;
+      this.#drop(target, "it is here again, so it is not switched off");
+      this.#effects.push({ type: "fence-dropped", target });
     }
   }
 
-  /** Begins with the device that is next. */
-  #startDevice(fence: Fence, nowMs: number): void {
+  /** Those that keep a device from being used for one more node (pcmk_action_limit). */
+  #rivals(device: FenceDevice, want: "off" | "on"): readonly DeviceUser[] {
+    // Each node lets itself in to its storage, with an agent of its own.
+    const isShared = (wanted: "off" | "on"): boolean => !device.cutsOff || wanted === "off";
+    const users = this.#users.filter(({ switching }) => {
+      const order = switching?.result === undefined ? switching?.order : undefined;
+      return order?.device.id === device.id && isShared(order.want);
+    });
+    return isShared(want) && users.length >= deviceActionLimit(device) ? users : [];
+  }
+
+  /** Begins with the device that is next, if it has room. */
+  #startDevice(fence: Fence): void {
+    const { target, want, action } = fence;
     const device = taskOf(fence)?.device;
     if (device === undefined) return;
-    const before = usersBefore(fence, device, this.#fences.values());
-    // One that is only being switched on again gives way to one that has to go off.
-    const polite = fence.want === "off" ? before.find(({ want }) => want === "on") : undefined;
-    if (polite !== undefined) this.#postpone(polite);
-    else if (before.length > 0) {
-      fence.phase = "queue";
-      return;
-    }
+    const rivals = this.#rivals(device, want);
+    // To switch a node on can wait, to switch one off cannot.
+    const yielding = want === "off" ? rivals.find(({ switching }) => switching?.order.want === "on") : undefined;
+    if (yielding !== undefined) {
+      yielding.switching?.abort("another node has to be switched off first");
+      yielding.switching = undefined;
+      if (yielding.phase !== undefined) yielding.phase = "queue";
+    } else if (rivals.length > 0) return;
     fence.hasBegun ||= device.type !== WATCHDOG;
-    fence.attempt = 0;
-    fence.phase = "switch";
-    fence.deviceDeadlineMs = nowMs + deviceTimeoutMs(device, fence.action, fence.timeoutMs);
-    this.#startAttempt(fence, nowMs);
+    fence.phase = "device";
+    const isLast = fence.way >= fence.ways.length - 1;
+    const order = {
+      device,
+      target,
+      want,
+      timeoutMs: deviceTimeoutMs(device, action, fence.timeoutMs),
+      attempts: fence.offSinceMs === undefined ? deviceAttempts(device, action, isLast) : 0,
+      backoffMs: READ_AGAIN_FIRST_MS,
+      skipsReading: faultPlanted(this.#config, "fence-done-on-request"),
+    };
+    fence.switching = new Switching(order, this.#callers, this.#nowMs);
+    fence.by = fence.switching.by ?? fence.by;
   }
 
-  #postpone(fence: Fence): void {
-    const { call } = fence;
-    if (call !== undefined) this.#abort(call, "another node has to be switched off first");
-    fence.call = undefined;
+  #deviceEnded(fence: Fence, { life, lifeAtReading, by }: Switching, result: SwitchResult): void {
+    fence.switching = undefined;
+    fence.by = by ?? fence.by;
+    if (!result.ok) {
+      fence.failures.push(result.reason);
+      this.#nextWay(fence, result.reason);
+      return;
+    }
+    if (fence.offSinceMs !== undefined) {
+      this.#readAgain(fence, fence.task + 1);
+      return;
+    }
+    fence.life = life;
+    fence.lifeAtReading = lifeAtReading;
+    fence.timings.push(result.timing);
+    fence.task += 1;
+    if (taskOf(fence) !== undefined) fence.phase = "queue";
+    else if (fence.want === "on") this.#confirm(fence);
+    else this.#settle(fence);
+  }
+
+  /** All devices of the way read "off". */
+  #settle(fence: Fence): void {
+    const settleMs = longest(fence, "settleMs");
+    fence.offSinceMs = this.#nowMs;
+    if (settleMs === 0) {
+      this.#awaitSilence(fence);
+      return;
+    }
+    fence.phase = "settle";
+    fence.wakeMs = this.#nowMs + settleMs;
+  }
+
+  #waitEnded(fence: Fence): void {
     fence.wakeMs = undefined;
+    if (fence.phase === "settle") this.#readAgain(fence, 0);
+    else fence.phase = "queue";
+  }
+
+  /** The power must have stayed off: an earlier "on" may have arrived late, or from a node that this one cannot reach. */
+  #readAgain(fence: Fence, from: number): void {
+    const next = fence.timings.findIndex(({ settleMs }, at) => at >= from && settleMs > 0);
+    if (next < 0) {
+      this.#awaitSilence(fence);
+      return;
+    }
+    fence.task = next;
     fence.phase = "queue";
   }
 
-  #abort({ node, id }: NonNullable<Fence["call"]>, why: string): void {
-    this.#effects.push({ type: "plugin-abort", kind: "fence-device", node, id, why });
-  }
-
-  #startAttempt(fence: Fence, nowMs: number): void {
-    const device = taskOf(fence)?.device;
-    if (device === undefined) return;
-    fence.attempt += 1;
-    const left = attemptsOf(fence, device) - fence.attempt + 1;
-    fence.attemptDeadlineMs = nowMs + Math.max(1, (fence.deviceDeadlineMs - nowMs) / Math.max(1, left));
-    fence.pauseMs = READ_AGAIN_FIRST_MS;
-    fence.phase = "switch";
-    fence.refused = false;
-    if (fence.want === "off") fence.life = this.#lives.get(this.#idOf(fence.target) ?? 0) ?? 0;
-    this.#call(fence, device, "setPower", nowMs);
-  }
-
-  #call(fence: Fence, device: FenceDevice, verb: "power" | "setPower", nowMs: number): void {
-    const node = this.#callerFor(device, fence.target, fence.want);
-    if (node === undefined) {
-      this.#deviceFailed(fence, `no node that is here may use ${device.id} against ${fence.target}`, nowMs);
-      return;
-    }
-    const until =
-      verb === "setPower" ? fence.attemptDeadlineMs : Math.max(fence.attemptDeadlineMs, nowMs + LAST_READ_MS);
-    const id = this.#config.nextCallId();
-    fence.call = { id, node, deadlineMs: until };
-    fence.wakeMs = undefined;
-    fence.by = this.#nameOf(node);
-    const call: DeviceCall = {
-      id,
-      device: { id: device.id, type: device.type, parameters: device.parameters },
-      verb,
-      ...(verb === "setPower" ? { want: fence.want } : {}),
-      target: targetName(device, fence.target),
-      timeoutMs: until - nowMs,
-    };
-    this.#effects.push({ type: "plugin-call", kind: "fence-device", node, call });
-  }
-
-  #outcome(by: NodeId, id: number, outcome: DeviceOutcome, nowMs: number): void {
-    for (const fence of this.#fences.values()) {
-      if (fence.call?.id !== id || fence.call.node !== by) continue;
-      fence.call = undefined;
-      if (fence.phase === "switch") this.#switched(fence, outcome, nowMs);
-      else if (fence.phase === "read") this.#wasRead(fence, outcome, nowMs);
-      return;
-    }
-  }
-
-  #switched(fence: Fence, outcome: DeviceOutcome, nowMs: number): void {
-    if (outcome.outcome === "error" || outcome.outcome === "timeout") fence.lastFailure = outcome.reason;
-    fence.refused = outcome.outcome === "error";
-    if (outcome.outcome === "done" && faultPlanted(this.#config, "fence-done-on-request")) {
-      this.#deviceDone(fence, nowMs);
-      return;
-    }
-    // Also after an error: the power may be off all the same, and only reading tells.
-    this.#read(fence, nowMs);
-  }
-
-  #read(fence: Fence, nowMs: number): void {
-    const device = taskOf(fence)?.device;
-    if (device === undefined) return;
-    fence.phase = "read";
-    fence.lifeAtReading = this.#lives.get(this.#idOf(fence.target) ?? 0) ?? 0;
-    this.#call(fence, device, "power", nowMs);
-  }
-
-  #wasRead(fence: Fence, outcome: DeviceOutcome, nowMs: number): void {
-    if (outcome.outcome === "power" && outcome.power === fence.want) {
-      this.#deviceDone(fence, nowMs);
-      return;
-    }
-    if (outcome.outcome === "power") {
-      if (fence.lastFailure === "" || (outcome.power !== "unknown" && !fence.refused))
-        fence.lastFailure = `the power is still read as ${outcome.power}`;
-    } else if ("reason" in outcome) {
-      fence.lastFailure = outcome.reason;
-    }
-    if (fence.refused || nowMs + fence.pauseMs >= fence.attemptDeadlineMs) {
-      this.#attemptFailed(fence, fence.lastFailure, nowMs);
-      return;
-    }
-    fence.phase = "pause";
-    fence.wakeMs = nowMs + fence.pauseMs;
-    fence.pauseMs = Math.min(fence.pauseMs * 2, READ_AGAIN_MAX_MS);
-  }
-
-  /** The device was read as wanted: the next device of the way, or the way is done. */
-  #deviceDone(fence: Fence, nowMs: number): void {
-    const way = fence.ways[fence.way] ?? [];
-    fence.task += 1;
-    if (fence.task < way.length) {
-      this.#startDevice(fence, nowMs);
-      return;
-    }
-    const node = this.#idOf(fence.target);
-    if (node === this.#config.self && fence.want === "off") {
+  #awaitSilence(fence: Fence): void {
+    const node = this.#callers.idOf(fence.target);
+    if (node === this.#config.self) {
       // Who is off does not read this.
-      this.#contradicted(fence, { id: node, incarnation: fence.life }, nowMs);
-      return;
-    }
-    if (fence.want === "off" && !fence.confirmed && node !== undefined && fence.life > 0) {
+      this.#contradicted(fence, { id: node, incarnation: fence.life });
+    } else if (node !== undefined && fence.life > 0) {
       fence.phase = "silence";
       this.#effects.push({ type: "watch", node, incarnation: Math.max(fence.life, fence.lifeAtReading) });
-      return;
+    } else {
+      this.#confirm(fence);
     }
-    this.#wayDone(fence, nowMs);
   }
 
   /** Whoever was read as off is silent, or else it lives. */
-  #watched(node: NodeId, incarnation: Incarnation, heard: boolean, nowMs: number): void {
-    const target = this.#nameOf(node);
+  #watched(node: NodeId, incarnation: Incarnation, heard: boolean): void {
+    const target = this.#callers.nameOf(node);
     const fence = this.#fences.get(target);
     if (fence?.phase === "silence" && incarnation >= fence.life) {
-      if (heard && incarnation === fence.life && !onlyWatchdogs(fence.ways[fence.way] ?? [])) {
-        this.#contradicted(fence, { id: node, incarnation }, nowMs);
+      if (heard && incarnation === fence.life && !onlyWatchdogs(wayOf(fence))) {
+        this.#contradicted(fence, { id: node, incarnation });
         return;
       }
       // A life that joined after the switch has died with it, or was started after that and is well.
       if (!heard) fence.life = incarnation;
-      this.#wayDone(fence, nowMs);
+      this.#confirm(fence);
       return;
     }
     if (heard && !faultPlanted(this.#config, "survivor-unnoticed"))
-      this.#effects.push(...this.#offs.heard(target, { id: node, incarnation }, nowMs));
+      this.#effects.push(...this.#offs.heard(target, { id: node, incarnation }, this.#nowMs));
   }
 
   /** It was read as off and lives. */
-  #contradicted(fence: Fence, life: NodeLife, nowMs: number): void {
-    const ending = toldToEnd(fence, life, life.id === this.#config.self, nowMs);
+  #contradicted(fence: Fence, life: NodeLife): void {
+    const ending = toldToEnd(fence, life, life.id === this.#config.self, this.#nowMs);
     this.#effects.push(...(ending ?? []));
     if (ending !== undefined) return;
-    const text = this.trust.contradicted(fence.ways[fence.way] ?? [], fence.target);
-    this.#note(fence, text, "error");
-    fence.lastFailure = text;
-    this.#nextWay(fence, nowMs);
+    const text = this.trust.contradicted(wayOf(fence), fence.target);
+    this.#note(fence.target, text, "error");
+    this.#nextWay(fence, text);
   }
 
-  #wayDone(fence: Fence, nowMs: number): void {
-    if (!fence.confirmed) this.#confirm(fence, nowMs);
-    // Who was cut off is let in again when it has booted anew, and not before.
-    const way = withPower(fence.ways[fence.way] ?? []);
-    const device = way[0]?.device;
-    const reboot = device !== undefined && mappedAction(device, fence.action) === "reboot";
-    if (fence.want === "off" && reboot) {
-      fence.want = "on";
-      fence.ways = [way];
-      fence.way = 0;
-      fence.task = 0;
-      this.#startDevice(fence, nowMs);
-      return;
-    }
-    this.#fences.delete(fence.target);
-  }
-
-  #confirm(fence: Fence, nowMs: number): void {
-    fence.confirmed = true;
-    if (fence.want === "off") this.#offs.note(this.#idOf(fence.target), fence);
+  #confirm(fence: Fence): void {
+    const { target, epochMs, offSinceMs = this.#nowMs } = fence;
+    this.#fences.delete(target);
+    if (fence.want === "off") this.#offs.note(this.#callers.idOf(target), fence);
     const before = fence.failures.length === 0 ? "" : `. Before that failed ${fence.failures.join("; ")}`;
-    const record = { ...recordOf(fence, "done", nowMs - fence.startedMs), text: `${fence.why}${before}` };
-    this.#records.remember(record);
-    this.#effects.push({ type: "fence-outcome", record, ok: true, life: fence.life });
+    const record = { ...recordOf(fence, "done", this.#nowMs - fence.startedMs), text: `${fence.cause.text}${before}` };
+    this.#effects.push({ type: "fence-outcome", record, ok: true, life: fence.want === "off" ? fence.life : 0 });
+    this.#remember(record);
+    const notBeforeMs = offSinceMs + longest(fence, "minOffMs");
+    for (const { device } of wayOf(fence)) {
+      if (fence.want === "on" || !switchesOnAgain(device, fence.action)) continue;
+      const timeoutMs = powerOnTimeoutMs(device, fence.timeoutMs);
+      this.#powerOns.add({ target, device, epochMs, sinceMs: fence.startedMs, notBeforeMs, timeoutMs });
+    }
   }
 
-  #attemptFailed(fence: Fence, reason: string, nowMs: number): void {
-    fence.lastFailure = reason;
-    const device = taskOf(fence)?.device;
-    if (device === undefined) return;
-    if (fence.attempt < attemptsOf(fence, device) && nowMs < fence.deviceDeadlineMs) {
-      // Not at once: a device that refuses immediately would be asked in a tight loop.
-      fence.phase = "retry";
-      fence.wakeMs = Math.min(nowMs + fence.pauseMs, fence.deviceDeadlineMs);
+  #nextWay(fence: Fence, failure: string): void {
+    const next = fence.ways.findIndex((way, at) => at > fence.way && this.trust.objection(way) === undefined);
+    if (next < 0) {
+      this.#fail(fence, failure);
       return;
     }
-    this.#deviceFailed(fence, reason, nowMs);
-  }
-
-  #deviceFailed(fence: Fence, reason: string, nowMs: number): void {
-    const device = taskOf(fence)?.device;
-    fence.lastFailure = `${device?.id ?? "no device"}: ${reason === "" ? "it did not work" : reason}`;
-    fence.failures.push(fence.lastFailure);
-    if (fence.want === "on" && fence.confirmed) {
-      this.#finish(fence, `it is off, but could not be switched on again (${fence.lastFailure})`, nowMs);
-      return;
-    }
-    this.#nextWay(fence, nowMs);
-  }
-
-  #nextWay(fence: Fence, nowMs: number): void {
-    do fence.way += 1;
-    while (this.trust.objection(fence.ways[fence.way] ?? []) !== undefined);
+    fence.way = next;
     fence.task = 0;
-    if (fence.way >= fence.ways.length) {
-      fence.way = fence.ways.length - 1;
-      this.#fences.delete(fence.target);
-      this.#fail(fence, nowMs);
-      return;
-    }
-    const next = taskOf(fence)?.device.id ?? "";
-    this.#note(fence, `${fence.lastFailure}; trying ${next} next`, "warning");
-    this.#startDevice(fence, nowMs);
+    fence.timings = [];
+    fence.offSinceMs = undefined;
+    fence.phase = "queue";
+    this.#note(fence.target, `${failure}; trying ${taskOf(fence)?.device.id ?? ""} next`, "warning");
   }
 
-  #fail(fence: Fence, nowMs: number): void {
-    const record = { ...recordOf(fence, "failed", nowMs - fence.startedMs), text: fence.lastFailure };
-    this.#records.remember(record);
-    this.#effects.push({ type: "fence-outcome", record, ok: false, life: 0 });
-  }
-
-  /** Ends what comes after the confirmation. */
-  #finish(fence: Fence, why: string, nowMs: number): void {
-    if (fence.call !== undefined && nowMs < fence.call.deadlineMs) this.#abort(fence.call, why);
-    this.#note(fence, why, "warning");
+  #fail(fence: Fence, text: string): void {
     this.#fences.delete(fence.target);
+    const record = { ...recordOf(fence, "failed", this.#nowMs - fence.startedMs), text };
+    this.#effects.push({ type: "fence-outcome", record, ok: false, life: 0 });
+    this.#remember(record);
   }
 
-  #note(fence: Fence, text: string, severity: "info" | "warning" | "error"): void {
-    this.#effects.push({ type: "fence-note", target: fence.target, text, severity });
+  #remember(record: FenceRecord): void {
+    this.#records.remember(record);
+    this.#peers.sendRecords([record]);
   }
 
-  #wake(nowMs: number): void {
-    for (const fence of [...this.#fences.values()]) {
-      if (fence.call !== undefined && fence.call.deadlineMs <= nowMs) this.#callIsLate(fence, nowMs);
-      if (fence.wakeMs === undefined || fence.wakeMs > nowMs) continue;
-      fence.wakeMs = undefined;
-      if (fence.phase === "delay") this.#startLate(fence, nowMs);
-      else if (fence.phase === "pause") this.#read(fence, nowMs);
-      else if (fence.phase === "retry") this.#startAttempt(fence, nowMs);
-    }
+  /** Ends the fence of a node, if there is one, without an outcome. */
+  #drop(target: string, why: string): void {
+    const fence = this.#fences.get(target);
+    if (fence === undefined) return;
+    fence.switching?.abort(why);
+    this.#fences.delete(target);
+    this.#note(target, why, "warning");
   }
 
-  #callIsLate(fence: Fence, nowMs: number): void {
-    const call = fence.call;
-    if (call === undefined) return;
-    fence.call = undefined;
-    const why = `${taskOf(fence)?.device.id ?? "the device"} did not answer in time`;
-    this.#abort(call, why);
-    fence.lastFailure = "it did not answer in time";
-    if (fence.phase === "switch") this.#read(fence, nowMs);
-    else this.#attemptFailed(fence, fence.lastFailure, nowMs);
+  #note(target: string, text: string, severity: "info" | "warning" | "error"): void {
+    this.#effects.push({ type: "fence-note", target, text, severity });
   }
 }

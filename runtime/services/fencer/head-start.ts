@@ -4,7 +4,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { Standing } from "../../kernel/messages.ts";
-import { countedWith } from "../../kernel/quorum/backend-votes.ts";
+import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
 import { readDevices } from "./devices.ts";
 
@@ -23,8 +23,7 @@ export function duelWaits(
   detectionTimeoutMs: number,
   standing?: Standing,
 ): DuelWaits | undefined {
-  const { twoNode, arbiter } = countedWith(config, standing?.view.backendVotes);
-  if (!twoNode || arbiter !== undefined) return undefined;
+  if (!effectiveQuorum(config, standing?.view).twoNode) return undefined;
   return { firstMs: detectionTimeoutMs, secondMs: 2 * detectionTimeoutMs + SWITCHING_MS };
 }
 

@@ -4,22 +4,12 @@ import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeLife } from "../../kernel/messages.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import { onlyCutsOff } from "./cutting.ts";
-import type { Fence, Task } from "./fence.ts";
+import type { Fence } from "./fence.ts";
+import type { StillAlive, Task } from "./terms.ts";
 import { liedWords, type Trust } from "./trust.ts";
 
 /** A node that has survived its fence is told so, and ends within this; if not, it is a member like others. */
 export const SURVIVOR_MS = 15_000;
-
-/** This life counted as off, on the word of these devices, and lives. */
-export interface StillAlive {
-  readonly type: "still-alive";
-  readonly node: NodeId;
-  readonly incarnation: Incarnation;
-  readonly device: string;
-  readonly text: string;
-  /** It was heard before, and has not ended since. */
-  readonly isStaying: boolean;
-}
 
 interface Off {
   readonly node: NodeId;

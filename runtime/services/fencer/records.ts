@@ -1,6 +1,6 @@
 // What was fenced, on every node, so that it is known when the coordinator is gone.
 
-import type { FenceRecord } from "./fence.ts";
+import type { FenceRecord } from "./terms.ts";
 
 /** Fences that are remembered. */
 export const MAX_FENCE_HISTORY = 100;
@@ -18,11 +18,13 @@ export class FenceRecords {
     if (this.#records.length > MAX_FENCE_HISTORY) this.#records.shift();
   }
 
-  /** Those of another coordinator; what is known already is not taken twice. */
-  learn(records: readonly FenceRecord[]): void {
+  /** Takes in those of another coordinator. Returns the ones that were not known yet. */
+  learn(records: readonly FenceRecord[]): readonly FenceRecord[] {
     const key = (record: FenceRecord): string => `${record.target} ${record.epochMs} ${record.state}`;
     const known = new Set(this.#records.map(key));
-    for (const record of records) if (!known.has(key(record))) this.remember(record);
+    const unknown = records.filter((record) => !known.has(key(record)));
+    for (const record of unknown) this.remember(record);
     this.#records.sort((a, b) => a.epochMs - b.epochMs);
+    return unknown;
   }
 }

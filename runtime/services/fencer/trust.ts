@@ -5,7 +5,7 @@
 
 import { cutOffWords, onlyCutsOff } from "./cutting.ts";
 import type { FenceDevice } from "./devices.ts";
-import type { Task } from "./fence.ts";
+import type { Task } from "./terms.ts";
 
 /** The coordinator's opinion of its devices. */
 export class Trust {

@@ -1,10 +1,12 @@
 // How a victim can be fenced now: through which devices, and what stands in the way if through none.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { agentRefusal } from "../../model/fence-agents.ts";
 import { compareText } from "../../model/text.ts";
 import { lettingIn } from "./cutting.ts";
-import { canFence, deviceActionLimit, type FenceAction, type FenceDevice } from "./devices.ts";
-import { type Fence, type Task, taskOf, waysFor } from "./fence.ts";
+import { canFence, type FenceAction, type FenceDevice } from "./devices.ts";
+import { type Fence, waysFor } from "./fence.ts";
+import type { Task } from "./terms.ts";
 import type { Trust } from "./trust.ts";
 
 /** What can be tried, best first; empty with the reason. */
@@ -26,32 +28,18 @@ export function waysNow(
   const found =
     cib === undefined ? [] : waysFor(cib, target, (device) => canFence(device, target) && isReachable(device));
   const all = action === "on" ? found.map(withPower).filter((way) => way.length > 0) : found;
-  const ways = all.filter((way) => trust.objection(way) === undefined);
-  const objection = all.map((way) => trust.objection(way)).find((text) => text !== undefined);
+  // A refused agent is left out here, not only by the host: a node of an earlier release would run it.
+  const objectionTo = (way: readonly Task[]): string | undefined =>
+    way.map(({ device }) => agentRefusal(device.type)).find((text) => text !== undefined) ?? trust.objection(way);
+  const ways = all.filter((way) => objectionTo(way) === undefined);
+  const objection = all.map(objectionTo).find((text) => text !== undefined);
   const none = `no fence device is configured for ${target} that can be used from the nodes that are here; add one, or list the node in its pcmk_host_list`;
   return { ways, refusal: objection ?? none };
 }
 
 /** Without what switches no power. */
-export function withPower(way: readonly Task[]): readonly Task[] {
+function withPower(way: readonly Task[]): readonly Task[] {
   return way.filter(({ device }) => !device.cutsOff);
-}
-
-/** Those that keep a device from being used for one more node. To switch one on again can wait, to switch one off cannot. */
-export function usersBefore(fence: Fence, device: FenceDevice, fences: Iterable<Fence>): readonly Fence[] {
-  // Each node lets itself in to its storage, with an agent of its own.
-  const isAlone = ({ want }: Fence): boolean => device.cutsOff && want === "on";
-  if (isAlone(fence)) return [];
-  const users = [...fences].filter(
-    (other) => other !== fence && !isWaiting(other) && !isAlone(other) && taskOf(other)?.device.id === device.id,
-  );
-  const limit = deviceActionLimit(device);
-  return users.length < limit ? [] : users;
-}
-
-/** It does not use its device now. */
-export function isWaiting({ phase }: Fence): boolean {
-  return phase === "delay" || phase === "queue" || phase === "silence";
 }
 
 /** Those that wait for a device: who has to go off comes first. */
@@ -62,7 +50,7 @@ export function queueOf(fences: Iterable<Fence>): readonly Fence[] {
 
 /** Whether a fence that is under way is an answer to who asks for this, too. What switches a node on is none to who wants it off. */
 export function joins(running: Fence, action: FenceAction): boolean {
-  if (running.confirmed || (running.action === "on" && action !== "on")) return false;
+  if (running.action === "on" && action !== "on") return false;
   // Off is the stronger wish, because what one wants to stay down may not come up for another.
   if (action === "off" && running.action === "reboot") running.action = "off";
   return true;

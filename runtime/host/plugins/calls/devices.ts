@@ -1,5 +1,6 @@
 // Performs DeviceCalls: finds the fence device's plugin, reads its parameters, reads or switches, and says what came of it.
 
+import { isAgentError } from "../../../../sdk/mod.ts";
 import { given, isRecord } from "../../../kernel/members.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../../services/calls.ts";
@@ -7,10 +8,12 @@ import { errorText } from "../../errors.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { Residents } from "../sandbox/residents.ts";
+import { GuestGone } from "../sandbox/session.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
 
-const PREFIX = "systole:";
+/** Of the types of plugins. */
+export const PREFIX = "systole:";
 const LONGEST_NAME = 255;
 
 /** The plan of a device call. */
@@ -19,7 +22,8 @@ export function planDeviceCall(
   plugins: Pick<Residents, "load">,
   around: InstanceSurroundings,
 ): CallPlan<DeviceOutcome> {
-  return devicePlan(call, (lifetime) => performDeviceCall(call, plugins, around, lifetime));
+  const endsMs = performance.now() + call.timeoutMs;
+  return devicePlan(call, (lifetime) => performDeviceCall(call, plugins, around, lifetime, endsMs));
 }
 
 /** What becomes of a device call that fails, is late or is given up, whoever performs it. */
@@ -28,13 +32,15 @@ export function devicePlan(
   perform: (lifetime: Lifetime) => Promise<DeviceOutcome>,
 ): CallPlan<DeviceOutcome> {
   const error = (reason: string): DeviceOutcome => ({ outcome: "error", reason });
+  const cutShort = (reason: string): DeviceOutcome => ({ outcome: "timeout", reason });
   return {
     subject: call.device.id,
     plugin: call.device.type,
     perform,
     failed: (thrown) => error(errorText(thrown)),
-    late: (reason) => ({ outcome: "timeout", reason }),
-    givenUp: error,
+    late: cutShort,
+    // The fencer reads the power after an error, and must not after a switch that was cut short.
+    givenUp: call.verb === "setPower" ? cutShort : error,
   };
 }
 
@@ -56,9 +62,9 @@ async function performDeviceCall(
   plugins: Pick<Residents, "load">,
   around: InstanceSurroundings,
   lifetime: Lifetime,
+  endsMs: number,
 ): Promise<DeviceOutcome> {
   const { device } = call;
-  const endsMs = performance.now() + call.timeoutMs;
   if (!device.type.startsWith(PREFIX)) {
     return {
       outcome: "error",
@@ -92,6 +98,10 @@ async function performDeviceCall(
       reason: `Fence device ${manifest.name} read ${oneLine(JSON.stringify(power) ?? "nothing", 80)}, which is not a power state; this is a bug of the plugin.`,
     };
   } catch (error) {
-    return { outcome: "error", reason: instance?.redact(errorText(error)) ?? errorText(error) };
+    const reason = instance?.redact(errorText(error)) ?? errorText(error);
+    // A plugin that dies in the middle of a switch was cut short like one that is aborted.
+    if (error instanceof GuestGone && call.verb === "setPower") return { outcome: "timeout", reason };
+    const isPermanent = isAgentError(error) && error.code === "unimplemented";
+    return { outcome: "error", reason, ...(isPermanent ? { isPermanent } : {}) };
   }
 }

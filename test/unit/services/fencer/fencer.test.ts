@@ -2,15 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import type { DeviceCall, DeviceOutcome } from "../../../../runtime/services/calls.ts";
-import { READ_AGAIN_FIRST_MS } from "../../../../runtime/services/fencer/fence.ts";
 import {
   Fencer,
   type FencerConfig,
   type FencerEffect,
   type FencerInput,
-  LAST_READ_MS,
 } from "../../../../runtime/services/fencer/fencer.ts";
 import { MAX_FENCE_HISTORY } from "../../../../runtime/services/fencer/records.ts";
+import { READ_AGAIN_FIRST_MS } from "../../../../runtime/services/fencer/switching.ts";
 
 function device(id: string, settings: Record<string, string> = {}, type = "systole:dummy"): string {
   const pairs = Object.entries(settings).map(
@@ -172,18 +171,15 @@ test("a device that lies never confirms; the next one is tried, and without one 
   assert(bench.nowMs >= 1000 + 2 * 59_000, "both devices had their time");
 });
 
-test("a device that hangs is aborted, read once more, tried again, then given up", () => {
+test("a device that hangs has the whole timeout, is aborted then, and is not read afterwards", () => {
   const bench = new Bench(cib(device("power")));
   bench.fence();
-  bench.tickTo(31_000);
+  assert.equal(bench.calls[0]?.call.timeoutMs, 60_000);
+  bench.tickTo(60_999);
+  assert.deepEqual(bench.aborted, []);
+  bench.tickTo(61_000);
   assert.equal(bench.aborted.length, 1);
-  assert.equal(bench.log.at(-1), "n1 power power n3");
-  bench.tickTo(31_000 + LAST_READ_MS);
-  assert.equal(bench.aborted.length, 2);
-  bench.tick();
-  assert.equal(bench.log.at(-1), "n1 power setPower off n3");
-  bench.tickTo(120_000);
-  bench.tickTo(240_000);
+  assert.deepEqual(bench.log, ["n1 power setPower off n3"]);
   assert.equal(bench.outcomes[0]?.ok, false);
 });
 

@@ -1,0 +1,147 @@
+// One call at a time for each BMC, across all fence devices of this node. Many BMCs refuse a second session, or mix it up with the first.
+//
+// A more urgent call aborts a less urgent one: a fence never waits for a monitor, nor an "off" for an "on". What was aborted waits and runs
+// again. Monitors also keep off the BMCs that a fence on another node has reserved.
+
+import { Lifetime } from "../lifetime.ts";
+
+/** In the order of urgency. */
+const URGENCIES = ["monitor", "power-on", "fence"] as const;
+export type Urgency = (typeof URGENCIES)[number];
+
+/** An aborted call that does not come back holds its BMC no longer than this. */
+export const ABORT_GRACE_MS = 500;
+/** A monitor that had to wait is skipped after this share of its timeout, so that the wait never shows as a failure of the device. */
+const MONITOR_SHARE = 0.9;
+
+/** The monitor has not run to its end, because other calls needed the BMC. */
+export const SKIPPED = Symbol("skipped");
+
+export interface QueuedCall {
+  readonly bmcs: readonly string[];
+  readonly urgency: Urgency;
+  readonly timeoutMs: number;
+  readonly lifetime: Lifetime;
+}
+
+export interface Reservation {
+  readonly bmcs: readonly string[];
+  readonly forMs: number;
+}
+
+interface Entry {
+  readonly call: QueuedCall;
+  /** Present while it runs. */
+  attempt: Lifetime | undefined;
+  /** Present while it waits. */
+  admit: ((attempt: Lifetime) => void) | undefined;
+}
+
+const rank = ({ call }: Entry): number => URGENCIES.indexOf(call.urgency);
+const overlap = (one: readonly string[], other: readonly string[]): boolean => one.some((bmc) => other.includes(bmc));
+
+export class BmcQueue {
+  /** In the order of arrival. */
+  readonly #entries = new Set<Entry>();
+  readonly #reserved = new Map<NodeJS.Timeout, readonly string[]>();
+
+  /** Replaces the reservations before. */
+  reserve(reservations: readonly Reservation[]): void {
+    for (const timer of this.#reserved.keys()) clearTimeout(timer);
+    this.#reserved.clear();
+    for (const { bmcs, forMs } of reservations) {
+      const expire = (): void => {
+        this.#reserved.delete(timer);
+        this.#schedule();
+      };
+      const timer = setTimeout(expire, Math.min(forMs, 2 ** 31 - 1)).unref();
+      this.#reserved.set(timer, bmcs);
+    }
+    this.#schedule();
+  }
+
+  /** Runs `work` when its BMCs are free, and again if it had to give way. Rejects when the call ends while it waits. */
+  async run<Result>(call: QueuedCall, work: (attempt: Lifetime) => Promise<Result>): Promise<Result | typeof SKIPPED> {
+    const entry: Entry = { call, attempt: undefined, admit: undefined };
+    const wanted = call.lifetime.part();
+    let hasWaited = false;
+    const skip = (): void => {
+      if (hasWaited) wanted.end(new Error("The BMC is busy with other calls."));
+    };
+    const timer = call.urgency === "monitor" ? setTimeout(skip, call.timeoutMs * MONITOR_SHARE) : undefined;
+    this.#entries.add(entry);
+    try {
+      while (!wanted.isOver) {
+        const admitted = this.#admission(entry, wanted);
+        hasWaited ||= entry.attempt === undefined;
+        const attempt = await admitted;
+        const finished = attempt.isOver ? undefined : await finishing(attempt, work);
+        if (finished !== undefined) return finished.result;
+        hasWaited = true;
+      }
+      call.lifetime.throwIfOver();
+      return SKIPPED;
+    } finally {
+      clearTimeout(timer);
+      this.#entries.delete(entry);
+      this.#schedule();
+    }
+  }
+
+  /** Resolves with an attempt that is over already if the call ends first. */
+  #admission(entry: Entry, wanted: Lifetime): Promise<Lifetime> {
+    return new Promise((resolve) => {
+      entry.attempt = undefined;
+      entry.admit = (attempt) => {
+        wanted.onEnd(() => attempt.end(wanted.reason));
+        resolve(attempt);
+      };
+      wanted.onEnd(() => resolve(wanted));
+      this.#schedule();
+    });
+  }
+
+  /** Admits every call that has nothing before it, and aborts what stands in the way of a more urgent one. */
+  #schedule(): void {
+    const entries = [...this.#entries].sort((one, other) => rank(other) - rank(one));
+    const reserved = [...this.#reserved.values()].flat();
+    for (const [at, entry] of entries.entries()) {
+      const { bmcs, urgency } = entry.call;
+      const rivals = (list: readonly Entry[]) =>
+        list.filter((other) => other !== entry && overlap(other.call.bmcs, bmcs));
+      const isKeptOff = urgency === "monitor" && overlap(bmcs, reserved);
+      const before = rivals(entries.slice(0, at));
+      if (entry.attempt !== undefined) {
+        if (isKeptOff || before.some((other) => rank(other) > rank(entry)))
+          entry.attempt.end(new Error("A fence needs the BMC."));
+      } else if (!isKeptOff && before.length === 0 && rivals(entries).every(({ attempt }) => attempt === undefined)) {
+        entry.attempt = new Lifetime();
+        entry.admit?.(entry.attempt);
+      }
+    }
+  }
+}
+
+/** Undefined if the attempt was aborted: when the work has come back, or after the grace time. */
+async function finishing<Result>(
+  attempt: Lifetime,
+  work: (attempt: Lifetime) => Promise<Result>,
+): Promise<{ readonly result: Result } | undefined> {
+  let timer: NodeJS.Timeout | undefined;
+  let isBack = false;
+  const givenUp = new Promise<undefined>((resolve) => {
+    attempt.onEnd(() => {
+      if (!isBack) timer = setTimeout(() => resolve(undefined), ABORT_GRACE_MS);
+    });
+  });
+  try {
+    const finished = await Promise.race([work(attempt).then((result) => ({ result })), givenUp]);
+    return attempt.isOver ? undefined : finished;
+  } catch (error) {
+    if (attempt.isOver) return undefined;
+    throw error;
+  } finally {
+    isBack = true;
+    clearTimeout(timer);
+  }
+}

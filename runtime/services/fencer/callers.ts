@@ -1,0 +1,94 @@
+// The nodes as the fencer sees them: which are members, which of them may call a device, and how a call reaches that one.
+
+import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import type { DeviceCall } from "../calls.ts";
+import type { FencerConfig, FencerEffect, Member } from "./contract.ts";
+import { isItsBusiness } from "./cutting.ts";
+import type { FenceDevice } from "./device.ts";
+import { FENCING_LEVEL } from "./terms.ts";
+
+/** A call whose outcome is awaited. */
+export interface PendingCall {
+  readonly id: number;
+  readonly node: NodeId;
+  readonly incarnation: Incarnation | undefined;
+  readonly deadlineMs: number;
+}
+
+export class Callers {
+  readonly #config: FencerConfig;
+  readonly #emit: (effect: FencerEffect) => void;
+  /** Sorted by id. */
+  #members: ReadonlyMap<NodeId, Member> = new Map();
+  readonly #lastLives = new Map<NodeId, Incarnation>();
+  #departures: readonly Departure[] = [];
+
+  constructor(config: FencerConfig, emit: (effect: FencerEffect) => void) {
+    this.#config = config;
+    this.#emit = emit;
+  }
+
+  get members(): readonly Member[] {
+    return [...this.#members.values()];
+  }
+
+  setMembers(members: readonly Member[], departures: readonly Departure[]): void {
+    this.#members = new Map(members.toSorted((a, b) => a.id - b.id).map((member) => [member.id, member]));
+    this.#departures = departures;
+    for (const { id, incarnation } of [...members, ...departures])
+      this.#lastLives.set(id, Math.max(incarnation, this.#lastLives.get(id) ?? 0));
+  }
+
+  idOf(name: string): NodeId | undefined {
+    return this.#config.nodes.find((node) => node.name === name)?.id;
+  }
+
+  nameOf(id: NodeId): string {
+    return this.#config.nodes.find((node) => node.id === id)?.name ?? `${id}`;
+  }
+
+  memberNamed(name: string): Member | undefined {
+    return this.#members.get(this.idOf(name) ?? 0);
+  }
+
+  departureOf(name: string): Departure | undefined {
+    return this.#departures.find(({ id }) => id === this.idOf(name));
+  }
+
+  /** The latest incarnation of a node that was seen; 0 if none was. */
+  lastLifeOf(name: string): Incarnation {
+    return this.#lastLives.get(this.idOf(name) ?? 0) ?? 0;
+  }
+
+  /** It runs a release that reports no timing of devices, and would drop the newer messages. */
+  isOutdated(id: NodeId): boolean {
+    return id !== this.#config.self && (this.#members.get(id)?.featureLevel ?? FENCING_LEVEL) < FENCING_LEVEL;
+  }
+
+  /** Who calls the device: this node if it may, else the first member that may; never the victim itself. */
+  callerFor(device: FenceDevice, target: string, want: "off" | "on"): NodeId | undefined {
+    const may = (id: NodeId) => {
+      const name = this.nameOf(id);
+      return isItsBusiness(name, device, target, want) && !device.bannedFrom.includes(name);
+    };
+    const { self } = this.#config;
+    return this.#members.has(self) && may(self) ? self : [...this.#members.keys()].find(may);
+  }
+
+  call(node: NodeId, call: Omit<DeviceCall, "id">, nowMs: number): PendingCall {
+    const id = this.#config.nextCallId();
+    this.#emit({ type: "plugin-call", kind: "fence-device", node, call: { id, ...call } });
+    return { id, node, incarnation: this.#members.get(node)?.incarnation, deadlineMs: nowMs + call.timeoutMs };
+  }
+
+  /** Its caller has left or restarted, and will not answer. */
+  isLost({ node, incarnation }: PendingCall): boolean {
+    return this.#members.get(node)?.incarnation !== incarnation;
+  }
+
+  /** On an outdated node the call goes on until its deadline. */
+  abort({ node, id }: PendingCall, why: string): void {
+    if (node === this.#config.self) this.#emit({ type: "plugin-abort", kind: "fence-device", node, id, why });
+    else if (!this.isOutdated(node)) this.#emit({ type: "send", to: node, message: { type: "device-abort", id, why } });
+  }
+}

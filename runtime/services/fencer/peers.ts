@@ -1,0 +1,126 @@
+// What the fencers of the members share: the coordinator reports its history, and what it has under way.
+//
+// With that report a member keeps its monitors off the devices in use, knows why a node is being fenced, and can finish a reboot when it
+// becomes the coordinator.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { WATCHDOG } from "../../model/watchdog.ts";
+import type { Callers } from "./callers.ts";
+import type { Established, FencerEffect } from "./contract.ts";
+import { type FenceDevice, readDevices, targetName } from "./devices.ts";
+import type { Fence } from "./fence.ts";
+import type { PowerOn, PowerOns } from "./power-ons.ts";
+import type { FenceRecord, FencesUnderWay } from "./terms.ts";
+
+const NOTHING: FencesUnderWay = { causes: [], uses: [], powerOns: [] };
+
+/** Changes when something begins or ends, not as time passes. */
+function keyOf(list: readonly { readonly target: string; readonly device: string }[]): string {
+  return list.map(({ target, device }) => `${target} ${device},`).join("");
+}
+
+function reportKey({ causes, uses, powerOns }: FencesUnderWay): string {
+  return JSON.stringify([causes, keyOf(uses), keyOf(powerOns)]);
+}
+
+const NOTHING_KEY = reportKey(NOTHING);
+
+export class Peers {
+  readonly #self: NodeId;
+  readonly #callers: Callers;
+  readonly #emit: (effect: FencerEffect) => void;
+  readonly #cib: () => Element | undefined;
+  #isCoordinator = false;
+  /** Keys of what the members and the host were told last. */
+  #reported = NOTHING_KEY;
+  #inUse = "";
+  /** The last report of another coordinator. */
+  #heard = { report: NOTHING, atMs: 0 };
+
+  constructor(self: NodeId, callers: Callers, emit: (effect: FencerEffect) => void, cib: () => Element | undefined) {
+    this.#self = self;
+    this.#callers = callers;
+    this.#emit = emit;
+    this.#cib = cib;
+  }
+
+  /**
+   * Returns what this node takes over from the last coordinator. A partition without quorum takes over nothing: the others may have fenced the
+   * node again meanwhile.
+   */
+  established({ coordinator, primary }: Established, records: readonly FenceRecord[], nowMs: number): PowerOn[] {
+    const { report, atMs } = this.#heard;
+    this.#isCoordinator = coordinator === this.#self;
+    if (this.#isCoordinator) {
+      this.#reported = NOTHING_KEY;
+      this.sendRecords(records);
+    }
+    if (this.#isCoordinator && !primary) return [];
+    // The coordinator reports everything again.
+    this.#heard = { report: NOTHING, atMs: nowMs };
+    return (this.#isCoordinator ? report.powerOns : []).flatMap(({ waitMs, ...powerOn }) => {
+      const device = this.#device(powerOn.device);
+      const notBeforeMs = atMs + waitMs;
+      if (device === undefined || notBeforeMs + powerOn.timeoutMs <= nowMs) return [];
+      return [{ ...powerOn, device, sinceMs: nowMs, notBeforeMs }];
+    });
+  }
+
+  hear(report: FencesUnderWay, nowMs: number): void {
+    this.#heard = { report, atMs: nowMs };
+  }
+
+  sendRecords(all: readonly FenceRecord[]): void {
+    if (all.length === 0) return;
+    for (const to of this.#others) {
+      const records = this.#callers.isOutdated(to) ? all.map(({ cause: _cause, ...record }) => record) : [...all];
+      this.#emit({ type: "send", to, message: { type: "fence-records", records } });
+    }
+  }
+
+  /** After each step: tells the members and the host what has changed. */
+  publish(fences: readonly Fence[], powerOns: PowerOns, nowMs: number): void {
+    const uses = [...fences, ...powerOns.all].flatMap(({ target, switching }) => {
+      if (switching === undefined || switching.order.device.type === WATCHDOG) return [];
+      return [{ target, device: switching.order.device.id, forMs: Math.max(0, switching.endsMs - nowMs) }];
+    });
+    const offs = fences.filter(({ want }) => want === "off");
+    const causes = offs.map(({ target, causeLife: life, cause }) => ({ target, life, cause }));
+    this.#report({ causes, uses, powerOns: powerOns.report(nowMs) });
+    const { report, atMs } = this.#heard;
+    const elsewhere = report.uses.map((use) => ({ ...use, forMs: Math.max(0, atMs + use.forMs - nowMs) }));
+    this.#tellHost([...uses, ...elsewhere]);
+  }
+
+  #report(report: FencesUnderWay): void {
+    const key = reportKey(report);
+    if (!this.#isCoordinator || key === this.#reported) return;
+    this.#reported = key;
+    for (const to of this.#others) {
+      if (!this.#callers.isOutdated(to))
+        this.#emit({ type: "send", to, message: { type: "fences-under-way", ...report } });
+    }
+  }
+
+  #tellHost(all: FencesUnderWay["uses"]): void {
+    if (keyOf(all) === this.#inUse) return;
+    this.#inUse = keyOf(all);
+    const uses = all.flatMap(({ target, device: id, forMs }) => {
+      const device = this.#device(id);
+      if (device === undefined) return [];
+      const { type, parameters } = device;
+      return [{ device: { id, type, parameters }, target: targetName(device, target), forMs }];
+    });
+    this.#emit({ type: "devices-in-use", uses });
+  }
+
+  #device(id: string): FenceDevice | undefined {
+    const cib = this.#cib();
+    return cib === undefined ? undefined : readDevices(cib).find((device) => device.id === id);
+  }
+
+  get #others(): readonly NodeId[] {
+    return this.#callers.members.map(({ id }) => id).filter((id) => id !== this.#self);
+  }
+}

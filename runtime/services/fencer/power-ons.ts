@@ -1,0 +1,101 @@
+// The second half of a reboot: switching a fenced node on again, in the background.
+//
+// Nobody waits for it, and its failure takes nothing back. Each device of the level is switched on by itself, when the minimum off time is over,
+// and is retried until its timeout: a BMC may refuse "on" for a while after "off". The coordinator reports what is pending to all members, so that
+// its successor can finish it. Two nodes that both switch on do no harm.
+
+import { earliest } from "../../kernel/machine.ts";
+import type { Callers } from "./callers.ts";
+import { type FenceDevice, powerOnAttempts } from "./devices.ts";
+import { Switching } from "./switching.ts";
+import type { PendingPowerOn } from "./terms.ts";
+
+/** Backoff after the first "on" that failed. */
+export const POWER_ON_BACKOFF_MS = 500;
+
+export interface PowerOn {
+  readonly target: string;
+  readonly device: FenceDevice;
+  /** When its fence began. A later fence of the node cancels it. */
+  readonly epochMs: number;
+  readonly sinceMs: number;
+  /** The end of the minimum off time. */
+  readonly notBeforeMs: number;
+  readonly timeoutMs: number;
+  switching?: Switching | undefined;
+}
+
+/** What this node has to switch on. */
+export class PowerOns {
+  readonly #callers: Callers;
+  readonly #note: (target: string, text: string) => void;
+  #pending: PowerOn[] = [];
+
+  constructor(callers: Callers, note: (target: string, text: string) => void) {
+    this.#callers = callers;
+    this.#note = note;
+  }
+
+  get all(): readonly PowerOn[] {
+    return this.#pending;
+  }
+
+  add(powerOn: PowerOn): void {
+    const { target, device } = powerOn;
+    if (!this.#pending.some((one) => one.target === target && one.device.id === device.id)) this.#pending.push(powerOn);
+  }
+
+  /** Cancels those of a node whose fence began before `epochMs`. */
+  cancel(target: string, why: string, epochMs = Number.POSITIVE_INFINITY): void {
+    const cancelled = this.#pending.filter((one) => one.target === target && one.epochMs < epochMs);
+    if (cancelled.length === 0) return;
+    for (const { switching } of cancelled) switching?.abort(why);
+    this.#pending = this.#pending.filter((one) => !cancelled.includes(one));
+    this.#note(target, `it is not switched on again: ${why}`);
+  }
+
+  /** One that is due and waits for its device has no deadline: it starts in the step that frees the device. */
+  deadlineMs(nowMs: number): number | undefined {
+    const dueMs = ({ notBeforeMs }: PowerOn) => (notBeforeMs > nowMs ? notBeforeMs : undefined);
+    return earliest(...this.#pending.map((one) => one.switching?.deadlineMs() ?? dueMs(one)));
+  }
+
+  /** Removes those that have ended. */
+  collect(): void {
+    for (const { target, switching } of this.#pending) {
+      if (switching?.result?.ok !== false) continue;
+      const remedy = `To try again: systole fence ${target} --action on`;
+      this.#note(target, `it is off, but could not be switched on again (${switching.result.reason}). ${remedy}`);
+    }
+    this.#pending = this.#pending.filter(({ switching }) => switching?.result === undefined);
+  }
+
+  /** Starts those that are due. */
+  start(hasRoom: (device: FenceDevice) => boolean, nowMs: number): void {
+    for (const one of this.#pending) {
+      if (one.switching !== undefined || one.notBeforeMs > nowMs || !hasRoom(one.device)) continue;
+      const { device, target, timeoutMs } = one;
+      const retries = { attempts: powerOnAttempts(device), backoffMs: POWER_ON_BACKOFF_MS };
+      one.switching = new Switching({ device, target, want: "on", timeoutMs, ...retries }, this.#callers, nowMs);
+    }
+  }
+
+  /** For the other members. */
+  report(nowMs: number): PendingPowerOn[] {
+    return this.#pending.map(({ target, device, epochMs, notBeforeMs, timeoutMs, switching }) => ({
+      target,
+      device: device.id,
+      epochMs,
+      waitMs: Math.max(0, notBeforeMs - nowMs),
+      timeoutMs: switching === undefined ? timeoutMs : Math.max(0, switching.endsMs - nowMs),
+    }));
+  }
+}
+
+/** How far it is, for people who wait for it. */
+export function powerOnWords({ target, device, notBeforeMs, switching }: PowerOn, nowMs: number): string {
+  const waitSeconds = Math.ceil((notBeforeMs - nowMs) / 1000);
+  const waiting = waitSeconds > 0 ? `in ${waitSeconds} s` : "when the device is free";
+  const progress = switching === undefined ? ` ${waiting}` : `, ${switching.progress(nowMs)}`;
+  return `fencing of ${target} by ${device.id} (it is off; switching it on${progress})`;
+}

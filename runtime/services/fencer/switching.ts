@@ -1,0 +1,203 @@
+// One device and one victim: switch, then read the power, at once and then with a growing pause, until it reads as wanted.
+//
+// Every call gets all the time that is left, as in Pacemaker: an agent that needs most of the timeout must be able to finish. Another attempt
+// follows only an early failure, or a command that the device accepted and did not carry out.
+//
+// A reading counts only after a switch that ran to its end. Some devices read "off" as soon as the order is placed, and only their "off" command
+// waits until the machine is dead.
+
+import { earliest } from "../../kernel/machine.ts";
+import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import { isFenceAgent } from "../../model/plugin-kinds.ts";
+import type { DeviceOutcome, OffTiming } from "../calls.ts";
+import type { Callers, PendingCall } from "./callers.ts";
+import { type FenceDevice, offTiming, targetName } from "./devices.ts";
+
+/** Pause after the first reading that was not as wanted; doubled each time. */
+export const READ_AGAIN_FIRST_MS = 20;
+/** The longest pause between two readings. */
+export const READ_AGAIN_MAX_MS = 1000;
+/** Least time for a reading, also when the switch has used up the timeout. */
+export const LAST_READ_MS = 2000;
+/** The longest backoff between two attempts. */
+export const RETRY_MAX_MS = 5000;
+/** Where attempts are not counted: after so long without effect, an accepted command is repeated. */
+export const REPEAT_MS = 10_000;
+
+export interface SwitchOrder {
+  readonly device: FenceDevice;
+  readonly target: string;
+  readonly want: "off" | "on";
+  readonly timeoutMs: number;
+  /** Infinity: until the timeout. 0: nothing is switched, and the power must read as wanted already. */
+  readonly attempts: number;
+  /** Backoff after the first attempt; doubled each time. */
+  readonly backoffMs: number;
+  /** Planted fault: an accepted command counts without a reading. */
+  readonly skipsReading?: boolean;
+}
+
+export type SwitchResult =
+  | { readonly ok: true; readonly timing: OffTiming }
+  | { readonly ok: false; readonly reason: string };
+
+export class Switching {
+  readonly order: SwitchOrder;
+  /** Undefined while it is under way. */
+  result: SwitchResult | undefined;
+  /** The node that made the last call. */
+  by: string | undefined;
+  /** The victim's latest incarnation at the last switch, and at the last reading. */
+  life: Incarnation = 0;
+  lifeAtReading: Incarnation = 0;
+  readonly endsMs: number;
+  readonly #callers: Callers;
+  #attempt = 0;
+  /** Of the pending call, or of the call that follows the pause. */
+  #verb: "setPower" | "power" = "setPower";
+  #call: PendingCall | undefined;
+  #wakeMs: number | undefined;
+  #pauseMs = READ_AGAIN_FIRST_MS;
+  /** Readings go on until then; after that the attempt has failed. */
+  #readUntilMs: number;
+  #isRefused = false;
+  #lastFailure = "";
+
+  constructor(order: SwitchOrder, callers: Callers, nowMs: number) {
+    this.order = order;
+    this.#callers = callers;
+    this.endsMs = nowMs + order.timeoutMs;
+    this.#readUntilMs = this.endsMs;
+    this.#start(order.attempts === 0 ? "power" : "setPower", nowMs);
+  }
+
+  deadlineMs(): number | undefined {
+    return earliest(this.#wakeMs, this.#call?.deadlineMs);
+  }
+
+  /** "try 1 of 2, 60 s left" */
+  progress(nowMs: number): string {
+    const { attempts } = this.order;
+    const left = `${Math.max(0, Math.ceil((this.endsMs - nowMs) / 1000))} s left`;
+    if (attempts === 0) return `checking that it is still off, ${left}`;
+    return `try ${this.#attempt}${Number.isFinite(attempts) ? ` of ${attempts}` : ""}, ${left}`;
+  }
+
+  abort(why: string): void {
+    if (this.#call !== undefined) this.#callers.abort(this.#call, why);
+    this.#call = undefined;
+    this.#wakeMs = undefined;
+  }
+
+  /** Acts on what is due, and on a caller that is gone. */
+  wake(nowMs: number): void {
+    const call = this.#call;
+    if (call !== undefined && this.#callers.isLost(call)) {
+      this.#call = undefined;
+      this.#attemptFailed(`${this.by}, which called the device, has left the cluster`, nowMs);
+    } else if (call !== undefined && call.deadlineMs <= nowMs) {
+      this.abort(`${this.order.device.id} did not answer in time`);
+      this.#attemptFailed("it did not answer in time", nowMs);
+    } else if (this.#wakeMs !== undefined && this.#wakeMs <= nowMs) {
+      this.#start(this.#verb, nowMs);
+    }
+  }
+
+  /** Ignores the outcomes of other calls. */
+  outcome(by: NodeId, id: number, outcome: DeviceOutcome, nowMs: number): void {
+    if (this.#call?.id !== id || this.#call.node !== by) return;
+    this.#call = undefined;
+    if (this.#verb === "setPower") this.#switched(outcome, nowMs);
+    else this.#wasRead(outcome, by, nowMs);
+  }
+
+  #start(verb: "setPower" | "power", nowMs: number): void {
+    const { device, target, want } = this.order;
+    this.#wakeMs = undefined;
+    const node = this.#callers.callerFor(device, target, want);
+    if (node === undefined) {
+      this.#fail(`no node that is here may use ${device.id} against ${target}`);
+      return;
+    }
+    this.#verb = verb;
+    this.by = this.#callers.nameOf(node);
+    if (verb === "setPower") {
+      this.#attempt += 1;
+      this.#pauseMs = READ_AGAIN_FIRST_MS;
+      this.life = this.#callers.lastLifeOf(target);
+    } else {
+      this.lifeAtReading = this.#callers.lastLifeOf(target);
+    }
+    const call = {
+      device: { id: device.id, type: device.type, parameters: device.parameters },
+      verb,
+      ...(verb === "setPower" ? { want } : {}),
+      target: targetName(device, target),
+      timeoutMs: Math.max(this.endsMs - nowMs, verb === "setPower" ? 1 : LAST_READ_MS),
+    };
+    this.#call = this.#callers.call(node, call, nowMs);
+  }
+
+  #switched(outcome: DeviceOutcome, nowMs: number): void {
+    const { device, attempts, skipsReading } = this.order;
+    if (outcome.outcome === "error" && outcome.isPermanent === true) {
+      this.#fail(outcome.reason);
+      return;
+    }
+    // A fence agent reads the power itself, so its failure is final. A plugin may have switched and lost only the reply.
+    if (outcome.outcome === "timeout" || (outcome.outcome === "error" && isFenceAgent(device.type))) {
+      this.#attemptFailed(outcome.reason, nowMs);
+      return;
+    }
+    if (outcome.outcome === "done" && skipsReading === true) {
+      this.result = { ok: true, timing: offTiming(device, undefined) };
+      return;
+    }
+    this.#isRefused = outcome.outcome === "error";
+    if (outcome.outcome === "error") this.#lastFailure = outcome.reason;
+    const shareMs = Number.isFinite(attempts) ? (this.endsMs - nowMs) / (attempts - this.#attempt + 1) : REPEAT_MS;
+    this.#readUntilMs = Math.min(nowMs + shareMs, this.endsMs);
+    this.#start("power", nowMs);
+  }
+
+  #wasRead(outcome: DeviceOutcome, by: NodeId, nowMs: number): void {
+    const { device, want, attempts } = this.order;
+    if (outcome.outcome === "power" && outcome.power === want) {
+      const declared = this.#callers.isOutdated(by) ? "unknown" : outcome.timing;
+      this.result = { ok: true, timing: offTiming(device, declared) };
+      return;
+    }
+    if (outcome.outcome === "power" && outcome.power !== "unknown" && attempts === 0) {
+      this.#fail("the power came back before the settle time was over");
+      return;
+    }
+    if (outcome.outcome === "power") {
+      if (this.#lastFailure === "" || (outcome.power !== "unknown" && !this.#isRefused))
+        this.#lastFailure = `the power is still read as ${outcome.power}`;
+    } else if ("reason" in outcome) {
+      this.#lastFailure = outcome.reason;
+    }
+    if (this.#isRefused || nowMs + this.#pauseMs >= this.#readUntilMs) {
+      this.#attemptFailed(this.#lastFailure, nowMs);
+      return;
+    }
+    this.#wakeMs = nowMs + this.#pauseMs;
+    this.#pauseMs = Math.min(this.#pauseMs * 2, READ_AGAIN_MAX_MS);
+  }
+
+  #attemptFailed(reason: string, nowMs: number): void {
+    const { attempts, backoffMs } = this.order;
+    const retryMs = nowMs + Math.min(backoffMs * 2 ** (this.#attempt - 1), RETRY_MAX_MS);
+    this.#lastFailure = reason;
+    if (this.#attempt >= attempts || retryMs >= this.endsMs) {
+      this.#fail(reason);
+      return;
+    }
+    this.#verb = "setPower";
+    this.#wakeMs = retryMs;
+  }
+
+  #fail(reason: string): void {
+    this.result = { ok: false, reason: `${this.order.device.id}: ${reason === "" ? "it did not work" : reason}` };
+  }
+}
