@@ -24,7 +24,8 @@ export const NO_TIME = "It was not read: there was no time left, or the device i
 /** What it takes. */
 export interface PowerLookOptions {
   readonly self: string;
-  readonly nodes: readonly string[];
+  /** Read for each look: nodes are added and removed while this one runs. */
+  readonly nodes: () => readonly string[];
   readonly cib: () => Element;
   readonly call: (call: DeviceCall) => Promise<DeviceOutcome>;
 }
@@ -50,7 +51,8 @@ export class PowerLook {
 
   /** One after the other, and each node begins with the one behind it: a BMC has room for few sessions. */
   async #look(): Promise<PowerReading[]> {
-    const { self, nodes, cib } = this.#options;
+    const { self, cib } = this.#options;
+    const nodes = this.#options.nodes();
     const own = nodes.indexOf(self);
     const others = [...nodes.slice(own + 1), ...nodes.slice(0, Math.max(0, own))];
     const untilMs = runClock.nowMs() + LOOK_TIMEOUT_MS;
@@ -114,7 +116,7 @@ export function powerReader(
   const { self, nodes, plugins } = parts;
   const look = new PowerLook({
     self: nodes.find(({ id }) => id === self)?.name ?? "",
-    nodes: nodes.map(({ name }) => name),
+    nodes: () => nodes.map(({ name }) => name),
     cib,
     call: (call) => plugins.call("fence-device", call),
   });

@@ -8,6 +8,7 @@ import type { ChangeOutcome, ChangeRequest, KernelMessage, Standing, StoreRecord
 import type { SlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/terms.ts";
 import type { DeviceCall, DeviceOutcome, PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "./calls.ts";
 import type { DevicesInUse, FencerMessage } from "./fencer/terms.ts";
+import type { RosterHostEffect, RosterHostInput, RosterMessage, RosterRequest } from "./roster/contract.ts";
 import type { Schedule } from "./scheduler/result.ts";
 
 /** An operation that the coordinator wants run on a node. */
@@ -78,6 +79,7 @@ export type ServiceMessage =
   /** To a life whose watchdog is to reset its machine, because that is how it is fenced. */
   | { readonly type: "reset"; readonly incarnation: Incarnation }
   | FencerMessage
+  | RosterMessage
   | {
       readonly type: "attribute";
       readonly node: string;
@@ -85,7 +87,7 @@ export type ServiceMessage =
       readonly value: string | null;
       readonly dampeningMs: number;
     }
-  | { readonly type: "request"; readonly request: ServiceRequest }
+  | { readonly type: "request"; readonly request: CoordinatorRequest }
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome };
 
 /** What a person or a program asks of the services, beyond a change of the CIB. Forwarded to the coordinator. */
@@ -116,6 +118,9 @@ export type ServiceRequest =
       readonly dampeningMs: number;
       readonly who: string;
     };
+
+/** Changes of the roster have methods of their own in the control API. */
+export type CoordinatorRequest = ServiceRequest | RosterRequest;
 
 export type RequestOutcome =
   | { readonly outcome: "done"; readonly text: string }
@@ -167,11 +172,12 @@ export type NodeInput =
   | { readonly type: "persisted"; readonly id: number }
   | { readonly type: "persist-failed"; readonly id: number; readonly code: string; readonly text: string }
   | { readonly type: "change"; readonly request: ChangeRequest }
-  | { readonly type: "request"; readonly request: ServiceRequest }
+  | { readonly type: "request"; readonly request: CoordinatorRequest }
   | PluginOutcome
   /** The answer to `watch`: that life is silent; or, instead or later, it lives. */
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
   | WatchdogReport
+  | RosterHostInput
   | { readonly type: "wall-clock"; readonly epochMs: number }
   /** An agent on this node sets (or, null, takes back) an attribute of this node: the promotion score `master-RESOURCE`. */
   | {
@@ -205,6 +211,7 @@ export type NodeEffect =
   | DevicesInUse
   | WatchdogOrder
   | SlotOrder
+  | RosterHostEffect
   | { readonly type: "change-answer"; readonly requestId: string; readonly outcome: ChangeOutcome }
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome }
   /** For everyone who looks on: API clients, the live view. */

@@ -13,23 +13,20 @@ import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/members
 import type { LogSnapshot, Standing } from "../kernel/messages.ts";
 import { faultPlanted } from "../kernel/planted-fault.ts";
 import type { ArbiterStatus } from "./arbiter/arbiter-watch.ts";
-import { unfitAttribute } from "./attributes/unfit.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { notRebootedWords } from "./controller/cut-off.ts";
 import type { TransitionStatus } from "./controller/moves.ts";
 import { stepOutCause } from "./fencer/causes.ts";
 import { FENCING_LEVEL, type FenceRecord } from "./fencer/terms.ts";
 import { type Departure, Leaving, STOPPED_TOGETHER_MS } from "./leaving.ts";
-import type { Message, NodeEffect, NodeInput, RequestOutcome, ServiceMessage, ServiceRequest } from "./messages.ts";
+import type { Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { failingEvent, standingEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
+import { NodeRequests } from "./node-requests.ts";
 import { Parts } from "./parts.ts";
 import { RemoteCalls } from "./remote-calls.ts";
 import { Survivor } from "./survivor.ts";
 import { askedOfWatchdogs } from "./watchdog/watchdogs.ts";
-
-/** Requests of one node that wait for an answer of the coordinator. */
-export const MAX_ASKED_REQUESTS = 1024;
 
 /** The process ends with this when its configuration is wrong (EXIT.config of the host, after sysexits.h). */
 const CONFIG_EXIT = 78;
@@ -81,10 +78,8 @@ class ClusterNode implements NodeMachine {
   #nowMs = 0;
   #epochOffsetMs: number | undefined;
   #previousView: View | undefined;
-  #lastCoordinator: NodeId | undefined;
   readonly #remoteCalls: RemoteCalls;
-  /** Requests made here that the coordinator, perhaps this node, has not answered. */
-  readonly #asked = new Set<string>();
+  readonly #requests: NodeRequests;
   readonly #leaving: Leaving;
   readonly #survivor: Survivor;
   #isStopped = false;
@@ -95,7 +90,7 @@ class ClusterNode implements NodeMachine {
     this.#parts = new Parts(config, initial, {
       emit: (effect) => this.#emit(effect),
       send: (to, message) => this.#send(to, message),
-      answer: (to, requestId, outcome) => this.#answer(to, requestId, outcome),
+      answer: (to, requestId, outcome) => this.#requests.answer(to, requestId, outcome),
       tell: (event) => this.#tell(event),
       standingChanged: (standing) => this.#standingChanged(standing),
       deviceAnswered: (id, outcome) =>
@@ -110,6 +105,10 @@ class ClusterNode implements NodeMachine {
         // Without a farewell: what runs here still runs, and only a fence can tell the others that it does not.
         this.#stop({ code: 1, text, farewell: false });
       },
+    });
+    this.#requests = new NodeRequests(config, this.#parts, {
+      emit: (effect) => this.#emit(effect),
+      send: (to, message) => this.#send(to, message),
     });
     this.#remoteCalls = new RemoteCalls({
       name: this.#name,
@@ -227,7 +226,7 @@ class ClusterNode implements NodeMachine {
         this.#parts.hand({ part: "kernel", input });
         break;
       case "request":
-        this.#ask(input.request);
+        this.#requests.ask(input.request);
         break;
       case "plugin-outcome":
         this.#pluginOutcome(input);
@@ -356,10 +355,10 @@ class ClusterNode implements NodeMachine {
         this.#parts.hand({ part: "attributes", input: { ...message, type: "set" } });
         break;
       case "request":
-        this.#coordinate(from, message.request);
+        this.#requests.coordinate(from, message.request);
         break;
       case "request-answer":
-        this.#answer(this.#config.self, message.requestId, message.outcome);
+        this.#requests.answer(this.#config.self, message.requestId, message.outcome);
         break;
     }
   }
@@ -369,68 +368,13 @@ class ClusterNode implements NodeMachine {
     else this.#emit({ type: "send", to, message });
   }
 
-  // --- requests -------------------------------------------------------------------------------------------------------------
-
-  #ask(request: ServiceRequest): void {
-    const { standing } = this;
-    const { self } = this.#config;
-    const refuse = (code: string, reason: string) =>
-      this.#emit({ type: "request-answer", requestId: request.id, outcome: { outcome: "refused", code, reason } });
-    const unfit = unfitAttribute(request);
-    if (unfit !== undefined) refuse("bad-value", unfit);
-    else if (standing?.established !== true) {
-      refuse("no-coordinator", "The cluster has not formed a view yet. Ask again in a moment.");
-    } else if (this.#asked.size >= MAX_ASKED_REQUESTS) {
-      refuse("busy", `${MAX_ASKED_REQUESTS} requests wait for an answer already. Ask again later.`);
-    } else {
-      this.#asked.add(request.id);
-      if (standing.coordinator === self) this.#coordinate(self, request);
-      else this.#send(standing.coordinator, { type: "request", request });
-    }
-  }
-
-  #coordinate(from: NodeId, request: ServiceRequest): void {
-    if (request.request === "cleanup") {
-      this.#parts.hand({ part: "fencer", input: { type: "trust", ...given({ device: request.resource }) } });
-    }
-    if (request.request !== "attribute") {
-      this.#parts.hand({ part: "controller", input: { type: "request", from, request } });
-      return;
-    }
-    const { node, name, value, dampeningMs } = request;
-    const refusal = this.#parts.attributes.refusal(node);
-    if (refusal !== undefined) {
-      this.#answer(from, request.id, { outcome: "refused", code: "no-such-node", reason: refusal });
-      return;
-    }
-    this.#parts.hand({ part: "attributes", input: { type: "set", node, name, value, dampeningMs, byOther: true } });
-    const owner = this.standing?.view.members.find(({ id }) => this.#nameOf(id) === node)?.id;
-    if (owner !== undefined && owner !== this.#config.self)
-      this.#send(owner, { type: "attribute", node, name, value, dampeningMs });
-    const what = value === null ? `${name} of ${node} is removed` : `${name} of ${node} is set to ${value}`;
-    const when = dampeningMs > 0 ? ` within ${dampeningMs} ms` : "";
-    this.#answer(from, request.id, { outcome: "done", text: `${what}${when}.` });
-  }
-
-  #answer(to: NodeId, requestId: string, outcome: RequestOutcome): void {
-    if (to !== this.#config.self) this.#send(to, { type: "request-answer", requestId, outcome });
-    else if (this.#asked.delete(requestId)) this.#emit({ type: "request-answer", requestId, outcome });
-  }
-
   #standingChanged(standing: Standing): void {
     if (standing.established) {
       const { coordinator, primary } = standing;
       this.#tell(standingEvent(standing, this.#config.self, (id) => this.#nameOf(id)));
       this.#parts.hand({ part: "fencer", input: { type: "established", coordinator, primary } });
     }
-    if (this.#lastCoordinator !== undefined && this.#lastCoordinator !== standing.coordinator) {
-      for (const requestId of this.#asked) {
-        const reason =
-          "The coordinator has changed before it answered. Look whether it was done, and ask again if not.";
-        this.#answer(this.#config.self, requestId, { outcome: "refused", code: "coordinator-changed", reason });
-      }
-    }
-    this.#lastCoordinator = standing.coordinator;
+    this.#requests.coordinatorIs(standing.coordinator);
   }
 
   // --- ending ----------------------------------------------------------------------------------------------------------------

@@ -13,6 +13,7 @@ import type {
   ServiceMessage,
   ServiceRequest,
 } from "../../services/messages.ts";
+import { rosterMessageSchema, rosterRequestSchema } from "../../services/roster/contract.ts";
 import { count, id, incarnation, nodeId, text } from "./kernel.ts";
 import type { Proven, Same } from "./proof.ts";
 
@@ -220,7 +221,11 @@ export const serviceMessageSchemas = [
     { type: Type.Literal("attribute"), node: id, name: id, value: attributeValue, dampeningMs: milliseconds },
     closed,
   ),
-  Type.Object({ type: Type.Literal("request"), request: serviceRequestSchema }, closed),
+  Type.Object(
+    { type: Type.Literal("request"), request: Type.Union([...serviceRequestSchema.anyOf, rosterRequestSchema]) },
+    closed,
+  ),
+  rosterMessageSchema,
   Type.Object({ type: Type.Literal("request-answer"), requestId: id, outcome: requestOutcomeSchema }, closed),
 ] as const;
 

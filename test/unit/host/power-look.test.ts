@@ -21,7 +21,7 @@ test("each other node is read through what may be used for it, one call at a tim
   let underWay = 0;
   const look = new PowerLook({
     self: "n2",
-    nodes: ["n1", "n2", "n3"],
+    nodes: () => ["n1", "n2", "n3"],
     cib: () => CIB,
     async call(call) {
       underWay += 1;
