@@ -78,6 +78,8 @@ export interface PeerReport {
 /** What the pulse saw since its start. */
 export interface TransportReport {
   readonly peers: readonly PeerReport[];
+  /** Own links that the transport cannot use now. */
+  readonly downLinks?: readonly number[];
 }
 
 /** To the main thread. */

@@ -5,11 +5,12 @@ import { parentPort, workerData } from "node:worker_threads";
 import type { TransportView } from "../../sdk/mod.ts";
 import { assert } from "../kernel/assert.ts";
 import { Driver } from "../kernel/driver.ts";
+import type { Datagram } from "../kernel/membership/datagram.ts";
 import { createPulse, type PulseEffect, type PulseInput } from "../kernel/pulse.ts";
 import type { WatchdogOrder } from "../kernel/watchdog/terms.ts";
 import type { NodeList } from "../model/node-list.ts";
 import { nowMs } from "./clock.ts";
-import { createDatagramCodec } from "./codec-datagram.ts";
+import { DATAGRAM_BYTES, DatagramParts } from "./datagram-parts.ts";
 import { errorText } from "./errors.ts";
 import { PeerCounters } from "./peer-counters.ts";
 import { openTransport } from "./plugins/transports.ts";
@@ -23,9 +24,6 @@ import { SlotWatch } from "./slot-watch.ts";
 import { realTimers } from "./timers.ts";
 import { transportFailure } from "./transport-failure.ts";
 import { type ArmedWatchdog, armWatchdog } from "./watchdog-device.ts";
-
-/** What goes over the wire in one piece where the transport would take more: fits every Ethernet without fragments of IP. */
-const PREFERRED_DATAGRAM_BYTES = 1_400;
 
 /** What a fragment's other members take in bytes. */
 const FRAGMENT_HEAD_BYTES = 128;
@@ -58,7 +56,7 @@ class Pulse {
   readonly #openTo: OpenTo;
   readonly #closing: AbortController;
   readonly #counters: PeerCounters;
-  readonly #codec = createDatagramCodec();
+  readonly #codec: DatagramParts;
   readonly #seal: Seal;
   #peers: readonly PulseNode[] = [];
   #names: ReadonlyMap<number, string> = new Map();
@@ -84,7 +82,8 @@ class Pulse {
     this.#counters = new PeerCounters(cluster, peers);
     this.#knowPeers(peers);
     this.#seal = new Seal({ ...start, self: self.number, peers: numbers });
-    const datagramBytes = Math.min(transport.provides.maxBytes, PREFERRED_DATAGRAM_BYTES);
+    const datagramBytes = Math.min(transport.provides.maxBytes, DATAGRAM_BYTES);
+    this.#codec = new DatagramParts(datagramBytes);
     this.#driver = new Driver({
       machine: createPulse({
         ...timing,
@@ -145,7 +144,8 @@ class Pulse {
       this.#drop(from, link, opened, sealed, atMs);
       return;
     }
-    const decoded = this.#codec.decode(opened.bytes);
+    const decoded = this.#codec.decode(opened);
+    if (decoded === undefined) return;
     if ("rejection" in decoded) this.#drop(from, link, decoded.rejection.code, sealed, atMs);
     else if (decoded.value.incarnation !== opened.incarnation) this.#drop(from, link, "wrong-life", sealed, atMs);
     else {
@@ -158,18 +158,19 @@ class Pulse {
 
   /** For those who would not know otherwise why they stay outside. */
   #teach(nodes: NodeList): void {
-    const pieces = piecesOf(nodes, start.incarnation).map((piece) => this.#codec.encode(piece));
+    const pieces = piecesOf(nodes, start.incarnation);
     const atMs = nowMs();
     for (const { id, number } of this.#peers) {
       if (this.#members.has(number) || (this.#levels.get(number) ?? 0) < LEVEL_OF_LEARNERS) continue;
       if (!this.#counters.isHeard(id, start.timing.detectionTimeoutMs, atMs)) continue;
-      for (const piece of pieces) this.#send(number, id, piece);
+      for (let link = 0; link < this.#transport.connection.links; link += 1)
+        for (const piece of pieces) this.#send(number, id, link, piece);
     }
   }
 
-  #send(number: number, name: string, plain: Uint8Array): void {
-    const { connection } = this.#transport;
-    for (let link = 0; link < connection.links; link += 1) connection.send(name, link, this.#seal.seal(number, plain));
+  #send(number: number, name: string, link: number, datagram: Datagram | Configured): void {
+    for (const plain of this.#codec.encode(datagram, this.#levels.get(number)))
+      this.#transport.connection.send(name, link, this.#seal.seal(number, plain));
   }
 
   #learn(from: number, piece: Configured): void {
@@ -205,9 +206,11 @@ class Pulse {
       case "watchdog":
         this.#obey(message);
         break;
-      case "report":
-        say({ type: "report", id: message.id, report: this.#counters.report(nowMs()) });
+      case "report": {
+        const downLinks = this.#transport.connection.downLinks?.() ?? [];
+        say({ type: "report", id: message.id, report: { ...this.#counters.report(nowMs()), downLinks } });
         break;
+      }
       case "teach":
         this.#teach(message.nodes);
         break;
@@ -279,11 +282,7 @@ class Pulse {
         const name = this.#names.get(effect.to);
         if (name === undefined) break;
         this.#counters.sent(name);
-        this.#transport.connection.send(
-          name,
-          effect.link,
-          this.#seal.seal(effect.to, this.#codec.encode(effect.datagram)),
-        );
+        this.#send(effect.to, name, effect.link, effect.datagram);
         break;
       }
       case "view": {
