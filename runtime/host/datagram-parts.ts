@@ -9,7 +9,7 @@ import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { createCodec, type Decoded } from "./codec.ts";
 import { createDatagramCodec } from "./codec-datagram.ts";
-import type { Configured } from "./schema/configured.ts";
+import type { RosterDatagram } from "./schema/configured.ts";
 import { count } from "./schema/kernel.ts";
 import { type Opened, SEAL_BYTES } from "./seal.ts";
 
@@ -57,7 +57,7 @@ export class DatagramParts {
   }
 
   /** What is sealed and sent, one by one, to a peer of this feature level (undefined: not heard yet). */
-  encode(datagram: Datagram | Configured, featureLevel = 0): readonly Uint8Array[] {
+  encode(datagram: Datagram | RosterDatagram, featureLevel = 0): readonly Uint8Array[] {
     const whole = this.#datagrams.encode(datagram);
     if (whole.length <= this.#plainBytes || featureLevel < LEVEL_OF_PARTS) return [whole];
     const size = this.#plainBytes - PART_HEAD_BYTES;
@@ -70,7 +70,7 @@ export class DatagramParts {
   }
 
   /** The datagram, or why there is none; undefined while parts of it are missing. Never throws. */
-  decode(opened: Pick<Opened, "from" | "incarnation" | "bytes">): Decoded<Datagram | Configured> | undefined {
+  decode(opened: Pick<Opened, "from" | "incarnation" | "bytes">): Decoded<Datagram | RosterDatagram> | undefined {
     const decoded = this.#datagrams.decode(opened.bytes);
     if (!("rejection" in decoded) || decoded.rejection.code !== "unknown-type") return decoded;
     const part = this.#parts.decode(opened.bytes);
