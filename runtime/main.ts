@@ -36,11 +36,11 @@ import { watchRivals } from "./host/rivals.ts";
 import { takeServiceManager } from "./host/service-manager.ts";
 import { ServiceReport } from "./host/service-report.ts";
 import { KeyFiles } from "./host/settings/key-files.ts";
-import { openSettings } from "./host/settings/settings.ts";
+import { NodeSettings } from "./host/settings/node-settings.ts";
 import { takeStateDirectory } from "./host/state-directory.ts";
 import { openStore, type StoreInitial } from "./host/store.ts";
 import { findGroups } from "./host/system-names.ts";
-import { localZone } from "./host/time-zone.ts";
+import { localZone, momentNow } from "./host/time-zone.ts";
 import { refuseBeforeReset } from "./host/watchdog-device.ts";
 import { foundingCib } from "./kernel/cib/version.ts";
 import { given } from "./kernel/members.ts";
@@ -123,9 +123,9 @@ function createMachine(config: NodeConfig, life: Life, initial: StoreInitial, pl
 /** What plugins may know of the cluster. */
 function clusterView(machine: NodeMachine): ClusterView {
   return {
-    nodes: () => clusterNodes(machine.cib, machine.standing),
-    instances: (resource) => runningInstances(machine.cib, resource, machine.standing),
-    attribute: (node, name) => nodeAttribute(machine.cib, node, name),
+    nodes: () => clusterNodes(machine.cib, machine.standing, momentNow()),
+    instances: (resource) => runningInstances(machine.cib, resource, machine.standing, momentNow()),
+    attribute: (node, name) => nodeAttribute(machine.cib, node, name, momentNow()),
   };
 }
 
@@ -263,12 +263,7 @@ async function assemble(
   const { ended, onEnd } = ending();
   const history = new EventHistory(stateDirectory);
   closers.push(() => history.close());
-  const nodesChanged = (): void => host.nodesChanged();
-  const settings = openSettings({
-    ...{ config, keys, pulse, log, nodesChanged, standing: () => machine.standing },
-    ask: (member, step) => host.exchanges.settings.ask(member, step),
-  });
-  closers.push(() => settings.close());
+  const settings = new NodeSettings({ config, keys, pulse });
   const host: NodeHost = new NodeHost({
     ...{ machine, pulse, store, plugins, log, history, planner, nodes, mainSilenceMs, onEnd },
     self: self.id,

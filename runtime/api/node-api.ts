@@ -14,6 +14,7 @@ import type { PulseLink } from "../host/pulse-link.ts";
 import type { TransportReport } from "../host/pulse-protocol.ts";
 import { rivalProblems } from "../host/rivals.ts";
 import { detectionAdvice } from "../host/silences.ts";
+import { localZone } from "../host/time-zone.ts";
 import { inTurns } from "../host/turns.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
@@ -213,6 +214,8 @@ function statusOf(parts: NodeApiParts, report: TransportReport): StatusReport {
   const silences = report.peers.map((peer) => peer.longestSilenceMs);
   // A backend with views of its own has its own times.
   const advice = parts.pulse.takesPeers ? detectionAdvice(silences, config.detectionTimeoutMs) : undefined;
+  const links = config.self.links.map(({ address, port }) => `${address} port ${port}`);
+  const downLinks = links.filter((_, link) => report.downLinks?.includes(link));
   const precedenceProblem = precedence()?.problem;
   return {
     cluster: config.cluster,
@@ -223,11 +226,12 @@ function statusOf(parts: NodeApiParts, report: TransportReport): StatusReport {
     cib: host.cib,
     changedAt: changedAt(
       host,
-      leftBehind(host.cib, epochMs()).flatMap(({ element }) => element ?? []),
+      leftBehind(host.cib, epochMs(), localZone).flatMap(({ element }) => element ?? []),
     ),
     transport: {
       name: config.transport.name,
-      links: config.self.links.map(({ address, port }) => `${address} port ${port}`),
+      links,
+      ...(downLinks.length === 0 ? {} : { downLinks }),
       peers: report.peers.map(({ number, name, links, sent, received, dropped, lastDrop }) => ({
         id: number,
         name,

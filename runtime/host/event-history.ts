@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import pino from "pino";
 import { Compile } from "typebox/compile";
+import { baseId } from "../model/cib/resources.ts";
 import type { ClusterEvent } from "../services/messages.ts";
 import { systemCode } from "./errors.ts";
 import type { EventQuestion } from "./schema/events.ts";
@@ -32,11 +33,6 @@ export function eventFilter(question: EventQuestion): (event: ClusterEvent) => b
     if (text !== undefined && !event.text.toLowerCase().includes(text)) return false;
     return resources === undefined || (event.resource !== undefined && resources.has(baseId(event.resource)));
   };
-}
-
-/** Of an instance of a clone, the resource. */
-function baseId(resource: string): string {
-  return resource.replace(/:\d+$/, "");
 }
 
 /** Writes events, and finds them again. */

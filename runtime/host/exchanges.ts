@@ -19,7 +19,7 @@ import type { AccountFile } from "./schema/account.ts";
 import type { Finding } from "./schema/checkup.ts";
 import type { PowerReading } from "./schema/powers.ts";
 import { SettingsExchange } from "./settings/exchange.ts";
-import type { Settings } from "./settings/settings.ts";
+import type { NodeSettings } from "./settings/node-settings.ts";
 
 /** What they take. */
 export interface ExchangeOptions {
@@ -41,7 +41,7 @@ export interface ExchangeOptions {
   readonly account: (cib: Element, plans: readonly DisturbingPlan[]) => Promise<readonly AccountFile[]>;
   /** The last ones that this node has made. */
   readonly plans: () => readonly DisturbingPlan[];
-  readonly settings: Pick<Settings, "take">;
+  readonly settings: Pick<NodeSettings, "take">;
 }
 
 /** What a read-only user of another node can cause here. None of it changes any state. */
@@ -78,7 +78,7 @@ export class HostExchanges {
     this.past = new EventExchange({ send, peers, find: (question) => history.find(question, options.redact) });
     this.checkups = new CheckupExchange({ self, version, send, peers, examine: () => options.examine(cib()) });
     this.accounts = new AccountExchange({ self, send, peers, give: () => options.account(cib(), options.plans()) });
-    this.settings = new SettingsExchange({ self, send, peers, take: options.settings.take });
+    this.settings = new SettingsExchange({ self, send, peers, take: (step) => options.settings.take(step) });
     this.readPowers = powerReader(options, cib);
     this.powers = new PowerExchange({ self, send, peers, machine: thisMachine(), read: this.readPowers });
   }

@@ -6,17 +6,17 @@ import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/members.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, LogSnapshot, Standing } from "../kernel/messages.ts";
-import { isFencingEnabled, propertiesOf } from "../model/status/options.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
 import type { ArbiterStatus } from "../services/arbiter/arbiter-watch.ts";
 import { mustReadOn } from "../services/fencer/cutting.ts";
 import type { FenceRecord } from "../services/fencer/fencer.ts";
 import type {
   ClusterEvent,
+  CoordinatorRequest,
   NodeEffect,
   NodeInput,
   PlanWish,
   RequestOutcome,
-  ServiceRequest,
 } from "../services/messages.ts";
 import type { NodeMachine, OperationInFlight } from "../services/node.ts";
 import { NodeDriver } from "../services/node-driver.ts";
@@ -44,9 +44,10 @@ import type { PulseLink, PulseMessage } from "./pulse-link.ts";
 import { PulseWatch } from "./pulse-watch.ts";
 import type { ProofWish } from "./schema/bundle.ts";
 import type { EventQuestion } from "./schema/events.ts";
-import type { Settings } from "./settings/settings.ts";
+import type { NodeSettings } from "./settings/node-settings.ts";
 import { sendReset } from "./slot-disk.ts";
 import type { Store } from "./store.ts";
+import { momentNow } from "./time-zone.ts";
 import { realTimers } from "./timers.ts";
 import { UnfencingDevices } from "./unfencing-devices.ts";
 import { Waiters } from "./waiters.ts";
@@ -59,7 +60,7 @@ export interface NodeParts extends NodeEventsParts, Pick<ExchangeOptions, "accou
   readonly plugins: PluginHost;
   readonly planner: Planner;
   readonly version: string;
-  readonly settings: Settings;
+  readonly settings: Pick<NodeSettings, "start" | "perform" | "take">;
   readonly self: NodeId;
   readonly mainSilenceMs: number;
   /** The process is to end now, with this code; everything here has stopped. */
@@ -119,7 +120,7 @@ export class NodeHost {
     this.#powerWatch = new PowerWatch({
       self: this.#told.nameOf(parts.self),
       timers: realTimers,
-      isNeeded: () => this.standing?.primary === true && isFencingEnabled(propertiesOf(this.cib)),
+      isNeeded: () => this.standing?.primary === true && propertiesOf(this.cib, momentNow()).fencingEnabled,
       isOn: (name, device) => {
         const member = this.standing?.view.members.find(({ id }) => this.#told.nameOf(id) === name);
         return member !== undefined && mustReadOn(this.cib, device, member.id);
@@ -152,6 +153,7 @@ export class NodeHost {
   start(): void {
     this.#keepPluginsReady();
     this.#driver.start();
+    this.#parts.settings.start((input) => this.#driver.input(input));
     this.#parts.pulse.listen({
       message: (message) => this.#hear(message),
       died: (text) => this.bug(new BugError(`Bug in Systole: the pulse died: ${text}`)),
@@ -220,7 +222,7 @@ export class NodeHost {
   }
 
   /** Resolves when the coordinator has answered. */
-  request(request: ServiceRequest): Promise<RequestOutcome> {
+  request(request: CoordinatorRequest): Promise<RequestOutcome> {
     const answer = this.#requests.wait(request.id);
     this.#driver.input({ type: "request", request });
     return answer;
@@ -273,11 +275,6 @@ export class NodeHost {
     return members.filter((id) => id !== this.#parts.self);
   }
 
-  /** The list of configured nodes, which all parts read, is another one now. With any input the coordinator compares it with the status. */
-  nodesChanged(): void {
-    this.#driver.input({ type: "wall-clock", epochMs: epochMs() });
-  }
-
   /** A plugin has something to say, or a person has done something. */
   tell(event: Omit<ClusterEvent, "epochMs">): void {
     this.#told.add({ ...event, epochMs: epochMs() });
@@ -303,6 +300,12 @@ export class NodeHost {
         break;
       case "plan":
         this.#report(this.#planned(effect));
+        break;
+      case "roster":
+        this.#parts.settings.perform(effect);
+        break;
+      case "devices-in-use":
+        plugins.devicesInUse?.(effect.uses);
         break;
       case "plugin-abort":
         plugins.abort(effect.kind, effect.id, effect.why);
@@ -393,6 +396,7 @@ export class NodeHost {
       case "deliver":
         this.#deliver(message.from, message.incarnation, message.bytes);
         break;
+      case "roster":
       case "watched":
       case "watchdog-word":
       case "watchdog-device":
@@ -400,9 +404,6 @@ export class NodeHost {
         break;
       case "confirmed":
         this.#driver.confirmed(message.id);
-        break;
-      case "taught":
-        this.#parts.settings.taught(message.nodes);
         break;
       case "note":
         this.#told.note(message.code, message.text, message.node);

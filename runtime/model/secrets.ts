@@ -4,7 +4,7 @@
 // whoever has a digest can try passwords until one fits, so they go, too.
 
 import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
-import { plainId } from "./status/instances.ts";
+import { baseId } from "./cib/resources.ts";
 
 /** What stands in the place of a secret. */
 export const BLOT = "******";
@@ -191,7 +191,7 @@ function withoutDigests(
   cleanText: (text: string) => string,
 ): Element {
   const clean = (each: Element, gone: ReadonlySet<string> | undefined): Element => {
-    const names = each.name === "lrm_resource" ? changed.get(plainId(each.attributes["id"] ?? "")) : gone;
+    const names = each.name === "lrm_resource" ? changed.get(baseId(each.attributes["id"] ?? "")) : gone;
     const kept = withChildren(
       each,
       each.children.map((child) => clean(child, names)),
