@@ -81,7 +81,8 @@ class Links {
   async open(): Promise<void> {
     await this.#bindAll();
     const failures = [...this.#failures.values()];
-    const fatal = failures.find((error) => this.#sockets.size === 0 || !ADDRESS_MISSING.test(String(error)));
+    const other = failures.find((error) => !ADDRESS_MISSING.test(String(error)));
+    const fatal = other ?? (this.#sockets.size === 0 ? failures[0] : undefined);
     if (fatal !== undefined) {
       await this.close();
       throw fatal;

@@ -3,36 +3,65 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
+import type { RunResult } from "systole/sdk";
 import { createFakeWorld } from "systole/sdk/testing";
 import libvirt from "../../plugins/fence/libvirt.ts";
-import { missing } from "./fence-bench.ts";
 
-test("virsh answers as the device wants it", { skip: missing({ virsh: "libvirt-clients" }) }, async () => {
-  /** What happened before, in the same life of the machine. */
-  let before = "";
-  const virsh = (words: readonly string[], { env }: { readonly env?: Readonly<Record<string, string>> }) => {
-    const [quiet = "", connect = "", uri = "", ...command] = words;
-    const all = before === "" ? command : [`${before}; ${command.join(" ")}`];
-    const { status, stdout, stderr } = spawnSync("virsh", [quiet, connect, uri, ...all], {
-      encoding: "utf8",
-      env: { ...process.env, ...env },
-    });
-    return { code: status ?? -1, stdout, stderr };
+const URI = "test:///default";
+/** virsh 9.0 with this driver sometimes hangs on a busy machine. Each run begins with a new machine, so it can be repeated. */
+const TIMEOUT_MS = 10_000;
+const ATTEMPTS = 5;
+
+const skip =
+  spawnSync("virsh", ["--version"]).error !== undefined && "missing: the program virsh (Debian: libvirt-clients)";
+const { power, setPower, list, check } = libvirt.spec;
+
+/** The machine after these commands. Those of the device that have changed it are added, and all are replayed before the next one. */
+function machineAfter(...history: string[]) {
+  const run = (command: string): Partial<RunResult> => {
+    for (let attempt = 1; attempt <= ATTEMPTS; attempt += 1) {
+      const { status, stdout, stderr } = spawnSync(
+        "virsh",
+        ["--quiet", "--connect", URI, [...history, command].join("; ")],
+        {
+          encoding: "utf8",
+          env: { ...process.env, LC_ALL: "C" },
+          timeout: TIMEOUT_MS,
+          killSignal: "SIGKILL",
+        },
+      );
+      if (status === null) continue;
+      if (status === 0 && !/^(dom|list)/.test(command)) history.push(command);
+      return { code: status, stdout, stderr };
+    }
+    assert.fail(`virsh ${command} did not end, ${ATTEMPTS} times`);
   };
-  const context = () => createFakeWorld({ commands: { virsh } }).context({ uri: "test:///default" });
-  const { power, setPower, list, check } = libvirt.spec;
-  assert.equal(await power("test", context()), "on");
-  assert.deepEqual(await list?.(context()), [{ target: "test" }]);
-  await check?.(context());
-  await setPower("test", "off", context());
-  await setPower("test", "on", context());
-  before = "destroy test";
-  assert.equal(await power("test", context()), "off");
-  await setPower("test", "off", context());
-  before = "";
-  await assert.rejects(
-    async () => await power("other", context()),
-    /cannot read the state of "other".*failed to get domain/,
-  );
-  await assert.rejects(async () => await setPower("other", "off", context()), /cannot switch "other" off/);
+  const world = createFakeWorld({ commands: { virsh: (words) => run(words.slice(3).join(" ")) } });
+  return { ctx: world.context({ uri: URI }), run };
+}
+
+test("a machine is read, listed and switched, also twice", { skip }, async () => {
+  const { ctx } = machineAfter();
+  assert.deepEqual(await list?.(ctx), [{ target: "test" }]);
+  await check?.(ctx);
+  for (const want of ["on", "off", "off", "on"] as const) {
+    await setPower("test", want, ctx);
+    assert.equal(await power("test", ctx), want);
+  }
+});
+
+test("a saved machine is off only when its memory is gone", { skip }, async () => {
+  const fenced = machineAfter("managedsave test");
+  assert.equal(await power("test", fenced.ctx), "unknown");
+  await setPower("test", "off", fenced.ctx);
+  assert.equal(await power("test", fenced.ctx), "off");
+  assert.match(fenced.run("dominfo test").stdout ?? "", /Managed save:\s+no/);
+});
+
+test("a machine that has vanished is never off", { skip }, async () => {
+  // Undefined while it runs, it is transient.
+  const { ctx } = machineAfter("undefine test");
+  await setPower("test", "off", ctx);
+  await assert.rejects(async () => await power("test", ctx), /never counts as off/);
+  await assert.rejects(setPower("test", "off", ctx), /cannot switch "test" off/);
 });

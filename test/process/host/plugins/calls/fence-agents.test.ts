@@ -137,3 +137,58 @@ test("what is missing, may be changed by everybody, or cannot say that it has cu
   chmodSync(join(programs, "fence_open"), 0o777);
   await assert.rejects(call("fence_open", "power"), { code: "privileges" });
 });
+
+const BOTH_NAMES = `<parameter name="plug" obsoletes="port"/><parameter name="port" deprecated="1"/><action name="reboot"/>`;
+
+test("the agent hears one plug: the configured one under either name, or else that of the victim", async () => {
+  install("fence_both", "exit 0", BOTH_NAMES);
+  for (const [parameters, expected] of [
+    [{}, ["plug=plug 3"]],
+    [{ plug: "vm-17" }, ["plug=vm-17"]],
+    [{ port: "vm-17" }, ["port=vm-17"]],
+    [{ plug: "vm-17", pcmk_host_argument: "port" }, ["plug=vm-17"]],
+    [{ port: "dynamic" }, ["plug=plug 3"]],
+    [{ pcmk_host_argument: "none" }, []],
+  ] as const) {
+    await call("fence_both", "power", parameters);
+    assert.deepEqual(
+      told().filter((line) => /^(plug|port)=/.test(line)),
+      expected,
+      JSON.stringify(parameters),
+    );
+  }
+  install("fence_tcp", "exit 0");
+  await call("fence_tcp", "power", { port: "8080" });
+  assert.ok(told().includes("plug=plug 3"), "a port that the agent does not declare is no plug");
+});
+
+test("an agent for outlets reads off with a settle time and a minimum off time, one for a BMC without", async () => {
+  for (const type of ["fence_apc_snmp", "fence_ipmilan"]) install(type, "echo 'Status: OFF'; exit 2");
+  const timing = { settleMs: 2_000, minOffMs: 5_000 };
+  assert.deepEqual(await call("fence_apc_snmp", "power"), { outcome: "power", power: "off", timing });
+  assert.deepEqual(await call("fence_ipmilan", "power"), { outcome: "power", power: "off" });
+});
+
+test("fence_sbd under any name, and an agent without status, are refused already by the monitor", async () => {
+  const actions = (...names: readonly string[]) => names.map((name) => `<action name="${name}"/>`).join("");
+  install("fence_sbd", "exit 0");
+  install("fence_renamed", "exit 0", `<parameter name="sbd_path"/>${actions("off", "reboot", "status")}`);
+  install("fence_blind", "exit 0", actions("on", "off", "reboot", "monitor", "state"));
+  for (const verb of ["check", "setPower", "power"] as const) {
+    for (const type of ["fence_sbd", "fence_renamed"])
+      await assert.rejects(call(type, verb), { code: "unimplemented", message: /watchdog --param disk=/ });
+    await assert.rejects(call("fence_blind", verb), { code: "unimplemented", message: /no action status/ });
+  }
+  assert.deepEqual(await call("fence_blind", "check", { pcmk_status_action: "state" }), { outcome: "done" });
+});
+
+test("metadata that could not be read is asked for again", async () => {
+  const broken = join(folder, "broken");
+  install("fence_flaky", "exit 0");
+  const path = join(programs, "fence_flaky");
+  writeFileSync(path, readFileSync(path, "utf8").replace("\n", `\n[ -e ${broken} ] && exit 1\n`));
+  writeFileSync(broken, "");
+  await assert.rejects(call("fence_flaky", "check"), /metadata of fence_flaky cannot be read/);
+  rmSync(broken);
+  assert.deepEqual(await call("fence_flaky", "check"), { outcome: "done" });
+});
