@@ -122,6 +122,12 @@ const FencingRecordSchema = Type.Object({
   epochMs: Type.Number(),
   durationMs: Type.Optional(Type.Number()),
   text: Type.Optional(Type.String()),
+  cause: Type.Optional(
+    Type.Object({
+      code: Type.String({ description: "Such as silent, never-seen, stop-failed, disk-full, operator." }),
+      text: Type.String(),
+    }),
+  ),
 });
 export type FencingRecord = Static<typeof FencingRecordSchema>;
 

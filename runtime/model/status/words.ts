@@ -217,7 +217,9 @@ export function fencingWords(record: FencingRecord): Words {
   ].filter((detail) => detail !== "");
   const tail = details.length === 0 ? "" : ` (${details.join(", ")})`;
   const text = `${clockTime(record.epochMs)} ${what}${tail}${record.text === undefined ? "" : `: ${record.text}`}`;
-  return { text, tone: FENCING_TONES[record.state] };
+  // The text of a failed record is the failure; that of the others is the cause.
+  const cause = record.state === "failed" && record.cause ? ` (it was to be fenced because ${record.cause.text})` : "";
+  return { text: text + cause, tone: FENCING_TONES[record.state] };
 }
 
 export function transitionText({ number, confirmed, actions, reason }: TransitionStatus): string {

@@ -17,7 +17,7 @@ import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import type { ZoneOffset } from "../../model/iso8601.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
-import type { FenceRecord } from "../fencer/fence.ts";
+import type { FenceRecord } from "../fencer/terms.ts";
 import type { OperationResult } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import { attributeChanges } from "./attribute-changes.ts";

@@ -9,6 +9,7 @@ import { pseudoAction } from "../action/actions.ts";
 import { bundleHostName, metaName } from "../action/digests.ts";
 import { priorityDecides } from "../action/fencing-details.ts";
 import { actionCause } from "../explain/action-cause.ts";
+import { fencingReason } from "../explain/fencing-cause.ts";
 import type { RecordedCluster } from "../explain/recorder.ts";
 import { createNotifications } from "../operations/notify.ts";
 import { routerFor } from "../operations/remote-orders.ts";
@@ -183,7 +184,11 @@ function exportAction(cluster: RecordedCluster, action: Action): GraphAction {
     maintenance: task === "maintenance_nodes" && kind === "pseudo" ? maintenanceOf(cluster) : undefined,
     ...(task === "stonith" && priorityDecides(cluster) ? { priorityDecides: true } : {}),
   };
-  if (cluster.explain === undefined) return exported;
+  if (cluster.explain === undefined) {
+    // The fence history names the cause, also of a plan that nobody explains.
+    if (task !== "stonith" || node === undefined) return exported;
+    return { ...exported, cause: fencingReason(node, action.reason, actionMeta(action, "stonith_action")) };
+  }
   const cause = actionCause(cluster, cluster.explain, action);
   return cause === undefined ? exported : { ...exported, cause };
 }
