@@ -1,15 +1,17 @@
 // Lets new machines into the cluster while a token counts: they get the key and the configuration, and the nodes take them into their lists.
+// The secret stays on the node that made the token. The log names the one invitation that counts, so a newer one or a new key ends it everywhere.
 
-import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { randomBytes, randomUUID } from "node:crypto";
+import { once } from "node:events";
 import type { Server, TLSSocket } from "node:tls";
 import { Compile } from "typebox/schema";
-import { readText } from "../compat/text.ts";
 import { epochMs } from "../host/clock.ts";
+import { type ConfiguredNode, readConfigText } from "../host/config.ts";
 import { errorText, SystoleError } from "../host/errors.ts";
 import { readKeyFile } from "../host/key.ts";
 import type { Log } from "../host/log.ts";
-import { withNode } from "../host/settings/node-file.ts";
+import { withNode, withNodes } from "../host/settings/node-file.ts";
+import { keyStateOf } from "../model/roster.ts";
 import {
   formatToken,
   JOIN_IDENTITY,
@@ -19,8 +21,9 @@ import {
   joinWishSchema,
   MAX_JOIN_CHARACTERS,
   SECRET_BYTES,
+  type Token,
 } from "./joining.ts";
-import { addMember, type MembersParts, refuseAlone } from "./members.ts";
+import { addMember, clusterNodes, commit, type MembersParts } from "./members.ts";
 import type { ApiParams, ApiResult } from "./schema.ts";
 
 /** A new machine says at once what it wants. */
@@ -34,50 +37,74 @@ export interface InvitationsParts extends MembersParts {
   readonly log: Pick<Log, "write">;
 }
 
+/** Who has made an invitation, and its name in the log. */
+interface Invitation {
+  readonly id: string;
+  readonly who: string;
+}
+
 /** The present invitation of this node. */
 export class Invitations {
   readonly #parts: InvitationsParts;
-  #server: Server | undefined;
-  #timer: NodeJS.Timeout | undefined;
-  /** One machine after the other: each changes the list of nodes. */
+  /** Ends the invitation that is open. */
+  #end: (() => void) | undefined;
+  /** One invitation or machine after the other. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(parts: InvitationsParts) {
     this.#parts = parts;
   }
 
-  /** Makes a token. The one before counts no more. */
-  async invite({ who, forMs }: ApiParams<"invite">): Promise<ApiResult<"invite">> {
-    refuseAlone(this.#parts);
+  /** Makes a token. All earlier ones count no more, on whichever node they were made. */
+  invite(request: ApiParams<"invite">): Promise<ApiResult<"invite">> {
+    const made = this.#last.then(() => this.#open(request));
+    this.#last = made.catch(() => undefined);
+    return made;
+  }
+
+  close(): void {
+    this.#end?.();
+    this.#end = undefined;
+  }
+
+  async #open({ who, forMs }: ApiParams<"invite">): Promise<ApiResult<"invite">> {
+    const { log, config, host } = this.#parts;
+    const id = randomUUID();
+    await commit(this.#parts, who, { command: "invite", invitation: id });
     this.close();
-    const { log, config } = this.#parts;
-    const [link] = config.self.links;
     const secret = randomBytes(SECRET_BYTES);
     const { createServer } = await import("node:tls");
     const pskCallback = (_socket: TLSSocket, identity: string) => (identity === JOIN_IDENTITY ? secret : null);
     const server = createServer({ ...JOIN_TLS, pskCallback, handshakeTimeout: PATIENCE_MS }, (socket) =>
-      this.#serve(socket, who),
+      this.#serve(socket, { id, who }),
     );
     server.maxConnections = MAX_CONNECTIONS;
     // Whoever does not know the secret. That is told where it was tried.
     server.on("tlsClientError", () => undefined);
-    const address = link?.address ?? "";
-    const port = await listen(server, address, link?.port ?? 0);
-    // Somebody may have made one at the same time.
-    this.close();
-    this.#server = server;
-    this.#timer = setTimeout(() => this.close(), forMs).unref();
+    const { address, port } = await listenOnFirst(server, config.self.links);
+    server.on("error", (error) =>
+      log.write("warn", `A new machine could not connect: ${errorText(error)}`, { code: "invited" }),
+    );
+    const timer = setTimeout(() => this.close(), forMs).unref();
+    // This only closes the port. It is the coordinator that refuses an ended token, also where this node has not heard of the end.
+    let wasCurrent = false;
+    const changed = (): void => {
+      const isCurrent = keyStateOf(host.cib).invitation === id;
+      if (wasCurrent && !isCurrent) this.close();
+      wasCurrent = isCurrent;
+    };
+    changed();
+    const stopListening = host.events.listen({ event: () => undefined, changed });
+    this.#end = () => {
+      clearTimeout(timer);
+      stopListening();
+      server.close();
+    };
     log.write("info", `New machines may join for ${Math.round(forMs / 60_000)} minutes (${who}).`, { code: "invited" });
     return { token: formatToken({ address, port, secret }), untilEpochMs: epochMs() + forMs };
   }
 
-  close(): void {
-    clearTimeout(this.#timer);
-    this.#server?.close();
-    this.#server = undefined;
-  }
-
-  #serve(socket: TLSSocket, who: string): void {
+  #serve(socket: TLSSocket, invitation: Invitation): void {
     let text = "";
     socket.setEncoding("utf8").setTimeout(PATIENCE_MS, () => socket.destroy());
     socket.on("error", () => socket.destroy());
@@ -87,25 +114,25 @@ export class Invitations {
       if (!text.endsWith("\n")) return;
       const asked = text;
       text = "";
-      const answer = this.#last.then(() => this.#answer(asked, socket.remoteAddress ?? "", who));
+      const answer = this.#last.then(() => this.#answer(asked, socket.remoteAddress ?? "", invitation));
       this.#last = answer;
       void answer.then((said) => socket.end(`${JSON.stringify(said)}\n`));
     });
   }
 
   /** Never rejects. */
-  async #answer(asked: string, from: string, who: string): Promise<JoinAnswer> {
+  async #answer(asked: string, from: string, invitation: Invitation): Promise<JoinAnswer> {
     try {
       const wish: unknown = JSON.parse(asked);
       if (!isWish.Check(wish))
         throw new SystoleError("request-invalid", "This release does not understand the question.");
-      return await this.#takeIn(wish, from.replace(/^::ffff:/, ""), who);
+      return await this.#takeIn(wish, from.replace(/^::ffff:/, ""), invitation);
     } catch (error) {
       return { refused: errorText(error) };
     }
   }
 
-  async #takeIn({ node, links }: JoinWish, from: string, who: string): Promise<JoinAnswer> {
+  async #takeIn({ node, links }: JoinWish, from: string, invitation: Invitation): Promise<JoinAnswer> {
     const { config } = this.#parts;
     const wanted = config.self.links.length;
     const given = links.length === 0 && wanted === 1 ? [{ address: from }] : links;
@@ -114,24 +141,25 @@ export class Invitations {
       const text = `The nodes of ${config.cluster} have ${wanted} addresses each (this one: ${own}). Give those of the new machine in the same order, each with --address.`;
       throw new SystoleError("members-refused", text);
     }
-    await addMember(this.#parts, { who, node: { name: node, links: given } });
-    const text = readText(readFileSync(config.file), MAX_JOIN_CHARACTERS);
+    await addMember(this.#parts, { who: invitation.who, node: { name: node, links: given } }, invitation.id);
+    const text = withNodes(readConfigText(config.file), clusterNodes(this.#parts));
     const key = Buffer.from(readKeyFile(config.keyFile)).toString("hex");
     return { cluster: config.cluster, key, config: withNode(text, node) };
   }
 }
 
-/** On the number of the nodes' own port if it is free, so that a firewall lets it through; the port that it is. */
-function listen(server: Server, address: string, port: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const listening = (): void => {
+/** On the first link whose address this machine has, at the link's own port number if it is free, so that a firewall lets it through. */
+async function listenOnFirst(server: Server, links: ConfiguredNode["links"]): Promise<Omit<Token, "secret">> {
+  let failure: unknown;
+  for (const { address, port } of links.flatMap((link) => [link, { ...link, port: 0 }])) {
+    try {
+      await once(server.listen({ host: address, port }), "listening");
       const at = server.address();
-      resolve(typeof at === "object" && at !== null ? at.port : port);
-    };
-    server.once("error", (error) => {
-      if (port === 0) reject(error);
-      else listen(server, address, 0).then(resolve, reject);
-    });
-    server.listen({ host: address, port }, listening);
-  });
+      return { address, port: typeof at === "object" && at !== null ? at.port : port };
+    } catch (error) {
+      failure = error;
+    }
+  }
+  const text = `This node cannot wait for new machines on any of its addresses (${errorText(failure)}). Run the command on another node.`;
+  throw new SystoleError("members-refused", text);
 }

@@ -1,267 +1,204 @@
-// Adds nodes to the running cluster, takes them out of it, and changes its key. Each member changes its own files; nobody stops meanwhile.
+// Adds and removes nodes and changes the key, for a caller who waits for the result. The roster service (services/roster/) decides and
+// carries each change through, also when this node or the caller goes away in the middle.
 
 import { randomUUID } from "node:crypto";
-import { setTimeout as pause } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { nowMs } from "../host/clock.ts";
 import type { NodeConfig } from "../host/config.ts";
 import { SystoleError } from "../host/errors.ts";
 import { keyFingerprint, newKey } from "../host/key.ts";
 import type { NodeHost } from "../host/node-host.ts";
 import type { SettingsStep } from "../host/schema/settings.ts";
-import type { Unwilling } from "../host/settings/exchange.ts";
-import { listOf, listText } from "../host/settings/node-file.ts";
-import { childNamed, type Element } from "../kernel/cib/element.ts";
+import { listOf } from "../host/settings/node-file.ts";
 import { given } from "../kernel/members.ts";
-import type { CibEdit } from "../kernel/messages.ts";
+import type { NodeId } from "../kernel/membership/view.ts";
 import { didYouMean } from "../model/nearest.ts";
-import type { NodeList } from "../model/node-list.ts";
-import { nodeState, nodeStatePath } from "../services/attributes/edits.ts";
-import { activeResources } from "../services/controller/history.ts";
-import { DOWN, isDown, listedNode } from "../services/controller/node-states.ts";
-import { committedArbiter, committedVoters } from "../services/controller/voters.ts";
+import { entryOf, MAX_NODES, type NodeEntry, type NodeList, votesOf } from "../model/node-list.ts";
+import { isUnderWay, keyStateOf, outdatedEntries, pendingRosterChanges, rosterOf } from "../model/roster.ts";
+import { committedVoters } from "../services/controller/voters.ts";
+import { LEVEL_OF_ROSTER, type RosterCommand } from "../services/roster/contract.ts";
+import { olderRelease } from "../services/roster/coordinator.ts";
 import type { ApiParams, ApiResult } from "./schema.ts";
 
-/** What it works with. */
 export interface MembersParts {
   readonly host: NodeHost;
   readonly config: NodeConfig;
 }
 
-type Listed = NodeList[number];
+/** For each stage of a change: its commit, and the members' files. */
+const STAGE_TIMEOUT_MS = 20_000;
+const POLL_INTERVAL_MS = 20;
 
-/** How long a change waits for another one to end. */
-const TURN_PATIENCE_MS = 20_000;
-const TURN_AGAIN_MS = 100;
-
-const NODES = [{ name: "configuration" }, { name: "nodes" }];
+/** Refusals that say nothing about the command, which may be repeated. */
+const TRANSIENT: ReadonlySet<string> = new Set(["coordinator-changed", "no-coordinator", "busy"]);
 
 function refused(text: string): SystoleError {
   return new SystoleError("members-refused", text);
 }
 
-/** Only a part of the cluster that may act changes who belongs to it. */
-export function refuseAlone({ host }: MembersParts): void {
-  if (host.standing?.primary === true && host.standing.established) return;
-  throw refused(`This node has no quorum now, so nothing was changed. "systole status" says why.`);
+/** At once, where waiting cannot help. A coordinator of an earlier release would not even answer. */
+function refuseUnready(parts: MembersParts): void {
+  const { standing } = parts.host;
+  if (standing?.established !== true) return;
+  if (!standing.primary)
+    throw refused(`This node has no quorum now, so nothing was changed. "systole status" says why.`);
+  const older = standing.view.members.filter(({ featureLevel }) => featureLevel < LEVEL_OF_ROSTER);
+  if (older.length > 0)
+    throw refused(`${olderRelease(older.map(({ id }) => nameOf(parts, id))).refused} Nothing was changed.`);
 }
 
-function unwillingText({ config }: MembersParts, unwilling: readonly Unwilling[]): string {
-  const nameOf = (id: number) => config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
-  return unwilling.map(({ id, problem }) => `${nameOf(id)}: ${problem.replace(/\.$/, "")}.`).join(" ");
-}
-
-/** Has all members take a step. Throws who did not; `follows` says what that means. */
-async function everywhere(parts: MembersParts, step: SettingsStep, follows: string): Promise<void> {
-  const unwilling = await parts.host.exchanges.settings.everywhere(step);
-  if (unwilling.length > 0) throw refused(`${unwillingText(parts, unwilling)} ${follows}`);
-}
-
-/** One change at a time: of two lists that were made at once, each would lack what the other one adds. */
-async function alone<Result>(parts: MembersParts, work: () => Promise<Result>): Promise<Result> {
-  refuseAlone(parts);
-  const { settings } = parts.host.exchanges;
-  const change = randomUUID();
-  const untilMs = nowMs() + TURN_PATIENCE_MS;
-  try {
-    for (;;) {
-      const busy = await settings.inTurn({ what: "turn", step: "begin", change });
-      if (busy === undefined) return await work();
-      if (nowMs() > untilMs)
-        throw refused(`${unwillingText(parts, [busy])} Nothing was changed. Try again in a minute.`);
-      await pause(TURN_AGAIN_MS);
+/** Resolves when the command is committed. */
+export async function commit(parts: MembersParts, who: string, command: RosterCommand): Promise<void> {
+  refuseUnready(parts);
+  const untilMs = nowMs() + STAGE_TIMEOUT_MS;
+  let mayBeDone = false;
+  for (;;) {
+    const outcome = await parts.host.request({ id: randomUUID(), request: "roster", who, command });
+    if (outcome.outcome === "done") return;
+    mayBeDone ||= outcome.code === "coordinator-changed";
+    const isTransient = TRANSIENT.has(outcome.code);
+    if (isTransient && nowMs() < untilMs) await sleep(POLL_INTERVAL_MS);
+    else if (!mayBeDone) throw refused(outcome.reason);
+    else {
+      const how = `It completes or rolls back by itself; "systole status" and "systole member list" show which`;
+      throw refused(`The members changed during this command, so its outcome is not known. ${how}.`);
     }
-  } finally {
-    void settings.everywhere({ what: "turn", step: "end", change });
   }
 }
 
-/** Has all members take this list. `between`: what is done when all could take it, and none has. */
-async function spread(parts: MembersParts, nodes: NodeList, between?: () => Promise<void>): Promise<void> {
-  await everywhere(parts, { what: "nodes", step: "check", nodes }, "Nothing was changed.");
-  await between?.();
-  const again = "The other nodes have the new list. Mend this, and run the same command again.";
-  await everywhere(parts, { what: "nodes", step: "take", nodes }, again);
+/** Whether the condition came true in time. */
+async function becomes(condition: () => boolean): Promise<boolean> {
+  const untilMs = nowMs() + STAGE_TIMEOUT_MS;
+  while (!condition()) {
+    if (nowMs() > untilMs) return false;
+    await sleep(POLL_INTERVAL_MS);
+  }
+  return true;
 }
 
-async function changeCib({ host }: MembersParts, edits: readonly CibEdit[], who: string, why: string): Promise<void> {
-  const outcome = await host.change({ id: randomUUID(), edits, who, why });
-  if (outcome.outcome !== "done") throw refused(`The list of nodes has changed, but not the status: ${outcome.reason}`);
+function nameOf({ config }: MembersParts, id: NodeId): string {
+  return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
 }
 
-/** Those that have the list of before: they are not here. */
-function absentNodes({ host, config }: MembersParts, but: number): string[] {
-  const members = new Set(host.standing?.view.members.map(({ id }) => id));
-  return config.nodes.filter(({ id }) => id !== but && !members.has(id)).map(({ name }) => name);
+function memberIds({ host }: MembersParts): NodeId[] {
+  return host.standing?.view.members.map(({ id }) => id) ?? [];
 }
 
-/** A number that no other node has had: what is known of one must never be taken for another's. */
-function freeId({ nodes }: NodeConfig, cib: Element, name: string): number {
-  const own = listedNode(cib, name)?.id;
-  if (own !== undefined && !nodes.some(({ id }) => id === own)) return own;
-  const listed = childNamed(childNamed(cib, "configuration"), "nodes")?.children ?? [];
-  // The vote of a node that was removed may still count.
-  const voters = committedVoters(cib)?.keys() ?? [];
-  const known = [
-    ...nodes.map(({ id }) => id),
-    ...voters,
-    ...listed.map(({ attributes }) => Number(attributes["id"]) || 0),
-  ];
-  return Math.max(...known) + 1;
+/** The nodes of the cluster. */
+export function clusterNodes({ host, config }: MembersParts): NodeList {
+  return rosterOf(host.cib)?.nodes ?? listOf(config.nodes);
+}
+
+function nodeNamed(parts: MembersParts, name: string): NodeEntry | undefined {
+  return clusterNodes(parts).find((node) => node.name === name);
+}
+
+/** Has all members take a step. What those that did not say, in sentences; undefined when all did. */
+async function askMembers(parts: MembersParts, step: SettingsStep): Promise<string | undefined> {
+  const failures = await parts.host.exchanges.settings.everywhere(step);
+  if (failures.length === 0) return undefined;
+  return failures.map(({ id, problem }) => `${nameOf(parts, id)}: ${problem.replace(/\.$/, "")}.`).join(" ");
+}
+
+/** Refuses a list that a member could not write to its file. Where the cluster is full, the coordinator has the better reason. */
+async function checkList(parts: MembersParts, nodes: NodeList): Promise<void> {
+  refuseUnready(parts);
+  if (parts.config.quorum.twoNode || nodes.length > MAX_NODES) return;
+  const problem = await askMembers(parts, { what: "nodes", step: "check", nodes });
+  if (problem !== undefined) throw refused(`${problem} Nothing was changed.`);
+}
+
+/** Waits until the file of each member has the change of this entry. Returns the list, and the nodes that get it when they return. */
+async function untilWritten(parts: MembersParts, entry: NodeId): Promise<ApiResult<"member-remove">> {
+  const isOutdated = (id: NodeId) => {
+    const roster = rosterOf(parts.host.cib);
+    return roster !== undefined && outdatedEntries(roster, id).includes(entry);
+  };
+  if (!(await becomes(() => !memberIds(parts).some(isOutdated))))
+    throw refused(`The change is in effect, but not in all files. ${pendingRosterChanges(parts.host.cib).join(" ")}`);
+  const nodes = clusterNodes(parts);
+  const absent = nodes.filter(({ id }) => id !== entry && !memberIds(parts).includes(id));
+  return { nodes: nodes.map(({ name }) => name), absent: absent.map(({ name }) => name) };
 }
 
 /** All nodes, and whether they are here. */
-export function listMembers({ host, config }: MembersParts): ApiResult<"member-list">["nodes"] {
-  const members = new Set(host.standing?.view.members.map(({ id }) => id));
-  return config.nodes.map(({ id, name, votes, links }) => ({ id, name, votes, links, here: members.has(id) }));
+export function listMembers(parts: MembersParts): ApiResult<"member-list">["nodes"] {
+  const members = memberIds(parts);
+  return clusterNodes(parts).map((node) => ({ ...node, votes: votesOf(node), here: members.includes(node.id) }));
 }
 
-/** Adds a node. The same again changes nothing, and mends what was left undone. */
-export function addMember(parts: MembersParts, wish: ApiParams<"member-add">): Promise<ApiResult<"member-add">> {
-  return alone(parts, () => add(parts, wish));
-}
-
-function refuseTwoNode({ config }: MembersParts, wish: string): void {
-  if (!config.quorum.twoNode) return;
-  const how = `Take it out of both configuration files, restart the nodes one after the other, and ${wish} then`;
-  throw refused(`This cluster has "quorum.twoNode", which is for exactly two nodes. Nothing was changed. ${how}.`);
-}
-
-async function add(parts: MembersParts, { who, node }: ApiParams<"member-add">): Promise<ApiResult<"member-add">> {
-  const { host, config } = parts;
-  const present = listOf(config.nodes);
-  if (!present.some(({ name }) => name === node.name)) refuseTwoNode(parts, `add ${node.name}`);
-  const same = present.find(({ name }) => name === node.name);
-  const place = {
-    id: node.id ?? same?.id ?? freeId(config, host.cib, node.name),
-    name: node.name,
-    links: node.links.map(({ address, port }, link) => ({ address, port: port ?? config.self.links[link]?.port ?? 0 })),
-  };
-  if (same !== undefined && listText([{ ...place, ...given({ votes: same.votes }) }], "") !== listText([same], ""))
-    throw refused(`There is a node ${node.name} already, with another id or address. Nothing was changed.`);
-  const added: Listed = { ...place, ...given({ votes: node.votes ?? same?.votes }) };
-  const nodes = [...present.filter((each) => each !== same), added];
-  // Before the others know of it: a node that nobody has ever seen could run something, and would be fenced.
-  await spread(parts, nodes, async () => {
-    if (nodeState(host.cib, `${added.id}`) !== undefined) return;
-    const path = nodeStatePath(`${added.id}`);
-    const known: CibEdit = { edit: "set", path, attributes: { uname: added.name, ...DOWN } };
-    await changeCib(parts, [known], who, `${added.name} is added to the cluster`);
-  });
-  return { id: added.id, nodes: nodes.map(({ name }) => name), absent: absentNodes(parts, added.id) };
-}
-
-/** Whether the others would have no quorum if this node stopped now. */
-function isNeeded({ host, config }: MembersParts, id: number): boolean {
-  const votes = committedVoters(host.cib) ?? new Map(config.nodes.map((node) => [node.id, node.votes]));
-  const sum = (ids: Iterable<number>) => [...ids].reduce((all, each) => all + (votes.get(each) ?? 0), 0);
-  const others = host.standing?.view.members.map((member) => member.id).filter((each) => each !== id) ?? [];
-  return (votes.get(id) ?? 0) > 0 && sum(others) * 2 <= Math.max(sum(votes.keys()), config.quorum.expectedVotes ?? 0);
-}
-
-/** Resolves when the cluster counts without it. */
-async function takeVote(parts: MembersParts, id: number): Promise<void> {
-  const { host, config } = parts;
-  await spread(
-    parts,
-    listOf(config.nodes).map((node) => (node.id === id ? { ...node, votes: 0 } : node)),
-  );
-  const untilMs = nowMs() + TURN_PATIENCE_MS;
-  while (committedVoters(host.cib)?.has(id) !== false) {
-    if (nowMs() > untilMs)
-      throw refused(`The vote of node ${id} still counts. "systole status" may say why. Try again.`);
-    await pause(TURN_AGAIN_MS);
+/** Adds a node. For one that the cluster has, it changes nothing but the votes, if they are given. */
+export async function addMember(
+  parts: MembersParts,
+  { who, node }: ApiParams<"member-add">,
+  invitation?: string,
+): Promise<ApiResult<"member-add">> {
+  const ownLinks = parts.config.self.links;
+  const links = node.links.map(({ address, port }, link) => ({ address, port: port ?? ownLinks[link]?.port ?? 0 }));
+  if (links.length !== ownLinks.length) {
+    const text = `The nodes have ${ownLinks.length} addresses each, and ${node.name} would have ${links.length}, so nothing was changed. Give one --address for each link.`;
+    throw refused(text);
   }
+  const present = clusterNodes(parts);
+  if (nodeNamed(parts, node.name) === undefined) {
+    // The coordinator chooses the id; any free one does for the check.
+    let id = 1;
+    while (entryOf(present, id) !== undefined) id += 1;
+    await checkList(parts, [...present, { id, ...node, links }]);
+  }
+  await commit(parts, who, { command: "add", node: { ...node, links }, ...given({ invitation }) });
+  await becomes(() => nodeNamed(parts, node.name) !== undefined);
+  const added = nodeNamed(parts, node.name);
+  if (added === undefined) throw refused(`${node.name} was added, but is not in the list now. See "systole events".`);
+  return { id: added.id, ...(await untilWritten(parts, added.id)) };
 }
 
 /** Takes out a node that has stopped. */
-export function removeMember(
+export async function removeMember(
   parts: MembersParts,
-  wish: ApiParams<"member-remove">,
-): Promise<ApiResult<"member-remove">> {
-  return alone(parts, () => remove(parts, wish));
-}
-
-async function remove(
-  parts: MembersParts,
-  { who, node }: ApiParams<"member-remove">,
+  { who, node: name }: ApiParams<"member-remove">,
 ): Promise<ApiResult<"member-remove">> {
   const { host, config } = parts;
-  const present = listOf(config.nodes);
-  const gone = present.find(({ name }) => name === node);
-  if (gone === undefined) {
-    const names = present.map(({ name }) => name);
+  if (name === config.self.name) throw refused(`${name} is this node. Run the command on another one.`);
+  const node = nodeNamed(parts, name);
+  if (node === undefined) {
+    const names = clusterNodes(parts).map((one) => one.name);
     throw refused(
-      `There is no node ${node}, so nothing was changed.${didYouMean(node, names)} The nodes: ${names.join(", ")}.`,
+      `There is no node ${name}, so nothing was changed.${didYouMean(name, names)} The nodes: ${names.join(", ")}.`,
     );
   }
-  refuseTwoNode(parts, `remove ${node}`);
-  if (gone.id === config.self.id) throw refused(`${node} is this node. Run the command on another one.`);
-  const state = nodeState(host.cib, `${gone.id}`);
-  if (host.standing?.view.members.some(({ id }) => id === gone.id) === true) {
-    if (!isNeeded(parts, gone.id))
-      throw refused(`${node} runs, so nothing was changed. Run "systole stop" there first.`);
-    await takeVote(parts, gone.id);
-    const why = `${node} runs, and without its vote the others would have no quorum. So its vote does not count any more`;
-    throw refused(`${why}. Run "systole stop" there now, and then this command again.`);
-  }
-  if (state !== undefined && !isDown(state)) {
-    const how = `Make sure that it is off, and run "systole fence confirm ${node}"`;
-    throw refused(`${node} is lost, and services may still run there, so nothing was changed. ${how}.`);
-  }
-  const left = activeResources(host.cib, `${gone.id}`);
-  if (left.length > 0) {
-    const how = `Start ${node} and stop it without --keep-services. If it cannot come back, run "systole fence ${node}"`;
-    throw refused(`${node} has stopped, but ${left.join(", ")} may run on there, so nothing was changed. ${how}.`);
-  }
-  if (committedArbiter(host.cib) !== undefined && isNeeded(parts, gone.id)) {
-    const why = `Without ${node} the others have quorum only by the arbiter, and then votes cannot change. So nothing was changed`;
-    const how = `Start ${node}, run this command, and then stop it. If it is lost for good, set up another machine as ${node}`;
-    throw refused(`${why}. ${how}.`);
-  }
-  const nodes = present.filter(({ id }) => id !== gone.id);
-  await spread(parts, nodes);
-  const listed = childNamed(childNamed(host.cib, "configuration"), "nodes");
-  const edits: CibEdit[] = [];
-  if (childNamed(listed, "node", `${gone.id}`) !== undefined)
-    edits.push({ edit: "delete", path: [...NODES, { name: "node", id: `${gone.id}` }] });
-  if (nodeState(host.cib, `${gone.id}`) !== undefined)
-    edits.push({ edit: "delete", path: nodeStatePath(`${gone.id}`) });
-  if (edits.length > 0) await changeCib(parts, edits, who, `${node} is taken out of the cluster`);
-  return { nodes: nodes.map(({ name }) => name), absent: absentNodes(parts, gone.id) };
+  const others = clusterNodes(parts).filter((one) => one !== node);
+  if (!memberIds(parts).includes(node.id)) await checkList(parts, others);
+  await commit(parts, who, { command: "remove", node: name });
+  const hasVote = () => committedVoters(host.cib)?.has(node.id) === true;
+  const isRemoved = () => nodeNamed(parts, name) === undefined;
+  await becomes(() => isRemoved() || (memberIds(parts).includes(node.id) && !hasVote()));
+  if (isRemoved()) return untilWritten(parts, node.id);
+  if (hasVote()) throw refused(`The vote of ${name} still counts. "systole status" may say why. Try again.`);
+  await untilWritten(parts, node.id);
+  const why = `${name} runs, and without its vote the others would have no quorum. So its vote does not count any more`;
+  throw refused(`${why}. Run "systole stop" there now, and then this command again.`);
 }
 
-/** Gives all nodes another key. `own`: each has its file already, beside the present one. */
-export function changeKey(parts: MembersParts, wish: ApiParams<"key-change">): Promise<ApiResult<"key-change">> {
-  return alone(parts, () => change(parts, wish));
-}
-
-/** Who is away would keep the old key. */
-function refuseAbsent(parts: MembersParts, follows: string): void {
-  const absent = absentNodes(parts, 0);
-  if (absent.length === 0) return;
-  const how = "Start them, or take them out of the cluster (systole member remove)";
-  throw refused(`${absent.join(", ")} would keep the old key and stay outside. ${how}. ${follows}`);
-}
-
-async function change(
+/** Gives all nodes another key. With a fingerprint, each has the file already, beside the present one. */
+export async function changeKey(
   parts: MembersParts,
-  { fingerprint: own }: ApiParams<"key-change">,
+  { who, fingerprint: brought }: ApiParams<"key-change">,
 ): Promise<ApiResult<"key-change">> {
-  const { config, host } = parts;
-  refuseAbsent(parts, "Nothing was changed.");
-  const key = own === undefined ? newKey() : undefined;
-  const fingerprint = own ?? (key === undefined ? "" : keyFingerprint(key));
-  const sent = given({ key: key && Buffer.from(key).toString("hex") });
-  try {
-    await everywhere(parts, { what: "key", step: "learn", fingerprint, ...sent }, "The old key still counts.");
-  } catch (error) {
-    if (key !== undefined) await host.exchanges.settings.everywhere({ what: "key", step: "drop", fingerprint });
-    throw error;
-  }
-  const both = `Both keys count for now. Mend this, and run "systole key change --fingerprint ${fingerprint}".`;
-  for (const step of ["use", "forget"] as const) {
-    refuseAbsent(parts, both);
-    await everywhere(parts, { what: "key", step, fingerprint }, both);
-  }
-  return { fingerprint, nodes: config.nodes.map(({ name }) => name) };
+  const { host } = parts;
+  const generated = newKey();
+  const fingerprint = brought ?? keyFingerprint(generated);
+  const key = brought === undefined ? Buffer.from(generated).toString("hex") : undefined;
+  const before = keyStateOf(host.cib);
+  await commit(parts, who, { command: "change-key", fingerprint, generated: key !== undefined });
+  await becomes(() => isUnderWay(before.change) || keyStateOf(host.cib) !== before);
+  const problem = await askMembers(parts, { what: "key", step: "learn", fingerprint, ...given({ key }) });
+  if (problem !== undefined) await commit(parts, who, { command: "drop-key", fingerprint });
+  await becomes(() => !isUnderWay(keyStateOf(host.cib).change));
+  const { change } = keyStateOf(host.cib);
+  if (change?.fingerprint !== fingerprint)
+    throw refused(`Another key change has followed this one. "systole events" shows how each has ended.`);
+  if (change.phase === "done") return { fingerprint, nodes: clusterNodes(parts).map(({ name }) => name) };
+  if (change.phase !== "dropped") throw refused(pendingRosterChanges(host.cib).join(" "));
+  throw refused(`${problem ?? "A node left before it had the new key."} The old key still counts.`);
 }

@@ -3,7 +3,6 @@
 import type { Worker } from "node:worker_threads";
 import type { ChainPosition, Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { WatchdogOrder } from "../kernel/watchdog/terms.ts";
-import type { NodeList } from "../model/node-list.ts";
 import { isErrorCode, SystoleError } from "./errors.ts";
 import type {
   AnnounceOrder,
@@ -58,8 +57,6 @@ export interface PulseLink {
   /** Answered by the message `confirmed` with this id, after everything that has changed. */
   confirm(id: number): void;
   report(): Promise<TransportReport>;
-  /** Tells the list of nodes to those that are heard and are no members. */
-  teach(nodes: NodeList): void;
   announce(order: AnnounceOrder): void;
   notifyRemoved(node: NodeId): void;
   /** Resolves when these settings hold, or with the reason why those of before do. One at a time. */
@@ -208,10 +205,6 @@ class Link implements PulseLink {
       this.#reports.set(id, answer);
       this.#tell({ type: "report", id });
     });
-  }
-
-  teach(nodes: NodeList): void {
-    this.#tell({ type: "teach", nodes });
   }
 
   announce({ announcement, to, toOlder }: AnnounceOrder): void {

@@ -5,7 +5,6 @@ import type { TransportPeer } from "../../sdk/mod.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { PulseConfig } from "../kernel/pulse.ts";
 import type { WatchdogOrder, WatchdogReport } from "../kernel/watchdog/terms.ts";
-import type { NodeList } from "../model/node-list.ts";
 import type { RosterHostInput, RosterOrder } from "../services/roster/contract.ts";
 import type { PluginLogLine } from "./plugins/types.ts";
 import type { SealKeys } from "./seal.ts";
@@ -52,8 +51,6 @@ export type ToPulse =
   /** Is the view still what was said last? What has changed is said before the answer `confirmed`. */
   | { readonly type: "confirm"; readonly id: number }
   | { readonly type: "report"; readonly id: number }
-  /** To be told to all who are heard and are no members. */
-  | { readonly type: "teach"; readonly nodes: NodeList }
   | ({ readonly type: "announce" } & Omit<AnnounceOrder, "order">)
   | { readonly type: "notify-removed"; readonly node: NodeId }
   /** Answered by `settings`. */
@@ -86,8 +83,6 @@ export interface TransportReport {
 export type FromPulse =
   /** `takesPeers`: the list of nodes may change while this transport is open. */
   | { readonly type: "ready"; readonly links: number; readonly takesPeers: boolean }
-  /** A member says what the nodes of the cluster are. */
-  | { readonly type: "taught"; readonly nodes: NodeList }
   | Exclude<RosterHostInput, { report: "files" }>
   /** The settings hold now; with a problem, those of before hold. */
   | { readonly type: "settings"; readonly problem?: string }

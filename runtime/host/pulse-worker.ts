@@ -8,7 +8,6 @@ import { Driver } from "../kernel/driver.ts";
 import type { Datagram } from "../kernel/membership/datagram.ts";
 import { createPulse, type PulseEffect, type PulseInput } from "../kernel/pulse.ts";
 import type { WatchdogOrder } from "../kernel/watchdog/terms.ts";
-import type { NodeList } from "../model/node-list.ts";
 import { nowMs } from "./clock.ts";
 import { DATAGRAM_BYTES, DatagramParts } from "./datagram-parts.ts";
 import { errorText } from "./errors.ts";
@@ -17,9 +16,9 @@ import { openTransport } from "./plugins/transports.ts";
 import type { OpenedTransport } from "./plugins/types.ts";
 import { nameThread, pause } from "./precedence.ts";
 import type { FromPulse, PulseNode, PulseSettings, PulseStart, ToPulse } from "./pulse-protocol.ts";
-import type { Configured } from "./schema/configured.ts";
+import type { RosterDatagram } from "./schema/configured.ts";
 import { SEAL_BYTES, Seal } from "./seal.ts";
-import { ListInPieces, piecesOf } from "./settings/latecomers.ts";
+import { Outsiders } from "./settings/outsiders.ts";
 import { SlotWatch } from "./slot-watch.ts";
 import { realTimers } from "./timers.ts";
 import { transportFailure } from "./transport-failure.ts";
@@ -27,9 +26,6 @@ import { type ArmedWatchdog, armWatchdog } from "./watchdog-device.ts";
 
 /** What a fragment's other members take in bytes. */
 const FRAGMENT_HEAD_BYTES = 128;
-
-/** Of this level, nodes take a list of nodes that a member tells them. */
-const LEVEL_OF_LEARNERS = 3;
 
 /** From this size on bytes change hands instead of being copied. */
 const TRANSFER_BYTES = 65_536;
@@ -62,10 +58,24 @@ class Pulse {
   #names: ReadonlyMap<number, string> = new Map();
   #numbers: ReadonlyMap<string, number> = new Map();
   readonly #driver: Driver<PulseInput, PulseEffect>;
-  /** Ids of the members of the view. */
-  #members: ReadonlySet<number> = new Set();
+  /** Peers of the transport that the membership does not know. */
+  #removed: ReadonlySet<number> = new Set();
   readonly #levels = new Map<number, number>();
-  readonly #lists = new Map<number, ListInPieces>();
+  readonly #outsiders = new Outsiders({
+    incarnation: start.incarnation,
+    levelOf: (number) => {
+      const isReachable = this.#counters.isHeard(
+        this.#names.get(number) ?? "",
+        start.timing.detectionTimeoutMs,
+        nowMs(),
+      );
+      return isReachable ? this.#levels.get(number) : undefined;
+    },
+    send: (number, datagram) => {
+      for (let link = 0; link < this.#transport.connection.links; link += 1) this.#send(number, link, datagram);
+    },
+    report: say,
+  });
   #watchdog: ArmedWatchdog | undefined;
   #slot: SlotWatch | undefined;
   /** The time that was asked for when it was armed. */
@@ -115,14 +125,15 @@ class Pulse {
     this.#numbers = new Map(peers.map((peer) => [peer.id, peer.number]));
   }
 
-  async #takeSettings({ peers, ...keys }: PulseSettings): Promise<void> {
+  async #takeSettings({ peers, removed = [], ...keys }: PulseSettings): Promise<void> {
     this.#seal.setKeys(keys);
-    if (JSON.stringify(peers) !== JSON.stringify(this.#peers)) await this.#connectTo(peers);
-    this.#knowPeers(peers);
+    const all = [...peers, ...removed].sort((a, b) => a.number - b.number);
+    if (JSON.stringify(all) !== JSON.stringify(this.#peers)) await this.#connectTo(all);
+    this.#knowPeers(all);
+    this.#removed = new Set(removed.map((peer) => peer.number));
     this.#counters.setPeers(peers);
-    const numbers = peers.map((peer) => peer.number);
-    this.#seal.setPeers(numbers);
-    this.#driver.input({ type: "peers", peers: numbers });
+    this.#seal.setPeers(all.map((peer) => peer.number));
+    this.#driver.input({ type: "peers", peers: peers.map((peer) => peer.number) });
   }
 
   /** Opens the transport anew. What is sent in these milliseconds is lost, which a transport may do at any time. */
@@ -139,7 +150,13 @@ class Pulse {
   /** A datagram has arrived, sealed. */
   receive(from: string, link: number, sealed: Uint8Array): void {
     const atMs = nowMs();
-    const opened = this.#seal.open(sealed, this.#numbers.get(from));
+    const sender = this.#numbers.get(from);
+    const opened = this.#seal.open(sealed, sender);
+    if (sender !== undefined && this.#removed.has(sender)) {
+      if (typeof opened !== "string") this.#outsiders.receivedFromRemoved(sender, opened.incarnation, atMs);
+      else if (opened === "wrong-key") this.#outsiders.receivedFromRemoved(sender, 0, atMs);
+      return;
+    }
     if (typeof opened === "string") {
       this.#drop(from, link, opened, sealed, atMs);
       return;
@@ -151,33 +168,17 @@ class Pulse {
     else {
       this.#counters.received(this.#names.get(opened.from) ?? from, link, opened.incarnation, atMs);
       this.#levels.set(opened.from, opened.featureLevel);
-      if (decoded.value.type === "configured") this.#learn(opened.from, decoded.value);
-      else this.#driver.input({ type: "datagram", from: opened.from, link, datagram: decoded.value });
+      const datagram = decoded.value;
+      if (datagram.type === "configured" || datagram.type === "removed") this.#outsiders.receive(opened.from, datagram);
+      else this.#driver.input({ type: "datagram", from: opened.from, link, datagram });
     }
   }
 
-  /** For those who would not know otherwise why they stay outside. */
-  #teach(nodes: NodeList): void {
-    const pieces = piecesOf(nodes, start.incarnation);
-    const atMs = nowMs();
-    for (const { id, number } of this.#peers) {
-      if (this.#members.has(number) || (this.#levels.get(number) ?? 0) < LEVEL_OF_LEARNERS) continue;
-      if (!this.#counters.isHeard(id, start.timing.detectionTimeoutMs, atMs)) continue;
-      for (let link = 0; link < this.#transport.connection.links; link += 1)
-        for (const piece of pieces) this.#send(number, id, link, piece);
-    }
-  }
-
-  #send(number: number, name: string, link: number, datagram: Datagram | Configured): void {
+  #send(number: number, link: number, datagram: Datagram | RosterDatagram): void {
+    const name = this.#names.get(number);
+    if (name === undefined) return;
     for (const plain of this.#codec.encode(datagram, this.#levels.get(number)))
       this.#transport.connection.send(name, link, this.#seal.seal(number, plain));
-  }
-
-  #learn(from: number, piece: Configured): void {
-    const list = this.#lists.get(from) ?? new ListInPieces();
-    this.#lists.set(from, list);
-    const nodes = list.add(piece);
-    if (nodes !== undefined) say({ type: "taught", nodes });
   }
 
   /** The transport's backend has another view. Nodes that are not configured do not count. */
@@ -211,8 +212,11 @@ class Pulse {
         say({ type: "report", id: message.id, report: { ...this.#counters.report(nowMs()), downLinks } });
         break;
       }
-      case "teach":
-        this.#teach(message.nodes);
+      case "announce":
+        this.#outsiders.announce(message);
+        break;
+      case "notify-removed":
+        this.#outsiders.notifyRemoved(message.node);
         break;
       case "settings":
         this.#takeSettings(message.settings).then(
@@ -282,14 +286,13 @@ class Pulse {
         const name = this.#names.get(effect.to);
         if (name === undefined) break;
         this.#counters.sent(name);
-        this.#send(effect.to, name, effect.link, effect.datagram);
+        this.#send(effect.to, effect.link, effect.datagram);
         break;
       }
       case "view": {
         const detectedAfterMs: Record<string, number> = {};
         for (const [id, heardMs] of Object.entries(effect.lastHeardMs))
           detectedAfterMs[id] = Math.max(0, atMs - heardMs);
-        this.#members = new Set(effect.view.members.map(({ id }) => id));
         say({ type: "view", view: effect.view, detectedAfterMs });
         break;
       }

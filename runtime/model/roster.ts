@@ -75,7 +75,7 @@ export function keyStateEdit(state: KeyState): CibEdit {
   return recordEdit(KEY_PROPERTY, state);
 }
 
-export function isUnderWay(change: KeyChange | undefined): change is KeyChange {
+export function isUnderWay(change: KeyChange | undefined): change is KeyChange & { phase: "learn" | "use" | "forget" } {
   return change !== undefined && change.phase !== "done" && change.phase !== "dropped";
 }
 

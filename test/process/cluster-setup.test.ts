@@ -8,7 +8,8 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
 import { findProcesses, signalProcess } from "../../runtime/host/processes/find.ts";
-import { PROGRAM, type Said, WAIT_MS } from "./field.ts";
+import { eventually } from "../eventually.ts";
+import { PROGRAM, type Said } from "./field.ts";
 import { LINKS, makeNetworks, networksMissing } from "./networks.ts";
 
 const MARKER = "SYSTOLE_POWER_DOMAIN";
@@ -79,8 +80,7 @@ test("from empty directories to a running service", { skip }, async (t) => {
   const { token: short } = JSON.parse(await does(1, "cluster", "invite", "--for", "1s", "--json"));
   // Without its addresses, the machine is not taken while the token holds, either.
   const late = () => run(3, "cluster", "join", short, "--dir", join(folder(3), "late"), "--node", "late");
-  const deadlineMs = performance.now() + WAIT_MS;
-  while (!/the token has run out/.test((await late()).err)) assert.ok(performance.now() < deadlineMs);
+  await eventually(async () => /the token has expired/.test((await late()).err), "the end of the token");
 });
 
 test("a cluster of two becomes one of one while its service runs on, and the machine that left can come back", {
@@ -102,8 +102,7 @@ test("a cluster of two becomes one of one while its service runs on, and the mac
   assert.match(needed.err, /its vote does not count any more\. Run "systole stop" there now/);
   await does(2, "stop");
   // n2 ends when its farewell was heard. n1 forms its new view after that.
-  const deadlineMs = performance.now() + WAIT_MS;
-  while (!/quorum \(1 of 1 votes\) /.test(await does(1, "status"))) assert.ok(performance.now() < deadlineMs);
+  await eventually(async () => /quorum \(1 of 1 votes\) /.test(await does(1, "status")), "a view of n1 alone");
   assert.match(await does(1, "status"), /quorum \(1 of 1 votes\)[\s\S]*web .*Started n1/);
   await does(1, "member", "remove", "n2");
   assert.match((await run(2, ...join)).err, /belongs to a cluster.* delete /);

@@ -5,46 +5,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { keyFingerprint, readKeyFile } from "../../runtime/host/key.ts";
-import { configuration, dummy, Field, type FieldNode } from "./field.ts";
-
-/** A cluster of the first three of four nodes, with a service; the file of the fourth names all four. */
-async function begin(t: Parameters<typeof Field.create>[0]) {
-  const field = await Field.create(t, { nodes: 4, losesNodes: true });
-  const [one, two, three, four] = field.nodes;
-  assert.ok(one && two && three && four);
-  for (const node of [one, two, three]) {
-    const config: { nodes: unknown[] } = JSON.parse(readFileSync(node.configPath, "utf8"));
-    field.configure(node, { nodes: config.nodes.slice(0, 3), keyFile: ownKey(field, node) });
-  }
-  field.configure(four, { keyFile: ownKey(field, four) });
-  for (const node of [one, two, three]) field.start(node);
-  await field.together(one, two, three);
-  await field.give(one, configuration(field, { resources: dummy("app") }));
-  await field.runs(one, "app");
-  return { field, one, two, three, four };
-}
-
-/** The same key for each node, in a file of its own. */
-function ownKey(field: Field, node: FieldNode): string {
-  const path = join(node.directory, "own.key");
-  writeFileSync(path, readFileSync(join(field.directory, "cluster.key")), { mode: 0o600 });
-  return path;
-}
-
-function namesIn(node: FieldNode): string[] {
-  const { nodes }: { nodes: { name: string }[] } = JSON.parse(readFileSync(node.configPath, "utf8"));
-  return nodes.map(({ name }) => name);
-}
-
-async function does(field: Field, node: FieldNode, ...words: readonly string[]): Promise<string> {
-  const { code, out, err } = await field.systole(node, ...words);
-  assert.equal(
-    code,
-    0,
-    `systole ${words.join(" ")}: ${err}\n${field.nodes.map((each) => field.log(each, 8)).join("\n\n")}`,
-  );
-  return out;
-}
+import { eventually } from "../eventually.ts";
+import type { Field, FieldNode } from "./field.ts";
+import { does, namesIn, threeOfFour } from "./three-of-four.ts";
 
 /** Nothing was fenced, restarted or lost since then. */
 function assertUndisturbed(field: Field, since: number): void {
@@ -56,7 +19,7 @@ function assertUndisturbed(field: Field, since: number): void {
 }
 
 test("a node is added and another one removed, while a service runs on", async (t) => {
-  const { field, one, two, three, four } = await begin(t);
+  const { field, one, two, three, four } = await threeOfFour(t);
   const since = field.watch.events.length;
   const links: { links: { address: string }[] }[] = JSON.parse(readFileSync(four.configPath, "utf8")).nodes;
   const addresses = links[3]?.links.flatMap(({ address }) => ["--address", address]) ?? [];
@@ -91,7 +54,7 @@ test("a node is added and another one removed, while a service runs on", async (
 });
 
 test("who was away while a node was added takes the new list when it comes back", async (t) => {
-  const { field, one, two, three, four } = await begin(t);
+  const { field, one, two, three, four } = await threeOfFour(t);
   field.signal(three, "SIGTERM");
   assert.equal(await field.ended(three), 0, field.log(three));
   await field.together(one, two);
@@ -101,11 +64,11 @@ test("who was away while a node was added takes the new list when it comes back"
   await field.together(one, two, four);
   field.start(three);
   await field.together(one, two, three, four);
-  assert.deepEqual(namesIn(three), ["n1", "n2", "n3", "n4"]);
+  await eventually(() => namesIn(three).join() === "n1,n2,n3,n4", "the file of n3");
 });
 
 test("who came back before the new node started has the new list, too", async (t) => {
-  const { field, one, two, three, four } = await begin(t);
+  const { field, one, two, three, four } = await threeOfFour(t);
   field.signal(three, "SIGTERM");
   assert.equal(await field.ended(three), 0, field.log(three));
   await field.together(one, two);
@@ -114,11 +77,11 @@ test("who came back before the new node started has the new list, too", async (t
   await field.together(one, two, three);
   field.start(four);
   await field.together(one, two, three, four);
-  assert.deepEqual(namesIn(three), ["n1", "n2", "n3", "n4"]);
+  await eventually(() => namesIn(three).join() === "n1,n2,n3,n4", "the file of n3");
 });
 
 test("the key is changed while a service runs on, also in a file that the administrator brought", async (t) => {
-  const { field, one, two, three } = await begin(t);
+  const { field, one, two, three } = await threeOfFour(t);
   const since = field.watch.events.length;
   const fingerprints = () =>
     new Set([one, two, three].map((node) => keyFingerprint(readKeyFile(join(node.directory, "own.key")))));
@@ -148,7 +111,7 @@ test("the key is changed while a service runs on, also in a file that the admini
 });
 
 test("two nodes are added at once from two nodes, and no node is removed whose services run on", async (t) => {
-  const { field, one, two, three } = await begin(t);
+  const { field, one, two, three } = await threeOfFour(t);
   const add = (by: FieldNode, id: number) =>
     does(field, by, "member", "add", `n${id}`, "--address", `127.30.0.${id}`, "--address", `127.40.0.${id}`);
   await Promise.all([add(one, 4), add(two, 5), add(three, 6)]);
@@ -161,6 +124,6 @@ test("two nodes are added at once from two nodes, and no node is removed whose s
   assert.ok(other);
   await does(field, on, "stop", "--keep-services");
   await field.together(...others);
-  assert.match((await field.systole(other, "member", "remove", on.name)).err, /but app may run on there, so nothing/);
+  assert.match((await field.systole(other, "member", "remove", on.name)).err, /but app may still run there/);
   assert.equal(await field.runs(other, "app"), on.name);
 });

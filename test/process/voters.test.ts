@@ -1,13 +1,10 @@
 // A cluster of three becomes one of five and of four: the nodes' files change one after the other, the votes one at a time and by themselves.
 
 import assert from "node:assert/strict";
-import { performance } from "node:perf_hooks";
 import { test } from "node:test";
-import { setTimeout as wait } from "node:timers/promises";
 import { votersText } from "../../runtime/services/controller/voters.ts";
-import { Field, type FieldNode, WAIT_MS } from "./field.ts";
-
-const LOOK_AGAIN_MS = 50;
+import { eventually } from "../eventually.ts";
+import { Field, type FieldNode } from "./field.ts";
 
 test("nodes come and one goes: the committed votes follow the files, one vote a change", async (t) => {
   const field = await Field.create(t, { nodes: 5 });
@@ -19,13 +16,8 @@ test("nodes come and one goes: the committed votes follow the files, one vote a 
     field.configure(node, { nodes: nodes.map((other) => ({ id: other.id, name: other.name, links: links(other) })) });
   const read = async (): Promise<string | undefined> =>
     votersText((await field.client(one).call("cib-query", {})).element);
-  const votes = async (wanted: string): Promise<void> => {
-    const deadline = performance.now() + WAIT_MS;
-    for (let found = await read(); found !== wanted; found = await read()) {
-      assert.ok(performance.now() < deadline, `the votes are ${found}, not ${wanted}`);
-      await wait(LOOK_AGAIN_MS);
-    }
-  };
+  const votes = (wanted: string) =>
+    eventually(async () => (await read()) === wanted, `the votes ${wanted}`, { state: read });
   const restart = async (node: FieldNode, ...members: readonly FieldNode[]): Promise<void> => {
     field.signal(node, "SIGTERM");
     assert.equal(await field.ended(node), 0);

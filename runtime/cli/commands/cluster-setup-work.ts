@@ -6,7 +6,9 @@ import { hostname, networkInterfaces } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import type { ApiClient } from "../../api/client.ts";
 import { readToken } from "../../api/joining.ts";
+import { readText } from "../../compat/text.ts";
 import { STORE_FOLDER } from "../../host/backup.ts";
+import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../host/bounded-read.ts";
 import { type NodeConfig, parseConfig } from "../../host/config.ts";
 import { EXIT, errorText } from "../../host/errors.ts";
 import { newKey, writeKeyFile } from "../../host/key.ts";
@@ -28,6 +30,10 @@ export interface MachineFlags {
   readonly address?: readonly string[];
   readonly dir: string;
   readonly start: boolean;
+}
+
+export interface JoinFlags extends MachineFlags {
+  readonly tokenFile?: string;
 }
 
 const KEY = "cluster.key";
@@ -180,9 +186,30 @@ export async function initCluster(io: CliIo, options: MachineFlags, cluster: str
   }
 }
 
+/** The token as it was given: as the argument, on stdin or in a file. */
+async function tokenText(io: CliIo, word: string | undefined, file: string | undefined): Promise<string> {
+  const source = file ?? word;
+  if (source === undefined || (word !== undefined && file !== undefined)) {
+    const text = `Give the token once: as the argument, as "-" on stdin, or with --token-file. "systole cluster invite" makes one.`;
+    throw new CliFailure("usage", EXIT.usage, text);
+  }
+  if (file === undefined && source !== "-") return source;
+  try {
+    const bytes =
+      source === "-" ? await io.readStdin(MAX_CREDENTIAL_BYTES) : readFileBounded(source, MAX_CREDENTIAL_BYTES);
+    return readText(bytes, MAX_CREDENTIAL_BYTES);
+  } catch (error) {
+    const from = source === "-" ? "stdin" : source;
+    throw failure(
+      "file-unreadable",
+      `The token cannot be read from ${from} (${errorText(error)}). Nothing was changed.`,
+    );
+  }
+}
+
 /** Takes this machine into a cluster. */
-export async function joinCluster(io: CliIo, options: MachineFlags, word: string): Promise<void> {
-  const token = readToken(word);
+export async function joinCluster(io: CliIo, options: JoinFlags, word: string | undefined): Promise<void> {
+  const token = readToken(await tokenText(io, word, options.tokenFile));
   if (token === undefined)
     throw new CliFailure("usage", EXIT.usage, "This is no token. Copy the whole word that the first node showed.");
   const file = fileIn(options);

@@ -6,7 +6,7 @@ import type { CliIo } from "../io.ts";
 import { nodeVerb, verb } from "../options.ts";
 import { collect } from "../pairs.ts";
 import type { SessionOptions } from "../session.ts";
-import type { MachineFlags } from "./cluster-setup-work.ts";
+import type { JoinFlags, MachineFlags } from "./cluster-setup-work.ts";
 
 /** How long a token counts, if nobody says it. */
 const TOKEN_TIME = "1h";
@@ -32,8 +32,11 @@ export function setupVerbs(io: CliIo): readonly Command[] {
     machineOptions(
       verb("join", "add this machine to a cluster: it gets the key and the configuration, and starts", [
         "systole cluster join TOKEN",
-      ]).argument("<token>", `what "systole cluster init" or "systole cluster invite" showed`),
-    ).action(async (token: string, options: MachineFlags) => (await work()).joinCluster(io, options, token)),
+        "systole cluster join --token-file /root/token",
+      ])
+        .argument("[token]", `what "systole cluster init" or "systole cluster invite" showed; "-" reads it from stdin`)
+        .option("--token-file <file>", "read the token from this file, so that it is not in the list of processes"),
+    ).action(async (token: string | undefined, options: JoinFlags) => (await work()).joinCluster(io, options, token)),
     nodeVerb("invite", "make a token with which further machines can join", ["systole cluster invite --for 10min"])
       .option("--for <duration>", "how long it counts", TOKEN_TIME)
       .action(async (options: SessionOptions & { for: string }) => (await work()).invite(io, options)),

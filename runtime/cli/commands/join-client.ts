@@ -43,7 +43,7 @@ function whyNot(error: unknown, where: string): string {
   if (code.startsWith("ERR_SSL"))
     return `The node at ${where} does not know this token. Copy the whole word, or make a new one there: systole cluster invite`;
   if (code === "ECONNREFUSED")
-    return `Nobody waits for new machines at ${where}: the token has run out. Make a new one there: systole cluster invite`;
+    return `Nobody waits for new machines at ${where}: the token has expired, or a newer invitation or a new key has ended it. Make a new one: systole cluster invite`;
   return `The node at ${where} cannot be reached over TCP (${errorText(error)}). Check the network and the firewall.`;
 }
 

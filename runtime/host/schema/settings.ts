@@ -1,4 +1,5 @@
-// How one node has the others change what stands in their files: the list of nodes, the cluster key. Kernel and services do not hear of it.
+// Steps that one node asks of the others' files. This release asks for two: whether a list of nodes could be written (`check`), and to store a
+// new key (`learn`); the rest follows from the log. Nodes of feature level 4 or less lead a whole change by these steps.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -8,7 +9,7 @@ const closed = { additionalProperties: false } as const;
 const request = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });
 
 /** So many lists of before are remembered. */
-export const MAX_LISTS = 64;
+const MAX_LISTS = 64;
 
 /** One step of a change. Every node takes a step before the next one begins. */
 export const settingsStepSchema = Type.Union([

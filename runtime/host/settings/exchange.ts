@@ -35,17 +35,8 @@ export class SettingsExchange {
 
   /** Who has not taken it, by id. Never rejects, and takes no longer than a bounded time. */
   async everywhere(step: SettingsStep): Promise<readonly Unwilling[]> {
-    const all = await Promise.all(this.#members().map((id) => this.ask(id, step)));
+    const all = await Promise.all(this.#members().map((id) => this.#ask(id, step)));
     return all.filter((one) => one !== undefined);
-  }
-
-  /** The first who has not taken it. They are asked one after the other, so that of two nodes that ask at once one gets through. */
-  async inTurn(step: SettingsStep): Promise<Unwilling | undefined> {
-    for (const id of this.#members()) {
-      const unwilling = await this.ask(id, step);
-      if (unwilling !== undefined) return unwilling;
-    }
-    return undefined;
   }
 
   #members(): readonly NodeId[] {
@@ -54,7 +45,7 @@ export class SettingsExchange {
   }
 
   /** Has one member take it. Never rejects. */
-  async ask(id: NodeId, step: SettingsStep): Promise<Unwilling | undefined> {
+  async #ask(id: NodeId, step: SettingsStep): Promise<Unwilling | undefined> {
     const { self, send, take } = this.#options;
     const answer =
       id === self

@@ -1,13 +1,11 @@
 // The host's side of the roster (services/roster/): carries out its orders on the configuration file, the key files and the transport, and
 // reports what the files say afterwards. Also takes the steps that other nodes ask for directly.
 
-import { readText } from "../../compat/text.ts";
 import { given } from "../../kernel/members.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { endpointsOf, mergeLists, type NodeList, votesOf } from "../../model/node-list.ts";
 import type { RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
-import { readFileBounded } from "../bounded-read.ts";
-import { type NodeConfig, parseConfig } from "../config.ts";
+import { type NodeConfig, parseConfig, readConfigText } from "../config.ts";
 import { errorText } from "../errors.ts";
 import { keyFingerprint } from "../key.ts";
 import type { PulseLink } from "../pulse-link.ts";
@@ -18,8 +16,6 @@ import type { KeyFiles } from "./key-files.ts";
 import { listFingerprint, listOf, withNodes } from "./node-file.ts";
 import { replaceFile, tryReplacing } from "./replace-file.ts";
 import { Turns } from "./turns.ts";
-
-const MAX_CONFIG_BYTES = 1024 * 1024;
 
 export interface NodeSettingsDeps {
   readonly config: NodeConfig;
@@ -121,7 +117,7 @@ export class NodeSettings {
         listOf(list).filter(({ id }) => !entries.includes(id)),
       );
     const { file } = this.#deps.config;
-    const text = this.#readFile();
+    const text = readConfigText(file);
     const written = withNodes(text, rewrite(parseConfig(text, file).nodes));
     parseConfig(written, file);
     const known = parseConfig(withNodes(text, rewrite(this.#file)), file).nodes;
@@ -141,7 +137,7 @@ export class NodeSettings {
     if (!pulse.takesPeers) {
       return `its nodes talk through ${config.transport.name}, which has its own list of nodes. Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
     }
-    const present = this.#readFile();
+    const present = readConfigText(config.file);
     // Somebody may have edited it since the start. This says what is wrong with it.
     parseConfig(present, config.file);
     const text = withNodes(present, step.nodes);
@@ -175,9 +171,5 @@ export class NodeSettings {
     const problem = await pulse.configure({ ...keys, peers, removed });
     if (problem === undefined) this.#keys = keys;
     return problem;
-  }
-
-  #readFile(): string {
-    return readText(readFileBounded(this.#deps.config.file, MAX_CONFIG_BYTES), MAX_CONFIG_BYTES);
   }
 }

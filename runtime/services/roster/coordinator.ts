@@ -87,7 +87,7 @@ export function commandedChange(command: RosterCommand, situation: Situation): D
       };
     case "change-key": {
       const absent = roster.nodes.filter(({ id }) => !facts.members.includes(id)).map(({ name }) => name);
-      const next = beginKeyChange(keys, command, absent);
+      const next = beginKeyChange(keys, command, absent, [...situation.files.values()]);
       return "refused" in next ? next : keyDecision(keys, next);
     }
     case "drop-key":

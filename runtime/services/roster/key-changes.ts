@@ -13,9 +13,13 @@ export function beginKeyChange(
   state: KeyState,
   { fingerprint, generated }: Extract<RosterCommand, { command: "change-key" }>,
   absent: readonly string[],
+  files: readonly NodeFiles[],
 ): KeyState | Refusal {
   const { change } = state;
   if (isUnderWay(change)) return change.fingerprint === fingerprint ? state : keyChangeUnderWay(change);
+  // The record is all that makes a node delete a key that was rolled back.
+  if (change !== undefined && files.some((own) => keyOrder(change, own) !== undefined))
+    return { refused: `A node has not deleted the key ${change.fingerprint} yet. "systole events" may say why.` };
   if (absent.length === 0) return { change: { fingerprint, phase: "learn", generated } };
   const how = "Start them, or take them out of the cluster (systole member remove)";
   return { refused: `${absent.join(", ")} would keep the old key and stay outside. ${how}.` };

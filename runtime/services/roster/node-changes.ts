@@ -5,7 +5,6 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { didYouMean } from "../../model/nearest.ts";
 import {
   collide,
   entryOf,
@@ -74,11 +73,7 @@ export function addNode(
 export function removeNode(roster: Roster, name: string, facts: ClusterFacts): Roster | Refusal {
   const { cib, members } = facts;
   const node = roster.nodes.find((one) => one.name === name);
-  if (node === undefined) {
-    if (roster.removed.some((one) => one.name === name)) return roster;
-    const names = roster.nodes.map((one) => one.name);
-    return { refused: `There is no node ${name}.${didYouMean(name, names)} The nodes: ${names.join(", ")}.` };
-  }
+  if (node === undefined) return roster;
   if (members.includes(node.id)) {
     if (!isNeeded(node.id, roster, facts)) return { refused: `${name} runs. Run "systole stop" there first.` };
     if (votesOf(node) === 0) return roster;

@@ -39,7 +39,6 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
   const pulse: PulseLink = {
     links: 1,
     takesPeers: true,
-    teach: () => undefined,
     announce: () => undefined,
     notifyRemoved: () => undefined,
     configure: () => Promise.resolve(undefined),
@@ -65,6 +64,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       return { outcome: "done" };
     },
     cutsOff: () => Promise.resolve(undefined),
+    devicesInUse: () => undefined,
     abort: (kind, id, why) => told.push(`abort ${kind} ${id} ${why}`),
     list: () => Promise.resolve([]),
     describe: () => Promise.resolve([]),
@@ -129,7 +129,8 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     planner: new Planner(assert.fail),
     version: "1",
     account: async () => [],
-    settings: { take: () => Promise.resolve(undefined), taught: () => undefined, close: () => undefined },
+    redact: (text: string) => text,
+    settings: { take: () => Promise.resolve(undefined), start: () => undefined, perform: () => undefined },
     examine: () => Promise.resolve([]),
     self: 1,
     nodes: [{ id: 1, name: "n1" }],

@@ -1,4 +1,4 @@
-// What a node does when its files are to change, and the disk or another change is in the way.
+// A node's files on a disk that gets full.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -6,10 +6,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { parseConfig } from "../../../../runtime/host/config.ts";
 import { newKey, writeKeyFile } from "../../../../runtime/host/key.ts";
-import { KeyFiles } from "../../../../runtime/host/settings/key-files.ts";
-import { OwnSettings } from "../../../../runtime/host/settings/own-settings.ts";
 import { replaceFile } from "../../../../runtime/host/settings/replace-file.ts";
 
 /** Does something while no file of this process may get longer, as on a disk that gets full. */
@@ -34,22 +31,4 @@ test("a full disk leaves the old file whole, and no part of a new one", (t) => {
   });
   assert.equal(readFileSync(file, "utf8"), "old");
   assert.deepEqual(readdirSync(folder), ["node.json"]);
-});
-
-test("a node takes part in one change at a time", async () => {
-  const nodes = `[{ "id": 1, "name": "n1", "links": [{ "address": "192.0.2.1", "port": 7405 }] }]`;
-  const text = `{ "cluster": "c", "node": "n1", "nodes": ${nodes}, "keyFile": "key", "stateDirectory": "state" }`;
-  const own = new OwnSettings({
-    config: parseConfig(text, "/node.json"),
-    keys: new KeyFiles("/key"),
-    pulse: { takesPeers: true, configure: async () => undefined },
-    nodesChanged: () => undefined,
-  });
-  const turn = (step: "begin" | "end", change: string) => own.take({ what: "turn", step, change });
-  assert.equal(await turn("begin", "a"), undefined);
-  assert.match((await turn("begin", "b")) ?? "", /another change .* is under way/);
-  await turn("end", "b");
-  assert.notEqual(await turn("begin", "b"), undefined);
-  await turn("end", "a");
-  assert.equal(await turn("begin", "b"), undefined);
 });
