@@ -11,12 +11,15 @@ export class Probes {
   readonly #related: Related;
   /** By the set of related resources that they look at. */
   readonly #ids = new Map<string, number[]>();
+  /** Probes that wait for the unfencing of their node. Others that wait may do so for a related start, which must not wait for them in turn. */
+  readonly #afterUnfencing = new Set<number>();
 
   constructor(walk: Walk, related: Related) {
     this.#walk = walk;
     this.#related = related;
-    for (const { action } of walk.graph.synapses) {
+    for (const { action, inputs } of walk.graph.synapses) {
       if (!isProbe(action)) continue;
+      if (inputs.some((id) => walk.action(id)?.operation === "stonith")) this.#afterUnfencing.add(action.id);
       const set = related.setOf(action.primitive?.id ?? "");
       const ids = this.#ids.get(set);
       if (ids === undefined) this.#ids.set(set, [action.id]);
@@ -26,6 +29,8 @@ export class Probes {
 
   /** Whether the resource, or something related to it, is being looked for somewhere. */
   lookFor(resource: string): boolean {
-    return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#walk.isOpen(id)) === true;
+    const isOwed = (id: number): boolean =>
+      this.#walk.isOpen(id) || (this.#afterUnfencing.has(id) && this.#walk.stateOf(id) === "waiting");
+    return this.#ids.get(this.#related.setOf(resource))?.some(isOwed) === true;
   }
 }
