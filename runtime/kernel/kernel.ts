@@ -68,6 +68,7 @@ export interface KernelConfig extends Plantable {
   readonly hash: (text: string) => string;
   /** Everything that is wrong with a new CIB; empty when it may be used. `previous` shares every subtree that did not change. */
   readonly validateConfiguration: ReplicationParts["validate"];
+  readonly guard?: ReplicationParts["guard"];
   /**
    * What the status shall say of a member that came from the same view as the coordinator, given what it says and what the member says of
    * itself. Absent: the status stays as it is.
@@ -305,7 +306,7 @@ class NodeKernel implements Kernel {
     this.#emit({ type: "standing", standing: undecided(view, this.#coordinator) });
     for (const effect of this.#clients.viewChanged()) this.#emit(effect);
     this.#formation.start();
-    this.#receiveEarly(view);
+    for (const { from, message } of this.#early.take(view.id)) this.#receive(from, message);
   }
 
   #receive(from: NodeId, message: KernelMessage): void {
@@ -328,10 +329,6 @@ class NodeKernel implements Kernel {
       return seniority(self) <= seniority(coordinatorOf(view)) ? self : coordinatorOf(view);
     }
     return coordinatorOf(view);
-  }
-
-  #receiveEarly(view: View): void {
-    for (const { from, message } of this.#early.take(view.id)) this.#receive(from, message);
   }
 
   #dispatch(from: NodeId, message: KernelMessage): void {
@@ -412,6 +409,7 @@ class NodeKernel implements Kernel {
         log: this.#log,
         digestOf: this.#digestOf,
         validate: this.#config.validateConfiguration,
+        guard: this.#config.guard,
         outlet: this.#outlet,
         planted: this.#config.planted,
         recentStatus: this.#recentStatus,

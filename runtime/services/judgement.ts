@@ -6,10 +6,13 @@ import type { ConfigurationProblem, Standing } from "../kernel/messages.ts";
 import type { QuorumConfig, QuorumNode } from "../kernel/quorum/terms.ts";
 import { judgeQuorum, refuseImpossible, refuseLossy } from "../kernel/quorum/votes.ts";
 import { overCapacity } from "../model/capacity.ts";
-import { propertiesOf } from "../model/status/options.ts";
-import { parseBoolean } from "../model/text.ts";
+import { literalValue } from "../model/cib/attribute-sets.ts";
+import { configurationAt } from "../model/cib/configuration.ts";
+import { lastWritten, type Moment } from "../model/cib/moment.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
+import { fenceDevicesOf } from "../model/cib/resources.ts";
 import { createConfigurationCheck, problemText } from "../model/validate.ts";
-import { foreignPromises, OWN_REQUEST, watchdogUse } from "../model/watchdog.ts";
+import { watchdogUse } from "../model/watchdog.ts";
 import type { WantedVoters } from "./controller/effects.ts";
 import {
   ARBITER,
@@ -33,12 +36,12 @@ export type VoteSettings = Omit<QuorumConfig, "fencing" | "arbiter">;
  * How votes are counted under this CIB: by the node's configuration, with the expected votes and the arbiter that the CIB has committed, and
  * with fencing when the CIB has a device and uses it.
  */
-export function quorumUnder(cib: Element, settings: VoteSettings): QuorumConfig {
-  const committed = propertiesOf(cib).get(EXPECTED_VOTES);
+export function quorumUnder(cib: Element, settings: VoteSettings, moment = lastWritten(cib)): QuorumConfig {
+  const committed = expectedVotesText(cib);
   // What is no number was refused when it came; one that came with an old store counts as not set.
   const expected = committed !== undefined && /^\d{1,5}$/.test(committed) ? { expectedVotes: Number(committed) } : {};
   const arbiter = given({ arbiter: committedArbiter(cib) });
-  return { ...settings, nodes: votersUnder(cib, settings), ...expected, fencing: hasFencing(cib), ...arbiter };
+  return { ...settings, nodes: votersUnder(cib, settings), ...expected, fencing: hasFencing(cib, moment), ...arbiter };
 }
 
 /** For people: votes are counted when a view forms, and a node that has just been added gets its vote afterwards. */
@@ -116,48 +119,38 @@ function refusedArbiter(next: Element, previous: Element, settings: VoteSettings
     before === after || !sameVoters
       ? `${VOTERS} and ${ARBITER} would count together what one of them may change at a time`
       : `${ARBITER} would go from "${before}" to "${after}", to another register at once`;
-  return `${what}, and two halves of a cluster that counts in two ways could both have a majority. The cluster changes both by itself, after "nodes" and "quorum.arbiter" in the configuration files; to replace it by a backup, remove ${ARBITER} first.`;
+  return `${what}, and two halves of a cluster that counts in two ways could both have a majority. The cluster changes both by itself, after "nodes" and "quorum.arbiter" in the configuration files.`;
 }
 
 /** What is wrong with the expected votes that a CIB wants to commit. */
 function impossibleVotes(cib: Element, settings: VoteSettings): string | undefined {
-  const wanted = propertiesOf(cib).get(EXPECTED_VOTES);
+  const wanted = expectedVotesText(cib);
   if (wanted === undefined) return undefined;
   if (!/^\d{1,5}$/.test(wanted)) return `${EXPECTED_VOTES} is "${wanted}". Use a whole number of at least 1.`;
   return refuseImpossible(quorumUnder(cib, settings));
 }
 
-function hasFencing(cib: Element): boolean {
-  if (parseBoolean(propertiesOf(cib).get("stonith-enabled")) === false) return false;
-  if (watchdogUse(cib) !== undefined) return true;
-  const resources = childNamed(childNamed(cib, "configuration"), "resources");
-  return resources !== undefined && hasDevice(resources);
+/** As written: all nodes must count alike, whatever their release and their clock. */
+function expectedVotesText(cib: Element): string | undefined {
+  return literalValue(
+    childNamed(childNamed(cib, "configuration"), "crm_config"),
+    "cluster_property_set",
+    EXPECTED_VOTES,
+  );
 }
 
-/** Of elements that were looked through; a change leaves most of them as they are. */
-const withDevice = new WeakMap<Element, boolean>();
-
-function hasDevice(parent: Element): boolean {
-  if (parent.children.length === 0) return false;
-  const known = withDevice.get(parent);
-  if (known !== undefined) return known;
-  const has = parent.children.some((child) => child.attributes["class"] === "stonith" || hasDevice(child));
-  withDevice.set(parent, has);
-  return has;
+function hasFencing(cib: Element, moment: Moment): boolean {
+  if (!propertiesOf(cib, moment).fencingEnabled) return false;
+  return watchdogUse(cib, moment) !== undefined || fenceDevicesOf(configurationAt(cib, moment)).length > 0;
 }
 
 /** Makes the check that says everything that forbids the use of `next` in place of `previous`. */
 export function createJudge(
   settings: VoteSettings,
-): (next: Element, previous: Element, requestId?: string) => ConfigurationProblem[] {
+  now?: () => Moment,
+): (next: Element, previous: Element) => ConfigurationProblem[] {
   const check = createConfigurationCheck();
-  return (next, previous, requestId = "") => {
-    const problems = problemsOf(next, previous, settings, check);
-    const promises = requestId.includes(OWN_REQUEST) ? [] : foreignPromises(next, previous);
-    if (promises.length === 0) return problems;
-    const text = `The attribute systole-watchdog of ${promises.join(", ")} would come back or change. Only a node itself knows whether its watchdog works. Remove this attribute from what you apply: the node sets it again.`;
-    return [...problems, { code: "config-watchdog", text }];
-  };
+  return (next, previous) => problemsOf(next, previous, settings, check, now?.());
 }
 
 function problemsOf(
@@ -165,6 +158,7 @@ function problemsOf(
   previous: Element,
   settings: VoteSettings,
   check: ReturnType<typeof createConfigurationCheck>,
+  moment: Moment | undefined,
 ): ConfigurationProblem[] {
   const configuration = childNamed(next, "configuration");
   if (configuration === undefined)
@@ -179,7 +173,7 @@ function problemsOf(
   if (impossible !== undefined) return [...problems, { code: "invalid-option", text: impossible }];
   const voters = refusedVoters(next, previous, settings) ?? refusedArbiter(next, previous, settings);
   if (voters !== undefined) return [...problems, { code: "config-voters", text: voters }];
-  const lossy = refuseLossy(quorumUnder(next, settings));
-  const wasLossy = refuseLossy(quorumUnder(previous, settings)) !== undefined;
+  const lossy = refuseLossy(quorumUnder(next, settings, moment));
+  const wasLossy = refuseLossy(quorumUnder(previous, settings, moment)) !== undefined;
   return lossy === undefined || wasLossy ? problems : [...problems, { code: "config-lossy", text: lossy }];
 }

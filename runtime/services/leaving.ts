@@ -4,12 +4,12 @@ import type { Element } from "../kernel/cib/element.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
 import { endsWithAll } from "../model/standstill.ts";
 import { nodeState } from "./attributes/edits.ts";
 import type { Scheduler } from "./controller/effects.ts";
 import { activeResources } from "./controller/history.ts";
 import { busyNodes, INCARNATION, isLeaving } from "./controller/node-states.ts";
-import { controllerOptions } from "./controller/options.ts";
 import type { Parts } from "./parts.ts";
 import type { ScheduleOptions } from "./scheduler/result.ts";
 
@@ -142,7 +142,10 @@ export class Leaving {
 
   #escalationMs(): number | undefined {
     if (this.#askedSinceMs === undefined) return undefined;
-    return this.#askedSinceMs + controllerOptions(this.#parts.kernel.cib).shutdownEscalationMs;
+    const { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes = 0 } = this.#options();
+    return (
+      this.#askedSinceMs + propertiesOf(this.#parts.kernel.cib, { nowEpochSeconds, zoneMinutes }).shutdownEscalationMs
+    );
   }
 
   /** Until when it waits for its last alerts; undefined while, or once, it does not. */

@@ -12,54 +12,32 @@ import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, KernelEffect, KernelInput, Standing } from "../kernel/messages.ts";
 import { faultPlanted } from "../kernel/planted-fault.ts";
 import { hasServices } from "../model/watchdog.ts";
-import { Alerts, type AlertsEffect, type AlertsInput } from "./alerts/alerts.ts";
-import { ArbiterWatch, type ArbiterWatchEffect, type ArbiterWatchInput } from "./arbiter/arbiter-watch.ts";
+import { Alerts, type AlertsEffect } from "./alerts/alerts.ts";
+import { ArbiterWatch, type ArbiterWatchEffect } from "./arbiter/arbiter-watch.ts";
 import { callOfArbiter } from "./arbiter/call.ts";
-import { Attributes, type AttributesEffect, type AttributesInput } from "./attributes/attributes.ts";
-import { callNumbersBegin, type DeviceOutcome, type PluginOutcome } from "./calls.ts";
+import { Attributes, type AttributesEffect } from "./attributes/attributes.ts";
+import { callNumbersBegin, type PluginOutcome } from "./calls.ts";
 import { Controller, type ControllerEffect } from "./controller/controller.ts";
-import type { ControllerInput } from "./controller/inputs.ts";
-import { Executor, type ExecutorEffect, type ExecutorInput } from "./executor/executor.ts";
+import { Executor, type ExecutorEffect } from "./executor/executor.ts";
 import { rememberingDigest } from "./executor/operation-digest.ts";
 import { ownNodeState, withOwnWord } from "./executor/own-word.ts";
-import { type FenceRecord, Fencer, type FencerEffect, type FencerInput } from "./fencer/fencer.ts";
+import { Fencer, type FencerEffect } from "./fencer/fencer.ts";
 import { duelWaits } from "./fencer/head-start.ts";
-import type { NodeEffect, RequestOutcome, ServiceMessage } from "./messages.ts";
+import { guardChange } from "./guard.ts";
+import { type Asker, type Handover, PARTS, type Surroundings } from "./handover.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
-import { fenceEvent, type UntimedEvent } from "./node-events.ts";
-import { Watchdogs, type WatchdogsEffect, type WatchdogsInput } from "./watchdog/watchdogs.ts";
+import { fenceEvent } from "./node-events.ts";
+import { type RosterEffect, RosterService } from "./roster/roster.ts";
+import { RuleClock } from "./rule-clock.ts";
+import { Watchdogs, type WatchdogsEffect } from "./watchdog/watchdogs.ts";
+
+export type { Surroundings } from "./handover.ts";
 
 /** Hand-overs between the parts in one step; more would be two parts talking to one another without end. */
 export const MAX_HANDOVERS_PER_STEP = 1_000_000;
 
 /** Members of this level end when they learn that they have survived their fence; others stay, and are looked at like newcomers. */
 const LEVEL_OF_SURVIVORS = 2;
-
-/** What the parts need of the node around them. */
-export interface Surroundings {
-  emit(effect: NodeEffect): void;
-  /** To any node; this one gets it at once. */
-  send(to: NodeId, message: ServiceMessage): void;
-  answer(to: NodeId, requestId: string, outcome: RequestOutcome): void;
-  tell(event: UntimedEvent): void;
-  standingChanged(standing: Standing): void;
-  deviceAnswered(id: number, outcome: DeviceOutcome): void;
-  /** The kernel cannot go on. */
-  stepOut(code: string, text: string, farewell: boolean): void;
-}
-
-export type Handover =
-  | { readonly part: "kernel"; readonly input: KernelInput }
-  | { readonly part: "controller"; readonly input: ControllerInput }
-  | { readonly part: "executor"; readonly input: ExecutorInput }
-  | { readonly part: "fencer"; readonly input: FencerInput }
-  | { readonly part: "attributes"; readonly input: AttributesInput }
-  | { readonly part: "alerts"; readonly input: AlertsInput }
-  | { readonly part: "arbiter"; readonly input: ArbiterWatchInput }
-  | { readonly part: "watchdogs"; readonly input: WatchdogsInput };
-
-/** The parts that ask the kernel for changes. */
-type Asker = "controller" | "attributes" | "arbiter" | "watchdogs";
 
 export class Parts {
   readonly kernel: Kernel;
@@ -70,7 +48,9 @@ export class Parts {
   readonly alerts: Alerts;
   readonly arbiter: ArbiterWatch;
   readonly watchdogs: Watchdogs;
+  readonly roster: RosterService;
   readonly #config: NodeMachineConfig;
+  readonly #rules: RuleClock;
   readonly #around: Surroundings;
   readonly #name: string;
   #handovers: Handover[] = [];
@@ -91,7 +71,14 @@ export class Parts {
     const nextCallId = () => this.nextCallId();
     const digest = rememberingDigest(md5Hex);
     this.kernel = createKernel(
-      { ...config.kernel, self, mergeNodeState: (recorded, own) => withOwnWord(recorded, own, config) },
+      {
+        ...config.kernel,
+        self,
+        mergeNodeState: (recorded, own) => withOwnWord(recorded, own, config),
+        // The cluster's own changes are those that a part of the coordinator has asked for.
+        guard: (change) =>
+          change.from === self && this.#askers.has(change.request.id) ? change.next : guardChange(config, change),
+      },
       initial,
     );
     this.executor = new Executor({
@@ -109,6 +96,7 @@ export class Parts {
     const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs, planted };
     this.watchdogs = new Watchdogs(own, this.kernel.cib);
     const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;
+    this.#rules = new RuleClock(timeZoneOffsetMinutes, this.kernel.cib);
     this.alerts = new Alerts({
       ...{ self, nodes, runId, timeZoneOffsetMinutes, nextCallId },
       ...given({ cluster: config.cluster }),
@@ -126,6 +114,8 @@ export class Parts {
       planted,
     };
     this.controller = new Controller(controllerConfig, this.kernel.cib);
+    const workingCib = () => this.controller.workingCib;
+    this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, planted }, this.kernel.cib);
     for (const part of ["fencer", "attributes", "alerts"] as const) {
       this.hand({ part, input: { type: "cib", cib: this.kernel.cib } });
     }
@@ -140,6 +130,7 @@ export class Parts {
   deadlineMs(): number | undefined {
     return earliest(
       this.kernel.deadlineMs(),
+      this.#rules.deadlineMs(),
       this.controller.deadlineMs(),
       this.executor.deadlineMs(),
       this.fencer.deadlineMs(),
@@ -147,22 +138,13 @@ export class Parts {
       this.alerts.deadlineMs(),
       this.arbiter.deadlineMs(),
       this.watchdogs.deadlineMs(),
+      this.roster.deadlineMs(),
     );
   }
 
   /** Gives a tick to those whose time has come. */
   tick(nowMs: number): void {
-    const parts = [
-      "kernel",
-      "executor",
-      "fencer",
-      "attributes",
-      "controller",
-      "alerts",
-      "arbiter",
-      "watchdogs",
-    ] as const;
-    for (const part of parts) {
+    for (const part of PARTS) {
       const deadlineMs = this[part].deadlineMs();
       if (deadlineMs !== undefined && deadlineMs <= nowMs) this.hand({ part, input: { type: "tick" } });
     }
@@ -175,6 +157,7 @@ export class Parts {
   /** Hands over until nobody has anything for anybody. */
   settle(nowMs: number): void {
     this.#nowMs = nowMs;
+    if (nowMs >= (this.#rules.deadlineMs() ?? Number.POSITIVE_INFINITY)) this.#checkRules();
     for (let count = 0; this.#handovers.length > 0; ) {
       const batch = this.#handovers;
       this.#handovers = [];
@@ -204,6 +187,9 @@ export class Parts {
     switch (handover.part) {
       case "kernel":
         for (const effect of this.kernel.step(handover.input, nowMs)) this.#fromKernel(effect);
+        if (handover.input.type !== "wall-clock") break;
+        this.#rules.setWallClock(handover.input.epochMs, nowMs);
+        this.#checkRules();
         break;
       case "controller":
         for (const effect of this.controller.step(handover.input, nowMs)) this.#fromController(effect);
@@ -226,7 +212,21 @@ export class Parts {
       case "watchdogs":
         for (const effect of this.watchdogs.step(handover.input, nowMs)) this.#fromWatchdogs(effect);
         break;
+      case "roster":
+        for (const effect of this.roster.step(handover.input, nowMs)) this.#fromRoster(effect);
+        break;
     }
+  }
+
+  #handCib(cib: Element): void {
+    const input = { type: "cib", cib, moment: this.#rules.momentAt(this.#nowMs) } as const;
+    for (const part of ["watchdogs", "controller", "fencer", "attributes", "alerts", "arbiter", "roster"] as const)
+      this.hand({ part, input });
+  }
+
+  /** The same CIB means something else when a date rule has changed its result. */
+  #checkRules(): void {
+    if (this.#rules.read(this.kernel.cib, this.#nowMs)) this.#handCib(this.kernel.cib);
   }
 
   #fromKernel(effect: KernelEffect): void {
@@ -242,9 +242,8 @@ export class Parts {
         break;
       case "cib":
         this.#around.emit({ type: "cib", cib: effect.cib });
-        for (const part of ["watchdogs", "controller", "fencer", "attributes", "alerts", "arbiter"] as const) {
-          this.hand({ part, input: { type: "cib", cib: effect.cib } });
-        }
+        this.#rules.read(effect.cib, this.#nowMs);
+        this.#handCib(effect.cib);
         break;
       case "standing":
         this.#around.emit(effect);
@@ -266,15 +265,13 @@ export class Parts {
   }
 
   #setStanding(standing: Standing): void {
-    for (const part of ["watchdogs", "controller", "alerts", "arbiter"] as const) {
+    for (const part of ["watchdogs", "controller", "alerts", "arbiter", "roster"] as const) {
       this.hand({ part, input: { type: "standing", standing } });
     }
     const coordinator = standing.established ? standing.coordinator : undefined;
     this.#openGate(standing);
     this.hand({ part: "attributes", input: { type: "coordinator", coordinator } });
     if (coordinator !== undefined) this.hand({ part: "executor", input: { type: "report-again" } });
-    const fenced = this.fencer.history.filter(({ state }) => state !== "pending");
-    if (coordinator === this.#config.self && fenced.length > 0) this.#tellFences(fenced);
     this.#tellSurvivors();
     this.#around.standingChanged(standing);
   }
@@ -311,12 +308,12 @@ export class Parts {
         break;
       case "fence":
         this.hand({ part: "fencer", input: effect });
-        this.#around.tell(fenceEvent(effect.target, effect.action, effect.why));
         break;
       case "fence-needless":
         this.hand({ part: "fencer", input: { type: "needless", target: effect.target } });
         break;
       case "fence-confirmed":
+        this.hand({ part: "fencer", input: effect });
         this.hand({ part: "alerts", input: { type: "fence-outcome", record: effect.record, ok: true } });
         break;
       case "request-answer":
@@ -355,18 +352,21 @@ export class Parts {
         else this.#around.send(effect.node, { type: "device-call", call: effect.call });
         break;
       case "plugin-abort":
-        // A call on another node ends there by itself at its deadline.
-        if (effect.node === self) this.#around.emit(effect);
+      case "devices-in-use":
+      case "watch":
+        this.#around.emit(effect);
+        break;
+      case "send":
+        this.#around.send(effect.to, effect.message);
+        break;
+      case "fence-begins":
+        this.#around.tell(fenceEvent(effect.target, effect.action, effect.why));
         break;
       case "fence-outcome":
         for (const part of ["controller", "alerts"] as const) this.hand({ part, input: effect });
-        this.#tellFences([effect.record]);
         break;
       case "fence-dropped":
         this.hand({ part: "controller", input: effect });
-        break;
-      case "watch":
-        this.#around.emit(effect);
         break;
       case "still-alive": {
         const { node, text } = effect;
@@ -401,13 +401,6 @@ export class Parts {
       if (member.featureLevel >= LEVEL_OF_SURVIVORS)
         this.#around.send(id, { type: "fence-survived", incarnation, device });
       else this.hand({ part: "controller", input: { type: "still-alive", node: id, incarnation } });
-    }
-  }
-
-  /** So that each member knows what was fenced when this coordinator is gone. */
-  #tellFences(records: readonly FenceRecord[]): void {
-    for (const { id } of this.kernel.standing?.view.members ?? []) {
-      if (id !== this.#config.self) this.#around.send(id, { type: "fence-records", records });
     }
   }
 
@@ -449,6 +442,15 @@ export class Parts {
         this.#around.deviceAnswered(effect.id, effect.outcome);
         break;
     }
+  }
+
+  #fromRoster(effect: RosterEffect): void {
+    if (effect.type === "roster") this.#around.emit(effect);
+    else if (effect.type === "send") this.#around.send(effect.to, effect.message);
+    else if (effect.type === "change") this.#change("roster", { ...effect, thisViewOnly: true });
+    else if (effect.type === "request-answer") this.#around.answer(effect.to, effect.requestId, effect.outcome);
+    else if (effect.type === "event") this.#around.tell(effect.event);
+    else this.#around.stepOut(effect.code, effect.text, true);
   }
 
   /** Takes back what the others count on, where something would go on running without this node; whether there is anything to take back. */

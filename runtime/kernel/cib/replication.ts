@@ -56,6 +56,16 @@ export interface Outlet {
   fallBehind(text: string): void;
 }
 
+/** A change as the coordinator is about to order it. */
+export interface ProposedChange {
+  readonly request: ChangeRequest;
+  /** The member that it comes from. */
+  readonly from: NodeId;
+  readonly previous: Element;
+  /** `previous` with the edits of the request. */
+  readonly next: Element;
+}
+
 /** What replication needs besides the view. */
 export interface ReplicationParts extends Plantable {
   readonly self: NodeId;
@@ -63,7 +73,9 @@ export interface ReplicationParts extends Plantable {
   readonly coordinator: NodeId;
   readonly log: DurableLog;
   readonly digestOf: (element: Element) => string;
-  readonly validate: (next: Element, previous: Element, requestId: string) => readonly ConfigurationProblem[];
+  readonly validate: (next: Element, previous: Element) => readonly ConfigurationProblem[];
+  /** The CIB that a change may lead to, which is then validated, or why the change is refused. */
+  readonly guard?: ((change: ProposedChange) => Element | ConfigurationProblem) | undefined;
   readonly outlet: Outlet;
   /** Lives longer than the view. */
   readonly recentStatus: Map<string, CibVersion>;
@@ -160,7 +172,7 @@ export class Replication {
   change(from: NodeId, request: ChangeRequest, epochMs: number): void {
     if (this.#knownRequest(from, request)) return;
     const previous = this.#head;
-    const judged = this.#judge(previous, request);
+    const judged = this.#judge(previous, request, from);
     if ("code" in judged) {
       this.#answer(from, request.id, { outcome: "refused", code: judged.code, reason: judged.text });
       return;
@@ -235,6 +247,7 @@ export class Replication {
   #judge(
     previous: Element,
     request: ChangeRequest,
+    from: NodeId,
   ):
     | { readonly edited: Element; readonly changes: readonly CibChange[]; readonly durable: boolean }
     | ConfigurationProblem {
@@ -249,13 +262,15 @@ export class Replication {
     if (!edited.ok) return { code: edited.code, text: edited.reason };
     const stale = this.#staleBase(request);
     if (stale !== undefined) return { code: "stale", text: stale };
-    const changes = diffElements(previous, edited.cib);
+    const next = this.#parts.guard?.({ request, from, previous, next: edited.cib }) ?? edited.cib;
+    if ("code" in next) return next;
+    const changes = diffElements(previous, next);
     if (changes.length === 0) return { edited: previous, changes, durable: false };
-    if (this.#outgrows(previous, edited.cib, changes)) return { code: "too-large", text: TOO_LARGE };
+    if (this.#outgrows(previous, next, changes)) return { code: "too-large", text: TOO_LARGE };
     const durable = changes.some(isDurableChange);
-    const problems = durable ? this.#parts.validate(edited.cib, previous, request.id) : [];
+    const problems = durable ? this.#parts.validate(next, previous) : [];
     const [first] = problems;
-    if (first === undefined) return { edited: edited.cib, changes, durable };
+    if (first === undefined) return { edited: next, changes, durable };
     const told = problems.slice(0, MAX_PROBLEMS_TOLD).map((problem) => problem.text);
     const more = problems.length > told.length ? ` And ${problems.length - told.length} more.` : "";
     return { code: first.code, text: `${told.join(" ")}${more}` };

@@ -1,11 +1,6 @@
 // Combines what the cluster engines of a view's members report of votes (Corosync: votequorum). effective.ts counts with the result.
 
 import type { BackendVotes } from "../membership/view.ts";
-import type { QuorumConfig } from "./terms.ts";
-
-export function countedWith(config: QuorumConfig, votes: BackendVotes | undefined): QuorumConfig {
-  return votes?.twoNode === true ? { ...config, twoNode: true, waitForAll: true } : config;
-}
 
 /** What the members' engines say together; undefined where one of them says nothing. Where they differ, what is asked more of counts. */
 export function votesTogether(words: readonly (BackendVotes | undefined)[]): BackendVotes | undefined {

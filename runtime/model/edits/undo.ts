@@ -2,9 +2,11 @@
 // is the step from `before` to `after`; what happened since is the step from `after` to `now`. Where both have touched the same
 // thing, nobody but a person can know what is meant, so the whole undo is refused and says where.
 
-import { type Element, sameElement, sameElements, withAttributes } from "../../kernel/cib/element.ts";
+import { diffElements } from "../../kernel/cib/diff.ts";
+import { type Element, sameElement, sameElements, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { formatPath, stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { keepSafetyState, PLUGIN_LOCK, recordEdits, type SafetyRecord, safetyChanges } from "../safety-state.ts";
 import { type EditResult, plan } from "./plan.ts";
 
 /** Overlaps that are told in one refusal. */
@@ -45,9 +47,26 @@ export function undoEdits(number: number, { before, after, now }: UndoTrees): Ed
   if (overlaps.length > 0) return { refused: overlapText(number, overlaps), code: "overlap" };
   const edits: CibEdit[] = [];
   if (Object.keys(attributes).length > 0) edits.push({ edit: "set", path: [], attributes });
-  if (merged !== runs) edits.push({ edit: "replace-configuration", element: merged });
-  if (edits.length === 0) return plan([], `Nothing of change ${number} is left to be taken back.`);
-  return plan(edits, `Change ${number} is taken back.`);
+  const { cib, kept } = keepSafetyState(withChildren(now, [merged]), now, isLock);
+  const [wanted = runs] = cib.children;
+  if (diffElements(runs, wanted).length > 0)
+    edits.push({ edit: "replace-configuration", element: wanted }, ...lockEdits(now, cib));
+  if (edits.length > 0) return plan(edits, `Change ${number} is taken back.`);
+  if (kept.length === 0) return plan([], `Nothing of change ${number} is left to be taken back.`);
+  return {
+    code: "protected",
+    refused: `Change ${number} cannot be taken back: it only changed records that the cluster keeps itself (${kept.join(", ")}).`,
+  };
+}
+
+function isLock({ kind }: SafetyRecord): boolean {
+  return kind === PLUGIN_LOCK;
+}
+
+/** A whole configuration never changes the plugin lock, so the entries that are to change are addressed one by one. */
+function lockEdits(now: Element, wanted: Element): CibEdit[] {
+  const { from, to } = safetyChanges(now, wanted);
+  return recordEdits(wanted, from, to);
 }
 
 function isConfiguration(child: Element): boolean {

@@ -5,15 +5,19 @@
 // one is needed, and starts what can be started, all in the same step. It works on what it knows (see StatusWriter), so nothing on the
 // way from a lost node to the start of its resources elsewhere waits for a commit.
 
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, Standing } from "../../kernel/messages.ts";
 import { faultPlanted } from "../../kernel/planted-fault.ts";
+import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
+import { lastWritten, momentAt } from "../../model/cib/moment.ts";
+import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
 import { nodeState } from "../attributes/edits.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import type { RequestOutcome, ServiceRequest } from "../messages.ts";
+import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { Conductor } from "./conductor.ts";
 import { cutOffBefore, notRebootedWords } from "./cut-off.ts";
 import { type ControllerConfig, type ControllerEffect, type Desk, nodeName } from "./effects.ts";
@@ -24,8 +28,7 @@ import { recordKeptServices } from "./kept-services.ts";
 import { Lives } from "./lives.ts";
 import type { TransitionStatus } from "./moves.ts";
 import { NewPlugins } from "./new-plugins.ts";
-import { INCARNATION, isLeaving, missingNodes, nodeStateUpdate } from "./node-states.ts";
-import { type ControllerOptions, controllerOptions } from "./options.ts";
+import { INCARNATION, isLeaving, nodeStateUpdate } from "./node-states.ts";
 import type { Report } from "./plan-aside.ts";
 import { Planning } from "./planning.ts";
 import { cleanUp } from "./requests.ts";
@@ -51,7 +54,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #conductor = new Conductor();
   #standing: Standing | undefined;
   #cib: Element;
-  #options: ControllerOptions;
+  /** As of the last CIB, which comes again whenever a date rule changes its result. */
+  #configuration: Configuration;
   /** Present while this node is the coordinator, across views. */
   #writer: StatusWriter | undefined;
   #tenure = 0;
@@ -68,7 +72,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   constructor(config: ControllerConfig, cib: Element) {
     this.#config = config;
     this.#cib = cib;
-    this.#options = controllerOptions(cib);
+    this.#configuration = configurationAt(cib, lastWritten(cib));
     this.#fences = new Fences(config, this.#lives, (effect) => this.#effects.push(effect));
     this.#planning = new Planning({
       conductor: this.#conductor,
@@ -82,6 +86,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   /** The plan that is being carried out. */
   get transition(): TransitionStatus | undefined {
     return this.#planning.transition;
+  }
+
+  /** On the coordinator: the CIB with the status that is not committed yet. */
+  get workingCib(): Element | undefined {
+    return this.#writer?.working;
   }
 
   /** Many results are still to come. */
@@ -153,6 +162,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     }
     this.#advance(input.type === "tick");
     return this.#effects;
+  }
+
+  get #options(): Properties {
+    return propertiesIn(this.#configuration);
   }
 
   #isActing(): boolean {
@@ -244,10 +257,16 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   }
 
   #setCib(cib: Element): void {
-    if (childNamed(cib, "configuration") !== childNamed(this.#cib, "configuration")) {
-      this.#options = controllerOptions(cib);
+    const before = this.#configuration;
+    this.#configuration = configurationAt(
+      cib,
+      momentAt(this.#nowMs + this.#epochOffsetMs, this.#config.timeZoneOffsetMinutes),
+    );
+    if (this.#configuration !== before) {
+      const isByRule = this.#configuration.element === before.element;
+      if (isByRule && this.#isActing()) this.#planning.afterChange("a date rule has changed its result", this.#nowMs);
       this.#conductor.retryNow();
-      if (this.#conductor.waitsToFence && fenceSetup(cib) !== fenceSetup(this.#cib))
+      if (this.#conductor.waitsToFence && (isByRule || fenceSetup(cib) !== fenceSetup(this.#cib)))
         this.#conductor.fenceDevicesChanged();
     }
     this.#cib = cib;
@@ -337,12 +356,12 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #syncNodeStates(desk: Desk): void {
     const standing = this.#standing;
     if (standing === undefined) return;
-    const missing = desk.primary ? missingNodes(desk.writer.working, this.#config.nodes) : [];
+    const missing = desk.primary ? admissionEdits(desk.writer.working, this.#config) : [];
     if (missing.length > 0) desk.writer.write(missing);
     if (desk.primary) keepVoters(this.#config, this.#cib, standing, desk);
     if (desk.primary) startWhenAllAreBack(desk);
     this.#fences.markCutOff(desk);
-    for (const node of this.#config.nodes) {
+    for (const node of admittedNodes(desk.writer.working, this.#config)) {
       const fenced = this.#fences.lastOff(node.id);
       const member = standing.view.members.find((candidate) => candidate.id === node.id);
       const recorded = nodeState(desk.writer.working, `${node.id}`)?.attributes[INCARNATION];

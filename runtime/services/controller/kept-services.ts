@@ -7,10 +7,14 @@
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { faultPlanted } from "../../kernel/planted-fault.ts";
+import { type Configuration, cachedPerConfiguration, configurationAt } from "../../model/cib/configuration.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import { nodeAttributes } from "../../model/cib/node-attributes.ts";
+import { propertiesIn } from "../../model/cib/properties.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { KEPT_SERVICES, nodeRecord, nodeRecordEdits } from "../../model/node-records.ts";
-import { propertiesOf } from "../../model/status/options.ts";
-import { isTrue, parseBoolean, sameText } from "../../model/text.ts";
-import { nodeState, transientAttribute } from "../attributes/edits.ts";
+import { isTrue, sameText } from "../../model/text.ts";
+import { nodeState } from "../attributes/edits.ts";
 import type { Synapse, TransitionGraph } from "../transition.ts";
 import type { Desk } from "./effects.ts";
 import { activeResources, lastCallId } from "./history.ts";
@@ -23,11 +27,12 @@ const DISCOVERY = "resource-discovery";
 /** Keeps each node's list up to date. A service stays on it until a later incarnation of the node has a result for it. */
 export function recordKeptServices(desk: Desk): void {
   if (!desk.primary || faultPlanted(desk.config, "kept-services-not-probed")) return;
+  const configuration = configurationOf(desk);
   for (const node of desk.config.nodes) {
     const cib = desk.writer.working;
     const id = `${node.id}`;
     const listed = keptOn(cib, id);
-    const kept = skipsProbes(cib) && mayKeepServices(cib, id) ? activeResources(cib, id) : [];
+    const kept = skipsProbes(configuration) && mayKeepServices(cib, configuration, id) ? activeResources(cib, id) : [];
     const pending = desk.lifeOf(node.id) === undefined ? listed : unprobedOn(cib, id);
     const wanted = [...new Set([...kept, ...pending])].sort().join(" ");
     if (wanted !== listed.join(" ")) desk.writer.write(nodeRecordEdits(cib, id, KEPT_SERVICES, wanted || undefined));
@@ -56,8 +61,9 @@ export function withKeptServicesProbed({ writer: { working: cib }, config, lifeO
 const HOLDS_PROBE_SETTINGS = new Set(["cib", "configuration", "crm_config", "cluster_property_set", "constraints"]);
 
 /** The plan of that CIB without the probes that enable-startup-probes=false forbids. They remain as steps that only order others. */
-export function withOnlyKeptProbes(graph: TransitionGraph, cib: Element): TransitionGraph {
-  if (hasStartupProbes(cib)) return graph;
+export function withOnlyKeptProbes(graph: TransitionGraph, desk: Desk): TransitionGraph {
+  if (propertiesIn(configurationOf(desk)).startupProbes) return graph;
+  const cib = desk.writer.working;
   const withoutProbe = (synapse: Synapse): Synapse => {
     const { action } = synapse;
     if (!isProbe(action) || keptOn(cib, action.nodeId ?? "").includes(action.primitive?.id ?? "")) return synapse;
@@ -75,34 +81,22 @@ function unprobedOn(cib: Element, id: string): readonly string[] {
 }
 
 /** A node in maintenance is listed before it stops: the last nodes to leave have no quorum to write anything. */
-function mayKeepServices(cib: Element, id: string): boolean {
+function mayKeepServices(cib: Element, configuration: Configuration, id: string): boolean {
   const state = nodeState(cib, id);
   if (state === undefined) return false;
-  const maintenance = [
-    propertiesOf(cib).get("maintenance-mode"),
-    transientAttribute(cib, id, "maintenance"),
-    nodeRecord(cib, id, "maintenance"),
-  ];
-  return isLeaving(state) || isDown(state) || maintenance.some(isTrue);
+  if (isLeaving(state) || isDown(state) || propertiesIn(configuration).maintenance) return true;
+  return isTrue(nodeAttributes(configuration, id, state).get("maintenance"));
 }
 
-function hasStartupProbes(cib: Element): boolean {
-  return parseBoolean(propertiesOf(cib).get(STARTUP_PROBES)) !== false;
+function configurationOf({ writer, epochMs, config }: Desk): Configuration {
+  return configurationAt(writer.working, momentAt(epochMs, config.timeZoneOffsetMinutes));
 }
 
-/** By constraints section: this is asked after every step. */
-const disablesDiscovery = new WeakMap<Element, boolean>();
-
-function skipsProbes(cib: Element): boolean {
-  if (!hasStartupProbes(cib)) return true;
-  const constraints = childNamed(childNamed(cib, "configuration"), "constraints");
-  if (constraints === undefined) return false;
-  const disables =
-    disablesDiscovery.get(constraints) ??
-    childrenNamed(constraints, "rsc_location").some(({ attributes }) => attributes[DISCOVERY] === "never");
-  disablesDiscovery.set(constraints, disables);
-  return disables;
-}
+const skipsProbes = cachedPerConfiguration((configuration) => {
+  const locations = childrenNamed(childNamed(configuration.element, "constraints"), "rsc_location");
+  const hasNever = locations.some(({ attributes }) => attributes[DISCOVERY] === "never");
+  return hasNever || !propertiesIn(configuration).startupProbes;
+});
 
 /** By resources section. */
 const lineages = new WeakMap<Element, ReadonlyMap<string, readonly string[]>>();
@@ -113,7 +107,7 @@ function lineage(cib: Element, instance: string): readonly string[] {
   if (resources === undefined) return [];
   const known = lineages.get(resources) ?? new Map(lineagesIn(resources, []));
   lineages.set(resources, known);
-  return known.get(instance.replace(/:\d+$/, "")) ?? [];
+  return known.get(baseId(instance)) ?? [];
 }
 
 function lineagesIn(parent: Element, around: readonly string[]): [string, readonly string[]][] {

@@ -8,7 +8,11 @@
 import { childNamed, childrenNamed, type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, Standing } from "../../kernel/messages.ts";
-import { attributeEdit, nodeState, nodeStatePath, transientPairs } from "../attributes/edits.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { lastWritten } from "../../model/cib/moment.ts";
+import { nodeAttributes } from "../../model/cib/node-attributes.ts";
+import { sameText } from "../../model/text.ts";
+import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../attributes/edits.ts";
 import type { TransitionGraph } from "../transition.ts";
 import { activeResources } from "./history.ts";
 
@@ -144,13 +148,24 @@ function uncleanUpdate(
   // The life that is lost is named, so that a coordinator that never met it does not take a later one's leave for its own.
   const wanted = haunting === undefined ? lost : { ...lost, [INCARNATION]: `${haunting}` };
   const differs = !hasAttributes(state, wanted);
-  // A node that was lost while it shut down has not shut down: nothing says that its resources are stopped. Nor when a later life of it,
-  // which is not taken in before the fence, wants to shut down.
-  const shutdown = attributeEdit(cib, `${node.id}`, "shutdown", null);
-  if (!differs) return { edits: shutdown === undefined ? [] : [shutdown] };
-  const edits: CibEdit[] = [{ edit: "set", path: nodeStatePath(`${node.id}`), attributes: wanted }];
-  if (shutdown !== undefined) edits.push(shutdown);
-  return { edits, became: "unclean" };
+  const overrides = EXCUSES.flatMap((name) => overrideEdit(cib, `${node.id}`, name) ?? []);
+  if (!differs) return { edits: overrides };
+  return {
+    edits: [{ edit: "set", path: nodeStatePath(`${node.id}`), attributes: wanted }, ...overrides],
+    became: "unclean",
+  };
+}
+
+/**
+ * With one of these attributes, the scheduler takes a lost node for one that has shut down or was fenced. Neither is known: it may have been lost
+ * while it shut down or before its fence, a later incarnation may have set it, or a user.
+ */
+const EXCUSES = ["shutdown", "terminate"];
+
+/** Removes a transient attribute. A permanent one is the user's, so it is overridden by a transient "0" instead. */
+function overrideEdit(cib: Element, id: string, name: string): CibEdit | undefined {
+  const value = nodeAttributes(configurationAt(cib, lastWritten(cib)), id).has(name) ? "0" : null;
+  return (transientAttribute(cib, id, name) ?? null) === value ? undefined : attributeEdit(cib, id, name, value);
 }
 
 /**
@@ -201,19 +216,26 @@ function listedAs(cib: Element, name: string): Element | undefined {
 }
 
 /**
- * The configured nodes that the CIB does not list yet: without a <node> the scheduler knows of none. A CIB of another cluster may have them under other
- * numbers; what it says of them stays.
+ * The edits that list every configured node under its id and its name, as a cluster member. Otherwise the scheduler would not know the node, take it
+ * for a remote one that needs no fence, or have another machine fenced. A CIB of another cluster may have the nodes under other ids; what it says of
+ * a name stays with that name.
  */
 export function missingNodes(cib: Element, nodes: readonly ConfiguredNode[]): CibEdit[] {
   const listed = childNamed(childNamed(cib, "configuration"), "nodes");
   const parent = [{ name: "configuration" }, { name: "nodes" }];
-  return nodes
-    .filter((node) => childNamed(listed, "node", `${node.id}`) === undefined)
-    .flatMap((node) => {
-      const before = listedAs(cib, node.name);
-      const added = before ?? element("node", { uname: node.name });
-      const put: CibEdit = { edit: "put", parent, element: withAttributes(added, { id: `${node.id}` }) };
-      const path = [...parent, { name: "node", id: before?.attributes["id"] ?? "" }];
-      return before === undefined ? [put] : [{ edit: "delete", path }, put];
-    });
+  const wrong = nodes.filter(({ id, name }) => {
+    const { uname = "", type } = childNamed(listed, "node", `${id}`)?.attributes ?? {};
+    return !sameText(uname, name) || type === "remote";
+  });
+  const moved = wrong.flatMap(({ id, name }) => {
+    const before = listedAs(cib, name)?.attributes["id"];
+    return before === undefined || before === `${id}` ? [] : [before];
+  });
+  const puts = wrong.map(({ id, name }): CibEdit => {
+    const renamed = moved.includes(`${id}`) ? undefined : childNamed(listed, "node", `${id}`);
+    const before = listedAs(cib, name) ?? renamed ?? element("node");
+    const type = before.attributes["type"] === "remote" ? undefined : before.attributes["type"];
+    return { edit: "put", parent, element: withAttributes(before, { uname: name, type, id: `${id}` }) };
+  });
+  return [...moved.map((id): CibEdit => ({ edit: "delete", path: [...parent, { name: "node", id }] })), ...puts];
 }

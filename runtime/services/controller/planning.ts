@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
+import type { Properties } from "../../model/cib/properties.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { Plan } from "../messages.ts";
 import type { Synapse, TransitionGraph } from "../transition.ts";
@@ -11,7 +12,6 @@ import { withKeptServicesProbed, withOnlyKeptProbes } from "./kept-services.ts";
 import { progressOf, type TransitionStatus } from "./moves.ts";
 import { isLeaving, stayEdits } from "./node-states.ts";
 import { isProbe } from "./operations.ts";
-import type { ControllerOptions } from "./options.ts";
 import { type Awaited, PlanAside, type Report } from "./plan-aside.ts";
 import { PlanPace } from "./plan-pace.ts";
 import { forgetOldPlaces } from "./standstill.ts";
@@ -33,7 +33,7 @@ export interface PlanningParts {
   readonly conductor: Conductor;
   /** Fences that people ask for take their time limit from the last plan. */
   readonly fences: { timeoutMs: number };
-  readonly options: () => ControllerOptions;
+  readonly options: () => Properties;
   /** Until then nodes that were never seen are waited for. */
   readonly startupUntilMs: () => number;
   /** Takes in what a member has reported. */
@@ -195,7 +195,7 @@ export class Planning {
     this.#count += 1;
     this.#tookMs = plan.tookMs ?? 0;
     this.#pace.made(sinceMs, this.#tookMs);
-    const graph = withoutDone(withOnlyKeptProbes(plan.graph, desk.writer.working), cib);
+    const graph = withoutDone(withOnlyKeptProbes(plan.graph, desk), cib);
     this.#parts.fences.timeoutMs = graph.stonithTimeoutMs;
     desk.writer.write(stayEdits(graph, cib, desk.config.nodes));
     this.#parts.conductor.begin(graph, this.#count, reason, desk);

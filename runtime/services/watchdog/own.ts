@@ -21,6 +21,7 @@ import {
   type WatchdogTerms,
   type WatchdogWord,
 } from "../../kernel/watchdog/terms.ts";
+import type { Moment } from "../../model/cib/moment.ts";
 import {
   isSamePromise,
   OWN_REQUEST,
@@ -154,12 +155,13 @@ export class OwnWatchdog {
     return this.#standing?.established === true && this.#standing.primary;
   }
 
-  setCib(cib: Element): void {
+  setCib(cib: Element, moment?: Moment): void {
     const before = childNamed(this.#cib, "configuration");
     this.#cib = cib;
+    const use = watchdogUse(cib, moment);
     // Most changes concern the status alone.
-    if (before === childNamed(cib, "configuration") && !this.#isStale) return;
-    this.#use = watchdogUse(cib);
+    if (before === childNamed(cib, "configuration") && use === this.#use && !this.#isStale) return;
+    this.#use = use;
     this.#promised = promiseOfNode(cib, `${this.#config.self}`);
     this.#isStale = true;
   }

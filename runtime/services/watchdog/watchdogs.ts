@@ -5,6 +5,7 @@ import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, Standing } from "../../kernel/messages.ts";
 import type { WatchdogReport } from "../../kernel/watchdog/terms.ts";
+import type { Moment } from "../../model/cib/moment.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import type { DeviceCall } from "../calls.ts";
 import type { NodeEffect } from "../messages.ts";
@@ -14,7 +15,7 @@ import { Resets, type ResetsConfig, type ResetsEffect } from "./resets.ts";
 export type WatchdogsInput =
   | Tick
   | WatchdogReport
-  | { readonly type: "cib"; readonly cib: Element }
+  | { readonly type: "cib"; readonly cib: Element; readonly moment?: Moment }
   | { readonly type: "standing"; readonly standing: Standing }
   /** Whether anything runs on this node, or may. */
   | { readonly type: "quiet"; readonly isQuiet: boolean }
@@ -88,7 +89,7 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
       case "tick":
         return [];
       case "cib":
-        this.#own.setCib(input.cib);
+        this.#own.setCib(input.cib, input.moment);
         this.#resets.setCib(input.cib);
         return [];
       case "standing":

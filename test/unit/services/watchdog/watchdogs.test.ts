@@ -1,12 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
-import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import type { Standing } from "../../../../runtime/kernel/messages.ts";
 import type { QuorumConfig } from "../../../../runtime/kernel/quorum/terms.ts";
 import type { WatchdogOrder } from "../../../../runtime/kernel/watchdog/terms.ts";
 import type { DeviceCall, DeviceOutcome } from "../../../../runtime/services/calls.ts";
-import { createJudge } from "../../../../runtime/services/judgement.ts";
 import {
   Watchdogs,
   type WatchdogsEffect,
@@ -244,17 +242,6 @@ test("The time of a node with a slot begins when the message stands on the disk;
   bench.give({ type: "slot-written", callId: 2, problem: "The shared disk does not answer." });
   const reason = "The shared disk does not answer.";
   assert.deepEqual(bench.outcomes, [{ outcome: "done" }, { outcome: "error", reason }]);
-});
-
-test("A promise that comes back with an old file is refused; the node itself may give it", () => {
-  const judge = createJudge(QUORUM);
-  const [without, withIt] = [parseXml(cib()), parseXml(cib({ promised: [3] }))];
-  const codes = (next: Element, previous: Element, id?: string) => judge(next, previous, id).map(({ code }) => code);
-  assert.deepEqual(codes(withIt, without), ["config-watchdog"]);
-  assert.deepEqual(
-    [codes(withIt, without, "run:watchdog:1"), codes(without, withIt), codes(withIt, withIt)],
-    [[], [], []],
-  );
 });
 
 test("A node that leaves something running takes its promise back", () => {

@@ -1,0 +1,111 @@
+// The guard between clients and the state that safety depends on. The coordinator passes every change through it that is not the cluster's own, so
+// no client, of whatever release, can skip it.
+//
+// A configuration that replaces the running one is accepted, with the running safety state (model/safety-state.ts) in it. An edit that is aimed at
+// what only the cluster may write is refused, because ignoring it would report a success that did not happen.
+
+import { applyEdits } from "../kernel/cib/edits.ts";
+import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import type { ProposedChange } from "../kernel/cib/replication.ts";
+import { elementAt } from "../kernel/cib/version.ts";
+import type { CibEdit, ConfigurationProblem } from "../kernel/messages.ts";
+import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
+import { lastWritten } from "../model/cib/moment.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
+import { WATCHDOG_PROMISE } from "../model/node-records.ts";
+import { keepSafetyState, PLUGIN_LOCK, recordName, type SafetyRecord, safetyChanges } from "../model/safety-state.ts";
+import { emptyLifeOf, holdOf } from "../model/standstill.ts";
+import { OWN_REQUEST } from "../model/watchdog.ts";
+import { nodeState } from "./attributes/edits.ts";
+import { activeResources } from "./controller/history.ts";
+import { BOOT, type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/node-states.ts";
+import { committedVoters } from "./controller/voters.ts";
+
+export interface GuardConfig extends Plantable {
+  readonly nodes: readonly ConfiguredNode[];
+}
+
+/** The CIB that the change may lead to, or why it is refused. */
+export function guardChange(config: GuardConfig, change: ProposedChange): Element | ConfigurationProblem {
+  const { previous, next } = change;
+  const isSame = childNamed(next, "configuration") === childNamed(previous, "configuration");
+  const guarded = refusedStatus(config, previous, next) ?? (isSame ? next : guardConfiguration(config, change));
+  return typeof guarded === "string" ? { code: "protected", text: guarded } : guarded;
+}
+
+function guardConfiguration(
+  { nodes }: GuardConfig,
+  { request, from, previous, next }: ProposedChange,
+): Element | string {
+  if (holdsServices(previous) && holdOf(next) !== undefined && !holdsServices(next))
+    return 'The cluster is stopped, and nodes that are absent are not fenced meanwhile. Start the services with "systole cluster start".';
+  // Records belong to node ids, so those have to be right first.
+  const listed = applyEdits(next, missingNodes(next, nodes));
+  const wanted = listed.ok ? listed.cib : next;
+  const aimedAt = new Set(request.edits.flatMap((edit) => namesAimedAt(edit, previous, next)));
+  const isOwnPromise = ({ name, node }: SafetyRecord) =>
+    name === WATCHDOG_PROMISE && node?.attributes["id"] === `${from}` && request.id.includes(OWN_REQUEST);
+  const changes = safetyChanges(previous, wanted);
+  const forbidden = [...changes.from, ...changes.to].find(
+    (record) => record.kind.instead !== undefined && aimedAt.has(record.name) && !isOwnPromise(record),
+  );
+  if (forbidden !== undefined) return `Only the cluster writes ${recordName(forbidden)}. ${forbidden.kind.instead}`;
+  const isOfRemovedNode = ({ node }: SafetyRecord) =>
+    node !== undefined && !isListed(wanted, node.attributes["id"] ?? "");
+  const isUndone = ({ kind }: SafetyRecord) => kind === PLUGIN_LOCK && UNDO_OF_OLDER_CLIENT.test(request.why);
+  const mayChange = (record: SafetyRecord) => aimedAt.has(record.name) || isOfRemovedNode(record) || isUndone(record);
+  return keepSafetyState(wanted, previous, mayChange).cib;
+}
+
+/** Up to feature level 4, `cib undo` sends only a whole configuration. Nothing but its reason distinguishes it from `cib apply`. */
+const UNDO_OF_OLDER_CLIENT = /(^| \()undo of change \d+: /;
+
+/** `cluster stop` turns startup fencing off, which is safe only while nothing may start. */
+function holdsServices(cib: Element): boolean {
+  return holdOf(cib) !== undefined && propertiesOf(cib, lastWritten(cib)).stopAll;
+}
+
+function isListed(cib: Element, id: string): boolean {
+  return childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", id) !== undefined;
+}
+
+/** The names of the nvpairs that an edit addresses by themselves: by their path, or as the only content of a new set. */
+function namesAimedAt(edit: CibEdit, previous: Element, next: Element): string[] {
+  if (edit.edit === "replace-configuration") return [];
+  const put = edit.edit === "put" && edit.element.children.length === 1 ? edit.element.children[0] : undefined;
+  const targets =
+    edit.edit === "put" ? [edit.element, put] : [elementAt(previous, edit.path), elementAt(next, edit.path)];
+  return targets.flatMap((target) => (target?.name === "nvpair" ? (target.attributes["name"] ?? []) : []));
+}
+
+/** What a <node_state> says of membership. */
+const MEMBERSHIP = [...Object.keys(DOWN), "uname", INCARNATION, BOOT];
+
+/** Only a fence, a confirmation or the node itself may show that a node runs nothing. A node without <node_state> is unclean. */
+function refusedStatus(config: GuardConfig, previous: Element, next: Element): string | undefined {
+  if (childNamed(previous, "status") === childNamed(next, "status")) return undefined;
+  const listed = childrenNamed(childNamed(childNamed(previous, "configuration"), "nodes"), "node");
+  const ids = [...listed.map(({ attributes }) => attributes["id"] ?? ""), ...(committedVoters(previous)?.keys() ?? [])];
+  for (const id of new Set(ids.map(String))) {
+    if (mayChangeState(config, id, previous, next)) continue;
+    const name = config.nodes.find((node) => `${node.id}` === id)?.name ?? `node ${id}`;
+    return `Only the cluster records whether ${name} is down and what still runs there. Start ${name}, or fence it: "systole fence ${name}".`;
+  }
+  return undefined;
+}
+
+function mayChangeState(config: GuardConfig, id: string, previous: Element, next: Element): boolean {
+  const [before, after] = [nodeState(previous, id), nodeState(next, id)];
+  if (before === after) return true;
+  // `cluster start` without a node that has ended with all others.
+  if (before === undefined)
+    return emptyLifeOf(previous, id) !== undefined || faultPlanted(config, "unseen-node-taken-as-down");
+  // A member is probed again if its history goes; nobody can probe a node that is away.
+  const leftRunning = before.attributes["in_ccm"] === "true" ? [] : activeResources(previous, id);
+  if (after === undefined) return isDown(before) && leftRunning.length === 0;
+  const stillRunning = new Set(leftRunning.length === 0 ? [] : activeResources(next, id));
+  return (
+    MEMBERSHIP.every((name) => before.attributes[name] === after.attributes[name]) &&
+    leftRunning.every((resource) => stillRunning.has(resource))
+  );
+}

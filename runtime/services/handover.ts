@@ -1,0 +1,55 @@
+// The parts of a node by name, the input that each takes, and what they need of the node around them. parts.ts routes between them.
+
+import type { NodeId } from "../kernel/membership/view.ts";
+import type { KernelInput, Standing } from "../kernel/messages.ts";
+import type { AlertsInput } from "./alerts/alerts.ts";
+import type { ArbiterWatchInput } from "./arbiter/arbiter-watch.ts";
+import type { AttributesInput } from "./attributes/attributes.ts";
+import type { DeviceOutcome } from "./calls.ts";
+import type { ControllerInput } from "./controller/inputs.ts";
+import type { ExecutorInput } from "./executor/executor.ts";
+import type { FencerInput } from "./fencer/fencer.ts";
+import type { NodeEffect, RequestOutcome, ServiceMessage } from "./messages.ts";
+import type { UntimedEvent } from "./node-events.ts";
+import type { RosterInput } from "./roster/roster.ts";
+import type { WatchdogsInput } from "./watchdog/watchdogs.ts";
+
+/** What the parts need of the node around them. */
+export interface Surroundings {
+  emit(effect: NodeEffect): void;
+  /** To any node; this one gets it at once. */
+  send(to: NodeId, message: ServiceMessage): void;
+  answer(to: NodeId, requestId: string, outcome: RequestOutcome): void;
+  tell(event: UntimedEvent): void;
+  standingChanged(standing: Standing): void;
+  deviceAnswered(id: number, outcome: DeviceOutcome): void;
+  /** The kernel cannot go on. */
+  stepOut(code: string, text: string, farewell: boolean): void;
+}
+
+export type Handover =
+  | { readonly part: "kernel"; readonly input: KernelInput }
+  | { readonly part: "controller"; readonly input: ControllerInput }
+  | { readonly part: "executor"; readonly input: ExecutorInput }
+  | { readonly part: "fencer"; readonly input: FencerInput }
+  | { readonly part: "attributes"; readonly input: AttributesInput }
+  | { readonly part: "alerts"; readonly input: AlertsInput }
+  | { readonly part: "arbiter"; readonly input: ArbiterWatchInput }
+  | { readonly part: "watchdogs"; readonly input: WatchdogsInput }
+  | { readonly part: "roster"; readonly input: RosterInput };
+
+/** The parts that ask the kernel for changes. */
+export type Asker = "controller" | "attributes" | "arbiter" | "watchdogs" | "roster";
+
+/** In the order in which they get their ticks. */
+export const PARTS = [
+  "kernel",
+  "executor",
+  "fencer",
+  "attributes",
+  "controller",
+  "alerts",
+  "arbiter",
+  "watchdogs",
+  "roster",
+] as const;

@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { childNamed, sameElement } from "../../../runtime/kernel/cib/element.ts";
+import { documentAfter } from "../../../runtime/kernel/cib/history.ts";
+import { compareLogs } from "../../../runtime/kernel/cib/log.ts";
+import type { LogSnapshot } from "../../../runtime/kernel/messages.ts";
+import { restoredSnapshot } from "../../../runtime/model/restore.ts";
+import { safetyRecords } from "../../../runtime/model/safety-state.ts";
+
+const LOCK = "systole-plugin-resource-agent-mine";
+
+/** A store of this primary view, with one service (or none), some properties and some attributes of n3. */
+function store(primary: number, service: string | undefined, properties: object, ofN3: object): LogSnapshot {
+  const pairs = (values: object) =>
+    Object.entries(values)
+      .map(([name, value]) => `<nvpair id="p-${name}" name="${name}" value="${value}"/>`)
+      .join("");
+  const resources =
+    service === undefined ? "" : `<primitive id="${service}" class="ocf" provider="systole" type="dummy"/>`;
+  const cib = parseXml(
+    `<cib admin_epoch="0" epoch="${primary * 10}" num_updates="0"><configuration><crm_config><cluster_property_set id="o">${pairs(properties)}</cluster_property_set></crm_config><nodes><node id="3" uname="n3"><instance_attributes id="a">${pairs(ofN3)}</instance_attributes></node></nodes><resources>${resources}</resources></configuration></cib>`,
+  );
+  const numbers = { primaryNumber: primary, index: primary * 10, adoptedPrimary: primary, promisedPrimary: primary };
+  const position = { ...numbers, promisedMembers: [{ id: 3, incarnation: 1 }], intact: true, empty: false };
+  return { cib, position, recentRequests: [], history: [] };
+}
+
+const records = ({ cib }: LogSnapshot) =>
+  Object.fromEntries(safetyRecords(cib).map(({ name, pair }) => [name, pair.attributes["value"]]));
+
+const BACKUP = store(2, "old", { [LOCK]: "a", "systole-voters": "3:1" }, { "systole-watchdog": "15000" });
+const NEWER = store(5, "new", { [LOCK]: "b", "systole-voters": "1:1 3:1" }, { "systole-cut-off": "4" });
+
+test("a newer store keeps its safety state, and gets the rest from the backup", () => {
+  const restored = restoredSnapshot(BACKUP, NEWER);
+  assert.deepEqual(records(restored), records(NEWER));
+  const resources = childNamed(childNamed(restored.cib, "configuration"), "resources");
+  assert.deepEqual(
+    resources?.children.map(({ attributes }) => attributes["id"]),
+    ["old"],
+  );
+});
+
+test("an empty cluster gets the plugin lock and the cut-off marks, but no promise and no votes", () => {
+  assert.deepEqual(records(restoredSnapshot(BACKUP, undefined)), { [LOCK]: "a" });
+  assert.deepEqual(records(restoredSnapshot(BACKUP, store(9, undefined, {}, {}))), { [LOCK]: "a" });
+  assert.deepEqual(records(restoredSnapshot(NEWER, undefined)), { [LOCK]: "b", "systole-cut-off": "4" });
+});
+
+test("a store that is older than the backup keeps only its restrictions", () => {
+  const older = store(1, "older", { [LOCK]: "z" }, { "systole-cut-off": "1", "systole-watchdog": "9000" });
+  assert.deepEqual(records(restoredSnapshot(BACKUP, older)), { [LOCK]: "a", "systole-cut-off": "1" });
+});
+
+test("among restored nodes, the one that knew of the mark has the best log", () => {
+  const knowing = restoredSnapshot(BACKUP, NEWER).position;
+  for (const other of [undefined, store(4, "new", {}, {})])
+    assert.ok(compareLogs(knowing, restoredSnapshot(BACKUP, other).position) > 0);
+});
+
+test("the history leads back to the backup, and a backup without safety state is stored as it is", () => {
+  const { cib, history } = restoredSnapshot(BACKUP, NEWER);
+  const before = documentAfter(cib, history, BACKUP.position.index);
+  assert.ok("document" in before && sameElement(before.document, BACKUP.cib));
+  const plain = store(2, "old", {}, {});
+  assert.deepEqual(restoredSnapshot(plain, undefined), {
+    ...plain,
+    position: { ...plain.position, promisedMembers: [] },
+  });
+});
