@@ -5,15 +5,13 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseXml } from "../../runtime/compat/xml.ts";
-import type { Element } from "../../runtime/kernel/cib/element.ts";
+import { propertiesOf } from "../../runtime/model/cib/properties.ts";
 import {
   OPERATION_META_WORDS,
   PROPERTY_WORDS,
   RESOURCE_META_WORDS,
 } from "../../runtime/model/validate/option-words.ts";
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../../runtime/model/validate/options.ts";
-import { controllerOptions } from "../../runtime/services/controller/options.ts";
-import { readProperties } from "../../runtime/services/scheduler/read/options.ts";
 import { optionsPage } from "./options-page.ts";
 import { ROOT } from "./pages.ts";
 
@@ -29,13 +27,8 @@ function read(name: string, value: string): unknown {
   const cib = parseXml(
     `<cib><configuration><crm_config><cluster_property_set id="o">${pair}</cluster_property_set></crm_config></configuration></cib>`,
   );
-  const resolve = (element: Element) => element;
-  const { values, clusterDelay, fencingTimeout, ...rest } = readProperties(cib, {
-    nowEpochSeconds: 0,
-    zoneMinutes: 0,
-    resolve,
-  });
-  return { ...rest, delay: [clusterDelay, fencingTimeout], controller: controllerOptions(cib) };
+  const { values, ...typed } = propertiesOf(cib, { nowEpochSeconds: 0, zoneMinutes: 0 });
+  return typed;
 }
 
 test("a default on the page changes nothing, and another value does", () => {
