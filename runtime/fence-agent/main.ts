@@ -14,7 +14,7 @@ import { allOptions, type Face, ownFace } from "./face.ts";
 import { FACES } from "./faces/all.ts";
 import { metadataText } from "./metadata.ts";
 import { type AgentOption, readArguments, readLines, Values } from "./options.ts";
-import { change, type Device, inTime, type Patience, reboot, switchOn, together } from "./power.ts";
+import { type Device, inTime, type Patience, reboot, switchOff, switchOn, together } from "./power.ts";
 
 /** What the exported file says of itself. */
 export interface Exported {
@@ -91,7 +91,7 @@ interface Task {
 
 async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: Manifest): Promise<number> {
   const { face, values, action, name } = task;
-  const patience = patienceOf(values);
+  const patience = patienceOf(values, manifest);
   const { parameters, targets = [] } = await face.wanted(values, { mayAsk: action !== "validate-all" });
   const instance = createInstance(manifest, name, parameters, surroundings(name, values.flag("verbose")));
   const context = (signal: AbortSignal) => ownContext(instance.caller(Lifetime.until(signal)));
@@ -170,7 +170,7 @@ async function withTarget(
       return is === "on" ? EXIT.ok : EXIT.off;
     }
     case "off":
-      await change(device, target, "off", patience);
+      await switchOff(device, target, patience);
       return await done("Powered OFF");
     case "on":
       await switchOn(device, target, patience);
@@ -186,14 +186,19 @@ async function withTarget(
 }
 
 /** Pacemaker ends an agent itself when its time is over, and that time is configured there. */
-function patienceOf(values: Values): Patience {
+function patienceOf(values: Values, { device }: Manifest): Patience {
   const isOpen =
     values.text("disable_timeout")?.toLowerCase() ?? `${process.env["PCMK_service"] === "pacemaker-fenced"}`;
   const limit = (ms: number): number => (/^(1|yes|on|true)$/.test(isOpen) ? NO_LIMIT_MS : ms);
+  const timeMs = (name: string, declaredMs = 0): number =>
+    values.text(name) === undefined ? declaredMs : values.milliseconds(name);
   return {
     delayMs: values.milliseconds("delay"),
     changeMs: limit(values.milliseconds("power_timeout")),
-    settleMs: values.milliseconds("power_wait"),
+    waitMs: values.milliseconds("power_wait"),
+    timing: { settleMs: timeMs("settle_time", device?.settleMs), minOffMs: timeMs("min_off_time", device?.minOffMs) },
+    // Never without a limit: Pacemaker recovers nothing before the reboot has returned.
+    refusalsMs: values.milliseconds("power_timeout"),
     pauseMs: values.milliseconds("stonith_status_sleep"),
     answerMs: limit(values.milliseconds("login_timeout") + values.milliseconds("shell_timeout")),
     retriesOn: values.number("retry_on"),

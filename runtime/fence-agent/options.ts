@@ -41,6 +41,12 @@ export const COMMON: readonly AgentOption[] = [
   { name: "delay", type: "second", preset: "0", text: "Seconds to wait before off and reboot" },
   { name: "power_timeout", type: "second", preset: "20", text: "Seconds until the power must have changed" },
   { name: "power_wait", type: "second", preset: "0", text: "Seconds to wait after each on and off" },
+  { name: "settle_time", type: "second", text: "Seconds until off counts; without it, what the device declares" },
+  {
+    name: "min_off_time",
+    type: "second",
+    text: "Seconds without power in a reboot; without it, what the device declares",
+  },
   { name: "stonith_status_sleep", type: "second", preset: "1", text: "Seconds between two readings of the power" },
   { name: "login_timeout", type: "second", preset: "5", text: "Seconds to log in" },
   { name: "shell_timeout", type: "second", preset: "3", text: "Seconds to answer, besides login_timeout" },

@@ -1,9 +1,10 @@
 // Switches a power and believes only what was read afterwards: "off" is a success when the power reads "off".
 
 import { setTimeout as wait } from "node:timers/promises";
-import { type FenceTarget, type Power, powerOfAll } from "../../sdk/mod.ts";
+import { type FenceTarget, isAgentError, type Power, powerOfAll } from "../../sdk/mod.ts";
 import { withDeadline } from "../host/deadline.ts";
 import { errorText } from "../host/errors.ts";
+import type { OffTiming } from "../services/calls.ts";
 
 /** What switches. */
 export interface Switch {
@@ -24,7 +25,11 @@ export interface Patience {
   /** Until the power has changed. */
   readonly changeMs: number;
   /** After each switching. */
-  readonly settleMs: number;
+  readonly waitMs: number;
+  /** From the moment the power reads "off": until that counts, and until a reboot switches on. */
+  readonly timing: OffTiming;
+  /** In which an "on" that the device refuses is sent again. */
+  readonly refusalsMs: number;
   /** Between two readings. */
   readonly pauseMs: number;
   /** For a question that changes nothing. */
@@ -67,11 +72,11 @@ export function together(device: Switch, targets: readonly string[]): Switch {
 }
 
 /** Switches, and reads until the power is as wanted. */
-export async function change(device: Switch, target: string, want: "on" | "off", patience: Patience): Promise<void> {
-  const { changeMs, settleMs, answerMs } = patience;
-  await inTime(Math.max(changeMs, answerMs) + settleMs, async (signal) => {
+async function change(device: Switch, target: string, want: "on" | "off", patience: Patience): Promise<void> {
+  const { changeMs, waitMs, answerMs } = patience;
+  await inTime(Math.max(changeMs, answerMs) + waitMs, async (signal) => {
     await device.setPower(target, want, signal);
-    await wait(settleMs, undefined, { signal });
+    await wait(waitMs, undefined, { signal });
     let failed = 0;
     for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, patience.pauseMs)) {
       try {
@@ -86,6 +91,34 @@ export async function change(device: Switch, target: string, want: "on" | "off",
   });
 }
 
+/** Succeeds when the power has read "off", and still does after the settle time. */
+export async function switchOff(device: Switch, target: string, patience: Patience): Promise<void> {
+  await change(device, target, "off", patience);
+  if (patience.timing.settleMs === 0) return;
+  await wait(patience.timing.settleMs);
+  const power = await inTime(patience.answerMs, (signal) => device.power(target, signal));
+  if (power !== "off") throw new Error(`The power read "off", but "${power}" when the settle time was over.`);
+}
+
+/** A BMC may refuse "on" for a while after "off". */
+function insisting(device: Switch, { refusalsMs, pauseMs }: Patience): Switch {
+  const untilMs = performance.now() + refusalsMs;
+  return {
+    power: device.power,
+    async setPower(target, want, signal) {
+      for (;;) {
+        try {
+          return await device.setPower(target, want, signal);
+        } catch (error) {
+          const isPermanent = isAgentError(error) && error.code !== "generic";
+          if (isPermanent || performance.now() + 2 * pauseMs >= untilMs) throw error;
+        }
+        await wait(Math.max(pauseMs, FIRST_PAUSE_MS), undefined, { signal });
+      }
+    },
+  };
+}
+
 export async function switchOn(device: Switch, target: string, patience: Patience): Promise<void> {
   for (let left = patience.retriesOn; ; left -= 1) {
     try {
@@ -98,9 +131,10 @@ export async function switchOn(device: Switch, target: string, patience: Patienc
 
 /** The node is fenced when it was seen off; that it does not come back is no failure of that. Then it says why. */
 export async function reboot(device: Switch, target: string, patience: Patience): Promise<string | undefined> {
-  await change(device, target, "off", patience);
+  await switchOff(device, target, patience);
+  await wait(Math.max(0, patience.timing.minOffMs - patience.timing.settleMs));
   try {
-    await switchOn(device, target, { ...patience, retriesOn: patience.retriesOn - 1 });
+    await switchOn(insisting(device, patience), target, { ...patience, retriesOn: patience.retriesOn - 1 });
     return undefined;
   } catch (error) {
     return `It is off, and does not come on again: ${errorText(error)}`;

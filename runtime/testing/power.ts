@@ -1,6 +1,7 @@
 // What switches the nodes of a story off: a switch that works, or the author's fence device with the device that the author's world is.
 
-import type { DeviceCall, DeviceOutcome } from "../services/calls.ts";
+import { parseIntervalMs } from "../model/duration.ts";
+import type { DeviceCall, DeviceOutcome, OffTiming } from "../services/calls.ts";
 import type { FenceDevice } from "../services/fencer/device.ts";
 import { targetName } from "../services/fencer/devices.ts";
 import type { EventQueue } from "../sim/queue.ts";
@@ -51,6 +52,7 @@ export function authorsDevice(
   outlets: readonly Outlet[],
 ): PowerHost {
   const { spec } = device;
+  const timing = { settleMs: parseIntervalMs(spec.settleTime), minOffMs: parseIntervalMs(spec.minOffTime) };
   const made = world();
   const state = new Map<string, string>();
   const follow = (): void => {
@@ -70,7 +72,7 @@ export function authorsDevice(
       timeoutMs: call.timeoutMs,
       state,
       onDeed: follow,
-      ended: (how) => answer(outcomeOf(call, how)),
+      ended: (how) => answer(outcomeOf(call, how, timing)),
     });
   };
 }
@@ -78,6 +80,7 @@ export function authorsDevice(
 function outcomeOf(
   { verb, timeoutMs }: DeviceCall,
   how: { readonly answer: unknown } | { readonly error: unknown; readonly late: boolean },
+  timing: OffTiming,
 ): DeviceOutcome {
   if ("error" in how) {
     const reason = how.error instanceof Error ? how.error.message : String(how.error);
@@ -87,5 +90,6 @@ function outcomeOf(
   }
   if (verb === "identity") return { outcome: "identity" };
   if (verb !== "power") return { outcome: "done" };
-  return { outcome: "power", power: how.answer === "on" || how.answer === "off" ? how.answer : "unknown" };
+  if (how.answer === "off") return { outcome: "power", power: "off", timing };
+  return { outcome: "power", power: how.answer === "on" ? "on" : "unknown" };
 }

@@ -9,6 +9,20 @@ const DURATION = /^\d+(\.\d+)?\s*(ms|s|sec|m|min|h)?$/;
 /** Placeholders that are no parameters. */
 const BUILT_IN = ["node", "resource", "self", "peers", "recipient"];
 
+/** In whole units, as a node reads them. */
+const WHOLE_DURATION = /^\d+\s*(ms|s|sec|m|min|h)?$/;
+
+function deviceProblems(spec: AnySpec): string[] {
+  const times = ["settleTime", "minOffTime"].flatMap((name) => {
+    const value: unknown = Reflect.get(spec, name) ?? "0";
+    const isDuration = typeof value === "string" && WHOLE_DURATION.test(value);
+    return isDuration ? [] : [`\`${name}\` is ${JSON.stringify(value)}, not a duration such as "2s" or "1500ms"`];
+  });
+  const bmcs: unknown = Reflect.get(spec, "bmcParameter");
+  const isKnown = bmcs === undefined || Object.keys(spec.parameters.properties).some((name) => name === bmcs);
+  return isKnown ? times : [...times, `\`bmcParameter\` is ${JSON.stringify(bmcs)}, which is no parameter`];
+}
+
 /** Sentences about what is wrong. */
 function problemsOf(
   plugin: Plugin<string, AnySpec>,
@@ -39,6 +53,7 @@ function problemsOf(
         ? []
         : [`\`timeouts.${name}\` is ${JSON.stringify(value)}, not a duration such as "20s"`],
     ),
+    ...(kind === "fence-device" ? deviceProblems(spec) : []),
     ...strangers
       .filter((name) => !known.includes(name))
       .map((name) => `\`permissions\` has {${name}}, which is no parameter`),
