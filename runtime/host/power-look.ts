@@ -7,13 +7,14 @@ import type { NodeId } from "../kernel/membership/view.ts";
 import { oneLine } from "../model/one-line.ts";
 import { promiseByName, unarmedWords, WATCHDOG } from "../model/watchdog.ts";
 import type { DeviceCall, DeviceOutcome } from "../services/calls.ts";
-import { canFence, type FenceDevice, targetName } from "../services/fencer/devices.ts";
+import { canFence, deviceOn, type FenceDevice, targetName } from "../services/fencer/devices.ts";
 import { waysFor } from "../services/fencer/fence.ts";
 import { runClock } from "./clock.ts";
 import type { Machine } from "./machine.ts";
 import { BMC_BUSY } from "./plugins/calls/bmcs.ts";
 import type { PluginHost } from "./plugins/types.ts";
 import type { PowerReading } from "./schema/powers.ts";
+import { momentNow } from "./time-zone.ts";
 
 const READING_TIMEOUT_MS = 10_000;
 /** Of a whole look. What is not read by then is said to be so. */
@@ -58,10 +59,11 @@ export class PowerLook {
     const untilMs = runClock.nowMs() + LOOK_TIMEOUT_MS;
     const readings: PowerReading[] = [];
     for (const node of others) {
-      const isUsable = (device: FenceDevice) => canFence(device, node) && !device.bannedFrom.includes(self);
-      const devices = waysFor(cib(), node, isUsable).flatMap((way) => way.map(({ device }) => device));
+      const isUsable = (device: FenceDevice) =>
+        canFence(deviceOn(device, self), node) && !device.bannedFrom.includes(self);
+      const devices = waysFor(cib(), node, isUsable, momentNow()).flatMap((way) => way.map(({ device }) => device));
       for (const device of new Set(devices))
-        readings.push(await this.#readOne(device, node, untilMs - runClock.nowMs()));
+        readings.push(await this.#readOne(deviceOn(device, self), node, untilMs - runClock.nowMs()));
     }
     return readings;
   }

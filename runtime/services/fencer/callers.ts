@@ -5,6 +5,7 @@ import type { DeviceCall } from "../calls.ts";
 import type { FencerConfig, FencerEffect, Member } from "./contract.ts";
 import { isItsBusiness } from "./cutting.ts";
 import type { FenceDevice } from "./device.ts";
+import { canFence, deviceOn } from "./devices.ts";
 import { FENCING_LEVEL } from "./terms.ts";
 
 /** A call whose outcome is awaited. */
@@ -69,7 +70,9 @@ export class Callers {
   callerFor(device: FenceDevice, target: string, want: "off" | "on"): NodeId | undefined {
     const may = (id: NodeId) => {
       const name = this.nameOf(id);
-      return isItsBusiness(name, device, target, want) && !device.bannedFrom.includes(name);
+      const own = deviceOn(device, name);
+      if (device.byNode !== undefined && !canFence(own, target)) return false;
+      return isItsBusiness(name, own, target, want) && !device.bannedFrom.includes(name);
     };
     const { self } = this.#config;
     return this.#members.has(self) && may(self) ? self : [...this.#members.keys()].find(may);

@@ -5,6 +5,7 @@ import type { Tick } from "../../kernel/machine.ts";
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeLife } from "../../kernel/messages.ts";
 import type { Plantable } from "../../kernel/planted-fault.ts";
+import type { Moment } from "../../model/cib/moment.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { Cause } from "../transition.ts";
 import type { DuelWaits } from "./head-start.ts";
@@ -34,7 +35,7 @@ export interface Established {
 export type FencerInput =
   | Tick
   | ({ readonly type: "fence" } & FenceOrder)
-  | { readonly type: "cib"; readonly cib: Element }
+  | { readonly type: "cib"; readonly cib: Element; readonly moment?: Moment }
   /** Who can call a device now. */
   | { readonly type: "members"; readonly members: readonly Member[]; readonly gone?: readonly Departure[] }
   | Established

@@ -7,8 +7,11 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { lastWritten, type Moment } from "../../model/cib/moment.ts";
+import { fenceDevicesOf } from "../../model/cib/resources.ts";
 import { transientAttribute } from "../attributes/edits.ts";
-import { canFence, type FenceDevice, readDevices } from "./devices.ts";
+import { canFence, deviceOn, type FenceDevice, providesUnfencing, readDevices } from "./devices.ts";
 import type { Task } from "./terms.ts";
 
 /** Nothing on this way switches power. */
@@ -18,7 +21,8 @@ export function onlyCutsOff(way: readonly Task[]): boolean {
 
 /** The same of devices by their ids, as a record has them: "a,b". */
 export function namesOnlyCutting(cib: Element, ids: string | undefined): boolean {
-  const cutting = readDevices(cib).filter(({ cutsOff }) => cutsOff);
+  // Disabled devices count too: what one has done stays done.
+  const cutting = fenceDevicesOf(configurationAt(cib, lastWritten(cib))).filter(providesUnfencing);
   return ids?.split(",").every((id) => cutting.some((device) => device.id === id)) === true;
 }
 
@@ -28,8 +32,10 @@ export function mustReadOn(cib: Element, device: string, node: NodeId): boolean 
 }
 
 /** All that a node has to be let in by before it may use its storage. */
-export function lettingIn(cib: Element, target: string): Task[] {
-  const devices = readDevices(cib).filter((device) => device.cutsOff && canFence(device, target));
+export function lettingIn(cib: Element, target: string, moment?: Moment): Task[] {
+  const devices = readDevices(cib, moment)
+    .map((device) => deviceOn(device, target))
+    .filter((device) => device.cutsOff && canFence(device, target));
   return devices.map((device) => ({ device, level: 0 }));
 }
 

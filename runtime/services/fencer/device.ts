@@ -8,6 +8,8 @@ export interface FenceDevice {
   readonly parameters: Readonly<Record<string, string>>;
   /** All parameters, those that begin with pcmk_ among them. */
   readonly settings: Readonly<Record<string, string>>;
+  /** Where its parameters have rules: what each node reads, by name. The node that calls the device decides (`deviceOn`). */
+  readonly byNode?: ReadonlyMap<string, Pick<FenceDevice, "parameters" | "settings">>;
   /** Higher first, where no topology says otherwise. */
   readonly priority: number;
   /** Names of nodes that a location constraint keeps it from. */

@@ -3,6 +3,11 @@
 // Source of the form: Pacemaker Explained, "Fencing" (pcmk_* parameters, fencing topology).
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
+import { lastWritten, type Moment } from "../../model/cib/moment.ts";
+import { parametersByNode, permanentAttributes } from "../../model/cib/node-attributes.ts";
+import { propertiesIn } from "../../model/cib/properties.ts";
+import { type ConfiguredResource, fenceDevicesOf, isDisabled, readParameters } from "../../model/cib/resources.ts";
 import { parseIntervalMs } from "../../model/duration.ts";
 import { staysOff } from "../../model/fence-agents.ts";
 import { topologiesFor } from "../../model/fencing-topology.ts";
@@ -38,34 +43,49 @@ export interface FenceLevel {
  * The devices that may be used, sorted by priority, then id; of the same priority those first that switch power, because nothing runs on after
  * that. Devices that are stopped on purpose are left out.
  */
-export function readDevices(cib: Element): FenceDevice[] {
-  const configuration = childNamed(cib, "configuration");
-  const resources = childNamed(configuration, "resources");
-  const bans = readBans(configuration);
-  const devices: FenceDevice[] = [];
-  for (const primitive of primitivesBelow(resources)) {
-    const template = childNamed(resources, "template", primitive.attributes["template"] ?? "");
-    const resourceClass = primitive.attributes["class"] ?? template?.attributes["class"];
-    if (resourceClass !== "stonith") continue;
-    const meta = { ...pairs(template, "meta_attributes"), ...pairs(primitive, "meta_attributes") };
-    if ((meta["target-role"] ?? "").toLowerCase() === "stopped") continue;
-    const settings = { ...pairs(template, "instance_attributes"), ...pairs(primitive, "instance_attributes") };
-    const type = primitive.attributes["type"] ?? template?.attributes["type"] ?? "";
-    const id = primitive.attributes["id"] ?? "";
-    const cutsOff = !type.startsWith("systole:") && sameText(meta[PROVIDES], UNFENCING);
-    devices.push({
-      id,
-      type,
-      parameters: { ...ownParameters(type, settings), ...(cutsOff ? { [PROVIDES]: UNFENCING } : {}) },
-      settings,
-      priority: parseScore(settings["priority"] ?? "0") ?? 0,
-      bannedFrom: bans.get(id) ?? [],
-      cutsOff,
-    });
-  }
-  return withWatchdogs(devices, cib).sort(
+export function readDevices(cib: Element, moment: Moment = lastWritten(cib)): FenceDevice[] {
+  const configuration = configurationAt(cib, moment);
+  const bans = readBans(configuration.element);
+  const devices = fenceDevicesOf(configuration)
+    .filter((resource) => !isDisabled(resource))
+    .map((resource) => readDevice(cib, moment, resource, bans.get(resource.id) ?? []));
+  return withWatchdogs(devices, cib, moment).sort(
     (a, b) => b.priority - a.priority || Number(a.cutsOff) - Number(b.cutsOff) || compareText(a.id, b.id),
   );
+}
+
+function readDevice(
+  cib: Element,
+  moment: Moment,
+  resource: ConfiguredResource,
+  bannedFrom: readonly string[],
+): FenceDevice {
+  const { type = "" } = resource.config.attributes;
+  const cutsOff = providesUnfencing(resource);
+  const shaped = (values: ReadonlyMap<string, string>) => {
+    const settings = Object.fromEntries(values);
+    return {
+      settings,
+      parameters: { ...ownParameters(type, settings), ...(cutsOff ? { [PROVIDES]: UNFENCING } : {}) },
+    };
+  };
+  const common = shaped(readParameters(resource, configurationAt(cib, moment).input));
+  const priority = parseScore(common.settings["priority"] ?? "0") ?? 0;
+  const device = { id: resource.id, type, ...common, priority, bannedFrom, cutsOff };
+  const byNode = parametersByNode(cib, moment, resource);
+  if (byNode === undefined) return device;
+  return { ...device, byNode: new Map([...byNode].map(([name, values]) => [name, shaped(values)])) };
+}
+
+/** Whether a device cuts nodes off from their storage and switches no power. */
+export function providesUnfencing({ config, meta }: ConfiguredResource): boolean {
+  return config.attributes["type"]?.startsWith("systole:") !== true && sameText(meta.get(PROVIDES), UNFENCING);
+}
+
+/** The device with the parameters that hold on the node that calls it, which are those that it is monitored with there. */
+export function deviceOn(device: FenceDevice, caller: string): FenceDevice {
+  const own = device.byNode?.get(caller);
+  return own === undefined ? device : { ...device, ...own };
 }
 
 /** Native devices validate their parameters strictly, so what only the fencer reads is taken out for them. */
@@ -81,26 +101,6 @@ export function ownParameters(
   return Object.fromEntries(
     Object.entries(settings).filter(([name]) => !name.startsWith("pcmk_") && name !== "priority"),
   );
-}
-
-function* primitivesBelow(parent: Element | undefined): Generator<Element> {
-  for (const child of parent?.children ?? []) {
-    if (child.name === "primitive") yield child;
-    else if (child.name === "group" || child.name === "clone" || child.name === "master") yield* primitivesBelow(child);
-  }
-}
-
-/** Name-value pairs of the attribute sets of that kind; the first set that names one wins, as in Pacemaker. */
-function pairs(owner: Element | undefined, set: string): Record<string, string> {
-  const values: Record<string, string> = {};
-  for (const attributes of childrenNamed(owner, set)) {
-    for (const pair of childrenNamed(attributes, "nvpair")) {
-      const name = pair.attributes["name"];
-      const value = pair.attributes["value"];
-      if (name !== undefined && value !== undefined && !(name in values)) values[name] = value;
-    }
-  }
-  return values;
 }
 
 /** Plain location constraints with -INFINITY, by resource; rules choose where a device is monitored and are not asked here. */
@@ -224,9 +224,9 @@ function delayBaseFor(text: string | undefined, target: string): string | undefi
 }
 
 /** The levels of the topology for a victim, lowest index first; empty when none is configured for it. */
-export function readLevels(cib: Element, target: string): FenceLevel[] {
+export function readLevels(cib: Element, target: string, moment: Moment = lastWritten(cib)): FenceLevel[] {
   const levels = new Map<number, string[]>();
-  for (const level of topologyFor(cib, target)) {
+  for (const level of topologyFor(configurationAt(cib, moment), target)) {
     const index = Number(level.attributes["index"]);
     if (!Number.isInteger(index) || index < 1) continue;
     const devices = (level.attributes["devices"] ?? "").split(",").map((device) => device.trim());
@@ -235,21 +235,15 @@ export function readLevels(cib: Element, target: string): FenceLevel[] {
   return [...levels].sort(([a], [b]) => a - b).map(([index, devices]) => ({ index, devices }));
 }
 
-function topologyFor(cib: Element, target: string): readonly Element[] {
-  const configuration = childNamed(cib, "configuration");
-  const levels = childrenNamed(childNamed(configuration, "fencing-topology"), "fencing-level");
-  const node = childrenNamed(childNamed(configuration, "nodes"), "node").find((candidate) =>
-    sameText(candidate.attributes["uname"], target),
-  );
-  return topologiesFor(levels, target, pairs(node, "instance_attributes"))[0] ?? [];
+function topologyFor(configuration: Configuration, target: string): readonly Element[] {
+  const levels = childrenNamed(childNamed(configuration.element, "fencing-topology"), "fencing-level");
+  return topologiesFor(levels, target, Object.fromEntries(permanentAttributes(configuration, target)))[0] ?? [];
 }
 
 /** Everything in the configuration that a fence depends on, as a text to compare: devices, topology, stonith-* properties. */
-export function fenceSetup(cib: Element): string {
-  const configuration = childNamed(cib, "configuration");
-  const properties = childrenNamed(childNamed(configuration, "crm_config"), "cluster_property_set")
-    .flatMap((set) => childrenNamed(set, "nvpair"))
-    .filter((pair) => /^stonith[-_]/.test(pair.attributes["name"] ?? ""))
-    .map((pair) => [pair.attributes["name"], pair.attributes["value"]]);
-  return JSON.stringify([readDevices(cib), childNamed(configuration, "fencing-topology") ?? null, properties]);
+export function fenceSetup(cib: Element, moment: Moment = lastWritten(cib)): string {
+  const configuration = configurationAt(cib, moment);
+  const properties = [...propertiesIn(configuration).values].filter(([name]) => /^(stonith|fencing)-/.test(name));
+  const devices = readDevices(cib, moment).map((device) => ({ ...device, byNode: [...(device.byNode ?? [])] }));
+  return JSON.stringify([devices, childNamed(configuration.element, "fencing-topology") ?? null, properties]);
 }

@@ -3,6 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/members.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
+import type { Moment } from "../../model/cib/moment.ts";
 import type { OffTiming } from "../calls.ts";
 import type { Cause } from "../transition.ts";
 import { type FenceAction, type FenceDevice, readDevices, readLevels } from "./devices.ts";
@@ -128,9 +129,14 @@ export function newFence(
 }
 
 /** The ways in which a victim can be fenced, best first: the levels of the topology, or each device that may. */
-export function waysFor(cib: Element, target: string, isUsable: (device: FenceDevice) => boolean): Task[][] {
-  const devices = readDevices(cib);
-  const levels = readLevels(cib, target);
+export function waysFor(
+  cib: Element,
+  target: string,
+  isUsable: (device: FenceDevice) => boolean,
+  moment?: Moment,
+): Task[][] {
+  const devices = readDevices(cib, moment);
+  const levels = readLevels(cib, target, moment);
   if (levels.length === 0) return devices.filter(isUsable).map((device) => [{ device, level: 0 }]);
   const ways: Task[][] = [];
   for (const level of levels) {

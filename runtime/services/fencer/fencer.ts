@@ -13,6 +13,7 @@ import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeLife } from "../../kernel/messages.ts";
 import { faultPlanted } from "../../kernel/planted-fault.ts";
+import type { Moment } from "../../model/cib/moment.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import { Callers } from "./callers.ts";
 import { Causes } from "./causes.ts";
@@ -24,6 +25,7 @@ import {
   deviceTimeoutMs,
   type FenceDevice,
   powerOnTimeoutMs,
+  readDevices,
   switchesOnAgain,
 } from "./devices.ts";
 import { toldToEnd } from "./ending.ts";
@@ -60,6 +62,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   readonly #powerOns: PowerOns;
   readonly #peers: Peers;
   #cib: Element | undefined;
+  /** For date rules. The CIB comes again whenever one changes its result. */
+  #moment: Moment | undefined;
   #nowMs = 0;
   #epochOffsetMs = 0;
   #effects: FencerEffect[] = [];
@@ -70,7 +74,9 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     this.#callers = new Callers(config, emit);
     this.#causes = new Causes(this.#callers);
     this.#powerOns = new PowerOns(this.#callers, (target, text) => this.#note(target, text, "warning"));
-    this.#peers = new Peers(config.self, this.#callers, emit, () => this.#cib);
+    this.#peers = new Peers(config.self, this.#callers, emit, () =>
+      this.#cib === undefined ? [] : readDevices(this.#cib, this.#moment),
+    );
   }
 
   /** What was fenced by the coordinators of this node's time, oldest first; what is under way here stands last, as pending. */
@@ -113,6 +119,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         break;
       case "cib":
         this.#cib = input.cib;
+        this.#moment = input.moment;
         break;
       case "members":
         this.#causes.expire(nowMs);
@@ -210,8 +217,11 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   #waysFor(order: Pick<Fence, "target" | "action">): Ways {
     const want = order.action === "on" ? "on" : "off";
-    const isReachable = (device: FenceDevice) => this.#callers.callerFor(device, order.target, want) !== undefined;
-    return waysNow(this.#cib, order, this.trust, isReachable);
+    const callerOf = (device: FenceDevice) => {
+      const caller = this.#callers.callerFor(device, order.target, want);
+      return caller === undefined ? undefined : this.#callers.nameOf(caller);
+    };
+    return waysNow(this.#cib, order, this.trust, callerOf, this.#moment);
   }
 
   /** It may have waited: meanwhile somebody may have corrected the configuration. */
@@ -231,7 +241,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const cib = this.#cib;
     if (device === undefined || cib === undefined) return 0;
     const isDuel = !isDecided && fence.isForAbsence && fence.action !== "on";
-    const waitMs = isDuel ? duelWaitMs(duelWaits?.(cib), self, this.#callers.idOf(fence.target), cib) : 0;
+    const waitMs = isDuel ? duelWaitMs(duelWaits?.(cib), self, this.#callers.idOf(fence.target), cib, this.#moment) : 0;
     if (waitMs === 0) return deviceDelayMs(device, fence.target, random);
     const why = "so that two nodes that do not see each other do not switch off both";
     this.#note(fence.target, `it begins in ${waitMs / 1000} s, ${why}`, "info");

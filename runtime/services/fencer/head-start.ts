@@ -6,6 +6,7 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import type { Standing } from "../../kernel/messages.ts";
 import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
+import type { Moment } from "../../model/cib/moment.ts";
 import { readDevices } from "./devices.ts";
 
 /** In which most devices have cut the power. */
@@ -33,11 +34,12 @@ export function duelWaitMs(
   self: NodeId,
   target: NodeId | undefined,
   cib: Element,
+  moment?: Moment,
 ): number {
   if (waits === undefined || target === undefined) return 0;
-  const hasDelays = readDevices(cib).some(
-    ({ settings }) => settings["pcmk_delay_base"] !== undefined || settings["pcmk_delay_max"] !== undefined,
-  );
+  const hasDelays = readDevices(cib, moment)
+    .flatMap((device) => [device, ...(device.byNode?.values() ?? [])])
+    .some(({ settings }) => settings["pcmk_delay_base"] !== undefined || settings["pcmk_delay_max"] !== undefined);
   if (hasDelays) return 0;
   return self < target ? waits.firstMs : waits.secondMs;
 }

@@ -3,12 +3,11 @@
 // With that report a member keeps its monitors off the devices in use, knows why a node is being fenced, and can finish a reboot when it
 // becomes the coordinator.
 
-import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import type { Callers } from "./callers.ts";
 import type { Established, FencerEffect } from "./contract.ts";
-import { type FenceDevice, readDevices, targetName } from "./devices.ts";
+import { deviceOn, type FenceDevice, targetName } from "./devices.ts";
 import type { Fence } from "./fence.ts";
 import type { PowerOn, PowerOns } from "./power-ons.ts";
 import type { FenceRecord, FencesUnderWay } from "./terms.ts";
@@ -30,7 +29,7 @@ export class Peers {
   readonly #self: NodeId;
   readonly #callers: Callers;
   readonly #emit: (effect: FencerEffect) => void;
-  readonly #cib: () => Element | undefined;
+  readonly #devices: () => readonly FenceDevice[];
   #isCoordinator = false;
   /** Keys of what the members and the host were told last. */
   #reported = NOTHING_KEY;
@@ -38,11 +37,16 @@ export class Peers {
   /** The last report of another coordinator. */
   #heard = { report: NOTHING, atMs: 0 };
 
-  constructor(self: NodeId, callers: Callers, emit: (effect: FencerEffect) => void, cib: () => Element | undefined) {
+  constructor(
+    self: NodeId,
+    callers: Callers,
+    emit: (effect: FencerEffect) => void,
+    devices: () => readonly FenceDevice[],
+  ) {
     this.#self = self;
     this.#callers = callers;
     this.#emit = emit;
-    this.#cib = cib;
+    this.#devices = devices;
   }
 
   /**
@@ -116,8 +120,8 @@ export class Peers {
   }
 
   #device(id: string): FenceDevice | undefined {
-    const cib = this.#cib();
-    return cib === undefined ? undefined : readDevices(cib).find((device) => device.id === id);
+    const device = this.#devices().find((one) => one.id === id);
+    return device && deviceOn(device, this.#callers.nameOf(this.#self));
   }
 
   get #others(): readonly NodeId[] {

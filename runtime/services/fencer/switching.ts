@@ -11,7 +11,7 @@ import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import type { DeviceOutcome, OffTiming } from "../calls.ts";
 import type { Callers, PendingCall } from "./callers.ts";
-import { type FenceDevice, offTiming, targetName } from "./devices.ts";
+import { deviceOn, type FenceDevice, offTiming, targetName } from "./devices.ts";
 
 /** Pause after the first reading that was not as wanted; doubled each time. */
 export const READ_AGAIN_FIRST_MS = 20;
@@ -129,10 +129,10 @@ export class Switching {
       this.lifeAtReading = this.#callers.lastLifeOf(target);
     }
     const call = {
-      device: { id: device.id, type: device.type, parameters: device.parameters },
+      device: { id: device.id, type: device.type, parameters: deviceOn(device, this.by).parameters },
       verb,
       ...(verb === "setPower" ? { want } : {}),
-      target: targetName(device, target),
+      target: targetName(deviceOn(device, this.by), target),
       timeoutMs: Math.max(this.endsMs - nowMs, verb === "setPower" ? 1 : LAST_READ_MS),
     };
     this.#call = this.#callers.call(node, call, nowMs);

@@ -1,10 +1,11 @@
 // How a victim can be fenced now: through which devices, and what stands in the way if through none.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import type { Moment } from "../../model/cib/moment.ts";
 import { agentRefusal } from "../../model/fence-agents.ts";
 import { compareText } from "../../model/text.ts";
 import { lettingIn } from "./cutting.ts";
-import { canFence, type FenceAction, type FenceDevice } from "./devices.ts";
+import { canFence, deviceOn, type FenceAction, type FenceDevice } from "./devices.ts";
 import { type Fence, waysFor } from "./fence.ts";
 import type { Task } from "./terms.ts";
 import type { Trust } from "./trust.ts";
@@ -15,18 +16,23 @@ export interface Ways {
   readonly refusal: string;
 }
 
-/** `isReachable`: somebody who is here may use the device. */
+/** `callerOf`: the name of the member that would call the device; undefined when none may. */
 export function waysNow(
   cib: Element | undefined,
   { target, action }: { readonly target: string; readonly action: FenceAction },
   trust: Trust,
-  isReachable: (device: FenceDevice) => boolean,
+  callerOf: (device: FenceDevice) => string | undefined,
+  moment?: Moment,
 ): Ways {
-  const letIn = cib === undefined || action !== "on" ? [] : lettingIn(cib, target);
+  const isReachable = (device: FenceDevice): boolean => callerOf(device) !== undefined;
+  const asCalled = (device: FenceDevice): FenceDevice => deviceOn(device, callerOf(device) ?? "");
+  const letIn = cib === undefined || action !== "on" ? [] : lettingIn(cib, target, moment);
   // A node that is here has power, and wants its storage; one that is away cannot let itself in.
   if (letIn.some(({ device }) => isReachable(device))) return { ways: [letIn], refusal: "" };
-  const found =
-    cib === undefined ? [] : waysFor(cib, target, (device) => canFence(device, target) && isReachable(device));
+  const isUsable = (device: FenceDevice): boolean => isReachable(device) && canFence(asCalled(device), target);
+  const found = (cib === undefined ? [] : waysFor(cib, target, isUsable, moment)).map((way) =>
+    way.map((task) => ({ ...task, device: asCalled(task.device) })),
+  );
   const all = action === "on" ? found.map(withPower).filter((way) => way.length > 0) : found;
   // A refused agent is left out here, not only by the host: a node of an earlier release would run it.
   const objectionTo = (way: readonly Task[]): string | undefined =>
