@@ -266,7 +266,7 @@ export function drawDials(random: Random, nodes: number | undefined, setup = PLA
     primitives: random.integer(6, 9),
     stonithAction: random.pick(["off", "reboot"]),
     noQuorumPolicy: usesWatchdogs(setup) ? "stop" : random.pick(["stop", "stop", "freeze"]),
-    startupProbes: !operations.chance(0),
+    startupProbes: true,
     faultIntervalMs: random.between(3_000, 9_000),
     faultLength: random.pick([0.5, 1, 1, 1, 3, 10]),
     faultWeights: drawFaultWeights(random.fork("faults"), setup),
@@ -302,6 +302,22 @@ export function calmed(dials: Dials): Dials {
     ...(arbiter && { arbiter: { ...arbiter, delayMs: 20, lossRate: 0, lateRate: 0, failRate: 0, calmMs: 1e12 } }),
     faultWeights: NO_FAULTS,
     operationIntervalMs: 3_000,
+  };
+}
+
+/**
+ * The same world with enable-startup-probes=false. Whoever sets that vouches that nothing runs unknown to the status, so what is left out here
+ * is unsafe by the option's meaning: processes that all end unasked while their services live on, and failures that need `resource cleanup`.
+ */
+export function withoutProbes(dials: Dials): Dials {
+  const endProcesses = ["crash", "crash-at-effect", "crash-all", "disk-full", "disk-fails", "disk-slow", "bit-rot"] as const;
+  return {
+    ...dials,
+    startupProbes: false,
+    noQuorumPolicy: "stop",
+    agents: { ...dials.agents, failRate: 0, hangRate: 0, lieRate: 0 },
+    faultWeights: { ...dials.faultWeights, ...tableOf(endProcesses, () => 0), "agents-fail": 0 },
+    operationWeights: { ...dials.operationWeights, "keep-services": 1 },
   };
 }
 

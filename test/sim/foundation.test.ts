@@ -20,7 +20,7 @@ function words(result: RunResult): string {
 /** Runs seeds until a checker of that name speaks; how many it took. */
 async function seedsUntil(checker: string, layer: Layer, most: number, turn: (dials: Dials) => Dials): Promise<number> {
   for (let seed = 1; seed <= most; seed += 1) {
-    const result = await runSeed({ seed, nodes: NODES, minutes: 2, layer, turn, setup: PLAIN_SETUP, calm: false });
+    const result = await runSeed({ seed, nodes: NODES, minutes: 2, layer, turn, setup: PLAIN_SETUP, ordinary: true });
     if (result.violations.some((violation) => violation.checker === checker)) return seed;
   }
   return Number.POSITIVE_INFINITY;

@@ -336,6 +336,7 @@ export class Operators {
   }
 
   #cleanup(): void {
+    if (!this.#world.dials.startupProbes) return;
     this.#requestAnywhere((id) => ({ id, request: "cleanup", who: "operator" }));
   }
 

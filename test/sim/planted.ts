@@ -3,7 +3,7 @@
 // the dials aim at the situation: a row that only a lucky seed finds will fail one day.
 
 import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
-import { calmed, type Dials, NO_FAULTS, NO_OPERATIONS, reduced, workingDevice } from "./dials.ts";
+import { calmed, type Dials, NO_FAULTS, NO_OPERATIONS, reduced, withoutProbes, workingDevice } from "./dials.ts";
 import type { Setup } from "./setups.ts";
 
 /** One mistake. */
@@ -149,8 +149,7 @@ const lostSwitch = (dials: Dials): Dials => ({
   faultWeights: { ...NO_FAULTS, "disk-path": 1 },
 });
 const upgradesWithoutProbes = (dials: Dials): Dials => ({
-  ...quiet(dials),
-  startupProbes: false,
+  ...withoutProbes(quiet(dials)),
   operationWeights: { ...NO_OPERATIONS, "keep-services": 1 },
 });
 

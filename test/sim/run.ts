@@ -2,7 +2,7 @@
 
 import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
 import { Random } from "../../runtime/sim/random.ts";
-import { calmed, type Dials, drawDials, type FaultKind, type OperationKind, reduced } from "./dials.ts";
+import { calmed, type Dials, drawDials, type FaultKind, type OperationKind, reduced, withoutProbes } from "./dials.ts";
 import { Faults } from "./faults.ts";
 import type { Layer } from "./layer.ts";
 import { type Setup, setupOfSeed, smallestSize } from "./setups.ts";
@@ -18,6 +18,8 @@ const CALM_MS = 2_000;
 const QUIET_START_MS = 15_000;
 /** The share of the seeds without faults. */
 const CALM_SHARE = 0.15;
+/** The share of the seeds with enable-startup-probes=false. */
+const WITHOUT_PROBES_SHARE = 0.1;
 /** A run is given up after so many violations: the first ones tell. */
 const MAX_VIOLATIONS = 5;
 
@@ -29,8 +31,8 @@ export interface RunOptions {
   readonly layer: Layer;
   /** What the setup must have. The seed chooses the rest. */
   readonly setup?: Partial<Setup>;
-  /** Whether the world is one without faults. Absent: the seed chooses. */
-  readonly calm?: boolean;
+  /** The world has faults and probes, whatever the seed would choose. */
+  readonly ordinary?: boolean;
   /** Few nodes and few resources. */
   readonly small?: boolean;
   /** Turns some dials by hand, after they were drawn. */
@@ -113,11 +115,14 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   };
 }
 
-function dialsOf({ seed, nodes, setup: wanted = {}, small, calm, layer, turn }: RunOptions, random: Random): Dials {
+function dialsOf({ seed, nodes, setup: wanted = {}, small, ordinary, layer, turn }: RunOptions, random: Random): Dials {
   const setup = setupOfSeed(seed, wanted, nodes);
   let dials = drawDials(random, nodes ?? (small === true ? smallestSize(setup) : undefined), setup);
   if (small === true) dials = reduced(dials);
-  if (calm ?? (layer.name === "all" && random.fork("calm").chance(CALM_SHARE))) dials = calmed(dials);
+  if (ordinary !== true && layer.name === "all") {
+    if (random.fork("calm").chance(CALM_SHARE)) dials = calmed(dials);
+    if (random.fork("probes").chance(WITHOUT_PROBES_SHARE)) dials = withoutProbes(dials);
+  }
   return turn?.(dials) ?? dials;
 }
 

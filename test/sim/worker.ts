@@ -42,7 +42,7 @@ export async function runTask(task: Task, print?: (line: string) => void) {
     setup,
     small,
     turn: (drawn) => ({ ...(mistake?.turn?.(drawn) ?? drawn), ...dials }),
-    ...(mistake === undefined ? {} : { calm: false }),
+    ordinary: mistake !== undefined,
     ...(mistake?.checker === undefined ? {} : { checker: mistake.checker }),
     ...(nodes === undefined ? {} : { nodes }),
     ...(codec ? { wire: new Wire() } : {}),
