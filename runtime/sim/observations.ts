@@ -4,7 +4,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, Standing, StoreRecord } from "../kernel/messages.ts";
-import type { AgentCall, AgentOutcome, AlertCall, AlertOutcome } from "../services/calls.ts";
+import type { AgentCall, AgentOutcome, AlertCall, AlertOutcome, DeviceCall } from "../services/calls.ts";
 import type { Message } from "../services/messages.ts";
 
 /** What a resource is on a computer; `failed` runs, or half of it. */
@@ -83,6 +83,9 @@ export type Observation =
   | { readonly seen: "store-lost"; readonly node: NodeFacts }
   /** A computer has gained or lost its access to the shared storage. */
   | { readonly seen: "access"; readonly node: NodeFacts; readonly hasAccess: boolean }
+  /** An operator is about to add a computer to the cluster, or was told that it is removed. */
+  | { readonly seen: "listed"; readonly node: NodeFacts; readonly isListed: boolean }
+  | { readonly seen: "device-call"; readonly node: NodeFacts; readonly call: DeviceCall }
   /** Faults have stopped and everything is repaired. */
   | { readonly seen: "healed" }
   /** The time to converge is over. */

@@ -68,7 +68,7 @@ export class Process implements LifeFacts {
         self: computer.id,
         incarnation,
         featureLevel: dials.featureLevels?.[computer.id - 1] ?? FEATURE_LEVEL,
-        peers: world.nodes.filter((node) => node.id !== computer.id).map((node) => node.id),
+        peers: computer.settings?.peers ?? world.nodes.filter((node) => node.id !== computer.id).map((node) => node.id),
         links: dials.network.links,
         heartbeatIntervalMs: dials.heartbeatIntervalMs,
         detectionTimeoutMs: dials.detectionTimeoutMs,
@@ -122,6 +122,11 @@ export class Process implements LifeFacts {
     const input: PulseInput = { type: "datagram", from, link, datagram };
     if (this.pulseThread.isFree) this.#pulse.input(input);
     else this.pulseThread.receive(() => this.#pulse.input(input));
+  }
+
+  /** The list of nodes has changed. */
+  setPeers(peers: readonly NodeId[]): void {
+    this.pulseThread.post(() => this.#pulse.input({ type: "peers", peers }));
   }
 
   /** The cluster engine below has another view. */
@@ -249,6 +254,8 @@ export class Process implements LifeFacts {
         this.pulseThread.post(() => this.#pulse.input(effect));
         return;
       case "watchdog":
+        // The pulse takes this order before a later one to stop.
+        this.#isIdle = effect.terms?.idle !== false;
         this.pulseThread.post(() => this.#obeyWatchdogOrder(effect));
         return;
       case "slot-write":
@@ -333,7 +340,6 @@ export class Process implements LifeFacts {
   #obeyWatchdogOrder({ terms, timeoutMs }: WatchdogOrder): void {
     const { watchdog } = this.#computer;
     if (watchdog === undefined) return;
-    this.#isIdle = terms?.idle !== false;
     if (terms === undefined) {
       watchdog.disarm();
       return;

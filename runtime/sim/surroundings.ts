@@ -17,6 +17,7 @@ import type {
   PluginCalls,
 } from "../services/calls.ts";
 import type { NodeEffect, NodeInput, RequestOutcome } from "../services/messages.ts";
+import type { RosterOrder } from "../services/roster/contract.ts";
 import type { Clock } from "./clock.ts";
 import type { LifeDials } from "./dials.ts";
 import type { Disk } from "./disk.ts";
@@ -66,6 +67,12 @@ export interface SlotHost {
   write(by: string, order: SlotOrder, answer: (problem: string | undefined) => void): void;
 }
 
+/** The list of nodes and the keys of a computer. */
+export interface SettingsHost {
+  readonly peers: readonly NodeId[];
+  perform(order: RosterOrder): void;
+}
+
 /** The computer that a process lives on. */
 export interface Home extends NodeFacts {
   readonly random: Random;
@@ -76,6 +83,8 @@ export interface Home extends NodeFacts {
   readonly watchdog?: WatchdogHost;
   /** Absent: nobody is told of anything. */
   readonly sinks: SinkHost | undefined;
+  /** Absent: its files list all nodes, and never change. */
+  readonly settings?: SettingsHost;
   switchPower(power: "on" | "off", why: string): void;
   /** The process is gone. `clean`: it left the cluster before. */
   processEnds(clean: boolean, why: string): void;

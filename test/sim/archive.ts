@@ -12,11 +12,13 @@ export class Archive {
   /** Oldest first, one for each epoch. */
   readonly #documents: Element[] = [];
 
-  /** Takes a committed CIB, unless it is old news or still without resources. */
-  add(cib: Element): void {
+  /** Takes a committed CIB; false when it is old news, or still without resources. */
+  add(cib: Element): boolean {
     const last = this.#documents.at(-1);
-    if (last !== undefined && epochOf(cib) <= epochOf(last)) return;
-    if (childNamed(childNamed(cib, "configuration"), "resources")?.children.length !== 0) this.#documents.push(cib);
+    if (last !== undefined && epochOf(cib) <= epochOf(last)) return false;
+    if (childNamed(childNamed(cib, "configuration"), "resources")?.children.length === 0) return false;
+    this.#documents.push(cib);
+    return true;
   }
 
   /** A backup was restored: epochs after it will be given again. */

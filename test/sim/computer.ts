@@ -3,7 +3,6 @@
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import type { LogSnapshot } from "../../runtime/kernel/messages.ts";
-import type { VoteSettings } from "../../runtime/services/judgement.ts";
 import { Clock } from "../../runtime/sim/clock.ts";
 import { type Disk, RecordDisk } from "../../runtime/sim/disk.ts";
 import type { ResourceState } from "../../runtime/sim/observations.ts";
@@ -13,9 +12,9 @@ import { Watchdog } from "../../runtime/sim/watchdog.ts";
 import { Agents, type AgentWatch } from "./agents.ts";
 import { foundingCib } from "./configuration.ts";
 import type { NodeFacts } from "./observations.ts";
+import { Settings } from "./settings.ts";
 import { Sinks } from "./sinks.ts";
 import { StoreDisk } from "./store-disk.ts";
-import { firstVoteFile } from "./vote-files.ts";
 import type { World } from "./world.ts";
 
 /** From power on to the start of Systole, in the mean. */
@@ -30,6 +29,7 @@ export class Computer implements NodeFacts {
   readonly clock: Clock;
   readonly disk: Disk;
   readonly agents: Agents;
+  readonly settings: Settings;
   readonly watchdog: Watchdog;
   /** Absent: nobody is told of anything. */
   readonly sinks: Sinks | undefined;
@@ -44,8 +44,8 @@ export class Computer implements NodeFacts {
   boots = 0;
   /** An operator has stopped Systole here: nobody starts it again, until the operator does or the machine boots. */
   staysStopped = false;
-  /** Read at each start of the process. */
-  voteFile: VoteSettings;
+  /** An operator has taken Systole off it for good, and its name out of the files. */
+  isRetired = false;
 
   constructor(world: World, id: NodeId, name: string) {
     this.#world = world;
@@ -53,7 +53,7 @@ export class Computer implements NodeFacts {
     this.name = name;
     this.random = world.random.fork(name);
     const { queue, dials } = world;
-    this.voteFile = firstVoteFile(world.names, dials);
+    this.settings = new Settings(world, this);
     const drift = this.random.between(-dials.clockDrift, dials.clockDrift);
     this.clock = new Clock(1 + drift, this.random.between(-2000, 2000));
     const chance = this.random.fork("disk");
@@ -65,7 +65,10 @@ export class Computer implements NodeFacts {
       this.reboot("by its watchdog"),
     );
     this.sinks = dials.alerts && new Sinks(queue, this.random.fork("sinks"), dials.alerts);
-    world.network.attach(id, (from, link, datagram) => this.#process?.receive(from, link, datagram));
+    world.network.attach(id, (from, link, datagram) => {
+      const sender = world.nodes[from - 1];
+      if (this.#process && sender && this.settings.admits(sender)) this.#process.receive(from, link, datagram);
+    });
   }
 
   #watch(): AgentWatch {
@@ -128,6 +131,23 @@ export class Computer implements NodeFacts {
     if (this.#power === "on" && this.#process === undefined) this.startAfter(0);
   }
 
+  retire(): void {
+    this.isRetired = true;
+    this.settings.file = undefined;
+    this.#plan += 1;
+  }
+
+  /** Makes a new machine of it. */
+  wipe(): void {
+    this.switchPower("off", "by an operator, to set it up");
+    this.isRetired = false;
+    this.settings.file = undefined;
+    this.#backup = undefined;
+    if (this.#incarnation === 0) return;
+    this.disk.lose();
+    this.#world.observe({ seen: "store-lost", node: this });
+  }
+
   reboot(why: string): void {
     this.switchPower("off", why);
     this.switchPower("on", "again");
@@ -154,7 +174,7 @@ export class Computer implements NodeFacts {
   }
 
   start(): void {
-    if (this.staysStopped) return;
+    if (this.staysStopped || this.settings.file === undefined) return;
     // Before a machine that its watchdog is about to reset, Systole does not start.
     if (this.#power === "off" || this.#process !== undefined || this.watchdog.isArmed) return;
     if (this.#backup !== undefined) {
@@ -166,10 +186,12 @@ export class Computer implements NodeFacts {
       if (plan !== this.#plan || this.#process !== undefined) return;
       this.#world.observe({ seen: "store-opened", node: this, initial });
       this.#incarnation += 1;
+      this.settings.read();
       const process = new Process(this.#world, this, this.#incarnation, initial);
       this.#process = process;
       this.#world.observe({ seen: "started", node: this, incarnation: process.incarnation });
       process.start();
+      this.settings.reportFiles();
     });
   }
 

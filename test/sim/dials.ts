@@ -83,6 +83,11 @@ export const OPERATION_KINDS = [
   "apply-old",
   "undo",
   "restore",
+  "member-add",
+  "member-add-again",
+  "member-remove",
+  "member-edit",
+  "key-change",
 ] as const;
 
 export type OperationKind = (typeof OPERATION_KINDS)[number];
@@ -147,8 +152,8 @@ const LEAST_FOR_VOTES = 5;
 const LONGEST_RIDE_THROUGH_MS = 1_500;
 
 /** The fewest nodes that can have a majority, or half of the votes and what breaks the tie. Where the votes change, one node may have two. */
-export function fewestOfMajority({ nodes, setup, votesIntervalMs, rings }: Dials): number {
-  if (nodes === 2) return 1;
+export function fewestOfMajority({ setup, votesIntervalMs, rings }: Dials, nodes: number): number {
+  if (isTwoNode(setup)) return 1;
   const one = votesIntervalMs === undefined ? 0 : 1;
   if (setup.quorum === "majority") return Math.floor(nodes / 2) + 1 - one;
   if (setup.quorum === "quorumDevice") return fewestWithDevice(nodes, rings?.votes?.device ?? 0) - one;

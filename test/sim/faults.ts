@@ -53,8 +53,8 @@ export class Faults {
   #powerOnLater(): void {
     this.#world.queue.after(this.#random.exponential(this.#world.dials.powerOnMs), () => {
       if (!this.#active) return;
-      const { nodes, storage } = this.#world;
-      const down = nodes.filter((node) => node.power === "off" || storage?.needsReboot(node) === true);
+      const { storage } = this.#world;
+      const down = this.#inUse().filter((node) => node.power === "off" || storage?.needsReboot(node) === true);
       if (down.length > 0) this.#bringUp(this.#random.pick(down), "by an operator");
       this.#powerOnLater();
     });
@@ -65,8 +65,12 @@ export class Faults {
    * takes longer than the cluster may take to be whole when most were fenced: that would tell of the operators, not of the cluster.
    */
   #repairRound(): void {
-    for (const node of this.#world.nodes) this.#bringUp(node, "by an operator, after the faults");
+    for (const node of this.#inUse()) this.#bringUp(node, "by an operator, after the faults");
     this.#world.queue.after(REPAIR_ROUND_MS, () => this.#repairRound());
+  }
+
+  #inUse(): Computer[] {
+    return this.#world.nodes.filter(({ settings }) => settings.file !== undefined);
   }
 
   #bringUp(node: Computer, why: string): void {
@@ -88,7 +92,7 @@ export class Faults {
   }
 
   #bring(kind: FaultKind): boolean {
-    const text = this.#do(kind, this.#random.pick(this.#world.nodes));
+    const text = this.#do(kind, this.#random.pick(this.#world.members));
     if (text === undefined) return false;
     this.counts[kind] += 1;
     this.#world.note("", `fault ${kind}: ${text}`);
@@ -306,8 +310,10 @@ export class Faults {
       if (standing?.primary && standing.established) this.#spoilt.delete(each);
     }
     const spoilt = this.#spoilt.size + (this.#spoilt.has(node) ? 0 : 1);
-    const { nodes, dials } = this.#world;
-    if (spoilt * 2 >= nodes.length || (spoilt > 1 && dials.votesIntervalMs !== undefined)) return false;
+    const { members, dials } = this.#world;
+    // A member may be removed before it has caught up.
+    const size = Math.min(members.length, dials.nodes > 3 && this.#world.hasServices ? dials.nodes - 1 : dials.nodes);
+    if (spoilt * 2 >= size || (spoilt > 1 && dials.votesIntervalMs !== undefined)) return false;
     this.#spoilt.add(node);
     return true;
   }

@@ -18,7 +18,7 @@ import {
 import type { RegisterWrite } from "./observations.ts";
 import { endOfOperations, Operations } from "./operations/operations.ts";
 import { newestCib } from "./operations/script.ts";
-import { withVotes } from "./vote-files.ts";
+import { withVotes } from "./settings.ts";
 import type { World } from "./world.ts";
 
 /** After this without an answer a client asks again. */
@@ -99,15 +99,16 @@ export class Operators {
 
   /** Another node has more votes than the others, or none: the files are changed on all computers, and then each node starts again. */
   #changeVotesLater(): void {
-    const { nodes, queue, dials } = this.#world;
+    const { queue, dials } = this.#world;
     if (dials.votesIntervalMs === undefined) return;
     queue.after(this.#random.exponential(dials.votesIntervalMs), () => {
       if (!this.#active) return;
+      const nodes = this.#world.members;
       const other = this.#random.pick(nodes);
       const votes = this.#random.pick([0, 1, 2]);
       this.#world.note("", `the files say that ${other.name} has ${votes} votes, and each other node 1`);
       for (const [place, node] of this.#random.shuffled(nodes).entries()) {
-        node.voteFile = withVotes(node.voteFile, other.id, votes);
+        node.settings.file &&= withVotes(node.settings.file, other.id, votes);
         queue.after(place * RESTART_APART_MS, () => {
           if (this.#active) node.life?.input({ type: "shutdown" });
         });
@@ -162,16 +163,16 @@ export class Operators {
   #recover(): void {
     if (this.#world.founded) return;
     const alive = this.#world.nodes.filter((node) => node.life !== undefined);
-    if (alive.length === this.#world.nodes.length) this.#random.pick(alive).life?.input({ type: "start-override" });
+    if (alive.length === this.#world.members.length) this.#random.pick(alive).life?.input({ type: "start-override" });
     this.#world.queue.after(RECOVERY_INTERVAL_MS, () => this.#recover());
   }
 
   #undo(): void {
-    const { names, dials, nodes } = this.#world;
+    const { dials, nodes } = this.#world;
     const edits = (): CibEdit[] => {
       const cib = newestCib(nodes);
       return [
-        ...names.map(({ id }) => property(standbyPath(id), "standby", "off")),
+        ...this.#world.members.map(({ id }) => property(standbyPath(id), "standby", "off")),
         ...primitiveNames(dials).map((id) => property(rolePath(id), "target-role", "Started")),
         ...(cib === undefined ? [] : endOfOperations(cib)),
       ];
@@ -286,8 +287,8 @@ export class Operators {
   }
 
   #do(deed: Deed): void {
-    const { names, dials } = this.#world;
-    const node = this.#random.pick(names);
+    const { members, dials } = this.#world;
+    const node = this.#random.pick(members);
     const resource = this.#random.pick(primitiveNames(dials));
     const ask = (why: string, edit: CibEdit): void => this.#wish({ why, edits: [edit] }, undefined);
     switch (deed) {

@@ -5,6 +5,7 @@
 // a process that stands still. Datagrams go over the same wires and heed no ring: a process may hear others before or after its engine
 // says that they are there. In some rings the engine calls no number of nodes a quorum for a while.
 
+import { given } from "../../runtime/kernel/members.ts";
 import type { BackendVotes, NodeId } from "../../runtime/kernel/membership/view.ts";
 import type { Process } from "../../runtime/sim/process.ts";
 import type { Random } from "../../runtime/sim/random.ts";
@@ -57,7 +58,7 @@ export function drawRings(random: Random, { quorum }: Setup): RingDials {
 }
 
 /** The engine looks at the wires so often. */
-const LOOK_MS = 20;
+const LOOK_MS = 50;
 
 interface Ring {
   readonly name: string;
@@ -82,9 +83,9 @@ export class Rings {
   readonly #random: Random;
   readonly #dials: RingDials;
   /** By computer and boot: the ring that it is in. */
-  readonly #ringOf = new Map<string, Ring>();
+  readonly #ringOf = new Map<number, Ring>();
   /** By two computers in their boots: when they last reached one another. */
-  readonly #reachedMs = new Map<string, number>();
+  readonly #reachedMs = new Map<number, number>();
   readonly #told = new WeakMap<Process, Told>();
   #rings = 0;
   /** The ring that has the quorum device's votes, and until when. */
@@ -104,8 +105,14 @@ export class Rings {
     });
   }
 
+  /** The computers in the engine's list of nodes. */
+  get #listed(): Computer[] {
+    return this.#world.nodes.filter(({ settings }) => settings.file !== undefined);
+  }
+
   #look(): void {
-    const left = this.#world.nodes.filter((node) => node.power === "on");
+    const listed = this.#listed;
+    const left = listed.filter((node) => node.power === "on");
     for (const a of left) for (const b of left) this.#noteReach(a, b);
     const rings: Ring[] = [];
     while (left.length > 0) {
@@ -115,7 +122,7 @@ export class Rings {
       rings.push(this.#ringFor(nodes));
     }
     this.#choose(rings);
-    for (const ring of rings) this.#tell(ring);
+    for (const ring of rings) this.#tell(ring, listed.length);
   }
 
   /** The quorum device decides. */
@@ -130,13 +137,13 @@ export class Rings {
   #noteReach(a: Computer, b: Computer): void {
     const { network, nowMs } = this.#world;
     if (a.id < b.id && network.reaches(a.id, b.id) && network.reaches(b.id, a.id)) {
-      this.#reachedMs.set(`${bootOf(a)} ${bootOf(b)}`, nowMs);
+      this.#reachedMs.set(pairOf(a, b), nowMs);
     }
   }
 
   #isLinked(a: Computer, b: Computer): boolean {
     const [low, high] = a.id < b.id ? [a, b] : [b, a];
-    const reachedMs = this.#reachedMs.get(`${bootOf(low)} ${bootOf(high)}`);
+    const reachedMs = this.#reachedMs.get(pairOf(low, high));
     return reachedMs !== undefined && this.#world.nowMs - reachedMs < this.#dials.tokenMs;
   }
 
@@ -167,40 +174,47 @@ export class Rings {
   }
 
   /** How the engine counts in this ring. */
-  #votesIn(ring: Ring): BackendVotes | undefined {
+  #votesIn(ring: Ring, size: number): BackendVotes | undefined {
     const { votes } = this.#dials;
-    const { nodes, dials } = this.#world;
     if (votes === undefined) return undefined;
     const shift = this.honest ? 0 : ring.shift;
-    if (votes.device === 0) return { expected: nodes.length + shift, twoNode: isTwoNode(dials.setup) };
+    if (votes.device === 0) return { expected: size + shift, twoNode: isTwoNode(this.#world.dials.setup) };
     const device = this.#chosen?.ring === ring ? votes.device : 0;
-    return { expected: nodes.length + votes.device + shift, twoNode: false, device };
+    return { expected: size + votes.device + shift, twoNode: false, device };
   }
 
-  #tell(ring: Ring): void {
-    const { nodes, nowMs, dials } = this.#world;
+  #tell(ring: Ring, size: number): void {
+    const { nowMs, dials } = this.#world;
     const members: NodeId[] = ring.nodes.filter(({ life }) => life !== undefined).map(({ id }) => id);
     // Where Systole breaks ties, the engine is set up to let a half go on.
-    const needed = dials.setup.quorum === "majority" ? nodes.length + 1 : nodes.length;
-    const votes = this.#votesIn(ring);
+    const needed = dials.setup.quorum === "majority" ? size + 1 : size;
+    const votes = this.#votesIn(ring, size);
     const enough =
       votes?.device === undefined
         ? 2 * ring.nodes.length >= needed
         : ring.nodes.length + votes.device >= majorityOf(votes.expected);
     const quorate = enough && (this.honest || nowMs >= ring.doubtUntilMs);
-    const view = { ring: ring.name, members, quorate, ...(votes === undefined ? {} : { votes }) };
-    const text = JSON.stringify(view);
-    for (const { life } of ring.nodes) {
+    const text = `${ring.name} ${members} ${quorate} ${votes?.expected} ${votes?.device}`;
+    for (const { life, settings } of ring.nodes) {
       const told = life && this.#told.get(life);
       if (life === undefined || told?.text === text) continue;
       const atMs = Math.max(told?.atMs ?? 0, nowMs + this.#random.fraction() * this.#dials.lagMs);
       this.#told.set(life, { text, atMs });
+      // Nodes that are not in its file do not count.
+      const view = { ring: ring.name, members: members.filter((id) => settings.knows(id)), quorate, ...given({ votes }) };
       this.#world.queue.at(atMs, () => life.hearOfRing(view));
     }
   }
 }
 
+/** More than there are computers, and than any of them boots. */
+const MANY = 4096;
+
 /** A computer between two times without power: its engine is another one after that. */
-function bootOf({ id, boots }: Computer): string {
-  return `${id}.${boots}`;
+function bootOf({ id, boots }: Computer): number {
+  return boots * MANY + id;
+}
+
+function pairOf(low: Computer, high: Computer): number {
+  return bootOf(low) * MANY * MANY + bootOf(high);
 }

@@ -81,7 +81,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   const faults = new Faults(world, random.fork("faults"));
   const enough = (): boolean => world.violations.length >= MAX_VIOLATIONS;
 
-  for (const node of world.nodes) node.switchPower("on", "at the beginning");
+  for (const node of world.members) node.switchPower("on", "at the beginning");
   everySecond(world);
   world.operators.begin();
   await passTime(world, QUIET_START_MS, enough);

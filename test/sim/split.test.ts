@@ -40,7 +40,7 @@ async function split(seed: number): Promise<{ readonly off: readonly string[]; r
     while (!world.queue.runUntil(untilMs, () => false)) await new Promise((resolve) => setImmediate(resolve));
   };
   if (world.rings !== undefined) world.rings.honest = true;
-  for (const node of world.nodes) node.switchPower("on", "at the beginning");
+  for (const node of world.members) node.switchPower("on", "at the beginning");
   world.operators.begin();
   await passUntil(FOUNDED_MS + random.between(0, 1_000));
   assert.equal(world.counts.fences, 0, `seed ${seed}: nothing is wrong yet`);

@@ -73,6 +73,12 @@ export function lineOf(seen: Observation): Line | undefined {
         who: seen.node.name,
         text: seen.hasAccess ? "has access to the storage" : "is cut off from the storage",
       };
+    case "listed":
+      return { who: seen.node.name, text: seen.isListed ? "is to be added" : "is removed" };
+    case "device-call": {
+      const { device, verb, want = "", target = "" } = seen.call;
+      return { who: seen.node.name, text: `device ${device.id} ${verb} ${want} ${target}` };
+    }
     case "healed":
       return { who: "", text: "faults have stopped" };
     case "end":

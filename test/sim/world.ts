@@ -1,6 +1,10 @@
 // The simulated world of one seed: computers, wires, power switches, operators, and the checkers that watch. What is here is
 // wiring; what each part does stands in its own file.
 
+import type { Element } from "../../runtime/kernel/cib/element.ts";
+import { entryOf, votesOf } from "../../runtime/model/node-list.ts";
+import { type Roster, rosterOf } from "../../runtime/model/roster.ts";
+import { entryFor, FIRST_KEY } from "./settings.ts";
 import type { KernelInitial } from "../../runtime/kernel/kernel.ts";
 import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
 import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
@@ -54,7 +58,13 @@ export class World implements Facts {
   readonly wire: Wire | undefined;
   /** A mistake in the product, on every node. */
   readonly planted: PlantedFault | undefined;
+  /** By id, from 1. With services there is one more than the cluster has at first. */
   readonly nodes: readonly Computer[];
+  /** Those in the newest committed roster. */
+  members: readonly Computer[];
+  roster: Roster | undefined;
+  fewestVoters: number;
+  /** Those with which the cluster is founded. */
   readonly names: readonly NodeName[];
   readonly devices: Devices;
   readonly storage: Storage | undefined;
@@ -94,11 +104,14 @@ export class World implements Facts {
     this.#watchWith(layer.makeCheckers());
     this.#layer = layer;
     this.names = Array.from({ length: dials.nodes }, (_, index) => ({ id: index + 1, name: `n${index + 1}` }));
-    const ids = this.names.map((node) => node.id);
+    const ids = Array.from({ length: dials.nodes + (this.hasServices ? 1 : 0) }, (_, index) => index + 1);
     this.network = new Network(this.queue, random.fork("network"), dials.network, ids);
     this.wire = wire;
     this.mailbag = wire ?? new Mailbag(random.fork("mailbag"));
-    this.nodes = this.names.map((node) => new Computer(this, node.id, node.name));
+    this.nodes = ids.map((id) => new Computer(this, id, `n${id}`));
+    this.members = this.nodes.slice(0, dials.nodes);
+    this.fewestVoters = dials.nodes;
+    for (const { settings } of this.members) settings.install(this.names.map(entryFor), FIRST_KEY);
     const { fencing } = dials.setup;
     this.storage =
       fencing === "storage"
@@ -148,7 +161,7 @@ export class World implements Facts {
   }
 
   callDevice(by: Computer, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {
-    this.note(by.name, `device ${call.device.id} ${call.verb} ${call.want ?? ""} ${call.target ?? ""}`);
+    this.observe({ seen: "device-call", node: by, call });
     this.devices.perform(by, call, (outcome) => {
       this.note(by.name, `device ${call.device.id} ${call.verb} ${call.target ?? ""}: ${JSON.stringify(outcome)}`);
       answer(outcome);
@@ -164,7 +177,7 @@ export class World implements Facts {
     } else if (observation.seen === "started") this.counts.starts += 1;
     else if (observation.seen === "power" && observation.power === "off") this.counts.fences += 1;
     else if (observation.seen === "access" && !observation.hasAccess) this.counts.fences += 1;
-    else if (observation.seen === "committed") this.archive.add(observation.cib);
+    else if (observation.seen === "committed") this.#committed(observation.cib);
     const line = lineOf(observation);
     if (line !== undefined) this.trace.line(this.nowMs, line.who, line.text);
     else this.trace.mix(this.queue.taken, 1);
@@ -172,6 +185,17 @@ export class World implements Facts {
       const wrong = checker.see(observation, this);
       if (wrong !== undefined) this.violation(checker.name, wrong);
     }
+  }
+
+  #committed(cib: Element): void {
+    if (!this.archive.add(cib)) return;
+    const roster = rosterOf(cib);
+    if (roster === undefined || roster === this.roster) return;
+    this.roster = roster;
+    this.members = this.nodes.filter(({ id }) => entryOf(roster.nodes, id) !== undefined);
+    // Where operators change votes, `fewestOfMajority` allows for that already.
+    const voters = roster.nodes.filter((node) => votesOf(node) > 0 || this.dials.votesIntervalMs !== undefined);
+    this.fewestVoters = Math.min(this.fewestVoters, voters.length);
   }
 
   note(who: string, text: string): void {

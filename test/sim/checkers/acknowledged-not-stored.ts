@@ -28,8 +28,8 @@ export class AcknowledgedNotStored implements Checker {
       return undefined;
     const disks = this.#storedBy.get(seen.requestId)?.size ?? 0;
     // Of two nodes one may go on alone, when the other is off.
-    if (disks >= fewestOfMajority(facts.dials)) return undefined;
-    return `${seen.requestId} was acknowledged when ${disks} of ${facts.dials.nodes} disks had it`;
+    if (disks >= fewestOfMajority(facts.dials, facts.fewestVoters)) return undefined;
+    return `${seen.requestId} was acknowledged when ${disks} of ${facts.members.length} disks had it`;
   }
 
   #note(request: string, node: NodeId): void {

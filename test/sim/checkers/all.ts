@@ -17,6 +17,7 @@ import { MinorityKeepsRunning } from "./minority-keeps-running.ts";
 import { NeedlessFence } from "./needless-fence.ts";
 import { PrimaryNumberGivenTwice } from "./primary-number-given-twice.ts";
 import { RecoveryBeforeFence } from "./recovery-before-fence.ts";
+import { RemovedNodeFenced } from "./removed-node-fenced.ts";
 import { StartOfWhatRuns } from "./start-of-what-runs.ts";
 import { Stuck } from "./stuck.ts";
 import { TwiceInOneView } from "./twice-in-one-view.ts";
@@ -64,5 +65,6 @@ export function allCheckers(whatIsMissing: WhatIsMissing): Checker[] {
     new TwiceInOneView(),
     new UnfencedWithoutReboot(),
     new NeedlessFence(),
+    new RemovedNodeFenced(),
   ];
 }

@@ -33,7 +33,7 @@ export class ConfigurationsDifferAfterHealing implements Checker {
 
   #healed(facts: Facts): string | undefined {
     const digests = new Map<number, string>();
-    for (const { name, life } of facts.nodes) {
+    for (const { name, life } of facts.members) {
       if (life?.cib !== undefined) digests.set(digestOf(life.cib), name);
     }
     return digests.size > 1 ? `the CIBs of ${[...digests.values()].join(", ")} differ` : undefined;

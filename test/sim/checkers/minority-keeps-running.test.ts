@@ -49,7 +49,7 @@ function seenOf(...cibs: readonly [Element, ...Element[]]): string | undefined {
     active: () => ["service1"],
   };
   const dials = { ...drawDials(new Random("minority"), 3), noQuorumPolicy: "stop" as const };
-  const at = (nowMs: number): Facts => ({ nowMs, dials, nodes: [node] });
+  const at = (nowMs: number): Facts => ({ nowMs, dials, nodes: [node], members: [node], fewestVoters: 3 });
   const resource = { id: "service1", class: "ocf", provider: "systole", type: "sim" };
   const call: AgentCall = {
     id: 1,

@@ -48,7 +48,8 @@ export class MinorityKeepsRunning implements Checker {
     if (facts.dials.noQuorumPolicy !== "stop" || facts.dials.nodes === 2) return undefined;
     // A half may hold what breaks the tie, and where votes change, so few may have most of them.
     const { setup, votesIntervalMs } = facts.dials;
-    if ((setup.quorum !== "majority" || votesIntervalMs !== undefined) && life?.standing?.quorate === true) {
+    const votesChange = votesIntervalMs !== undefined || facts.fewestVoters < facts.dials.nodes;
+    if ((setup.quorum !== "majority" || votesChange) && life?.standing?.quorate === true) {
       this.#since.set(node, { ...since, atMs: facts.nowMs });
       return undefined;
     }

@@ -40,10 +40,10 @@ export class TwoPrimaries implements Checker {
     const members = new Set(view.members.map((member) => member.id));
     this.#byNumber.set(primaryNumber, { viewId, members, sinceMs: facts.nowMs });
     // Of two nodes one may go on alone, when the other was fenced: what runs twice then is found by other checkers.
-    const { nodes, setup } = facts.dials;
+    const { setup } = facts.dials;
     if (isTwoNode(setup)) return undefined;
-    if (members.size < fewestOfMajority(facts.dials)) {
-      return `${who}: ${viewText(view)} is primary with ${members.size} of ${nodes} nodes`;
+    if (members.size < fewestOfMajority(facts.dials, facts.fewestVoters)) {
+      return `${who}: ${viewText(view)} is primary with ${members.size} of ${facts.members.length} nodes`;
     }
     const before = this.#byNumber.get(primaryNumber - 1);
     if (before !== undefined && ![...members].some((id) => before.members.has(id))) {

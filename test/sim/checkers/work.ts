@@ -10,7 +10,7 @@ import { canWrite, type Facts } from "../observations.ts";
 
 /** Says what is missing; undefined when nothing is. */
 export function workMissing(facts: Facts): string | undefined {
-  const cib = facts.nodes[0]?.life?.cib;
+  const cib = facts.members[0]?.life?.cib;
   if (cib === undefined) return "there is no CIB";
   // A plan costs much, and of a document that will be another in a moment it tells nothing: at the second look it is made.
   if (!looked.has(cib)) {

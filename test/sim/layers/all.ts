@@ -5,6 +5,7 @@ import { createNode } from "../../../runtime/services/node.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
 import { allCheckers } from "../checkers/all.ts";
+import { filesMissing } from "../checkers/files.ts";
 import { membersMissing } from "../checkers/whole.ts";
 import { workMissing } from "../checkers/work.ts";
 import type { Layer } from "../layer.ts";
@@ -12,7 +13,7 @@ import type { Facts } from "../observations.ts";
 import { kernelConfig } from "./kernel.ts";
 
 function whatIsMissing(facts: Facts): string | undefined {
-  return membersMissing(facts) ?? workMissing(facts);
+  return membersMissing(facts) ?? filesMissing(facts) ?? workMissing(facts);
 }
 
 /** Kernel and services. */
@@ -24,9 +25,9 @@ export const allLayers: Layer = {
     const config = {
       self: computer.id,
       incarnation,
-      nodes: world.names,
+      nodes: computer.settings.votes.nodes,
       kernel: kernelConfig(world, computer),
-      voters: wantedVoters(computer.voteFile, world.dials.arbiter && { cluster: "sim" }),
+      voters: wantedVoters(computer.settings.votes, world.dials.arbiter && { cluster: "sim" }),
       planted: world.planted,
       schedule,
       plansAside: () => world.dials.planAsideMs !== undefined,

@@ -26,8 +26,8 @@ export const kernelLayer: Layer = {
 };
 
 /** How every kernel is set up: as in production, with what the node's file says. */
-export function kernelConfig({ planted }: World, { voteFile }: Computer): Omit<KernelConfig, "self"> {
-  const settings = { ...voteFile, planted };
+export function kernelConfig({ planted }: World, computer: Computer): Omit<KernelConfig, "self"> {
+  const settings = { ...computer.settings.votes, planted };
   return {
     planted,
     quorum: (cib) => quorumUnder(cib, settings),

@@ -11,23 +11,23 @@ import { change, isPrimary, newestCib, type Script, startNodes, until } from "./
 export function* stopServices(world: World, startsAgain: boolean): Script {
   if (!(yield* change(world, "cluster stop", (cib) => holdEdits(cib, startsAgain)))) return false;
   return yield* until(world, () => {
-    const cib = newestCib(world.nodes);
-    return cib !== undefined && world.nodes.every(({ id }) => activeResources(cib, `${id}`).length === 0);
+    const cib = newestCib(world.members);
+    return cib !== undefined && world.members.every(({ id }) => activeResources(cib, `${id}`).length === 0);
   });
 }
 
 /** The second half. */
 export function* endNodes(world: World): Script {
-  for (const node of world.nodes) node.staysStopped ||= isPrimary(node);
+  for (const node of world.members) node.staysStopped ||= isPrimary(node);
   const isAsked = yield* change(world, "cluster stop: the nodes end", (cib) =>
     holdOf(cib) === undefined ? { refused: "Somebody has started the cluster again." } : endNodesEdits(cib),
   );
-  return isAsked && (yield* until(world, () => world.nodes.every((node) => !node.staysStopped || !node.life)));
+  return isAsked && (yield* until(world, () => world.members.every((node) => !node.staysStopped || !node.life)));
 }
 
 /** `cluster start`, without the nodes that are not back. */
 export function startServices(world: World): Script {
-  const without = world.nodes.filter((node) => !isPrimary(node)).map(({ id }) => `${id}`);
+  const without = world.members.filter((node) => !isPrimary(node)).map(({ id }) => `${id}`);
   return change(world, "cluster start", (cib) => releaseEdits(cib, without));
 }
 
@@ -38,13 +38,13 @@ export function* clusterStop(world: World, random: Random): Script {
     isDone = yield* endNodes(world);
     yield random.exponential(3_000);
     if (isDone && random.chance(0.3)) {
-      for (const node of world.nodes) if (node.life === undefined) node.reboot("by an operator, after cluster stop");
+      for (const node of world.members) if (node.life === undefined) node.reboot("by an operator, after cluster stop");
     }
-    yield* startNodes(world, random, world.nodes);
+    yield* startNodes(world, random, world.members);
   }
   if (isDone && how === "start-again") {
     const hasStarted = yield* until(world, () => {
-      const cib = newestCib(world.nodes);
+      const cib = newestCib(world.members);
       return cib !== undefined && holdOf(cib) === undefined;
     });
     if (hasStarted) return true;

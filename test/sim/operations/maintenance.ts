@@ -1,10 +1,9 @@
 // Operations that leave services running unmanaged: maintenance, with or without a restart of all nodes, and `stop --keep-services`.
 
 import { maintenanceEdits } from "../../../runtime/model/edits/cluster.ts";
-import type { RequestOutcome } from "../../../runtime/services/messages.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import type { World } from "../world.ts";
-import { change, type Script, startNodes, stopNode, until } from "./script.ts";
+import { change, request, type Script, startNodes, stopNode } from "./script.ts";
 
 function setMaintenance(world: World, wanted: boolean, node?: string): Script {
   const why = `maintenance ${wanted ? "on" : "off"}${node === undefined ? "" : ` for ${node}`}`;
@@ -18,13 +17,13 @@ export function* maintenance(world: World, random: Random, node?: string): Scrip
 }
 
 export function nodeMaintenance(world: World, random: Random): Script {
-  return maintenance(world, random, random.pick(world.nodes).name);
+  return maintenance(world, random, random.pick(world.members).name);
 }
 
 /** As for a change of the backend: the services run on while no node does. */
 export function* restartInMaintenance(world: World, random: Random): Script {
   if (!(yield* setMaintenance(world, true))) return false;
-  const nodes = random.shuffled(world.nodes);
+  const nodes = random.shuffled(world.members);
   let allStopped = true;
   for (const node of nodes) allStopped &&= yield* stopNode(world, node);
   yield random.exponential(3_000);
@@ -34,20 +33,13 @@ export function* restartInMaintenance(world: World, random: Random): Script {
 
 /** As for an upgrade of one node. */
 export function* keepServices(world: World, random: Random): Script {
-  const busy = world.nodes.filter((node) => node.life !== undefined && node.active().length > 0);
+  const busy = world.members.filter((node) => node.life !== undefined && node.active().length > 0);
   if (busy.length === 0) return false;
   const node = random.pick(busy);
   const { life } = node;
-  const answers: RequestOutcome[] = [];
   const attribute = { node: node.name, name: "maintenance", value: "true", dampeningMs: 0, who: "operator" };
-  world.operators.request(
-    node,
-    (id) => ({ id, request: "attribute", ...attribute }),
-    (outcome) => answers.push(outcome),
-  );
-  // The command ends with its connection.
-  yield* until(world, () => answers.length > 0 || node.life !== life);
-  if (answers[0]?.outcome !== "done" || node.life !== life) return false;
+  const isSet = yield* request(world, node, (id) => ({ id, request: "attribute", ...attribute }));
+  if (!isSet || node.life !== life) return false;
   const hasStopped = yield* stopNode(world, node);
   yield random.exponential(random.pick([1_000, 15_000]));
   yield* startNodes(world, random, [node]);

@@ -11,6 +11,7 @@ import { NO_OPERATIONS, type OperationKind } from "../dials.ts";
 import type { World } from "../world.ts";
 import { clusterStop } from "./cluster-stop.ts";
 import { keepServices, maintenance, nodeMaintenance, restartInMaintenance } from "./maintenance.ts";
+import { addMember, addMemberAgain, changeKey, editMembers, installNewMembers, removeMember } from "./members.ts";
 import { applyOld, restore, undo } from "./restores.ts";
 import type { Operation, Script } from "./script.ts";
 
@@ -23,7 +24,17 @@ const SCRIPTS: Readonly<Record<OperationKind, Operation>> = {
   "apply-old": applyOld,
   undo,
   restore,
+  "member-add": addMember,
+  "member-add-again": addMemberAgain,
+  "member-remove": removeMember,
+  "member-edit": editMembers,
+  "key-change": changeKey,
 };
+
+/** One operator looks after the files of the nodes, so these never overlap. */
+const ON_FILES: readonly OperationKind[] = ["member-add", "member-remove", "member-edit", "restore"];
+/** After the end, operators look so often whether files wait for them. */
+const FOLLOW_UP_MS = 4_000;
 
 export class Operations {
   readonly #world: World;
@@ -47,6 +58,14 @@ export class Operations {
   end(): void {
     this.#isActive = false;
     for (const node of this.#world.nodes) if (node.staysStopped) node.resume();
+    this.#followUp();
+  }
+
+  /** New members get their files, and nodes whose file was edited restart, one at a time. */
+  #followUp(): void {
+    installNewMembers(this.#world);
+    this.#world.nodes.find(({ life, settings }) => life !== undefined && settings.isEdited)?.life?.input({ type: "shutdown" });
+    this.#world.queue.after(FOLLOW_UP_MS, () => this.#followUp());
   }
 
   #later(): void {
@@ -57,6 +76,7 @@ export class Operations {
       this.#later();
       const kind = this.#random.weighted(operationWeights);
       if (kind === undefined || this.#running.has(kind)) return;
+      if (ON_FILES.includes(kind) && ON_FILES.some((other) => this.#running.has(other))) return;
       if (calm && (this.#running.size > 0 || membersMissing(world) !== undefined)) return;
       world.note("op", `operation ${kind} begins`);
       this.#running.add(kind);

@@ -46,22 +46,22 @@ export function* undo(world: World, random: Random): Script {
 
 /** Takes a backup; later stops the cluster, restores the backup on every node with --overwrite, and starts them. */
 export function* restore(world: World, random: Random): Script {
-  const backup = world.nodes.find(isPrimary)?.life?.brain.stored;
+  const backup = world.members.find(isPrimary)?.life?.brain.stored;
   if (backup === undefined) return false;
   yield random.exponential(8_000);
   const hasEnded = (yield* stopServices(world, false)) && (yield* endNodes(world));
   const isRestored = hasEnded && replaceStores(world, backup);
-  yield* startNodes(world, random, world.nodes);
+  yield* startNodes(world, random, world.members);
   return (yield* startServices(world)) && isRestored;
 }
 
 function replaceStores(world: World, backup: LogSnapshot): boolean {
-  if (world.nodes.some(({ power, life }) => power === "off" || life !== undefined)) return false;
+  if (world.members.some(({ power, life }) => power === "off" || life !== undefined)) return false;
   world.note("", `restore of epoch ${backup.cib.attributes["epoch"]} on all nodes`);
   world.operators.giveUp();
   world.logRestored();
   world.archive.rewind(backup.cib);
-  for (const node of world.nodes)
+  for (const node of world.members)
     node.restore({ ...backup, position: { ...backup.position, promisedMembers: [], intact: true, empty: false } });
   return true;
 }

@@ -4,6 +4,7 @@ import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
+import type { RequestOutcome, ServiceRequest } from "../../../runtime/services/messages.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import { membersMissing } from "../checkers/whole.ts";
 import type { Computer } from "../computer.ts";
@@ -43,8 +44,8 @@ export function newestCib(nodes: readonly Computer[]): Element | undefined {
 /** As the commands do it: reads the CIB, makes the edits, and has them refused if the configuration is another one by then. */
 export function* change(world: World, why: string, make: (cib: Element) => EditResult): Script {
   for (let tries = 0; tries < MAX_TRIES; tries += 1) {
-    yield* until(world, () => world.nodes.some(isPrimary));
-    const cib = newestCib(world.nodes);
+    yield* until(world, () => world.members.some(isPrimary));
+    const cib = newestCib(world.members);
     if (cib === undefined) return false;
     const made = make(cib);
     if ("refused" in made) return false;
@@ -56,6 +57,15 @@ export function* change(world: World, why: string, make: (cib: Element) => EditR
     yield POLL_MS;
   }
   return false;
+}
+
+/** Asks one node; returns whether it was done. The command ends with its connection. */
+export function* request(world: World, node: Computer, make: (id: string) => ServiceRequest): Script {
+  const { life } = node;
+  const answers: RequestOutcome[] = [];
+  world.operators.request(node, make, (outcome) => answers.push(outcome));
+  yield* until(world, () => answers.length > 0 || node.life !== life);
+  return answers[0]?.outcome === "done";
 }
 
 /** `systole stop`; returns whether the node has ended. */

@@ -1,0 +1,21 @@
+// When changes of the nodes and the key are complete: every member's file has the roster's list, and all have one key.
+
+import { isSameList } from "../../../runtime/model/node-list.ts";
+import { pendingRosterChanges, rosterOf } from "../../../runtime/model/roster.ts";
+import type { Facts } from "../observations.ts";
+
+/** Says what is missing; undefined when nothing is. */
+export function filesMissing({ members }: Facts): string | undefined {
+  const [first] = members;
+  const cib = first?.life?.cib;
+  const roster = cib && rosterOf(cib);
+  if (cib === undefined || roster === undefined) return undefined;
+  const [pending] = pendingRosterChanges(cib);
+  if (pending !== undefined) return pending;
+  for (const { name, settings } of members) {
+    if (!isSameList(settings?.file ?? [], roster.nodes)) return `the file of ${name} has another list than the roster`;
+    if (settings?.key !== first?.settings?.key) return `${name} has another key`;
+    if (settings?.otherKey !== undefined) return `${name} still has a second key`;
+  }
+  return undefined;
+}

@@ -1,0 +1,127 @@
+// Changes of the list of nodes, by command and by editing the files, and of the cluster key.
+
+import { mergeLists } from "../../../runtime/model/node-list.ts";
+import { isUnderWay, keyStateOf } from "../../../runtime/model/roster.ts";
+import { committedVoters } from "../../../runtime/services/controller/voters.ts";
+import type { RosterCommand } from "../../../runtime/services/roster/contract.ts";
+import type { Random } from "../../../runtime/sim/random.ts";
+import type { Computer } from "../computer.ts";
+import { entryFor } from "../settings.ts";
+import { isTwoNode } from "../setups.ts";
+import type { World } from "../world.ts";
+import { isPrimary, newestCib, request, type Script, startNodes, stopNode, until } from "./script.ts";
+
+function* command(world: World, random: Random, asked: RosterCommand, via?: Computer): Script {
+  if (!(yield* until(world, () => world.members.some(isPrimary)))) return false;
+  const node = via ?? random.pick(world.members.filter(isPrimary));
+  return yield* request(world, node, (id) => ({ id, request: "roster", who: "operator", command: asked }));
+}
+
+/** A computer outside of the cluster whose vote does not count any more, with Systole taken off it, as the manual asks. */
+function wipedComputer(world: World): Computer | undefined {
+  const cib = newestCib(world.members);
+  const voters = cib && committedVoters(cib);
+  const node = world.nodes.find((one) => !world.members.includes(one) && voters?.has(one.id) === false);
+  if (node === undefined || world.members.length > world.dials.nodes) return undefined;
+  node.wipe();
+  world.observe({ seen: "listed", node, isListed: true });
+  return node;
+}
+
+/** A member that the cluster can do without: enough stay for a majority, and for the use of the fence device. */
+function spareMember({ members, dials }: World, random: Random): Computer | undefined {
+  const least = Math.max(Math.min(3, dials.nodes), dials.nodes - 1, dials.devices.bannedNodes + 2);
+  return members.length > least ? random.pick(members) : undefined;
+}
+
+/** Gives the members that have no files those of the cluster, and starts them. */
+export function installNewMembers(world: World): void {
+  const { roster, members } = world;
+  const key = members.find(isPrimary)?.settings.key;
+  if (roster === undefined || key === undefined) return;
+  for (const node of members.filter(({ settings, isRetired }) => settings.file === undefined && !isRetired)) {
+    node.settings.install(roster.nodes, key);
+    node.switchPower("on", "by an operator, as a new node");
+    node.resume();
+  }
+}
+
+export function* addMember(world: World, random: Random): Script {
+  const node = wipedComputer(world);
+  if (node === undefined) return false;
+  const { name, links } = entryFor(node);
+  yield* command(world, random, { command: "add", node: { name, links } });
+  yield random.exponential(2_000);
+  installNewMembers(world);
+  return world.members.includes(node) && (yield* until(world, () => isPrimary(node)));
+}
+
+/** `member add` of a node that is listed already, best of one that is missed: it must change nothing. */
+export function addMemberAgain(world: World, random: Random): Script {
+  const missed = world.members.filter((node) => !isPrimary(node));
+  const { name, links } = entryFor(random.pick(missed.length > 0 ? missed : world.members));
+  return command(world, random, { command: "add", node: { name, links } });
+}
+
+/** Often while another node is away, and sometimes the removed one starts again with its old files. */
+export function* removeMember(world: World, random: Random): Script {
+  const node = spareMember(world, random);
+  if (node === undefined) return false;
+  const others = world.members.filter((other) => other !== node);
+  const away = others.length >= 4 && random.chance(0.5) ? [random.pick(others)] : [];
+  for (const other of away) yield* stopNode(world, other);
+  const isDone = (yield* stopNode(world, node)) && (yield* command(world, random, { command: "remove", node: node.name }));
+  const isRemoved = isDone && (yield* until(world, () => !world.members.includes(node)));
+  if (isRemoved) world.observe({ seen: "listed", node, isListed: false });
+  yield random.exponential(5_000);
+  yield* startNodes(world, random, isRemoved && random.chance(0.7) ? away : [...away, node]);
+  return isRemoved;
+}
+
+/** The only way with a cluster engine: the files of all nodes are edited, and the nodes restart one after the other. */
+export function* editMembers(world: World, random: Random): Script {
+  if (isTwoNode(world.dials.setup) || world.roster === undefined) return false;
+  if (world.members.some(({ settings }) => settings.file === undefined || settings.isEdited)) return false;
+  const gone = random.chance(0.5) ? spareMember(world, random) : undefined;
+  if (gone !== undefined && !((yield* stopNode(world, gone)) && gone.active().length === 0)) {
+    gone.resume();
+    return false;
+  }
+  const staying = world.members.filter((node) => node !== gone);
+  const { key, otherKey, file } = staying[0]?.settings ?? {};
+  const added = gone === undefined && otherKey === undefined ? wipedComputer(world) : undefined;
+  if (key === undefined || file === undefined || (gone ?? added) === undefined) return false;
+  const list = mergeLists(file, added === undefined ? [] : [entryFor(added)]).filter(({ id }) => id !== gone?.id);
+  world.note("op", `the files list ${list.map(({ name }) => name).join(" ")}`);
+  for (const node of staying) node.settings.file = list;
+  gone?.retire();
+  added?.settings.install(list, key);
+  for (const node of random.shuffled(staying)) {
+    yield* stopNode(world, node);
+    node.resume();
+    yield* until(world, () => isPrimary(node));
+  }
+  added?.switchPower("on", "by an operator, as a new node");
+  added?.resume();
+  return yield* until(world, () => world.members.length === list.length);
+}
+
+/** The node that is asked hands the key to the others, unless it ends first or the command is interrupted. */
+export function* changeKey(world: World, random: Random): Script {
+  const asked = world.members.filter(isPrimary);
+  if (asked.length === 0) return false;
+  const via = random.pick(asked);
+  const { life } = via;
+  const fingerprint = random.uint32().toString(16).padStart(12, "f");
+  if (!(yield* command(world, random, { command: "change-key", fingerprint, generated: true }, via))) return false;
+  for (const node of random.shuffled(world.members)) {
+    if (via.life !== life || random.chance(0.05)) return false;
+    if (life?.view?.members.some(({ id }) => id === node.id)) node.settings.learn(fingerprint);
+    yield random.exponential(100);
+  }
+  yield* until(world, () => {
+    const cib = newestCib(world.members);
+    return cib !== undefined && !isUnderWay(keyStateOf(cib).change);
+  });
+  return via.settings.key === fingerprint;
+}

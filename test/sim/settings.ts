@@ -1,0 +1,194 @@
+// The files of one computer (its list of nodes and its keys) and what its process has made of them: what runtime/host/settings/ does for the
+// roster. Files outlive everything. A process reads them at its start; an operator's edit counts from the next one.
+
+import { given } from "../../runtime/kernel/members.ts";
+import type { NodeId } from "../../runtime/kernel/membership/view.ts";
+import type { QuorumNode } from "../../runtime/kernel/quorum/terms.ts";
+import { entryOf, isSameList, mergeLists, type NodeEntry, type NodeList, votesOf } from "../../runtime/model/node-list.ts";
+import type { VoteSettings } from "../../runtime/services/judgement.ts";
+import { LEVEL_OF_ROSTER, type RosterOrder, type RosterReport } from "../../runtime/services/roster/contract.ts";
+import type { Computer } from "./computer.ts";
+import type { NodeName } from "./configuration.ts";
+import type { World } from "./world.ts";
+
+/** Keys are known by their fingerprints alone. */
+export const FIRST_KEY = "000000000000";
+/** Between two reports of one removed node. */
+const REPORT_INTERVAL_MS = 3_000;
+
+export function entryFor({ id, name }: NodeName): NodeEntry {
+  return { id, name, links: [{ address: `192.0.2.${id}`, port: 7400 }] };
+}
+
+export class Settings {
+  readonly #world: World;
+  readonly #computer: Computer;
+  /** Undefined: Systole is not set up here. */
+  file: NodeList | undefined;
+  /** The key that it sends with, and the one that it also accepts during a change. */
+  key = FIRST_KEY;
+  #other: { readonly key: string; readonly is: "next" | "last" } | undefined;
+  /** The file as the process has read or written it. */
+  #read: NodeList = [];
+  /** The list that all parts of the process share. */
+  #nodes: QuorumNode[] = [];
+  #removed: NodeList = [];
+  #reportedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(world: World, computer: Computer) {
+    this.#world = world;
+    this.#computer = computer;
+  }
+
+  install(nodes: NodeList, key: string): void {
+    this.file = nodes;
+    this.key = key;
+    this.#other = undefined;
+  }
+
+  get otherKey(): string | undefined {
+    return this.#other?.key;
+  }
+
+  /** An operator has edited the file since the process read it. */
+  get isEdited(): boolean {
+    return this.file !== undefined && !isSameList(this.file, this.#read);
+  }
+
+  get peers(): readonly NodeId[] {
+    return this.#nodes.map(({ id }) => id).filter((id) => id !== this.#computer.id);
+  }
+
+  /** A process is about to start. */
+  read(): void {
+    this.#read = this.file ?? [];
+    this.#nodes = [];
+    this.#removed = [];
+    this.#use(this.#read);
+  }
+
+  get votes(): VoteSettings {
+    const { setup, arbiter } = this.#world.dials;
+    return {
+      nodes: this.#nodes,
+      twoNode: setup.quorum === "twoNode",
+      waitForAll: arbiter?.waitForAll ?? setup.quorum === "twoNode",
+      autoTieBreaker: setup.quorum === "autoTieBreaker",
+      acceptLoss: false,
+    };
+  }
+
+  knows(id: NodeId): boolean {
+    return this.#nodes.some((node) => node.id === id);
+  }
+
+  /** Whether a datagram of this computer reaches the pulse. One of a removed node is reported instead. */
+  admits(sender: Computer): boolean {
+    if (!this.#opens(sender)) return false;
+    if (this.knows(sender.id)) return true;
+    const { nowMs } = this.#world;
+    if (entryOf(this.#removed, sender.id) !== undefined && nowMs >= this.#reportedMs + REPORT_INTERVAL_MS) {
+      this.#reportedMs = nowMs;
+      this.#report({ report: "removed-node-runs", node: sender.id });
+    }
+    return false;
+  }
+
+  #opens({ settings }: Computer): boolean {
+    return settings.key === this.key || settings.key === this.#other?.key;
+  }
+
+  reportFiles(problem?: string): void {
+    const files = { nodes: this.#read, key: this.key, ...given({ otherKey: this.otherKey }) };
+    const takesPeers = this.#world.dials.setup.backend === "datagrams";
+    this.#report({ report: "files", files, takesPeers, ...given({ problem }) });
+  }
+
+  /** A node of an earlier release has no roster. */
+  #report(report: RosterReport): void {
+    const level = this.#world.dials.featureLevels?.[this.#computer.id - 1] ?? LEVEL_OF_ROSTER;
+    if (level >= LEVEL_OF_ROSTER) this.#computer.life?.input({ type: "roster", ...report });
+  }
+
+  perform(order: RosterOrder): void {
+    switch (order.order) {
+      case "use-nodes":
+        this.#removed = order.removed;
+        this.#use(order.nodes);
+        this.#computer.life?.setPeers(this.peers);
+        this.#later(() => undefined);
+        return;
+      case "write-nodes":
+        this.#later(() => this.#computer.disk.trouble.failure ?? this.#writeEntries(order.entries, order.nodes));
+        return;
+      case "key":
+        this.#later(() => this.#computer.disk.trouble.failure ?? this.#changeKey(order.step, order.fingerprint));
+        return;
+      case "announce":
+        for (const id of order.to) this.#send(id, { report: "announcement", announcement: order.announcement });
+        return;
+      case "notify-removed":
+        this.#send(order.node, { report: "removed", by: this.#computer.id });
+        return;
+    }
+  }
+
+  /** The node that leads a key change hands the new key over. */
+  learn(fingerprint: string): void {
+    this.#later(() => {
+      const isFree = this.#other === undefined && this.#computer.disk.trouble.failure === undefined;
+      if (isFree && this.key !== fingerprint) this.#other = { key: fingerprint, is: "next" };
+      return undefined;
+    });
+  }
+
+  /** Takes as long as a write, and is not done if the process ends before. `work` returns its problem. */
+  #later(work: () => string | undefined): void {
+    const { life, disk } = this.#computer;
+    disk.trouble.sync(() => life?.mainThread.run(() => this.reportFiles(work())));
+  }
+
+  #use(list: readonly Pick<NodeEntry, "id" | "name" | "votes">[]): void {
+    const used = list.map(({ id, name, votes = 1 }) => {
+      const place = entryOf(this.#read, id) && `the file of ${this.#computer.name}`;
+      return { id, name, votes, ...given({ place }) };
+    });
+    this.#nodes.splice(0, this.#nodes.length, ...used);
+  }
+
+  #writeEntries(entries: readonly NodeId[], nodes: NodeList): undefined {
+    const rewrite = (list: NodeList): NodeList =>
+      mergeLists(
+        nodes.filter(({ id }) => entries.includes(id)),
+        list.filter(({ id }) => !entries.includes(id)),
+      );
+    this.file &&= rewrite(this.file);
+    this.#read = rewrite(this.#read);
+    this.#use([...this.#nodes]);
+  }
+
+  #changeKey(step: "use" | "forget" | "drop", fingerprint: string): string | undefined {
+    const isNext = this.#other?.is === "next" && this.#other.key === fingerprint;
+    if (step === "use" && isNext) {
+      this.#other = { key: this.key, is: "last" };
+      this.key = fingerprint;
+    } else if (step === "drop" ? isNext : step === "forget" && this.key === fingerprint) this.#other = undefined;
+    return step === "drop" || this.key === fingerprint ? undefined : `it does not have the key ${fingerprint}`;
+  }
+
+  /** As a datagram: it may be lost, and the receiver must know the sender and its key. */
+  #send(to: NodeId, report: RosterReport): void {
+    const { nodes, network, queue, dials } = this.#world;
+    const from = this.#computer;
+    const receiver = nodes[to - 1]?.settings;
+    if (receiver === undefined || !network.reaches(from.id, to) || from.random.chance(dials.network.lossRate)) return;
+    queue.after(dials.network.delayMs, () => {
+      if (receiver.#opens(from) && receiver.knows(from.id)) receiver.#report(report);
+    });
+  }
+}
+
+/** The same list with other votes for one node, and one for each of the others. */
+export function withVotes(list: NodeList, node: NodeId, votes: number): NodeList {
+  return list.map((entry) => (entry.id === node || votesOf(entry) !== 1 ? { ...entry, votes: entry.id === node ? votes : 1 } : entry));
+}
