@@ -299,6 +299,9 @@ export class Process implements LifeFacts {
       case "plan":
         this.#plan(effect);
         return;
+      case "roster":
+        this.#computer.settings?.perform(effect);
+        return;
       case "disturbing-plan":
         return;
       case "leave":

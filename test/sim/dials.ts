@@ -210,7 +210,7 @@ function drawDevices(random: Random, { fencing }: Setup, size: number): DeviceDi
     lateMs: random.between(1_000, 60_000),
     // Each node needs the storage's device to unfence itself.
     bannedNodes: fencing === "storage" || random.chance(0.5) ? 0 : random.integer(0, Math.max(0, size - 2)),
-    rideThroughMs: fencing === "power" && random.chance(0) ? random.between(50, LONGEST_RIDE_THROUGH_MS) : 0,
+    rideThroughMs: fencing === "power" && random.chance(0.4) ? random.between(50, LONGEST_RIDE_THROUGH_MS) : 0,
     readsOff: false,
   };
 }
@@ -315,7 +315,15 @@ export function calmed(dials: Dials): Dials {
  * is unsafe by the option's meaning: processes that all end unasked while their services live on, and failures that need `resource cleanup`.
  */
 export function withoutProbes(dials: Dials): Dials {
-  const endProcesses = ["crash", "crash-at-effect", "crash-all", "disk-full", "disk-fails", "disk-slow", "bit-rot"] as const;
+  const endProcesses = [
+    "crash",
+    "crash-at-effect",
+    "crash-all",
+    "disk-full",
+    "disk-fails",
+    "disk-slow",
+    "bit-rot",
+  ] as const;
   return {
     ...dials,
     startupProbes: false,

@@ -9,7 +9,11 @@ export type { LifeFacts, NodeFacts, Observation, RegisterWrite } from "../../run
 
 /** A computer of the cluster, with its files. */
 export interface MemberFacts extends NodeFacts {
-  readonly settings?: { readonly file: NodeList | undefined; readonly key: string; readonly otherKey: string | undefined };
+  readonly settings?: {
+    readonly file: NodeList | undefined;
+    readonly key: string;
+    readonly otherKey: string | undefined;
+  };
 }
 
 /** The world. */

@@ -4,7 +4,7 @@
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import { element } from "../../runtime/kernel/cib/element.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit, CibPath, CibVersion } from "../../runtime/kernel/messages.ts";
-import type { RequestOutcome, ServiceRequest } from "../../runtime/services/messages.ts";
+import type { CoordinatorRequest, RequestOutcome } from "../../runtime/services/messages.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";
 import {
@@ -195,7 +195,7 @@ export class Operators {
   }
 
   /** Asks this node, once. */
-  request(node: Computer, request: (id: string) => ServiceRequest, done?: (outcome: RequestOutcome) => void): void {
+  request(node: Computer, request: (id: string) => CoordinatorRequest, done?: (outcome: RequestOutcome) => void): void {
     const id = `request-${this.#next}`;
     this.#next += 1;
     if (done !== undefined) this.#requests.set(id, done);
@@ -342,7 +342,7 @@ export class Operators {
   }
 
   /** Nobody waits for what comes of it. */
-  #requestAnywhere(request: (id: string) => ServiceRequest): void {
+  #requestAnywhere(request: (id: string) => CoordinatorRequest): void {
     const alive = this.#world.nodes.filter((node) => node.life !== undefined);
     if (alive.length > 0) this.request(this.#random.pick(alive), request);
   }

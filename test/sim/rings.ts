@@ -201,7 +201,12 @@ export class Rings {
       const atMs = Math.max(told?.atMs ?? 0, nowMs + this.#random.fraction() * this.#dials.lagMs);
       this.#told.set(life, { text, atMs });
       // Nodes that are not in its file do not count.
-      const view = { ring: ring.name, members: members.filter((id) => settings.knows(id)), quorate, ...given({ votes }) };
+      const view = {
+        ring: ring.name,
+        members: members.filter((id) => settings.knows(id)),
+        quorate,
+        ...given({ votes }),
+      };
       this.#world.queue.at(atMs, () => life.hearOfRing(view));
     }
   }

@@ -4,7 +4,14 @@
 import { given } from "../../runtime/kernel/members.ts";
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import type { QuorumNode } from "../../runtime/kernel/quorum/terms.ts";
-import { entryOf, isSameList, mergeLists, type NodeEntry, type NodeList, votesOf } from "../../runtime/model/node-list.ts";
+import {
+  entryOf,
+  isSameList,
+  mergeLists,
+  type NodeEntry,
+  type NodeList,
+  votesOf,
+} from "../../runtime/model/node-list.ts";
 import type { VoteSettings } from "../../runtime/services/judgement.ts";
 import { LEVEL_OF_ROSTER, type RosterOrder, type RosterReport } from "../../runtime/services/roster/contract.ts";
 import type { Computer } from "./computer.ts";
@@ -190,5 +197,7 @@ export class Settings {
 
 /** The same list with other votes for one node, and one for each of the others. */
 export function withVotes(list: NodeList, node: NodeId, votes: number): NodeList {
-  return list.map((entry) => (entry.id === node || votesOf(entry) !== 1 ? { ...entry, votes: entry.id === node ? votes : 1 } : entry));
+  return list.map((entry) =>
+    entry.id === node || votesOf(entry) !== 1 ? { ...entry, votes: entry.id === node ? votes : 1 } : entry,
+  );
 }

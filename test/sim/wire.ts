@@ -19,8 +19,9 @@ export class Wire implements Post {
   datagram(datagram: Datagram): Datagram {
     const decoded = this.#datagrams.decode(this.#datagrams.encode(datagram));
     if ("rejection" in decoded) throw new Error(`the codec refuses a ${datagram.type}: ${decoded.rejection.text}`);
-    if (decoded.value.type === "configured") throw new Error("nobody changes the list of nodes in a simulation");
-    return decoded.value;
+    const { value } = decoded;
+    if (value.type === "configured" || value.type === "removed") throw new Error("the pulse sends no such datagram");
+    return value;
   }
 
   wrap(message: Message): Uint8Array {

@@ -2,12 +2,11 @@
 // wiring; what each part does stands in its own file.
 
 import type { Element } from "../../runtime/kernel/cib/element.ts";
-import { entryOf, votesOf } from "../../runtime/model/node-list.ts";
-import { type Roster, rosterOf } from "../../runtime/model/roster.ts";
-import { entryFor, FIRST_KEY } from "./settings.ts";
 import type { KernelInitial } from "../../runtime/kernel/kernel.ts";
 import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
 import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
+import { entryOf, votesOf } from "../../runtime/model/node-list.ts";
+import { type Roster, rosterOf } from "../../runtime/model/roster.ts";
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
 import { Mailbag, type Post } from "../../runtime/sim/mailbag.ts";
 import { Network } from "../../runtime/sim/network.ts";
@@ -25,6 +24,7 @@ import type { Layer } from "./layer.ts";
 import type { Checker, Facts, Observation } from "./observations.ts";
 import { Operators } from "./operators.ts";
 import { Rings } from "./rings.ts";
+import { entryFor, FIRST_KEY } from "./settings.ts";
 import { Slots } from "./slots.ts";
 import { Storage } from "./storage.ts";
 import type { Trace } from "./trace.ts";

@@ -18,7 +18,13 @@ function seenOf(stops: readonly string[]): string | undefined {
     state: (resource) => (active.has(resource) ? "running" : "stopped"),
     active: () => [...active].sort(),
   };
-  const facts: Facts = { nowMs: 0, dials: drawDials(new Random("left"), 3), nodes: [node], members: [node], fewestVoters: 3 };
+  const facts: Facts = {
+    nowMs: 0,
+    dials: drawDials(new Random("left"), 3),
+    nodes: [node],
+    members: [node],
+    fewestVoters: 3,
+  };
   const checker = new LeftWhileActive();
   checker.see({ seen: "started", node, incarnation: 2 }, facts);
   active.add("service2");

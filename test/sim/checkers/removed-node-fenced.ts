@@ -10,7 +10,8 @@ export class RemovedNodeFenced implements Checker {
   see(seen: Observation): string | undefined {
     if (seen.seen === "listed" && seen.isListed) this.#removed.delete(seen.node.name);
     else if (seen.seen === "listed") this.#removed.add(seen.node.name);
-    if (seen.seen !== "device-call" || seen.call.want !== "off" || !this.#removed.has(seen.call.target)) return undefined;
+    if (seen.seen !== "device-call" || seen.call.want !== "off" || !this.#removed.has(seen.call.target))
+      return undefined;
     return `${seen.node.name} fences ${seen.call.target}, which was removed from the cluster`;
   }
 }

@@ -14,7 +14,8 @@ export function membersMissing(facts: Facts): string | undefined {
     if (life?.cib === undefined || standing === undefined) return `${name} has no standing`;
     if (!standing.established) return `${name}: the view is not established`;
     if (!standing.primary) return `${name}: the view is not primary: ${standing.reason}`;
-    if (standing.view.members.length !== facts.members.length) return `${name} sees ${standing.view.members.length} nodes`;
+    if (standing.view.members.length !== facts.members.length)
+      return `${name} sees ${standing.view.members.length} nodes`;
     const id = viewName(standing.view);
     const own = digestOf(life.cib);
     if ((viewId ?? id) !== id) return `${name} is in another view`;

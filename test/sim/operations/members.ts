@@ -70,7 +70,8 @@ export function* removeMember(world: World, random: Random): Script {
   const others = world.members.filter((other) => other !== node);
   const away = others.length >= 4 && random.chance(0.5) ? [random.pick(others)] : [];
   for (const other of away) yield* stopNode(world, other);
-  const isDone = (yield* stopNode(world, node)) && (yield* command(world, random, { command: "remove", node: node.name }));
+  const isDone =
+    (yield* stopNode(world, node)) && (yield* command(world, random, { command: "remove", node: node.name }));
   const isRemoved = isDone && (yield* until(world, () => !world.members.includes(node)));
   if (isRemoved) world.observe({ seen: "listed", node, isListed: false });
   yield random.exponential(5_000);

@@ -64,7 +64,9 @@ export class Operations {
   /** New members get their files, and nodes whose file was edited restart, one at a time. */
   #followUp(): void {
     installNewMembers(this.#world);
-    this.#world.nodes.find(({ life, settings }) => life !== undefined && settings.isEdited)?.life?.input({ type: "shutdown" });
+    this.#world.nodes
+      .find(({ life, settings }) => life !== undefined && settings.isEdited)
+      ?.life?.input({ type: "shutdown" });
     this.#world.queue.after(FOLLOW_UP_MS, () => this.#followUp());
   }
 

@@ -4,7 +4,7 @@ import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
-import type { RequestOutcome, ServiceRequest } from "../../../runtime/services/messages.ts";
+import type { CoordinatorRequest, RequestOutcome } from "../../../runtime/services/messages.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import { membersMissing } from "../checkers/whole.ts";
 import type { Computer } from "../computer.ts";
@@ -60,7 +60,7 @@ export function* change(world: World, why: string, make: (cib: Element) => EditR
 }
 
 /** Asks one node; returns whether it was done. The command ends with its connection. */
-export function* request(world: World, node: Computer, make: (id: string) => ServiceRequest): Script {
+export function* request(world: World, node: Computer, make: (id: string) => CoordinatorRequest): Script {
   const { life } = node;
   const answers: RequestOutcome[] = [];
   world.operators.request(node, make, (outcome) => answers.push(outcome));
