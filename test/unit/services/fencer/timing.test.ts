@@ -1,0 +1,223 @@
+// When "off" counts, how long a device may take, and what becomes of the "on" of a reboot.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { DeviceOutcome } from "../../../../runtime/services/calls.ts";
+import type { FenceRecord } from "../../../../runtime/services/fencer/terms.ts";
+import { banned, device, level, OUTLET, Rig, TIMEOUT_MS } from "./rig.ts";
+
+const REFUSED: DeviceOutcome = { outcome: "error", reason: "409" };
+const LATER_MS = 10 * TIMEOUT_MS;
+const CONFIRMED: FenceRecord = { target: "n3", action: "off", state: "done", epochMs: 3_000 };
+
+function outlet(settings: Readonly<Record<string, string>> = {}, more = "", self = 1): Rig {
+  const rig = new Rig(device("pdu", settings), more, self);
+  rig.timings.set("pdu", OUTLET);
+  return rig;
+}
+
+function rebooted(rig: Rig, untilMs = LATER_MS): Rig {
+  rig.fence("reboot");
+  rig.runTo(untilMs);
+  return rig;
+}
+
+test("an outlet counts as off after its settle time, and comes on after its minimum off time", () => {
+  const rig = rebooted(outlet());
+  assert.deepEqual(rig.outcomes, ["2000 done"]);
+  assert.deepEqual(rig.switches, ["0 pdu off", "5000 pdu on"]);
+  assert.deepEqual(rig.fencer.underWay(rig.nowMs), []);
+});
+
+test("a device that declares no times waits for nothing", () => {
+  const rig = rebooted(new Rig(device("bmc")));
+  assert.deepEqual([rig.outcomes, rig.switches], [["0 done"], ["0 bmc off", "0 bmc on"]]);
+});
+
+test("the resource overrides both times, and a value that is no duration overrides nothing", () => {
+  for (const [settle, minOff, doneMs, onMs] of [
+    ["7s", "20s", 7_000, 20_000],
+    ["0", "0s", 0, 0],
+    ["9s", "1s", 9_000, 9_000],
+    ["soon", "-1s", 2_000, 5_000],
+  ] as const) {
+    const rig = rebooted(outlet({ pcmk_settle_time: settle, pcmk_min_off_time: minOff }));
+    assert.deepEqual([rig.outcomes, rig.switches], [[`${doneMs} done`], ["0 pdu off", `${onMs} pdu on`]]);
+  }
+});
+
+test("with two supplies both times count from the last one that went off", () => {
+  const rig = new Rig(device("a") + device("b"), level("a,b"));
+  rig.timings.set("a", OUTLET).set("b", { settleMs: 1_000, minOffMs: 1_000 });
+  rig.callMs = ({ device: { id }, want }) => (id === "b" && want === "off" ? 10_000 : 0);
+  rebooted(rig);
+  assert.deepEqual(rig.outcomes, ["12000 done"]);
+  assert.deepEqual(rig.switches, ["0 a off", "0 b off", "15000 a on", "15000 b on"]);
+});
+
+test("power that comes back within the settle time is no fence", () => {
+  const rig = rebooted(outlet(), 1_000);
+  rig.power.set("pdu", "on");
+  rig.runTo(LATER_MS);
+  assert.deepEqual([rig.outcomes, rig.switches], [["2000 failed"], ["0 pdu off"]]);
+});
+
+test("a caller of an earlier release reports no times, so those of an outlet are assumed", () => {
+  const rig = new Rig(device("pdu"), banned("pdu"));
+  rig.members([1, 2], 4);
+  rebooted(rig);
+  assert.deepEqual([rig.outcomes, rig.switches], [["2000 done"], ["0 pdu off", "5000 pdu on"]]);
+  assert.deepEqual(new Set(rig.sent.map(({ type }) => type)), new Set(["fence-records"]));
+  assert.ok(!JSON.stringify(rig.sent).includes('"cause"'));
+});
+
+test("an off that needs nearly the whole timeout succeeds", () => {
+  const rig = new Rig(device("slow", {}, "fence_slow"));
+  rig.callMs = ({ want }) => (want === "off" ? TIMEOUT_MS - 500 : 1_000);
+  rig.fence("off");
+  rig.runTo(LATER_MS);
+  assert.deepEqual([rig.outcomes, rig.switches], [["60500 done"], ["0 slow off"]]);
+});
+
+test("a command that was accepted and not carried out is repeated within the timeout", () => {
+  const rig = new Rig(device("pdu"));
+  rig.instead = ({ want }) => (want === "off" && rig.nowMs === 0 ? { outcome: "done" } : undefined);
+  rig.fence("off");
+  rig.runTo(TIMEOUT_MS);
+  assert.equal(rig.switches.length, 2);
+  assert.equal(rig.effects("fence-outcome")[0]?.ok, true);
+});
+
+test("an off that did not run to its end is not confirmed by a device that reads off", () => {
+  for (const [type, end] of [
+    ["systole:dummy", "hang"],
+    ["systole:dummy", { outcome: "timeout", reason: "aborted" }],
+    ["fence_disk", { outcome: "error", reason: "killed" }],
+  ] as const) {
+    const rig = new Rig(device("disk", {}, type));
+    rig.power.set("disk", "off");
+    rig.instead = ({ want }) => (want === "off" ? end : undefined);
+    rebooted(rig);
+    assert.deepEqual(
+      rig.effects("fence-outcome").map(({ ok }) => ok),
+      [false],
+    );
+  }
+});
+
+test("fence_sbd is not called, on whichever node it would run", () => {
+  const rig = rebooted(new Rig(device("sbd", {}, "fence_sbd"), banned("sbd")));
+  assert.deepEqual([rig.outcomes, rig.switches], [["0 failed"], []]);
+});
+
+test("on is retried until it works, or until the timeout; what cannot switch on is asked once", () => {
+  const tries = (refusal: (nowMs: number) => DeviceOutcome | undefined, settings = {}) => {
+    const rig = new Rig(device("bmc", settings));
+    rig.instead = ({ want }) => (want === "on" ? refusal(rig.nowMs) : undefined);
+    rebooted(rig);
+    assert.deepEqual([rig.outcomes, rig.fencer.deadlineMs()], [["0 done"], undefined]);
+    return { power: rig.power.get("bmc"), timesMs: rig.switches.slice(1).map((line) => Number.parseInt(line, 10)) };
+  };
+  assert.equal(tries((nowMs) => (nowMs < 50_000 ? REFUSED : undefined)).power, "on");
+  const lastMs = tries(() => REFUSED).timesMs.at(-1) ?? 0;
+  assert.ok(lastMs >= TIMEOUT_MS - 5_000 && lastMs < TIMEOUT_MS, `${lastMs}`);
+  assert.equal(tries(() => REFUSED, { pcmk_on_retries: "3" }).timesMs.length, 3);
+  assert.equal(tries(() => ({ ...REFUSED, isPermanent: true })).timesMs.length, 1);
+});
+
+test("a supply that does not come on does not keep the other one off", () => {
+  const rig = new Rig(device("a") + device("b"), level("a,b"));
+  rig.instead = ({ device: { id }, want }) => (id === "a" && want === "on" ? "hang" : undefined);
+  assert.equal(rebooted(rig, 1).power.get("b"), "on");
+});
+
+test("no on follows action=off, pcmk_reboot_action=off, or an agent whose on would lift the fence", () => {
+  const isSwitchedOn = (type: string, settings = {}) =>
+    rebooted(new Rig(device("d", settings, type))).power.get("d") === "on";
+  assert.equal(isSwitchedOn("fence_apc"), true);
+  assert.equal(isSwitchedOn("fence_apc", { action: "reboot" }), true);
+  assert.equal(isSwitchedOn("fence_apc", { action: "off" }), false);
+  assert.equal(isSwitchedOn("fence_apc", { action: "off", pcmk_reboot_action: "reboot" }), true);
+  assert.equal(isSwitchedOn("systole:pdu", { pcmk_reboot_action: "off" }), false);
+  assert.equal(isSwitchedOn("fence_aws_vpc_net"), false);
+});
+
+test("a newer fence, a confirmation, or the fence of another coordinator cancels the on", () => {
+  for (const cancel of [
+    (rig: Rig) => rig.fence("off"),
+    (rig: Rig) => rig.give({ type: "fence-confirmed", record: CONFIRMED }),
+    (rig: Rig) => rig.give({ type: "fence-records", records: [CONFIRMED] }),
+  ]) {
+    const rig = rebooted(outlet(), 3_000);
+    cancel(rig);
+    rig.runTo(LATER_MS);
+    assert.ok(!rig.switches.some((line) => line.endsWith("on")), rig.switches.join());
+  }
+});
+
+test("a confirmation ends a reboot that is still switching off, and stands in the history", () => {
+  const rig = rebooted(outlet(), 1_000);
+  rig.give({ type: "fence-confirmed", record: CONFIRMED });
+  rig.runTo(LATER_MS);
+  assert.deepEqual([rig.switches, rig.fencer.history], [["0 pdu off"], [CONFIRMED]]);
+});
+
+test("an on that is in flight is aborted by a newer fence, also on another node", () => {
+  for (const more of ["", banned("pdu")]) {
+    const rig = outlet({}, more);
+    rig.instead = ({ want }) => (want === "on" ? "hang" : undefined);
+    rebooted(rig, 6_000).fence("off");
+    const on = rig.effects("plugin-call").find(({ call }) => call.want === "on");
+    const aborts = more === "" ? rig.effects("plugin-abort") : rig.sent.filter((one) => one.type === "device-abort");
+    assert.deepEqual(
+      aborts.map(({ id }) => id),
+      [on?.call.id],
+    );
+  }
+});
+
+/** n2, which has heard all that n1 has sent so far, and has lost n1 at that moment. */
+function successorOf(coordinator: Rig): Rig {
+  const rig = outlet({}, "", 2);
+  rig.power.set("pdu", "off");
+  for (const { atMs, message } of coordinator.effects("send")) {
+    rig.runTo(atMs);
+    if (message.type === "fence-records" || message.type === "fences-under-way") rig.give(message);
+  }
+  rig.runTo(coordinator.nowMs);
+  rig.members([2]);
+  return rig;
+}
+
+test("the next coordinator finishes a reboot, unless it lacks quorum, is too late, or nothing is left to do", () => {
+  const switches = (lostMs: number, establishedMs: number, primary = true) => {
+    const rig = successorOf(rebooted(outlet(), lostMs));
+    rig.runTo(establishedMs);
+    rig.give({ type: "established", coordinator: 2, primary });
+    rig.runTo(LATER_MS);
+    return rig.switches;
+  };
+  assert.deepEqual(switches(3_000, 4_000), ["5000 pdu on"]);
+  assert.deepEqual(switches(3_000, 9_000), ["9000 pdu on"]);
+  assert.deepEqual(switches(3_000, 4_000, false), []);
+  assert.deepEqual(switches(3_000, 2 * TIMEOUT_MS), []);
+  assert.deepEqual(switches(6_000, 7_000), []);
+});
+
+test("every member keeps its monitors off a device for as long as a fence uses it", () => {
+  const coordinator = outlet({ pcmk_host_map: "n3:7" });
+  coordinator.callMs = () => 100;
+  rebooted(coordinator, 150);
+  const inUse = (rig: Rig) =>
+    rig
+      .effects("devices-in-use")
+      .at(-1)
+      ?.uses.map(({ device: { id } }) => id);
+  assert.equal(coordinator.effects("devices-in-use").at(-1)?.uses[0]?.target, "7");
+  const member = successorOf(coordinator);
+  assert.deepEqual(inUse(member), ["pdu"]);
+  member.give({ type: "established", coordinator: 2, primary: true });
+  assert.deepEqual(inUse(member), []);
+  coordinator.runTo(LATER_MS);
+  assert.deepEqual([inUse(coordinator), inUse(successorOf(coordinator))], [[], []]);
+});
