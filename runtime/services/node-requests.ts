@@ -3,9 +3,10 @@
 import { given } from "../kernel/members.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { unfitAttribute } from "./attributes/unfit.ts";
+import type { Surroundings } from "./handover.ts";
 import type { CoordinatorRequest, RequestOutcome } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
-import type { Parts, Surroundings } from "./parts.ts";
+import type { Parts } from "./parts.ts";
 
 /** Requests of one node that wait for an answer of the coordinator. */
 export const MAX_ASKED_REQUESTS = 1024;
@@ -53,7 +54,10 @@ export class NodeRequests {
 
   /** A request that has reached the coordinator. */
   coordinate(from: NodeId, request: CoordinatorRequest): void {
-    if (request.request === "roster") return;
+    if (request.request === "roster") {
+      this.#parts.hand({ part: "roster", input: { type: "request", from, request } });
+      return;
+    }
     if (request.request === "attribute") {
       this.#setAttribute(from, request);
       return;

@@ -242,6 +242,11 @@ class ClusterNode implements NodeMachine {
       case "slot-written":
         this.#parts.hand({ part: "watchdogs", input });
         break;
+      case "roster":
+        this.#parts.hand({ part: "roster", input });
+        // The list of nodes may have changed.
+        this.#parts.hand({ part: "controller", input: { type: "tick" } });
+        break;
       case "wall-clock":
         this.#setClock(input.epochMs);
         break;
@@ -347,6 +352,9 @@ class ClusterNode implements NodeMachine {
       case "fence-survived":
         if (fromCoordinator && message.incarnation === this.#config.incarnation)
           this.#survivor.begin(message.device, this.#nowMs);
+        break;
+      case "node-files":
+        this.#parts.hand({ part: "roster", input: { ...message, from } });
         break;
       case "reset":
         this.#parts.hand({ part: "watchdogs", input: { type: "doom", incarnation: message.incarnation } });

@@ -146,7 +146,7 @@ export interface PluginHost {
   /** The outcome of the call comes at once, as unknown or as an error; an id that is not under way is ignored. */
   abort(kind: CalledKind, id: CallId, why: string): void;
   /** Fences are using these devices, here or on another node: monitors keep off their BMCs. Replaces the list before it. */
-  devicesInUse?(uses: readonly DeviceUse[]): void;
+  devicesInUse(uses: readonly DeviceUse[]): void;
   /** Whether this fence agent switches no power, and cuts nodes off from their storage; undefined if it cannot be asked here. Never rejects. */
   cutsOff(type: string): Promise<boolean | undefined>;
   /** Every plugin that was found, sorted by kind and name; loads them, so as to tell what is wrong. */

@@ -150,4 +150,3 @@ export function waysFor(
   }
   return ways;
 }
-export type { FenceRecord } from "./terms.ts";

@@ -71,6 +71,8 @@ interface FakeNode {
 
 export class Cluster {
   nowMs = 0;
+  /** Of all members in the views from now on. */
+  featureLevel = 2;
   readonly nodes: FakeNode[];
   readonly lines: Line[] = [];
   readonly events: ClusterEvent[] = [];
@@ -206,7 +208,7 @@ export class Cluster {
     this.#viewNumber += 1;
     const members = ids.map((id) => {
       const { machine, incarnation } = this.node(id);
-      return { id, incarnation, featureLevel: 2, ...machine.chain };
+      return { id, incarnation, featureLevel: this.featureLevel, ...machine.chain };
     });
     const before = this.nodes.filter((node) => node.incarnation > 0 && !ids.includes(node.id));
     for (const { id, incarnation } of before) {
