@@ -13,9 +13,6 @@ import { nodeEntrySchema, nodeListSchema } from "./node-list.ts";
 export const ROSTER_PROPERTY = "systole-nodes";
 export const KEY_PROPERTY = "systole-key";
 
-/** Part of the id of each change that the roster service makes; nobody else may write these properties. */
-export const ROSTER_REQUEST = ":roster:";
-
 const SET: PathStep = { name: "cluster_property_set", id: "systole-cluster" };
 const nodeId = nodeEntrySchema.properties.id;
 

@@ -8,7 +8,7 @@ import type { ChangeOutcome, ChangeRequest, Standing } from "../../kernel/messag
 import type { Plantable } from "../../kernel/planted-fault.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
-import { keyStateOf, ROSTER_REQUEST, type Roster, rosterOf } from "../../model/roster.ts";
+import { keyStateOf, type Roster, rosterOf } from "../../model/roster.ts";
 import type { ClusterEvent, RequestOutcome } from "../messages.ts";
 import {
   type Announcement,
@@ -310,7 +310,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   /** One at a time, and in this view only: each rests on who is a member and on the change before. */
   #submit({ edits, why, isRoutine = false }: Decision, who: string, asked?: Asked): void {
     this.#changes += 1;
-    const request = { id: `${this.#config.runId}${ROSTER_REQUEST}${this.#changes}`, edits, who, why };
+    const request = { id: `${this.#config.runId}:roster:${this.#changes}`, edits, who, why };
     this.#change = { request, view: this.#standing?.view, isRoutine, asked };
     this.#effects.push({ type: "change", request });
   }

@@ -1,0 +1,152 @@
+// The rules of the roster: what commands and files may change, which nodes a node talks to, and the phases of a key change.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
+import { element } from "../../../../runtime/kernel/cib/element.ts";
+import { rosterEdit, rosterOf } from "../../../../runtime/model/roster.ts";
+import { nodeState } from "../../../../runtime/services/attributes/edits.ts";
+import { DOWN } from "../../../../runtime/services/controller/node-states.ts";
+import { admissionEdits, admittedNodes } from "../../../../runtime/services/roster/admission.ts";
+import { beginKeyChange, keyOrder, nextPhase } from "../../../../runtime/services/roster/key-changes.ts";
+import { addNode, firstRoster, followFiles, removeNode } from "../../../../runtime/services/roster/node-changes.ts";
+import { entriesToWrite, ownNodes } from "../../../../runtime/services/roster/own-list.ts";
+
+const node = (id: number, name = `n${id}`) => ({ id, name, links: [{ address: `192.0.2.${id}`, port: 7405 }] });
+const list = (...ids: number[]) => ids.map((id) => node(id));
+const idsOf = (nodes: readonly { id: number }[]) => nodes.map(({ id }) => id);
+const LOST = { in_ccm: "false", expected: "member" };
+
+/** A CIB that lists these nodes, with a node state for some. */
+function cibOf(listed: number[], states: Record<number, Record<string, string>> = {}) {
+  const nodes = listed.map((id) => element("node", { id: `${id}`, uname: `n${id}` }));
+  const status = Object.entries(states).map(([id, attributes]) => element("node_state", { id, ...attributes }));
+  const configuration = element("configuration", {}, [element("crm_config"), element("nodes", {}, nodes)]);
+  return element("cib", {}, [configuration, element("status", {}, status)]);
+}
+
+/** `files`: the ids in the file of each member. */
+function factsOf(cib, files: Record<number, number[]>) {
+  const lists = new Map(Object.entries(files).map(([id, ids]) => [Number(id), list(...ids)]));
+  return { cib, members: [...lists.keys()], files: lists, expectedVotes: undefined };
+}
+
+function accepted(result) {
+  assert.equal(result.refused, undefined);
+  return result;
+}
+
+function edited(cib, edits) {
+  const result = applyEdits(cib, edits);
+  assert.ok(result.ok);
+  return result.cib;
+}
+
+const ALL = [1, 2, 3, 4];
+const FOUR = firstRoster(factsOf(cibOf(ALL), { 1: ALL }));
+const FOUR_IS_DOWN = cibOf(ALL, { 4: DOWN });
+/** n4 was removed while n1 was away. */
+const REMOVED = accepted(removeNode(FOUR, "n4", factsOf(FOUR_IS_DOWN, { 2: ALL, 3: ALL })));
+const add = (roster, name, id, cib = cibOf([1, 2, 3])) =>
+  addNode(roster, { command: "add", node: { name, links: node(id).links } }, factsOf(cib, { 1: [1, 2, 3] }));
+
+test("the first roster leaves out a node that only an old file lists", () => {
+  const files = { 1: ALL, 2: [1, 2, 3] };
+  assert.deepEqual(idsOf(firstRoster(factsOf(cibOf([1, 2, 3]), files)).nodes), [1, 2, 3]);
+  assert.deepEqual(idsOf(firstRoster(factsOf(cibOf(ALL), files)).nodes), ALL);
+});
+
+test("an id stays with its name", () => {
+  assert.deepEqual(idsOf(accepted(add(REMOVED, "other", 4)).nodes), [1, 2, 3, 5]);
+  assert.deepEqual(idsOf(accepted(add(REMOVED, "n4", 9)).nodes), ALL);
+  const named = { command: "add", node: node(4, "other") } as const;
+  assert.ok("refused" in addNode(REMOVED, named, factsOf(cibOf([]), { 1: [1] })));
+  const settled = { ...REMOVED, outdated: [] };
+  const facts = { ...factsOf(cibOf([]), { 1: [] }), files: new Map([[1, [...list(1, 2, 3), node(4, "other")]]]) };
+  assert.equal(followFiles(settled, facts), settled);
+});
+
+test("only a node that is new to the cluster counts as down without having been seen", () => {
+  assert.deepEqual(accepted(add(FOUR, "n5", 5)).unstarted, [5]);
+  assert.equal(add(FOUR, "n4", 4), FOUR);
+  assert.deepEqual(accepted(add(FOUR, "n5", 5, cibOf([...ALL, 5]))).unstarted, [], "the CIB knew it before");
+});
+
+test("a node is removed only when it is known to be down, by a command and by the files", () => {
+  const without = { 1: [1, 2, 3], 2: [1, 2, 3], 3: [1, 2, 3] };
+  for (const cib of [cibOf(ALL), cibOf(ALL, { 4: LOST })]) {
+    assert.ok("refused" in removeNode(FOUR, "n4", factsOf(cib, without)));
+    assert.equal(followFiles(FOUR, factsOf(cib, without)), FOUR);
+  }
+  assert.deepEqual(idsOf(followFiles(FOUR, factsOf(FOUR_IS_DOWN, without)).nodes), [1, 2, 3]);
+});
+
+test("files change the roster only when all members agree", () => {
+  const five = [...ALL, 5];
+  assert.equal(followFiles(FOUR, factsOf(FOUR_IS_DOWN, { 1: five, 2: five, 3: ALL })), FOUR);
+  assert.equal(followFiles(FOUR, factsOf(FOUR_IS_DOWN, { 1: [1, 2, 3], 2: ALL })), FOUR);
+  const next = followFiles(FOUR, factsOf(FOUR_IS_DOWN, { 1: five, 2: five, 3: five }));
+  assert.deepEqual([idsOf(next.nodes), next.unstarted], [five, [5]]);
+});
+
+test("old files do not take a command back, even where all members have them", () => {
+  assert.equal(followFiles(REMOVED, factsOf(cibOf([1, 2, 3]), { 1: ALL, 2: ALL })), REMOVED);
+  const written = followFiles(REMOVED, factsOf(cibOf([1, 2, 3]), { 2: [1, 2, 3], 3: [1, 2, 3] }));
+  assert.deepEqual(written.outdated, [{ node: 1, entries: [4] }]);
+});
+
+test("a node talks to the nodes of file, roster and announcement, and drops one only by a committed removal", () => {
+  const sources = { self: 1, file: list(...ALL), roster: REMOVED, announced: undefined, takesPeers: true };
+  assert.deepEqual(idsOf(ownNodes({ ...sources, isCommitted: false })), ALL);
+  assert.deepEqual(entriesToWrite({ ...sources, isCommitted: false }), []);
+  assert.deepEqual(idsOf(ownNodes({ ...sources, isCommitted: true })), [1, 2, 3]);
+  assert.deepEqual(entriesToWrite({ ...sources, isCommitted: true }), [4]);
+
+  const behind = { ...sources, file: list(1, 2), roster: FOUR, isCommitted: false };
+  const moved = { ...node(2), links: node(9).links };
+  const nodes = [moved, node(5)];
+  assert.deepEqual(idsOf(ownNodes(behind)), ALL);
+  assert.deepEqual(idsOf(ownNodes({ ...behind, takesPeers: false })), [1, 2]);
+  assert.deepEqual(ownNodes({ ...behind, announced: { version: 2, nodes } })[1]?.links, moved.links);
+  assert.deepEqual(ownNodes({ ...behind, announced: { version: 1, nodes } })[1]?.links, node(2).links);
+});
+
+test("the controller plans nothing for a removed node, and nothing on a new one before the log says that it has started", () => {
+  const roster = accepted(add(REMOVED, "n5", 5));
+  const known = { nodes: list(...ALL, 5) };
+  const before = edited(cibOf(ALL, { 4: DOWN }), [rosterEdit(roster)]);
+  assert.deepEqual(rosterOf(before), roster);
+  assert.deepEqual(idsOf(admittedNodes(before, known)), [1, 2, 3]);
+  const after = edited(before, admissionEdits(before, known));
+  const listed = after.children[0]?.children[1]?.children.map(({ attributes }) => attributes["id"]);
+  assert.deepEqual(listed, ["1", "2", "3", "5"]);
+  assert.deepEqual([nodeState(after, "4"), nodeState(after, "5")?.attributes["expected"]], [undefined, "down"]);
+  assert.deepEqual(admissionEdits(after, known), []);
+});
+
+const [OLD, NEW] = ["000000000000", "111111111111"];
+const keysOf = (...keys: [string, string?][]) =>
+  new Map(keys.map(([key, otherKey], at) => [at + 1, { nodes: [], key, ...(otherKey && { otherKey }) }]));
+const changeIn = (phase, generated = true) => ({ fingerprint: NEW, phase, generated });
+
+test("a key change advances only when every node is through the phase, and rolls back only before any node may use the key", () => {
+  const next = (phase, keys, isOverdue = false) => nextPhase(changeIn(phase), REMOVED, keys, isOverdue);
+  assert.equal(next("learn", keysOf([OLD, NEW], [OLD, NEW], [OLD])), "learn");
+  assert.equal(next("learn", keysOf([OLD, NEW], [OLD, NEW], [OLD]), true), "dropped");
+  assert.equal(next("learn", keysOf([OLD, NEW], [OLD, NEW])), "dropped");
+  assert.equal(next("learn", keysOf([OLD, NEW], [OLD, NEW], [OLD, NEW])), "use");
+  assert.equal(next("use", keysOf([NEW, OLD], [NEW, OLD]), true), "use");
+  assert.equal(next("use", keysOf([NEW, OLD], [NEW, OLD], [OLD, NEW])), "use");
+  assert.equal(next("use", keysOf([NEW, OLD], [NEW, OLD], [NEW, OLD])), "forget");
+  assert.equal(next("forget", keysOf([NEW], [NEW])), "forget");
+  assert.equal(next("forget", keysOf([NEW], [NEW], [NEW])), "done");
+});
+
+test("a rollback deletes a generated key, never one that an administrator brought", () => {
+  const files = { nodes: [], key: OLD, otherKey: NEW };
+  assert.deepEqual(keyOrder(changeIn("dropped"), files), { order: "key", step: "drop", fingerprint: NEW });
+  assert.equal(keyOrder(changeIn("dropped", false), files), undefined);
+  const command = { command: "change-key", fingerprint: "222222222222", generated: true } as const;
+  assert.ok("refused" in beginKeyChange({ change: changeIn("dropped") }, command, [], [files]));
+  assert.equal(accepted(beginKeyChange({ invitation: "a" }, command, [], [])).invitation, undefined);
+});
