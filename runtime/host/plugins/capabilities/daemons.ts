@@ -325,7 +325,9 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
     const { child, identity } = launch(program, args, options, surroundings, instance);
     if (identity === undefined) {
       throw await new Promise((resolve) => {
-        child.once("error", (error) => resolve(startError(program, options.directory ?? "/", error)));
+        child.once("error", (error) =>
+          resolve(startError(program, options.directory ?? "/", error, options.env?.["PATH"])),
+        );
       });
     }
     endings.set(instance, { pid: identity.pid, how: endOf(child) });

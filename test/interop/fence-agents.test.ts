@@ -1,0 +1,48 @@
+// Every fence agent of the distribution is described and checked from its metadata. No agent is asked for anything else.
+
+import assert from "node:assert/strict";
+import { existsSync, readdirSync } from "node:fs";
+import { test } from "node:test";
+import { parseXml } from "../../runtime/compat/xml.ts";
+import { describeFenceAgent } from "../../runtime/host/plugins/catalogue/describe-installed.ts";
+import { checkUse } from "../../runtime/host/plugins/catalogue/use-check.ts";
+import { InstalledFenceAgents } from "../../runtime/host/programs/fence-agents.ts";
+import { pairs } from "../process/field.ts";
+import { inOwnNetwork } from "./own-network.ts";
+
+const DIRECTORY = "/usr/sbin";
+/** They cannot read whether a node is off. */
+const REFUSED = ["heuristics_ping", "kdump", "ovh", "rcd_serial", "sbd", "watchdog"].map((name) => `fence_${name}`);
+const TOOLS = ["fence_ack_manual", "fence_virtd"];
+
+const skip = !existsSync(`${DIRECTORY}/fence_ipmilan`) && "missing: fence agents (Debian: fence-agents)";
+const agents = new InstalledFenceAgents([DIRECTORY]);
+const lookup = (type: string) => agents.look(type);
+
+async function codes(type: string, parameters: Readonly<Record<string, string>>): Promise<string[]> {
+  const settings = `<instance_attributes id="p">${pairs("p", { ...parameters, pcmk_host_list: "n1" })}</instance_attributes>`;
+  const xml = `<configuration><resources><primitive id="d" class="stonith" type="${type}">${settings}</primitive></resources></configuration>`;
+  return (await checkUse(parseXml(xml), async () => "no plugin", undefined, lookup)).map(({ code }) => code);
+}
+
+inOwnNetwork("all installed fence agents have their metadata", { file: import.meta.url, skip }, () => {
+  for (const type of readdirSync(DIRECTORY).filter((name) => name.startsWith("fence_"))) {
+    test(type, async () => {
+      const [described] = await describeFenceAgent(type, lookup);
+      assert.ok(described !== undefined);
+      const { problem, summary, parameters } = described;
+      if (TOOLS.includes(type)) return assert.match(problem?.text ?? "", /is not a fence agent/);
+      assert.ok(summary !== "" && parameters.length > 0 && parameters.every(({ description }) => description !== ""));
+      if (REFUSED.includes(type)) return assert.deepEqual(await codes(type, {}), ["fence-agent-refused"]);
+      assert.equal(problem, undefined);
+      // What it calls required is enough, and its own defaults are valid.
+      const needed = parameters.filter(({ required }) => required).map(({ name }) => [name, "1"]);
+      const defaults = parameters.flatMap(({ name, default: value = "" }) =>
+        /^\w+$/.test(value) ? [[name, value]] : [],
+      );
+      const valid = Object.fromEntries([...needed, ...defaults]);
+      assert.deepEqual(await codes(type, valid), []);
+      assert.deepEqual(await codes(type, { ...valid, pasword: "x" }), ["unknown-parameter"]);
+    });
+  }
+});

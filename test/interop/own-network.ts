@@ -1,0 +1,48 @@
+// Tests that run in a network that leads nowhere, with an /etc/hosts of their own. The test file starts itself again in there.
+
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+
+const INSIDE = "SYSTOLE_TEST_OWN_NETWORK";
+const TIMEOUT_MS = 900_000;
+
+export interface OwnNetwork {
+  /** `import.meta.url` of the test file. */
+  readonly file: string;
+  /** Host names by address. The addresses are put on the loopback interface. */
+  readonly hosts?: Readonly<Record<string, string>>;
+  /** What else is missing. */
+  readonly skip?: string | false;
+}
+
+/** Defines the tests in a second process, whose outcome is that of one test here. */
+export function inOwnNetwork(name: string, { file, hosts = {}, skip = false }: OwnNetwork, define: () => void): void {
+  if (process.env[INSIDE] === "1") {
+    setUp(hosts);
+    define();
+    return;
+  }
+  const mayUnshare = spawnSync("unshare", ["--net", "--mount", "ip", "link", "set", "lo", "up"]).status === 0;
+  test(name, { skip: mayUnshare ? skip : "missing: the right to make namespaces (root), and iproute2" }, () => {
+    const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+    const words = ["--net", "--mount", process.execPath, "--import", "tsx", fileURLToPath(file)];
+    const options = { encoding: "utf8", timeout: TIMEOUT_MS, env: { ...env, [INSIDE]: "1" } } as const;
+    const { status, stdout, stderr } = spawnSync("unshare", words, options);
+    assert.equal(status, 0, `${stdout}${stderr}`);
+  });
+}
+
+function setUp(hosts: Readonly<Record<string, string>>): void {
+  execFileSync("ip", ["link", "set", "lo", "up"]);
+  for (const address of Object.keys(hosts)) execFileSync("ip", ["address", "replace", address, "dev", "lo"]);
+  const directory = mkdtempSync(join(tmpdir(), "systole-hosts-"));
+  const lines = Object.entries(hosts).map(([address, names]) => `${address} ${names}\n`);
+  writeFileSync(join(directory, "hosts"), `127.0.0.1 localhost\n${lines.join("")}`);
+  execFileSync("mount", ["--bind", join(directory, "hosts"), "/etc/hosts"]);
+  rmSync(directory, { recursive: true });
+}
