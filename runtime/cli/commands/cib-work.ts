@@ -12,12 +12,12 @@ import { InstalledFenceAgents } from "../../host/programs/fence-agents.ts";
 import { OcfAgents } from "../../host/programs/ocf-agents.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { durableDocument, formatVersion, versionOf, withVersion } from "../../kernel/cib/version.ts";
 import type { CibVersion, Patchset } from "../../kernel/messages.ts";
 import { capacityProblems } from "../../model/capacity.ts";
 import { didYouMean } from "../../model/nearest.ts";
-import { keepPluginLock } from "../../model/plugin-lock.ts";
+import { keepSafetyState } from "../../model/safety-state.ts";
 import { SECTIONS } from "../../model/validate/grammar.ts";
 import { type Problem, problemText, validateCib } from "../../model/validate.ts";
 import { readCibFile, refuse, refuseInvalid } from "../cib-file.ts";
@@ -83,8 +83,8 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
   await withClient(io, options, async (client) => {
     const { version, cib } = await queryCib(client);
     const running = childNamed(cib, "configuration");
-    const { configuration, kept } =
-      running === undefined ? { configuration: wanted, kept: [] } : keepPluginLock(wanted, running);
+    const { cib: guarded, kept } = keepSafetyState(withChildren(cib, [wanted]), cib);
+    const configuration = childNamed(guarded, "configuration") ?? wanted;
     if (kept.length > 0) warnings.push(keptText(kept));
     const changes = running === undefined ? [] : diffElements(running, configuration);
     refuseBlotted(changes, file);
@@ -133,7 +133,7 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
 }
 
 function keptText(kept: readonly string[]): string {
-  return `Kept: the plugins of the cluster (${kept.join(", ")}), because the file does not name them. "systole plugin remove" removes one.`;
+  return `Kept as they are, because the cluster maintains them: ${kept.join(", ")}.`;
 }
 
 /** What the file was made from (a new cluster takes the configuration of another one): its own version where it carries one, otherwise what runs now. */

@@ -8,7 +8,7 @@
 import { posix } from "node:path";
 import type { PermissionFlag, PermissionKind, Permissions } from "../../../../sdk/permissions.ts";
 import { PERMISSION_FLAGS, PERMISSION_KINDS } from "../../../../sdk/permissions.ts";
-import { plainId } from "../../../model/status/instances.ts";
+import { baseId } from "../../../model/cib/resources.ts";
 import { PluginError } from "../plugin-error.ts";
 import { ANY, asPiece, plainHost, plainPath, plainUrlPath, plainWord } from "./spellings.ts";
 
@@ -213,7 +213,7 @@ function writtenOut(expanded: string): string {
 /** The instances of a clone share an attribute, and no attribute can have a colon in its name. */
 function forAttributes(values: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
   const { resource } = values;
-  return typeof resource === "string" ? { ...values, resource: plainId(resource) } : values;
+  return typeof resource === "string" ? { ...values, resource: baseId(resource) } : values;
 }
 
 function allows(pattern: string, request: GrantRequest, values: Readonly<Record<string, unknown>>): boolean {

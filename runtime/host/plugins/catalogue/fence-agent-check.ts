@@ -5,7 +5,6 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { agentRefusal, PLUG_PARAMETERS, plugArgument } from "../../../model/fence-agents.ts";
 import { readHostMap } from "../../../model/host-map.ts";
 import { isFenceAgent } from "../../../model/plugin-kinds.ts";
-import type { MetaReader } from "../../../model/status/options.ts";
 import { foundNamed } from "../../../model/validate/structure.ts";
 import { canFence, type FenceDevice, readDevices, readLevels } from "../../../services/fencer/devices.ts";
 import { type FenceAgent, objectionTo } from "../../programs/fence-agents.ts";
@@ -19,18 +18,18 @@ export type FenceAgentLookup = (type: string) => Promise<FenceAgent | string>;
 const OF_THE_CLUSTER = /^(pcmk_.*|priority|provides|stonith-timeout|action|nodename)$/;
 
 /** Notes the problems of all such devices. An agent that is not installed here may be on the nodes, so that is none. */
-export async function checkFenceAgents(meta: MetaReader, lookup: FenceAgentLookup, checking: Checking): Promise<void> {
+export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, checking: Checking): Promise<void> {
   const { survey, problems, pace } = checking;
   const agents = new Map<string, FenceAgent | string>();
   let devices: ReadonlyMap<string, FenceDevice> | undefined;
   const nodes = foundNamed(survey, "node").flatMap(({ element }) => element.attributes["uname"] ?? []);
-  const served = new ServedNodes(meta.cib, nodes, pace);
+  const served = new ServedNodes(cib, nodes, pace);
   for (const found of foundNamed(survey, "primitive")) {
     await pace();
-    const template = meta.template(found.element);
+    const template = survey.byId.get(found.element.attributes["template"] ?? "")?.element;
     const { class: agentClass, type = "" } = { ...template?.attributes, ...found.element.attributes };
     if (agentClass !== "stonith" || !isFenceAgent(type)) continue;
-    devices ??= new Map(readDevices(meta.cib).map((device) => [device.id, device]));
+    devices ??= new Map(readDevices(cib).map((device) => [device.id, device]));
     const looked = agents.get(type) ?? (await lookup(type));
     agents.set(type, looked);
     const agent = typeof looked === "string" ? undefined : looked;

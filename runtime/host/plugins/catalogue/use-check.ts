@@ -3,13 +3,15 @@
 
 import type { AgentMetadata } from "../../../compat/agent-metadata.ts";
 import { childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { configurationAt } from "../../../model/cib/configuration.ts";
+import { agentOf, readResource } from "../../../model/cib/resources.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { isFenceAgent, KINDS, referenceOf, SANDBOXED_KINDS, type SandboxedKind } from "../../../model/plugin-kinds.ts";
-import { MetaReader } from "../../../model/status/options.ts";
 import { type Place, type Problem, Problems } from "../../../model/validate/problem.ts";
 import { type Found, foundNamed, surveyConfiguration } from "../../../model/validate/structure.ts";
 import { WATCHDOG, watchdogUse } from "../../../model/watchdog.ts";
 import type { OcfName } from "../../programs/ocf-agents.ts";
+import { momentNow } from "../../time-zone.ts";
 import { pacer } from "../../turns.ts";
 import type { PluginReference } from "../types.ts";
 import { agentParameterComplaint } from "./agent-schema.ts";
@@ -65,14 +67,14 @@ export async function checkUse(
   const problems = new Problems();
   const above = { parent: undefined, name: "cib", id: undefined };
   const survey = surveyConfiguration(configuration, above, new Problems("errors"));
-  const meta = new MetaReader({ name: "cib", attributes: {}, children: [configuration] });
+  const cib = { name: "cib", attributes: { "validate-with": "none" }, children: [configuration] };
   const pace = pacer();
   const checking = { survey, problems, pace };
   for (const found of foundNamed(survey, "primitive")) {
     await pace();
-    await checkPrimitive(found, meta, { lookup, installed }, checking);
+    await checkPrimitive(found, cib, { lookup, installed }, checking);
   }
-  await checkFenceAgents(meta, fenceAgents, checking);
+  await checkFenceAgents(cib, fenceAgents, checking);
   for (const [name, [severity, text]] of Object.entries(NOT_DONE)) {
     for (const { element, place } of foundNamed(survey, name)) {
       if (element.children.length > 0) problems.add(severity, "not-done", place, text);
@@ -89,26 +91,27 @@ export async function checkUse(
 
 async function checkPrimitive(
   found: Found,
-  meta: MetaReader,
+  cib: Element,
   { lookup, installed }: { readonly lookup: Lookup; readonly installed: AgentLookup },
   checking: Checking,
 ): Promise<void> {
   const { survey, problems } = checking;
   const { element, place } = found;
-  const template = meta.template(element);
+  const resource = readResource(configurationAt(cib, momentNow()), element);
+  const template = survey.byId.get(element.attributes["template"] ?? "")?.element;
   const whole: Element = { ...element, attributes: { ...template?.attributes, ...element.attributes } };
-  const agent = meta.agent(element);
+  const agent = agentOf(resource);
   const owners = ownersOf(found, template, survey);
   if (agent === REMOTE) {
     problems.add("error", "not-done", found.place, REMOTE_TEXT);
     return;
   }
-  if (meta.own(element, "remote-node") !== undefined) problems.add("error", "not-done", found.place, GUEST_TEXT);
+  if (resource.meta.has("remote-node")) problems.add("error", "not-done", found.place, GUEST_TEXT);
   const kind = SANDBOXED_KINDS.find((one) => KINDS[one].usedBy(whole) !== undefined);
   if (kind === undefined) {
     // The nodes do its work themselves.
     if (whole.attributes["type"] === WATCHDOG) {
-      const objection = watchdogUse(meta.cib)?.objection;
+      const objection = watchdogUse(cib, momentNow())?.objection;
       if (objection !== undefined) problems.add("warning", "watchdog-unusable", place, objection);
       for (const set of childrenNamed(element, "instance_attributes")) {
         for (const { attributes } of childrenNamed(set, "nvpair")) {
