@@ -16,6 +16,13 @@ export interface PendingCall {
   readonly deadlineMs: number;
 }
 
+/** Whether the node of that name may call the device against the target. */
+export function mayCall(name: string, device: FenceDevice, target: string, want: "off" | "on"): boolean {
+  const own = deviceOn(device, name);
+  if (device.byNode !== undefined && !canFence(own, target)) return false;
+  return isItsBusiness(name, own, target, want) && !device.bannedFrom.includes(name);
+}
+
 export class Callers {
   readonly #config: FencerConfig;
   readonly #emit: (effect: FencerEffect) => void;
@@ -68,12 +75,7 @@ export class Callers {
 
   /** Who calls the device: this node if it may, else the first member that may; never the victim itself. */
   callerFor(device: FenceDevice, target: string, want: "off" | "on"): NodeId | undefined {
-    const may = (id: NodeId) => {
-      const name = this.nameOf(id);
-      const own = deviceOn(device, name);
-      if (device.byNode !== undefined && !canFence(own, target)) return false;
-      return isItsBusiness(name, own, target, want) && !device.bannedFrom.includes(name);
-    };
+    const may = (id: NodeId) => mayCall(this.nameOf(id), device, target, want);
     const { self } = this.#config;
     return this.#members.has(self) && may(self) ? self : [...this.#members.keys()].find(may);
   }

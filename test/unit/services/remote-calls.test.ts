@@ -92,3 +92,31 @@ test("each life numbers its calls above all earlier ones, exactly, whatever the 
     assert.ok(Number.isSafeInteger(callNumbersBegin(incarnation) + 1e12), `${incarnation}`);
   }
 });
+
+test("an asker of an earlier release gets outcomes without what it does not know", () => {
+  const bench = new Bench();
+  bench.view(1);
+  bench.calls.begin(1, 1, CALL);
+  bench.calls.begin(1, 1, CALL);
+  bench.calls.ended(101, { ...OFF, timing: { settleMs: 2_000, minOffMs: 5_000 } });
+  bench.calls.ended(102, { outcome: "error", reason: "no", isPermanent: true });
+  const answers = [OFF, { outcome: "error", reason: "no" }].map((outcome) => ({
+    type: "device-outcome",
+    id: 7,
+    outcome,
+  }));
+  assert.deepEqual(
+    bench.sent,
+    answers.map((message) => ({ to: 1, message })),
+  );
+});
+
+test("only the life that has asked can abort a call", () => {
+  const bench = new Bench();
+  bench.view(1);
+  bench.calls.begin(1, 1, CALL);
+  bench.calls.abort(3, 1, CALL.id, "another node");
+  bench.calls.abort(1, 2, CALL.id, "another life");
+  bench.calls.abort(1, 1, CALL.id, "cancelled");
+  assert.deepEqual(bench.effects.slice(1), [{ type: "plugin-abort", kind: "fence-device", id: 101, why: "cancelled" }]);
+});
