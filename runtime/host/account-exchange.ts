@@ -13,6 +13,7 @@ export interface AccountExchangeOptions {
   readonly send: (to: NodeId, message: AccountMessage) => void;
   /** The other members of the view. */
   readonly peers: () => readonly NodeId[];
+  readonly isTooOld?: (peer: NodeId) => boolean;
   /** Of this node. Never rejects. */
   readonly give: () => Promise<readonly AccountFile[]>;
 }
@@ -26,12 +27,13 @@ export interface Account {
 /** Asks other nodes for accounts, and gives them one. */
 export class AccountExchange {
   readonly #options: AccountExchangeOptions;
-  readonly #questions = new PeerQuestions<readonly AccountFile[]>();
+  readonly #questions: PeerQuestions<readonly AccountFile[]>;
   /** Several may ask at once, and one answer is work enough. */
   #giving: Promise<readonly AccountFile[]> | undefined;
 
   constructor(options: AccountExchangeOptions) {
     this.#options = options;
+    this.#questions = new PeerQuestions(options.isTooOld);
   }
 
   /** By id of the node. Never rejects, and takes no longer than a bounded time. */

@@ -15,6 +15,7 @@ export interface CheckupExchangeOptions {
   readonly send: (to: NodeId, message: CheckupMessage) => void;
   /** The other members of the view. */
   readonly peers: () => readonly NodeId[];
+  readonly isTooOld?: (peer: NodeId) => boolean;
   /** Examines this machine. Never rejects. */
   readonly examine: () => Promise<readonly Finding[]>;
   /** The clock of this machine; of the system, if not given. */
@@ -36,11 +37,12 @@ export interface Checkup {
 /** Asks other nodes for checkups, and answers them. */
 export class CheckupExchange {
   readonly #options: CheckupExchangeOptions;
-  readonly #questions = new PeerQuestions<NonNullable<Checkup["answer"]>>();
+  readonly #questions: PeerQuestions<NonNullable<Checkup["answer"]>>;
   readonly #askedMs = new Map<number, number>();
 
   constructor(options: CheckupExchangeOptions) {
     this.#options = options;
+    this.#questions = new PeerQuestions(options.isTooOld);
   }
 
   /** By id of the node. Never rejects, and takes no longer than a bounded time. */

@@ -17,6 +17,7 @@ export interface EventExchangeOptions {
   readonly send: (to: NodeId, message: EventMessage) => void;
   /** The other members of the view. */
   readonly peers: () => readonly NodeId[];
+  readonly isTooOld?: (peer: NodeId) => boolean;
   /** Looks on this node. */
   readonly find: (question: EventQuestion) => Promise<readonly ClusterEvent[]>;
 }
@@ -30,11 +31,12 @@ export interface EventAnswer {
 /** Asks other nodes for events, and answers them. */
 export class EventExchange {
   readonly #options: EventExchangeOptions;
-  readonly #questions = new PeerQuestions<readonly ClusterEvent[]>();
+  readonly #questions: PeerQuestions<readonly ClusterEvent[]>;
   #searching = 0;
 
   constructor(options: EventExchangeOptions) {
     this.#options = options;
+    this.#questions = new PeerQuestions(options.isTooOld);
   }
 
   /** Never rejects. */

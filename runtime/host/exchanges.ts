@@ -32,6 +32,8 @@ export interface ExchangeOptions {
   readonly send: (to: NodeId, message: HostMessage) => void;
   /** The other members of the view. */
   readonly peers: () => readonly NodeId[];
+  /** Whether that member runs the first release, which knows no question about events, powers, checkups or accounts. */
+  readonly isTooOld: (peer: NodeId) => boolean;
   readonly cib: () => Element;
   /** Of this release. */
   readonly version: string;
@@ -67,7 +69,7 @@ export class HostExchanges {
 
   constructor(options: ExchangeOptions) {
     this.#log = options.log;
-    const { self, version, plugins, history, log, send, peers, cib } = options;
+    const { self, version, plugins, history, log, send, peers, isTooOld, cib } = options;
     this.bundles = new BundleExchange({
       send,
       peers,
@@ -75,12 +77,30 @@ export class HostExchanges {
       log: (text) => log.write("error", text),
     });
     this.proofs = new ProofExchange({ send, peers, prove: (wish) => plugins.trust.prove(wish) });
-    this.past = new EventExchange({ send, peers, find: (question) => history.find(question, options.redact) });
-    this.checkups = new CheckupExchange({ self, version, send, peers, examine: () => options.examine(cib()) });
-    this.accounts = new AccountExchange({ self, send, peers, give: () => options.account(cib(), options.plans()) });
+    this.past = new EventExchange({
+      send,
+      peers,
+      isTooOld,
+      find: (question) => history.find(question, options.redact),
+    });
+    this.checkups = new CheckupExchange({
+      self,
+      version,
+      send,
+      peers,
+      isTooOld,
+      examine: () => options.examine(cib()),
+    });
+    this.accounts = new AccountExchange({
+      self,
+      send,
+      peers,
+      isTooOld,
+      give: () => options.account(cib(), options.plans()),
+    });
     this.settings = new SettingsExchange({ self, send, peers, take: (step) => options.settings.take(step) });
     this.readPowers = powerReader(options, cib);
-    this.powers = new PowerExchange({ self, send, peers, machine: thisMachine(), read: this.readPowers });
+    this.powers = new PowerExchange({ self, send, peers, isTooOld, machine: thisMachine(), read: this.readPowers });
   }
 
   /** A message of another node. */

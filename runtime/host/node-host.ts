@@ -114,6 +114,7 @@ export class NodeHost {
       ...parts,
       send: (to, message) => this.#outbox.send(to, message),
       peers: () => this.#peers(),
+      isTooOld: (peer) => this.standing?.view.members.find(({ id }) => id === peer)?.featureLevel === 1,
       cib: () => this.cib,
       plans: () => this.#causes.latest,
     });

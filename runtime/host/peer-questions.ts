@@ -11,9 +11,16 @@ export class PeerQuestions<Answer> {
   readonly #asked = new Map<string, (answer: Answer | undefined) => void>();
   /** Begins anywhere: what answers a question of this node's earlier life is no answer to one of this life. */
   #last = randomInt(FIRST_REQUESTS);
+  readonly #isTooOld: (peer: NodeId) => boolean;
+
+  /** `isTooOld`: the release of that peer does not know the question, so nobody waits for it. */
+  constructor(isTooOld: (peer: NodeId) => boolean = () => false) {
+    this.#isTooOld = isTooOld;
+  }
 
   /** Never rejects; undefined when no answer came in time. */
   ask(peer: NodeId, patienceMs: number, send: (request: number) => void): Promise<Answer | undefined> {
+    if (this.#isTooOld(peer)) return Promise.resolve(undefined);
     this.#last += 1;
     const request = this.#last;
     const key = `${peer} ${request}`;

@@ -16,6 +16,7 @@ export interface PowerExchangeOptions {
   readonly send: (to: NodeId, message: PowerMessage) => void;
   /** The other members of the view. */
   readonly peers: () => readonly NodeId[];
+  readonly isTooOld?: (peer: NodeId) => boolean;
   /** This machine. */
   readonly machine: Machine;
   /** Reads from this node. */
@@ -33,12 +34,13 @@ export interface PowerView {
 /** Asks other nodes for readings, and answers them. */
 export class PowerExchange {
   readonly #options: PowerExchangeOptions;
-  readonly #questions = new PeerQuestions<Omit<PowerView, "from">>();
+  readonly #questions: PeerQuestions<Omit<PowerView, "from">>;
   /** What was told before the powers that belong to it. */
   readonly #machines = new Map<NodeId, PowerMessage & { readonly type: "machines-given" }>();
 
   constructor(options: PowerExchangeOptions) {
     this.#options = options;
+    this.#questions = new PeerQuestions(options.isTooOld);
   }
 
   /** By id of the node that has read. Never rejects. */

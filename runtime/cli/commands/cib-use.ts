@@ -7,6 +7,7 @@ import type { CibChange } from "../../kernel/messages.ts";
 import { BLOT } from "../../model/secrets.ts";
 import { type Problem, problemText } from "../../model/validate.ts";
 import { CliFailure } from "../failure.ts";
+import { problemsOnFirstRelease } from "../older-nodes.ts";
 import type { Check } from "../session.ts";
 
 /** Plugins that do not run yet are started for it. */
@@ -77,8 +78,8 @@ async function problemsOf(client: ApiClient, configuration: Element): Promise<re
   try {
     return (await client.call("cib-check", { configuration }, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
   } catch (error) {
-    // A node of an earlier release does not know the question.
-    if (error instanceof SystoleError && error.code === "node-too-old") return [];
+    if (error instanceof SystoleError && error.code === "node-too-old")
+      return problemsOnFirstRelease(configuration, client.hello.node);
     throw error;
   }
 }

@@ -11,6 +11,7 @@ import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts
 import { askForName } from "../confirm.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
+import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { authorOf, type ChangeOptions, change, preview, queryCib, tell, withClient } from "../session.ts";
 import { isActive, isManaged } from "./resource-create.ts";
 import { awaitRunning, awaitStopped } from "./run-wait.ts";
@@ -44,6 +45,7 @@ export async function stopCluster(io: CliIo, options: StopFlags): Promise<void> 
   await withClient(io, options, async (client) => {
     const make = (cib: Element) => holdEdits(cib, startAgain);
     if (options.plan) return preview(io, options, client, make);
+    refuseOlderNodes(await firstReleaseMembers(client), "stop the whole cluster", "Upgrade all nodes first.");
     const running = (await statusOf(client)).resources.filter((one) => isActive(one) && !isFenceDevice(one));
     refuseUnmanaged(running, options);
     const { cluster, node } = client.hello;

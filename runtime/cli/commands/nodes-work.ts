@@ -18,6 +18,7 @@ import type { ResourceStatus } from "../../model/status/schema.ts";
 import { askForName } from "../confirm.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
+import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { printOne, printPairs } from "../render/pairs.ts";
 import {
   type ChangeOptions,
@@ -70,6 +71,12 @@ export interface StopNodeFlags extends SessionOptions {
 
 /** A transient attribute goes when the node comes back: then its services are managed again. */
 async function leaveServicesAlone(io: CliIo, client: ApiClient): Promise<void> {
+  const old = (await firstReleaseMembers(client)).filter((name) => name === client.hello.node);
+  refuseOlderNodes(
+    old,
+    "end while its services run on",
+    'Use "systole stop": the services then move to other nodes first.',
+  );
   const about = {
     request: "attribute",
     node: client.hello.node,

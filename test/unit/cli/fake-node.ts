@@ -23,6 +23,7 @@ import { History } from "../../../runtime/kernel/cib/history.ts";
 import { makePatchset } from "../../../runtime/kernel/cib/patchset.ts";
 import { durableDocument, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { ChangeOutcome, ChangeRequest, LogSnapshot, PastChange } from "../../../runtime/kernel/messages.ts";
+import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
 import { problemText, validateConfiguration } from "../../../runtime/model/validate.ts";
 import { FakePlugins } from "./fake-plugins.ts";
@@ -323,14 +324,28 @@ export class FakeNode {
   #status(): StatusReport {
     const view = {
       id: { number: 4, proposer: 1 },
-      members: [1, 2].map((id) => ({ id, incarnation: 1, primaryNumber: 3, seniority: 1, featureLevel: 1 })),
+      members: [1, 2].map((id) => ({
+        id,
+        incarnation: 1,
+        primaryNumber: 3,
+        seniority: 1,
+        featureLevel: FEATURE_LEVEL,
+      })),
       departures: [{ id: 3, incarnation: 1, cause: "left" as const }],
     };
     const reason = "Quorum: 2 of 3 expected votes are here and 2 are needed.";
     const good = { quorate: true, primary: true, established: true, primaryNumber: 4, missing: [] };
     return {
       cluster: "shop",
-      node: { id: 1, name: "n1", incarnation: 1, pid: 1, startedEpochMs: 0, version: "0.1.0", featureLevel: 1 },
+      node: {
+        id: 1,
+        name: "n1",
+        incarnation: 1,
+        pid: 1,
+        startedEpochMs: 0,
+        version: "0.1.0",
+        featureLevel: FEATURE_LEVEL,
+      },
       epochMs: NOON_EPOCH_MS,
       nodes: [1, 2, 3].map((id) => ({ id, name: `n${id}`, votes: 1 })),
       standing: { view, coordinator: 1, ...good, votes: 2, expectedVotes: 3, reason },

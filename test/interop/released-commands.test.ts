@@ -1,0 +1,138 @@
+// The commands of each released build against a node of this one, and the other way round. The builds lie beside the project.
+
+import assert from "node:assert/strict";
+import { execFile, execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { test } from "node:test";
+import { configuration, Field, type FieldNode, PROGRAM, type Said, WAIT_MS } from "../process/field.ts";
+
+const PROJECT = join(import.meta.dirname, "../..");
+const archiveOf = (release: string): string => join(PROJECT, `../shared/compat/build-${release}.tar.gz`);
+const needing = (release: string) => ({ skip: !existsSync(archiveOf(release)) && `missing: ${archiveOf(release)}` });
+
+/** Nodes of ebed24a take a busy machine for a slow disk, and end. */
+const PATIENT = { detectionTimeoutMs: 6_000, mainSilenceMs: 30_000, persistTimeoutMs: 60_000 };
+
+/** The commands of both releases that talk to a node, in an order in which each can succeed. */
+const COMMON = [
+  "status",
+  "status --json",
+  "resource list",
+  "resource why app",
+  "explain --live",
+  "plugin list",
+  "plugin describe dummy",
+  "plugin verify",
+  "attribute set n1 rack 3",
+  "attribute set n1 load 3 --transient",
+  "attribute get n1",
+  "property set batch-limit 7",
+  "cib query",
+  "cib history",
+  "cib show 1",
+  "resource cleanup app",
+  "standby n1",
+  "status",
+  "online n1",
+  "backup cluster.backup",
+];
+const SINCE_5EE2072 = [
+  "events",
+  "fencing",
+  "member list",
+  "plugin describe ocf:trial:agent",
+  "resource create more dummy",
+  "resource restart more",
+  "report report.tar.gz",
+];
+
+function unpack(field: Field, release: string): string {
+  const directory = join(field.directory, release);
+  mkdirSync(directory);
+  execFileSync("tar", ["-xzf", archiveOf(release), "-C", directory]);
+  symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
+  return join(directory, "dist/systole.mjs");
+}
+
+function run(program: string, node: FieldNode, line: string): Promise<Said> {
+  const options = { cwd: node.directory, env: { ...process.env, SYSTOLE_SOCKET: node.socketPath }, timeout: WAIT_MS };
+  return new Promise((resolve) => {
+    const child = execFile(process.execPath, [program, ...line.split(" ")], options, (_, out, err) =>
+      resolve({ code: child.exitCode, out, err }),
+    );
+  });
+}
+
+async function allSucceed(program: string, node: FieldNode, lines: readonly string[]): Promise<void> {
+  for (const line of lines) {
+    const { code, out, err } = await run(program, node, line);
+    assert.equal(code, 0, `systole ${line}: ${out}${err}`);
+  }
+}
+
+/** A cluster of one node of that build, with a running resource and an installed OCF agent. */
+async function startedNode(field: Field, program: string, release: string): Promise<FieldNode> {
+  const node = field.node("n1");
+  if (program === PROGRAM || release !== "ebed24a") {
+    mkdirSync(join(field.directory, "agents/trial"), { recursive: true });
+    const agent = `#!/bin/sh\necho '<resource-agent name="agent"><version>1.0</version></resource-agent>'\n`;
+    writeFileSync(join(field.directory, "agents/trial/agent"), agent, { mode: 0o755 });
+    field.configure(node, { agentFolders: [join(field.directory, "agents")] });
+  }
+  field.start(node, {}, program);
+  await field.together(node);
+  await field.give(node, configuration(field));
+  await field.runs(node, "app");
+  return node;
+}
+
+/** What a program gets that states no feature level. */
+async function askPlainly(node: FieldNode, method: string, params: object = {}): Promise<Record<string, unknown>> {
+  const socket = connect(node.socketPath);
+  const lines = createInterface({ input: socket });
+  await once(lines, "line");
+  socket.write(`${JSON.stringify({ id: 1, method, params })}\n`);
+  const [line] = await once(lines, "line");
+  socket.destroy();
+  return JSON.parse(line).result;
+}
+
+for (const release of ["ebed24a", "5ee2072"]) {
+  const lines = release === "ebed24a" ? COMMON : [...COMMON, ...SINCE_5EE2072];
+
+  test(`the commands of ${release} work against a node of this release`, needing(release), async (t) => {
+    const field = await Field.create(t, { nodes: 1, config: PATIENT });
+    const [old, node] = [unpack(field, release), await startedNode(field, PROGRAM, release)];
+    await allSucceed(old, node, lines);
+    assert.match((await run(old, node, "resource why app --json")).out, /"placements":\[\{"resource":"app"/);
+    // Its exit code says how this machine is.
+    if (release !== "ebed24a") assert.ok("findings" in JSON.parse((await run(old, node, "doctor --json")).out));
+    const status = await askPlainly(node, "status");
+    assert.ok("fencingProblems" in status && "changedAt" in status, "a program keeps the members of 5ee2072");
+    await allSucceed(old, node, ["stop"]);
+    assert.equal(await field.ended(node), 0);
+  });
+
+  test(`the commands of this release work against a node of ${release}`, needing(release), async (t) => {
+    const field = await Field.create(t, { nodes: 1, config: PATIENT });
+    const node = await startedNode(field, unpack(field, release), release);
+    await allSucceed(PROGRAM, node, lines);
+    if (release === "ebed24a") await refusesWhatItCannotDo(field, node);
+    await allSucceed(PROGRAM, node, ["stop"]);
+  });
+}
+
+async function refusesWhatItCannotDo(field: Field, node: FieldNode): Promise<void> {
+  const configured = async () => (await field.client(node).call("cib-query", { section: "configuration" })).element;
+  const before = await configured();
+  const tooNew = ["events", "fencing", "report r.tar.gz", "key change", "cluster stop --yes", "stop --keep-services"];
+  for (const line of tooNew) assert.match((await run(PROGRAM, node, `${line} --json`)).out, /"node-too-old"/, line);
+  assert.match((await run(PROGRAM, node, "resource create mail lsb:postfix --json")).out, /"agent-unsupported"/);
+  assert.deepEqual(await configured(), before);
+  const { nodes } = JSON.parse((await run(PROGRAM, node, "status --json")).out);
+  assert.deepEqual([nodes[0].state, nodes[0].maintenance], ["online", false]);
+}

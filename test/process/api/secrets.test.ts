@@ -1,0 +1,64 @@
+// A secret that an agent prints reaches no log, event, exit reason or report: not after it was changed, and not after a restart.
+
+import assert from "node:assert/strict";
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { connectApi } from "../../../runtime/api/client.ts";
+import { configuration, Field, pairs } from "../field.ts";
+
+/** It prints its own token and the one of its start before, and a secret that only its metadata declare. */
+const AGENT = `#!/bin/sh
+case $1 in
+  meta-data) echo '<resource-agent name="talker"><version>1.0</version><parameters>
+    <parameter name="token"><content type="string"/></parameter><parameter name="file"><content type="string"/></parameter>
+    <parameter name="pin" private="1"><content type="string"/></parameter></parameters></resource-agent>' ;;
+  start) echo "$OCF_RESKEY_token $OCF_RESKEY_pin" >>"$OCF_RESKEY_file"; echo refused: $(cat "$OCF_RESKEY_file") >&2; exit 1 ;;
+  monitor) exit 7 ;;
+esac
+`;
+const ALL_TIME = { sinceEpochMs: 0, untilEpochMs: Number.MAX_SAFE_INTEGER, limit: 1_000 };
+
+test("current and former secrets are stored nowhere but in the configuration, and no search finds them", async (t) => {
+  const field = await Field.create(t, { nodes: 1 });
+  const node = field.node("n1");
+  mkdirSync(join(field.directory, "agents/trial"), { recursive: true });
+  writeFileSync(join(field.directory, "agents/trial/talker"), AGENT, { mode: 0o755 });
+  field.configure(node, { agentFolders: [join(field.directory, "agents")] });
+  const failWith = async (id: string, token: string, pin: string): Promise<void> => {
+    const set = `<instance_attributes id="set">${pairs("set", { token, pin, file: join(field.directory, "said") })}</instance_attributes>`;
+    const resources = `<primitive id="${id}" class="ocf" provider="trial" type="talker">${set}</primitive>`;
+    await field.give(node, configuration(field, { resources }));
+    await field.event(`${id} fails`, 0, (event) => event.resource === id && event.text.includes("refused: ******"));
+  };
+  field.start(node);
+  await field.together(node);
+  await failWith("first", "kiwi-token-1", "kiwi-pin-1");
+  await failWith("second", "kiwi-token-2", "kiwi-pin-2");
+  const reason = ["--reason", "kiwi-pin-1 has leaked"];
+  assert.equal((await field.systole(node, "property", "set", "batch-limit", "7", ...reason)).code, 0);
+  assert.doesNotMatch(JSON.stringify(await field.client(node).call("cib-query", { section: "status" })), /kiwi/);
+  assert.equal((await field.systole(node, "resource", "delete", "second")).code, 0);
+  field.signal(node, "SIGTERM");
+  await field.ended(node);
+  const events = join(node.directory, "state/events.jsonl");
+  for (const file of [node.logPath, events]) assert.doesNotMatch(readFileSync(file, "utf8"), /kiwi/, file);
+
+  // As an older release has stored it.
+  const old = { epochMs: 1, kind: "note", code: "old", text: "said kiwi-token-1 and kiwi-pin-2", severity: "info" };
+  appendFileSync(events, `${JSON.stringify(old)}\n`);
+  field.start(node);
+  await field.together(node);
+  const client = await connectApi(node.socketPath);
+  t.after(() => client.close());
+  assert.match(JSON.stringify(await client.call("backup", {})), /kiwi-token-1/);
+  assert.match(JSON.stringify(await client.call("cib-history", { limit: 100 })), /kiwi-pin-1 has leaked/);
+  await client.call("look-only", {});
+  const found = async (text: string) =>
+    (await client.call("events", { ...ALL_TIME, text })).events.map((one) => one.text);
+  assert.deepEqual(await found("said kiwi"), []);
+  assert.deepEqual(await found("said *"), ["said ****** and ******"]);
+  const { changes } = await client.call("cib-history", { limit: 100 });
+  const documents = await Promise.all(changes.map(({ number }) => client.call("cib-document", { number })));
+  assert.doesNotMatch(JSON.stringify([changes, documents, await client.call("accounts", {})]), /kiwi/);
+});
