@@ -97,9 +97,9 @@ function createMachine(config: NodeConfig, life: Life, initial: StoreInitial, pl
       nodes: config.nodes,
       voters: wantedVoters(config.quorum, config.arbiter && { cluster: config.cluster }),
       kernel: {
-        quorum: (cib) => quorumUnder(cib, config.quorum),
+        quorum: (cib) => quorumUnder(cib, config.quorum, momentNow()),
         hash: sha256Hex,
-        validateConfiguration: createJudge(config.quorum),
+        validateConfiguration: createJudge(config.quorum, momentNow),
         persistTimeoutMs: config.persistTimeoutMs,
         mainSilenceMs: config.mainSilenceMs,
       },

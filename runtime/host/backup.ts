@@ -2,15 +2,16 @@
 //
 // A backup is two lines of JSON: which format, which version and the checksum of the second line; and the state itself with where it
 // came from. It has everything the stores have, passwords of fence devices too, so it is for its owner's eyes only (0600).
-// A restore makes the store of a node that is not running. What was promised to earlier views does not bind a new cluster, so the
-// members of the last one are left out: nobody waits for machines that may not exist any more.
+// A restore makes the store of a node that is not running. model/restore.ts says what it takes from the backup.
 
 import { createHash } from "node:crypto";
 import { constants, promises as fs } from "node:fs";
 import { dirname, join } from "node:path";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
+import { snapshotOf } from "../kernel/cib/log.ts";
 import type { LogSnapshot } from "../kernel/messages.ts";
+import { restoredSnapshot } from "../model/restore.ts";
 import { readFileBounded } from "./bounded-read.ts";
 import { epochMs } from "./clock.ts";
 import { errorText, SystoleError, systemCode } from "./errors.ts";
@@ -151,10 +152,10 @@ export async function restoreBackup(stateDirectory: string, backup: Backup, over
   const state = takeStateDirectory(stateDirectory, epochMs());
   try {
     const directory = join(stateDirectory, STORE_FOLDER);
-    const aside = await makeRoom(directory, overwrite);
+    const { aside, present } = await makeRoom(directory, overwrite);
     const store = await openStore(directory);
     try {
-      await store.persist([{ record: "whole", snapshot: founding(backup.snapshot) }]);
+      await store.persist([{ record: "whole", snapshot: restoredSnapshot(backup.snapshot, present) }]);
     } finally {
       await store.close();
     }
@@ -164,12 +165,10 @@ export async function restoreBackup(stateDirectory: string, backup: Backup, over
   }
 }
 
-/** The state without what bound the cluster that it is from. */
-function founding(snapshot: LogSnapshot): LogSnapshot {
-  return { ...snapshot, position: { ...snapshot.position, promisedMembers: [], intact: true, empty: false } };
-}
-
-async function makeRoom(directory: string, overwrite: boolean): Promise<string | undefined> {
+async function makeRoom(
+  directory: string,
+  overwrite: boolean,
+): Promise<{ readonly aside?: string; readonly present?: LogSnapshot }> {
   const exists = await fs.stat(directory).then(
     () => true,
     (error: unknown) => {
@@ -177,9 +176,9 @@ async function makeRoom(directory: string, overwrite: boolean): Promise<string |
       throw diskError(directory, error);
     },
   );
-  if (!exists) return undefined;
+  if (!exists) return {};
   const { log, damage } = await recover(directory, realFiles);
-  if (log.position.empty && damage === undefined) return undefined;
+  if (log.position.empty && damage === undefined) return {};
   if (!overwrite) {
     const { epoch, admin_epoch: adminEpoch } = log.document.attributes;
     const has = damage === undefined ? `has configuration ${adminEpoch}.${epoch}` : `is damaged (${damage})`;
@@ -189,5 +188,6 @@ async function makeRoom(directory: string, overwrite: boolean): Promise<string |
   const aside = `${directory}-before-restore-${epochMs()}`;
   await realFiles.rename(directory, aside);
   await realFiles.syncDirectory(dirname(directory));
-  return aside;
+  // What a damaged store still has counts, too.
+  return log.position.index === 0 ? { aside } : { aside, present: snapshotOf(log) };
 }

@@ -306,7 +306,7 @@ export class NodeHost {
         this.#parts.settings.perform(effect);
         break;
       case "devices-in-use":
-        plugins.devicesInUse?.(effect.uses);
+        plugins.devicesInUse(effect.uses);
         break;
       case "plugin-abort":
         plugins.abort(effect.kind, effect.id, effect.why);

@@ -59,7 +59,7 @@ function bound(schema: Readonly<Record<string, unknown>>, keyword: string, other
   return typeof value === "number" ? value : otherwise;
 }
 
-/** Values at the bounds of the schema. What has no type is a CIB element, whose check is written by hand. */
+/** Values at the bounds of the schema. */
 export function extremeValues(schema: unknown): fc.Arbitrary<unknown> {
   if (!isRecord(schema)) throw new Error("not a schema");
   const { anyOf, properties, required, items } = schema;
@@ -68,7 +68,9 @@ export function extremeValues(schema: unknown): fc.Arbitrary<unknown> {
   if (Array.isArray(anyOf)) return fc.oneof(...anyOf.map(extremeValues));
   switch (schema["type"]) {
     case "object": {
-      const members = Object.entries(isRecord(properties) ? properties : {});
+      // An object without listed members is a CIB element, whose check is written by hand.
+      if (!isRecord(properties)) return configurations;
+      const members = Object.entries(properties);
       const arbitraries = Object.fromEntries(members.map(([name, inner]) => [name, extremeValues(inner)]));
       return fc.record(arbitraries, { requiredKeys: Array.isArray(required) ? required : [] });
     }
@@ -86,6 +88,6 @@ export function extremeValues(schema: unknown): fc.Arbitrary<unknown> {
     case "boolean":
       return fc.boolean();
     default:
-      return configurations;
+      return fc.jsonValue();
   }
 }

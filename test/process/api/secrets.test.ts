@@ -19,6 +19,8 @@ esac
 `;
 const ALL_TIME = { sinceEpochMs: 0, untilEpochMs: Number.MAX_SAFE_INTEGER, limit: 1_000 };
 
+const leaksIn = (text: string): string[] => text.match(/.{0,80}kiwi.{0,20}/g) ?? [];
+
 test("current and former secrets are stored nowhere but in the configuration, and no search finds them", async (t) => {
   const field = await Field.create(t, { nodes: 1 });
   const node = field.node("n1");
@@ -37,12 +39,12 @@ test("current and former secrets are stored nowhere but in the configuration, an
   await failWith("second", "kiwi-token-2", "kiwi-pin-2");
   const reason = ["--reason", "kiwi-pin-1 has leaked"];
   assert.equal((await field.systole(node, "property", "set", "batch-limit", "7", ...reason)).code, 0);
-  assert.doesNotMatch(JSON.stringify(await field.client(node).call("cib-query", { section: "status" })), /kiwi/);
+  assert.deepEqual(leaksIn(JSON.stringify(await field.client(node).call("cib-query", { section: "status" }))), []);
   assert.equal((await field.systole(node, "resource", "delete", "second")).code, 0);
   field.signal(node, "SIGTERM");
   await field.ended(node);
   const events = join(node.directory, "state/events.jsonl");
-  for (const file of [node.logPath, events]) assert.doesNotMatch(readFileSync(file, "utf8"), /kiwi/, file);
+  for (const file of [node.logPath, events]) assert.deepEqual(leaksIn(readFileSync(file, "utf8")), [], file);
 
   // As an older release has stored it.
   const old = { epochMs: 1, kind: "note", code: "old", text: "said kiwi-token-1 and kiwi-pin-2", severity: "info" };
@@ -60,5 +62,5 @@ test("current and former secrets are stored nowhere but in the configuration, an
   assert.deepEqual(await found("said *"), ["said ****** and ******"]);
   const { changes } = await client.call("cib-history", { limit: 100 });
   const documents = await Promise.all(changes.map(({ number }) => client.call("cib-document", { number })));
-  assert.doesNotMatch(JSON.stringify([changes, documents, await client.call("accounts", {})]), /kiwi/);
+  assert.deepEqual(leaksIn(JSON.stringify([changes, documents, await client.call("accounts", {})])), []);
 });
