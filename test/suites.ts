@@ -21,8 +21,8 @@ const SLOW = [
   "sim/split.test.ts",
 ];
 
-/** In `npm test` all the same: the failover of three real nodes. */
-const SMOKE = ["process/demo.test.ts"];
+/** In `npm test` all the same: the failover of three real nodes, and the example of the README. */
+const SMOKE = ["process/demo.test.ts", "process/readme.test.ts"];
 
 /** Code that may read the date or the time zone. Kernel, model and services have no clock, which test/tidy.test.ts checks. */
 const DATED = ["process/host/log", "process/host/plugins/trust/signature", "golden/", "unit/", "docs/"];
