@@ -34,7 +34,7 @@ test("a node is added and another one removed, while a service runs on", async (
   await field.together(one, two, three, four);
 
   const refused = await field.systole(one, "member", "remove", "n3");
-  assert.match(refused.err, /n3 runs, so nothing was changed/);
+  assert.match(refused.err, /n3 runs\. .* Nothing was changed/);
   field.signal(three, "SIGTERM");
   assert.equal(await field.ended(three), 0, field.log(three));
   await field.together(one, two, four);

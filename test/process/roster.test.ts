@@ -58,8 +58,20 @@ test("a node that missed a removal and coordinates after a restart of all does n
   );
 
   // With its old files, the removed machine learns that it was removed, and stops.
+  const logged = field.log(four, 10_000).length;
   field.start(four);
   assert.equal(await field.ended(four), EXIT.config, field.log(four));
+  // With an old key it cannot read that, but it sees that the others are not lost.
+  await does(field, one, "key", "change");
+  field.start(four);
+  await eventually(
+    async () => /another cluster key/.test((await field.systole(four, "status")).out),
+    "a dropped notice",
+  );
+  assert.doesNotMatch(
+    (await field.systole(four, "status")).out + field.log(four, 10_000).slice(logged),
+    /fence confirm/,
+  );
   assert.equal(JSON.parse(await does(field, one, ...adding("n5", 5), "--json")).id, 5, "the id of n4 is not reused");
 });
 
@@ -150,7 +162,7 @@ test("a newer invitation on any node, and a new key, end a token; a token comes 
   assert.equal(await joins(first), false);
   await does(field, one, "key", "change");
   assert.equal(await joins(second), false);
-  assert.equal(existsSync(join(directory, "node.json")), false);
+  assert.doesNotMatch(await does(field, one, "member", "list"), /new/);
 
   const file = join(field.directory, "token");
   writeFileSync(file, `\ufeff${await invite(one)}\r\n`);

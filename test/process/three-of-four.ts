@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { configuration, dummy, Field, type FieldNode } from "./field.ts";
 
 /** The first three nodes run the service `app`. The file of the fourth names all four. */
@@ -30,7 +30,7 @@ export function keyFileOf(node: FieldNode): string {
 /** The same key for each node, in a file of its own. */
 function ownKey(field: Field, node: FieldNode): string {
   writeFileSync(keyFileOf(node), readFileSync(join(field.directory, "cluster.key")), { mode: 0o600 });
-  return keyFileOf(node);
+  return basename(keyFileOf(node));
 }
 
 export function namesIn(node: FieldNode): string[] {
