@@ -42,8 +42,22 @@ function print(code: Code, margin: string, used: number): string {
 /** Before the last argument, only what needs no line of its own. */
 const isShort = (code: Code): boolean => typeof code === "string" || code.items.length === 0;
 
+/** What ends a line, is invisible, or reorders the text around it in an editor. */
+const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+function escapeInvisible(text: string): string {
+  return text.replace(INVISIBLE, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
+}
+
+/** A string literal; in single quotes where that saves escaping double ones. */
+function literal(value: string): string {
+  const quoted = escapeInvisible(JSON.stringify(value));
+  const isSingle = value.includes('"') && !/['\\]/.test(value);
+  return isSingle ? `'${quoted.slice(1, -1).replaceAll('\\"', '"')}'` : quoted;
+}
+
 function labelled(label: string, code: Code): Code {
-  const name = /^[A-Za-z_$][\w$]*$/.test(label) ? label : JSON.stringify(label);
+  const name = /^[A-Za-z_$][\w$]*$/.test(label) ? label : literal(label);
   return typeof code === "string" ? `${name}: ${code}` : { ...code, open: `${name}: ${code.open}` };
 }
 
@@ -54,7 +68,7 @@ const isEmpty = (code: Code): boolean => typeof code === "object" && code.items.
 /** An object of data. */
 function data(value: unknown): Code {
   if (Array.isArray(value)) return list(value.map(data));
-  if (typeof value === "string" && /^[^'\\\n]*"[^'\\\n]*$/.test(value)) return `'${value}'`;
+  if (typeof value === "string") return literal(value);
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
   return { open: "{", items: Object.entries(value).map(([name, member]) => labelled(name, data(member))), close: "}" };
 }
@@ -133,6 +147,6 @@ export function fileText(document: ClusterDocument, opening: readonly string[]):
     more: list(more.map((part) => writer.part(part))),
   });
   const names = { open: "import {", items: [...writer.used].sort(), close: "}" };
-  const comments = opening.map((line) => `// ${line}\n`).join("");
+  const comments = opening.map((line) => `// ${escapeInvisible(line)}\n`).join("");
   return `${comments}\n${print(names, "", 24)} from "systole/config";\n\nexport default ${print(call("cluster", [content]), "", 16)};\n`;
 }
