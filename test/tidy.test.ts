@@ -300,6 +300,37 @@ test("plugins and templates touch the world through ctx only", () => {
   assert.deepEqual(wrong, []);
 });
 
+/** Files that go through attribute sets without asking which value is in effect, and why they may. */
+const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
+  "runtime/cli/simulate/history-edit.ts": "edits the status as crm_simulate does",
+  "runtime/cli/simulate/status-edit.ts": "edits the status as crm_simulate does",
+  "runtime/compat/tools/attributes.ts": "writes into the set that crm_attribute names",
+  "runtime/host/known-secrets.ts": "a secret is one in every set",
+  "runtime/host/plugins/catalogue/secret-names.ts": "a secret is one in every set",
+  "runtime/host/plugins/catalogue/parameter-check.ts": "checks every value, in effect or not",
+  "runtime/host/plugins/catalogue/use-check.ts": "checks every value, in effect or not",
+  "runtime/host/rival-things.ts": "every address and disk that another cluster may use counts",
+  "runtime/services/attributes/edits.ts": "transient attributes, which the cluster writes",
+  "runtime/services/controller/cut-off.ts": "state that the cluster writes",
+  "runtime/services/controller/kept-services.ts": "rewrites every pair of one name for a plan",
+  "runtime/services/controller/unexpected.ts": "compares two documents",
+  "runtime/services/controller/voters.ts": "state that all nodes must read alike, whatever their clocks say",
+  "runtime/services/guard.ts": "judges which pairs an edit touches",
+};
+
+const SELECTS_PAIRS = /(Named\([^;{]*?|[=!]== )"(nvpair|instance_attributes|meta_attributes|cluster_property_set)"/;
+
+test("only model/ and the scheduler interpret attribute sets", () => {
+  const readers = sources
+    .filter(({ path }) => path.startsWith("runtime/") && layer(path) !== "model" && !path.startsWith(SCHEDULER))
+    .filter(({ text }) => SELECTS_PAIRS.test(text))
+    .map(({ path }) => path);
+  const wrong = readers.filter((path) => READS_PAIRS_AS_WRITTEN[path] === undefined);
+  assert.deepEqual(wrong, [], "scores, rules and id-ref decide which value counts: read it with runtime/model/cib/");
+  const obsolete = Object.keys(READS_PAIRS_AS_WRITTEN).filter((path) => !readers.includes(path));
+  assert.deepEqual(obsolete, [], "these need no exception any more");
+});
+
 test("time is given to work by withDeadline only", () => {
   const wrong = sources.flatMap(({ path, text }) =>
     [...text.matchAll(/^(?!\s*(?:\/\/|\*|\/\*)).*\bAbortSignal\s*\.\s*(timeout|any)\b/gm)].map(

@@ -7,6 +7,7 @@ import { cachedPerConfiguration, configurationAt } from "./cib/configuration.ts"
 import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { fenceDevicesOf, hasServicesIn, isDisabled, readParameters } from "./cib/resources.ts";
+import { nodeRecord, nodeRecordEdits, WATCHDOG_PROMISE } from "./node-records.ts";
 import { sameText } from "./text.ts";
 
 /** The type of the fence device that stands for the watchdogs of all nodes. */
@@ -14,8 +15,6 @@ export const WATCHDOG = "systole:watchdog";
 /** The id of the device where only the property is set, as in Pacemaker. */
 export const IMPLICIT_WATCHDOG = "watchdog";
 const DEFAULT_MS = 15_000;
-/** The attribute by which a node has promised that its watchdog resets it in time; milliseconds. */
-const PROMISE = "systole-watchdog";
 
 /** With these, a node without quorum stops its services by itself. */
 const STOPPING_POLICIES = ["stop", "fence"];
@@ -66,33 +65,17 @@ export interface WatchdogPromise {
 
 /** What the node with this id has promised; undefined when it has promised nothing. */
 export function promiseOfNode(cib: Element, id: string): WatchdogPromise | undefined {
-  return promiseOf(nodeOf(cib, id));
+  const text = nodeRecord(cib, id, WATCHDOG_PROMISE) ?? "";
+  const totalMs = Number.parseInt(text, 10);
+  const [, disk] = /^\d+ (.+)$/.exec(text) ?? [];
+  return totalMs > 0 ? { totalMs, ...given({ disk }) } : undefined;
 }
 
 /** The same, by the name of the node. */
 export function promiseByName(cib: Element, name: string): WatchdogPromise | undefined {
   const nodes = childNamed(childNamed(cib, "configuration"), "nodes");
-  return promiseOf(childrenNamed(nodes, "node").find(({ attributes: { uname = "" } }) => sameText(uname, name)));
-}
-
-function promiseOf(node: Element | undefined): WatchdogPromise | undefined {
-  for (const set of childrenNamed(node, "instance_attributes")) {
-    const pair = childrenNamed(set, "nvpair").find(({ attributes: { name } }) => name === PROMISE);
-    const text = pair?.attributes["value"] ?? "";
-    const totalMs = Number.parseInt(text, 10);
-    const [, disk] = /^\d+ (.+)$/.exec(text) ?? [];
-    if (totalMs > 0) return { totalMs, ...given({ disk }) };
-  }
-  return undefined;
-}
-
-/** The nodes whose promise would be another one than before, or would come back: only the node itself knows whether it can keep it. */
-export function foreignPromises(next: Element, previous: Element): readonly string[] {
-  const nodes = childrenNamed(childNamed(childNamed(next, "configuration"), "nodes"), "node");
-  return nodes.flatMap(({ attributes: { id = "", uname = id } }) => {
-    const promise = promiseOfNode(next, id);
-    return promise === undefined || isSamePromise(promise, promiseOfNode(previous, id)) ? [] : [uname];
-  });
+  const node = childrenNamed(nodes, "node").find(({ attributes: { uname = "" } }) => sameText(uname, name));
+  return node && promiseOfNode(cib, node.attributes["id"] ?? "");
 }
 
 export function isSamePromise(one: WatchdogPromise | undefined, other: WatchdogPromise | undefined): boolean {
@@ -109,21 +92,16 @@ export function unarmedWords(name: string): string {
 
 /** The edits that make this the promise of a node; none where the node is not in the CIB. */
 export function promiseEdits(cib: Element, id: string, promise: WatchdogPromise | undefined): readonly CibEdit[] {
-  const node = nodeOf(cib, id);
-  if (node === undefined) return [];
-  const path: CibPath = [{ name: "configuration" }, { name: "nodes" }, { name: "node", id }];
-  const own = { name: "instance_attributes", id: `${PROMISE}-${id}` };
-  if (promise !== undefined) {
-    const value = `${promise.totalMs}${promise.disk === undefined ? "" : ` ${promise.disk}`}`;
-    const pair = { name: "nvpair", id: `${PROMISE}-${id}-timeout` };
-    return [{ edit: "set", path: [...path, own, pair], attributes: { name: PROMISE, value } }];
-  }
-  return childrenNamed(node, "instance_attributes").flatMap((set) =>
-    childrenNamed(set, "nvpair")
-      .filter(({ attributes }) => attributes["name"] === PROMISE)
-      .map(({ attributes: { id: pair = "" } }): CibEdit => {
-        const step = { name: set.name, id: set.attributes["id"] ?? "" };
-        return { edit: "delete", path: [...path, step, { name: "nvpair", id: pair }] };
-      }),
-  );
+  if (promise === undefined) return nodeRecordEdits(cib, id, WATCHDOG_PROMISE, undefined);
+  if (nodeOf(cib, id) === undefined) return [];
+  const set = `${WATCHDOG_PROMISE}-${id}`;
+  const path: CibPath = [
+    { name: "configuration" },
+    { name: "nodes" },
+    { name: "node", id },
+    { name: "instance_attributes", id: set },
+    { name: "nvpair", id: `${set}-timeout` },
+  ];
+  const value = `${promise.totalMs}${promise.disk === undefined ? "" : ` ${promise.disk}`}`;
+  return [{ edit: "set", path, attributes: { name: WATCHDOG_PROMISE, value } }];
 }

@@ -12,8 +12,6 @@ import { baseId } from "../cib/resources.ts";
 import { historiesOf, readHistory } from "./history.ts";
 import { type NodeFacts, readNodes } from "./nodes.ts";
 
-export { baseId as plainId };
-
 function membersOf(
   cib: Element,
   standing: Standing | undefined,

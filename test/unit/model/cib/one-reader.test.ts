@@ -1,0 +1,93 @@
+// Documents that validate without a warning, and on which the readers of the CIB once disagreed.
+// The controller of a running cluster is in test/unit/services/date-rules.test.ts.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { md5Hex } from "../../../../runtime/host/md5.ts";
+import { type Element, withAttributes } from "../../../../runtime/kernel/cib/element.ts";
+import { formatLastWritten } from "../../../../runtime/kernel/cib/version.ts";
+import { lastWritten } from "../../../../runtime/model/cib/moment.ts";
+import { clusterStatus } from "../../../../runtime/model/status.ts";
+import { readDevices } from "../../../../runtime/services/fencer/devices.ts";
+import { quorumUnder } from "../../../../runtime/services/judgement.ts";
+import { readCluster } from "../../../../runtime/services/scheduler/cluster.ts";
+import { parametersOf } from "../../../../runtime/services/scheduler/state/attributes.ts";
+
+const VOTES = {
+  nodes: [{ id: 1, name: "n1", votes: 1 }],
+  twoNode: false,
+  waitForAll: false,
+  autoTieBreaker: false,
+  acceptLoss: false,
+};
+const END_OF_2020 = Date.UTC(2021, 0, 1) / 1000;
+const at = (nowEpochSeconds: number) => ({ nowEpochSeconds, zoneMinutes: 0 });
+
+function cibOf(
+  properties: string,
+  resources = '<primitive id="power" class="stonith" type="systole:dummy"/>',
+): Element {
+  return parseXml(`<cib validate-with="pacemaker-3.9"><configuration><crm_config>${properties}</crm_config>
+    <nodes><node id="1" uname="n1"/></nodes><resources>${resources}</resources><constraints/></configuration><status/></cib>`);
+}
+
+function fencingEnabled(cib: Element, nowEpochSeconds: number): Record<string, boolean> {
+  return {
+    scheduler: readCluster(cib, { nowEpochSeconds, md5Hex }).properties.fencingEnabled,
+    quorum: quorumUnder(cib, VOTES, at(nowEpochSeconds)).fencing,
+    status: clusterStatus(cib, undefined, { epochMs: nowEpochSeconds * 1000 }).fencing.enabled,
+  };
+}
+
+const all = (value: boolean) => ({ scheduler: value, quorum: value, status: value });
+
+test("stonith-enabled=false ends with its date rule, for the same document", () => {
+  const cib = cibOf(`<cluster_property_set id="trial">
+    <rule id="r" score="0"><date_expression id="d" operation="lt" end="2021-01-01T00:00:00Z"/></rule>
+    <nvpair id="off" name="stonith-enabled" value="false"/></cluster_property_set>`);
+  assert.deepEqual(fencingEnabled(cib, END_OF_2020), all(true));
+  assert.deepEqual(fencingEnabled(cib, END_OF_2020 - 1), all(false));
+  assert.deepEqual(fencingEnabled(cib, END_OF_2020 + 1), all(true));
+});
+
+test("cib-bootstrap-options wins over a set that stands before it", () => {
+  const cib = cibOf(`
+    <cluster_property_set id="first"><nvpair id="off" name="stonith-enabled" value="false"/></cluster_property_set>
+    <cluster_property_set id="cib-bootstrap-options"><nvpair id="on" name="stonith-enabled" value="true"/></cluster_property_set>`);
+  assert.deepEqual(fencingEnabled(cib, END_OF_2020), all(true));
+});
+
+test("the fencer uses the address that is monitored: that of the set with the highest score", () => {
+  const cib = cibOf(
+    "",
+    `<primitive id="bmc" class="stonith" type="fence_ipmilan">
+      <instance_attributes id="weak" score="1"><nvpair id="old" name="ip" value="192.0.2.1"/></instance_attributes>
+      <instance_attributes id="strong" score="10"><nvpair id="new" name="ip" value="192.0.2.10"/></instance_attributes>
+    </primitive>`,
+  );
+  const cluster = readCluster(cib, { nowEpochSeconds: END_OF_2020, md5Hex });
+  const monitored = cluster.resources.map((device) => parametersOf(cluster, device, cluster.nodes[0]).get("ip"));
+  const used = readDevices(cib, at(END_OF_2020)).map(({ parameters }) => parameters["ip"]);
+  assert.deepEqual({ monitored, used }, { monitored: ["192.0.2.10"], used: ["192.0.2.10"] });
+});
+
+test("a rule that refers to itself does not hold", () => {
+  const cib = cibOf(`<cluster_property_set id="loop"><rule id="r"><rule id-ref="r"/></rule>
+    <nvpair id="off" name="stonith-enabled" value="false"/></cluster_property_set>`);
+  assert.deepEqual(fencingEnabled(cib, END_OF_2020), all(true));
+});
+
+test("the status names as left behind only the maintenance that is in effect", () => {
+  const cib = cibOf(`<cluster_property_set id="window">
+    <rule id="r" score="0"><date_expression id="d" operation="lt" end="2021-01-01T00:00:00Z"/></rule>
+    <nvpair id="m" name="maintenance-mode" value="true"/></cluster_property_set>`);
+  const left = (seconds: number) =>
+    clusterStatus(cib, undefined, { epochMs: seconds * 1000 }).leftBehind.map(({ element }) => element);
+  assert.deepEqual([left(END_OF_2020 - 1), left(END_OF_2020)], [["m"], []]);
+});
+
+test("without a clock, rules count as of the last change", () => {
+  const written = withAttributes(cibOf(""), { "cib-last-written": formatLastWritten(END_OF_2020 * 1000 + 3_723_000) });
+  assert.equal(lastWritten(written).nowEpochSeconds, END_OF_2020 + 3_723);
+});
