@@ -1,7 +1,7 @@
 // A node in the text format of Prometheus. Names are a promise: people's alarms are made of them. Units stand last.
 
 import { inTurns } from "../host/turns.ts";
-import type { ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
+import type { Activity, ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import type { StatusReport } from "./schema.ts";
 import { stepsOfReport } from "./status-of-report.ts";
 
@@ -43,6 +43,8 @@ function nodeMetrics({ cluster, node, longestLagMs, stopping }: StatusReport): M
 function clusterMetrics(status: ClusterStatus): Metric[] {
   const { quorum, nodes, resources, failures, maintenance, problems } = status;
   const each = (state: string) => nodes.map(({ name, state: is }) => ({ labels: { node: name }, value: is === state }));
+  const having = (member: "unfenceable" | "diskFreeBelowMiB") =>
+    nodes.map((node) => ({ labels: { node: node.name }, value: node[member] !== undefined }));
   return [
     gauge("systole_quorum", "1 when this part of the cluster has quorum.", { value: quorum.quorate }),
     gauge("systole_votes", "Votes of this part of the cluster.", { value: quorum.votes }),
@@ -50,7 +52,18 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
     gauge("systole_maintenance", "1 while the whole cluster is in maintenance.", { value: maintenance }),
     gauge("systole_node_online", "1 when the node is in the cluster.", ...each("online")),
     gauge("systole_node_unclean", "1 when the node is lost and not fenced yet.", ...each("unclean")),
-    gauge("systole_resource_running", "On how many nodes the resource runs.", ...resources.flatMap(running)),
+    gauge(
+      "systole_node_unfenceable",
+      "1 when fencing is enabled and no device can fence the node.",
+      ...having("unfenceable"),
+    ),
+    gauge("systole_node_disk_low", "1 when the state disk of the node is nearly full.", ...having("diskFreeBelowMiB")),
+    gauge("systole_resource_running", "On how many nodes the resource runs.", ...counts(resources, isRunning)),
+    gauge(
+      "systole_resource_unclean",
+      "On how many unclean nodes the resource may still run.",
+      ...counts(resources, isUnclean),
+    ),
     gauge(
       "systole_resource_failures",
       "Failures of the resource on the node that are not cleaned up; 1000000 keeps it away from there.",
@@ -60,11 +73,15 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
   ];
 }
 
+const isUnclean = ({ unclean }: Activity): boolean => unclean === true;
+const isRunning = (activity: Activity): boolean => activity.role !== "Stopped" && !isUnclean(activity);
+
 /** Of each primitive, as deep as it stands. */
-function running({ id, kind, activities, members }: ResourceStatus): Sample[] {
-  const value = activities.filter(({ role }) => role !== "Stopped").length;
-  const own = kind === "primitive" ? [{ labels: { resource: id }, value }] : [];
-  return [...own, ...members.flatMap(running)];
+function counts(resources: readonly ResourceStatus[], isCounted: (activity: Activity) => boolean): Sample[] {
+  return resources.flatMap(({ id, kind, activities, members }) => {
+    const own = kind === "primitive" ? [{ labels: { resource: id }, value: activities.filter(isCounted).length }] : [];
+    return [...own, ...counts(members, isCounted)];
+  });
 }
 
 function linkMetrics({ transport: { peers } }: StatusReport): Metric[] {

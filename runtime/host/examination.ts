@@ -1,17 +1,16 @@
 // What can be wrong with the machine of a node: full disk, limits of systemd, narrow links, names, watchdog. Each finding comes with a command.
 
 import { existsSync, readFileSync } from "node:fs";
-import { statfs } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
 import type { Element } from "../kernel/cib/element.ts";
 import { watchdogUse } from "../model/watchdog.ts";
 import type { ConfiguredNode, NodeConfig } from "./config.ts";
 import { withDeadline } from "./deadline.ts";
+import { freeMiB, LOW_SPACE_MIB } from "./disk-space.ts";
 import { runCommand } from "./programs/run.ts";
 import type { Finding } from "./schema/checkup.ts";
+import { momentNow } from "./time-zone.ts";
 
-/** The store of a large cluster fits in, several times. */
-const LITTLE_SPACE_BYTES = 200 * 1024 * 1024;
 /** The largest datagram of the pulse, and so the payload that must arrive in one piece. */
 const DATAGRAM_BYTES = 1_232;
 /** Of IPv6 and UDP. */
@@ -34,10 +33,9 @@ export async function examine(node: ExaminedNode, cib: Element): Promise<readonl
 }
 
 async function space(folder: string): Promise<readonly Finding[]> {
-  const { bavail, bsize } = await statfs(folder);
-  const free = bavail * bsize;
-  if (free >= LITTLE_SPACE_BYTES) return [];
-  const text = `Only ${Math.round(free / 1024 / 1024)} MiB are free where ${folder} is. A node whose disk is full leaves the cluster.`;
+  const free = await freeMiB(folder);
+  if (free >= LOW_SPACE_MIB) return [];
+  const text = `Only ${Math.round(free)} MiB are free where ${folder} is. A node whose disk is full leaves the cluster.`;
   return [{ topic: "space", text, command: `df -h ${folder}` }];
 }
 
@@ -124,7 +122,7 @@ async function names({ nodes }: ExaminedNode): Promise<readonly Finding[]> {
 }
 
 async function watchdog({ watchdog: { device } }: ExaminedNode, cib: Element): Promise<readonly Finding[]> {
-  if (watchdogUse(cib) === undefined || device === undefined || existsSync(device)) return [];
+  if (watchdogUse(cib, momentNow()) === undefined || device === undefined || existsSync(device)) return [];
   const text = `The cluster counts on watchdogs, and this machine has no ${device}. Load the driver of its watchdog; softdog is the one that needs no hardware.`;
   return [{ topic: "watchdog", text, command: "modprobe softdog" }];
 }

@@ -9,12 +9,15 @@ import { lastWritten, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { baseId } from "./cib/resources.ts";
 import type { ZoneOffset } from "./iso8601.ts";
+import { pendingRosterChanges } from "./roster.ts";
 import { INFINITY, parseScore } from "./score.ts";
 import { Configured, type Connection, REMOTE_AGENT } from "./status/configured.ts";
+import { diskFreeBelowMiB } from "./status/disk.ts";
 import { historiesOf, type ResourceOnNode } from "./status/history.ts";
 import { leftBehind } from "./status/left-behind.ts";
 import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
 import { resourceTree } from "./status/resources.ts";
+import { nodeRisks } from "./status/risks.ts";
 import type {
   ClusterStatus,
   Failure,
@@ -48,6 +51,8 @@ export interface StatusExtras {
   readonly inFlight?: readonly InFlight[];
   readonly plugins?: PluginsStatus;
   readonly problems?: readonly string[];
+  /** Why no device can fence a node, by its name. */
+  readonly unfenceable?: ReadonlyMap<string, string>;
   /** When elements of the configuration were last changed, by id. */
   readonly changedAt?: Readonly<Record<string, number>>;
 }
@@ -71,13 +76,16 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
     yield* readHistories(found, configured, { epochMs: extras.epochMs ?? 0, fencing }),
     fencing,
   );
-  const tree = yield* resourceTree(configured.tree, histories);
   const coordinator = coordinatorName(cib, standing, nodes);
   const { devices } = configured;
+  const { localNode, unfenceable } = extras;
+  const statuses = nodeStatuses(nodes, histories, configured, { coordinator, localNode, fencing, unfenceable });
+  const tree = yield* resourceTree(configured.tree, withUncleanMarks(histories, statuses));
+  const risks = nodeRisks(statuses, devices > 0).map(({ text }) => text);
   return {
     cluster: properties.clusterName ?? extras.cluster ?? "",
     epochMs: extras.epochMs ?? 0,
-    ...given({ localNode: extras.localNode, coordinator }),
+    ...given({ localNode, coordinator }),
     version: {
       adminEpoch: count(cib.attributes["admin_epoch"]),
       epoch: count(cib.attributes["epoch"]),
@@ -89,7 +97,7 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
     },
     maintenance: properties.maintenance,
     fencing: { enabled: fencing, devices },
-    nodes: nodeStatuses(nodes, histories, configured, { coordinator, localNode: extras.localNode, fencing }),
+    nodes: statuses,
     resources: tree,
     failures: failuresOf(nodes, configured),
     failedOperations: histories.flatMap((history) => history.failedOperations),
@@ -102,7 +110,7 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
       ...one,
       ...given({ sinceEpochMs: extras.changedAt?.[one.element ?? ""] }),
     })),
-    problems: [...inVain, ...(extras.problems ?? [])],
+    problems: [...inVain, ...risks, ...pendingRosterChanges(cib), ...(extras.problems ?? [])],
   };
 }
 
@@ -151,6 +159,20 @@ function settle(
   return { nodes: settled, histories: histories.filter(({ node }) => !off.has(node) || suspects.has(node)) };
 }
 
+/** Nobody knows whether what was active on an unclean node still is. */
+function withUncleanMarks(
+  histories: readonly ResourceOnNode[],
+  nodes: readonly NodeStatus[],
+): readonly ResourceOnNode[] {
+  const unclean = new Set(nodes.filter(({ state }) => state === "unclean").map(({ name }) => name));
+  if (unclean.size === 0) return histories;
+  return histories.map((history) => {
+    const { node, activity } = history;
+    const isActive = activity.role !== "Stopped" || activity.pending !== undefined;
+    return isActive && unclean.has(node) ? { ...history, activity: { ...activity, unclean: true } } : history;
+  });
+}
+
 function coordinatorName(
   cib: Element,
   standing: Standing | undefined,
@@ -190,6 +212,7 @@ interface NodeWords {
   readonly coordinator: string | undefined;
   readonly localNode: string | undefined;
   readonly fencing: boolean;
+  readonly unfenceable: ReadonlyMap<string, string> | undefined;
 }
 
 function nodeStatuses(
@@ -216,7 +239,11 @@ function nodeStatuses(
     const attributes = Object.fromEntries([...node.attributes].sort(([a], [b]) => (a < b ? -1 : 1)));
     const version = node.nodeState?.attributes[RELEASE];
     const flags = {
-      ...given({ version }),
+      ...given({
+        version,
+        unfenceable: words.unfenceable?.get(node.name),
+        diskFreeBelowMiB: diskFreeBelowMiB(node.attributes),
+      }),
       standby: isTrue(node.attributes.get("standby")),
       maintenance: isTrue(node.attributes.get("maintenance")),
       coordinator: node.name === words.coordinator,

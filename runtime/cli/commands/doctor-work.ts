@@ -8,6 +8,8 @@ import { examine } from "../../host/examination.ts";
 import { readKeyFile } from "../../host/key.ts";
 import type { Finding } from "../../host/schema/checkup.ts";
 import { element } from "../../kernel/cib/element.ts";
+import { nodeRisks } from "../../model/status/risks.ts";
+import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { printable } from "../render/text.ts";
@@ -17,6 +19,7 @@ import { type SessionOptions, withClient } from "../session.ts";
 const TIMEOUT_MS = 30_000;
 /** Less does not disturb: times in logs stay in order for people, and rules with dates fit. */
 const CLOCK_TOLERANCE_MS = 500;
+const MAX_NAMED = 10;
 
 export interface DoctorOptions extends SessionOptions {
   readonly config: string;
@@ -51,11 +54,50 @@ export function findingLines({ node, text, command }: Located): string[] {
 
 /** All that is known of the cluster. */
 export function findingsOf(status: StatusReport, checkups: Checkups): readonly Located[] {
-  const { problems } = statusOfReport(status);
-  const told = problems.map((text): Located => {
-    return { node: status.node.name, topic: "cluster", text, command: "systole status" };
+  const cluster = statusOfReport(status);
+  const examined = checkups.flatMap((checkup) => findingsOn(checkup, status.node));
+  const risks = nodeRisks(cluster.nodes, cluster.fencing.devices > 0);
+  // A node that has answered has said more about its disk than the status knows.
+  const located = risks
+    .filter((risk) => !examined.some(({ node, topic }) => node === risk.node && topic === risk.topic))
+    .map(
+      ({ node, topic, text }): Located =>
+        topic === "space"
+          ? { node, topic, text, command: "df -h" }
+          : { node, topic: "cluster", text, command: "systole fencing" },
+    );
+  const others = [
+    ...withoutDevices(cluster),
+    ...cluster.problems.filter((text) => risks.every((risk) => risk.text !== text)),
+  ];
+  const told = others.map(
+    (text): Located => ({ node: status.node.name, topic: "cluster", text, command: "systole status" }),
+  );
+  return [...absent(status), ...uncleanServices(cluster), ...examined, ...located, ...told];
+}
+
+function withoutDevices({ fencing, nodes }: ClusterStatus): string[] {
+  const names = nodes.filter(({ unfenceable }) => unfenceable !== undefined).map(({ name }) => name);
+  if (fencing.devices > 0 || names.length === 0) return [];
+  return [
+    `No device can fence ${names.join(", ")}: fencing is enabled, but there is no fence device. Add one with "systole fence-device create".`,
+  ];
+}
+
+function uncleanServices({ nodes, resources }: ClusterStatus): Located[] {
+  const idsOn = (node: string, { id, activities, members }: ResourceStatus): string[] => [
+    ...(activities.some((activity) => activity.unclean && activity.node === node) ? [id] : []),
+    ...members.flatMap((member) => idsOn(node, member)),
+  ];
+  return nodes.flatMap(({ name: node }): Located[] => {
+    const ids = resources.flatMap((resource) => idsOn(node, resource));
+    const named =
+      ids.length > MAX_NAMED
+        ? `${ids.slice(0, MAX_NAMED).join(", ")} and ${ids.length - MAX_NAMED} more`
+        : ids.join(", ");
+    const text = `These services are UNCLEAN, and are not recovered until ${node} is fenced: ${named}.`;
+    return ids.length === 0 ? [] : [{ node, topic: "cluster", text, command: "systole status" }];
   });
-  return [...absent(status), ...checkups.flatMap((checkup) => findingsOn(checkup, status.node)), ...told];
 }
 
 function absent({ nodes, standing, transport }: StatusReport): Located[] {

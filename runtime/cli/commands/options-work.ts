@@ -3,6 +3,7 @@
 import { clusterProperties, propertyEdits } from "../../model/edits/cluster.ts";
 import { type DefaultsOf, defaultEdits, defaultsThatAreSet } from "../../model/edits/meta.ts";
 import { didYouMean } from "../../model/nearest.ts";
+import { KEY_PROPERTY, ROSTER_PROPERTY } from "../../model/roster.ts";
 import {
   OPERATION_META_WORDS,
   type OptionWords,
@@ -35,7 +36,12 @@ export async function getProperties(io: CliIo, options: SessionOptions, name: st
   const { cib } = await withClient(io, options, queryCib);
   const pairs = clusterProperties(cib);
   if (name !== undefined) printOne(io, options, pairs, name, `The property "${name}"`);
-  else printPairs(io, options, pairs, "No property is set: all have their defaults.");
+  else printPairs(io, options, withoutRecords(pairs), "No property is set: all have their defaults.");
+}
+
+/** The cluster's records of its nodes and its key are no options. */
+function withoutRecords({ [ROSTER_PROPERTY]: _roster, [KEY_PROPERTY]: _key, ...options }: Record<string, string>) {
+  return options;
 }
 
 /** Sets (or, with undefined, deletes) a cluster property. */

@@ -43,6 +43,8 @@ function ofResource(resource: ResourceStatus, disabledAbove: boolean): Finding[]
   if (activities.some(({ blocked }) => blocked)) {
     return [{ level: 2, text: `${id} has failed, and the cluster can do nothing about it` }];
   }
+  const doubtful = activities.filter(({ unclean }) => unclean).map(({ node }) => node);
+  if (doubtful.length > 0) return [{ level: 2, text: `${id} is UNCLEAN on ${doubtful.join(", ")}` }];
   const isUp = activities.some(({ role, failed, pending }) => pending !== undefined || (role !== "Stopped" && !failed));
   return isUp || disabled ? [] : [{ level: 2, text: `${id} does not run` }];
 }
@@ -53,7 +55,9 @@ export function countRunning(resources: readonly ResourceStatus[]): { readonly r
   let all = 0;
   for (const { kind, activities, members } of resources) {
     const below = countRunning(members);
-    running += below.running + (activities.some(({ role, failed }) => role !== "Stopped" && !failed) ? 1 : 0);
+    running +=
+      below.running +
+      (activities.some(({ role, failed, unclean }) => role !== "Stopped" && !failed && !unclean) ? 1 : 0);
     all += below.all + (kind === "primitive" ? 1 : 0);
   }
   return { running, all };

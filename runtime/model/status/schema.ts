@@ -25,6 +25,10 @@ const NodeStatusSchema = Type.Object({
   local: Type.Boolean({ description: "The node that gave this answer." }),
   running: Type.Integer({ description: "Number of resource instances active there." }),
   version: Type.Optional(Type.String({ description: "The release of Systole that it runs, or ran last." })),
+  unfenceable: Type.Optional(Type.String({ description: "Present when no device can fence it: why, and what to do." })),
+  diskFreeBelowMiB: Type.Optional(
+    Type.Integer({ description: "Present when its state disk is nearly full: less than this is free." }),
+  ),
   attributes: Type.Record(Type.String(), Type.String(), { description: "Permanent and transient node attributes." }),
 });
 export type NodeStatus = Static<typeof NodeStatusSchema>;
@@ -43,6 +47,9 @@ const ActivitySchema = Type.Object({
   failed: Type.Boolean(),
   degraded: Type.Optional(
     Type.String({ description: "It works, but its agent says that it might soon fail, and why; may be empty." }),
+  ),
+  unclean: Type.Optional(
+    Type.Boolean({ description: "True when the node has to be fenced: the role is only the last that was known." }),
   ),
   blocked: Type.Boolean({ description: "Failed in a way that nothing is done about (a failed stop without fencing)." }),
 });

@@ -108,7 +108,8 @@ export function resourceLook(resource: ResourceStatus): Look {
     return { sign: "open", nameTone: failed ? "bad" : "plain", text: own + flags, tone: "warn" };
   }
   const text = whereText(activities) + flags;
-  if (failed) return { sign: "bad", nameTone: "bad", text, tone: "bad" };
+  const isUnclean = activities.some(({ unclean }) => unclean);
+  if (failed || isUnclean) return { sign: "bad", nameTone: "bad", text, tone: "bad" };
   const running = activities.some((activity) => activity.role !== "Stopped");
   const isDegraded = activities.some((activity) => activity.degraded !== undefined);
   if (running) return { sign: "good", nameTone: "good", text, tone: isDegraded ? "warn" : "plain" };
@@ -142,7 +143,7 @@ function resourceFlags(resource: ResourceStatus): string {
 function whereText(activities: readonly Activity[]): string {
   const byRole = new Map<string, string[]>();
   for (const activity of activities) {
-    const role = activity.failed ? "FAILED" : (activity.pending ?? activity.role);
+    const role = activity.failed ? "FAILED" : activity.unclean ? "UNCLEAN" : (activity.pending ?? activity.role);
     if (role === "Stopped") continue;
     const nodes = byRole.get(role) ?? [];
     nodes.push(activity.instance === undefined ? activity.node : `${activity.node} [${activity.instance}]`);

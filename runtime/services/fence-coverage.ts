@@ -1,0 +1,59 @@
+// Which nodes no device can fence, even with all other nodes present. It asks the fencer's own choice of devices, so the two cannot differ.
+
+import type { Element } from "../kernel/cib/element.ts";
+import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
+import type { Moment } from "../model/cib/moment.ts";
+import { propertiesIn } from "../model/cib/properties.ts";
+import { agentRefusal } from "../model/fence-agents.ts";
+import type { Steps } from "../model/steps.ts";
+import { promiseByName, WATCHDOG, watchdogUse } from "../model/watchdog.ts";
+import { mayCall } from "./fencer/callers.ts";
+import { canFence, deviceOn, type FenceDevice, readDevices, readLevels } from "./fencer/devices.ts";
+import { waysFor } from "./fencer/fence.ts";
+
+/** The reason with what to do, by name of the node. */
+type Gaps = ReadonlyMap<string, string>;
+
+const known = new WeakMap<Configuration, { readonly nodes: string; readonly gaps: Gaps }>();
+
+/** Empty where fencing is disabled, and in a cluster of one node, which has nobody to take over. */
+export function* unfenceableNodes(cib: Element, moment: Moment, nodes: readonly string[]): Steps<Gaps> {
+  const configuration = configurationAt(cib, moment);
+  const gaps = new Map<string, string>();
+  if (!propertiesIn(configuration).fencingEnabled || nodes.length < 2) return gaps;
+  const before = known.get(configuration);
+  if (before?.nodes === nodes.join(" ")) return before.gaps;
+  for (const target of nodes) {
+    const gap = gapOf(cib, moment, target, nodes);
+    if (gap !== undefined) gaps.set(target, gap);
+    yield;
+  }
+  // Rules in the parameters of a device may depend on transient attributes.
+  if (readDevices(cib, moment).every(({ byNode }) => byNode === undefined)) {
+    known.set(configuration, { nodes: nodes.join(" "), gaps });
+  }
+  return gaps;
+}
+
+function gapOf(cib: Element, moment: Moment, target: string, nodes: readonly string[]): string | undefined {
+  const covers = (device: FenceDevice): boolean =>
+    device.byNode === undefined
+      ? canFence(device, target)
+      : nodes.some((name) => canFence(deviceOn(device, name), target));
+  const obstacle = (device: FenceDevice): string | undefined => {
+    if (!nodes.some((name) => mayCall(name, device, target, "off"))) {
+      return `No other node may use ${device.id}. Check its location constraints and its pcmk_host_list.`;
+    }
+    if (device.type !== WATCHDOG) return agentRefusal(device.type);
+    const isArmed = promiseByName(cib, target) !== undefined;
+    const unarmed = `${target} has no armed watchdog. "systole status" on ${target} says why.`;
+    return watchdogUse(cib, moment)?.objection ?? (isArmed ? undefined : unarmed);
+  };
+  const obstacles = waysFor(cib, target, covers, moment).map((way) =>
+    way.map(({ device }) => obstacle(device)).find((text) => text !== undefined),
+  );
+  if (obstacles.length > 0) return obstacles.includes(undefined) ? undefined : obstacles[0];
+  return readLevels(cib, target, moment).length > 0
+    ? `Each fencing level of ${target} has a device that is disabled or missing. Start the device, or correct the level.`
+    : `List ${target} in pcmk_host_list or pcmk_host_map of a running device, or add a device with "systole fence-device create".`;
+}
