@@ -18,6 +18,7 @@ import { epochMs } from "./host/clock.ts";
 import type { NodeConfig } from "./host/config.ts";
 import { sha256Hex } from "./host/digests.ts";
 import { Discretion } from "./host/discretion.ts";
+import { freeMiB, watchDiskSpace } from "./host/disk-space.ts";
 import { EventHistory } from "./host/event-history.ts";
 import { examine } from "./host/examination.ts";
 import { KnownSecrets } from "./host/known-secrets.ts";
@@ -279,6 +280,7 @@ async function assemble(
   const hello = { cluster: config.cluster, node: self.name, ...here };
   closers.push(await answerOthers({ host, plugins, discretion, pulse, config, identity, log, audit }, hello));
   host.start();
+  closers.push(watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }));
   const tookMs = epochMs() - startedEpochMs;
   log.write("info", `Node ${self.name} of cluster ${config.cluster} has started in ${tookMs} ms.`, {
     code: "started",

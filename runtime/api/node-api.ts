@@ -25,6 +25,7 @@ import { expandedSize } from "../model/validate/expansion.ts";
 import { recounted } from "../services/judgement.ts";
 import type { Caller } from "./access.ts";
 import { testAlert } from "./alert-test.ts";
+import { withDroppedPeers } from "./dropped-peers.ts";
 import { fencingBoard } from "./fencing-board.ts";
 import { changedAt, documentAt, historyOf } from "./history.ts";
 import type { Invitations } from "./invitations.ts";
@@ -222,7 +223,7 @@ function statusOf(parts: NodeApiParts, report: TransportReport): StatusReport {
     node: identity,
     epochMs: epochMs(),
     nodes: config.nodes.map(({ id, name, votes }) => ({ id, name, votes })),
-    ...given({ standing: standing && recounted(standing, host.cib, config.quorum) }),
+    ...given({ standing: standing && withDroppedPeers(recounted(standing, host.cib, config.quorum), report.peers) }),
     cib: host.cib,
     changedAt: changedAt(
       host,

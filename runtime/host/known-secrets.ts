@@ -83,7 +83,12 @@ export class KnownSecrets {
 
   async #learn(withPast: boolean): Promise<void> {
     const agents = [...this.#agents.values()].filter(({ isPast }) => withPast || !isPast).map(({ agent }) => agent);
-    const names = (await this.#secretNames?.(element("configuration", {}, agents))) ?? [];
+    // Each by itself: a plugin that starts slowly must not hold up the others.
+    await Promise.all(agents.map((agent) => this.#learnFrom(agent)));
+  }
+
+  async #learnFrom(agent: Element): Promise<void> {
+    const names = (await this.#secretNames?.(agent)) ?? [];
     const before = this.#declared.size;
     for (const name of names) this.#declared.add(name);
     if (this.#declared.size === before) return;

@@ -320,3 +320,21 @@ test("an answer that this release does not understand is no crash", async (t) =>
   const answer: Promise<ApiResult<"plugin-list">> = client.call("plugin-list", {});
   await assert.rejects(answer, coded("reply-invalid", /plugin-list/));
 });
+
+test("an unexpected error is reported, and fails only its request", async (t) => {
+  const path = join(directory, `${++made}.sock`);
+  const reported: string[] = [];
+  const server = await openApiServer({
+    path,
+    hello: { version: "0.1.0", cluster: "c", node: "n1", pid: 1, startedEpochMs: 1 },
+    handlers: { ...handlers, checkup: () => Promise.reject(new TypeError("kiwi")) },
+    events: new EventLog(),
+    onError: (_, method) => reported.push(method),
+  });
+  t.after(() => server.close());
+  const client = await connectApi(path);
+  t.after(() => client.close());
+  await assert.rejects(client.call("checkup", {}), { code: "internal-error", message: /^(?!.*kiwi)/ });
+  assert.deepEqual(reported, ["checkup"]);
+  assert.deepEqual(await client.call("plugin-list", {}), { plugins: [] });
+});

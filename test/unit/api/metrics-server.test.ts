@@ -1,0 +1,35 @@
+// Idle connections cannot keep Prometheus out.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, createServer, type Socket } from "node:net";
+import { test } from "node:test";
+import { openMetricsServer } from "../../../runtime/api/metrics-server.ts";
+
+async function freePort(): Promise<number> {
+  const probe = createServer().listen(0, "127.0.0.1");
+  await once(probe, "listening");
+  const address = probe.address();
+  assert.ok(typeof address === "object" && address !== null);
+  await once(probe.close(), "close");
+  return address.port;
+}
+
+test("a request is answered while more idle connections are open than the port takes", async (t) => {
+  const port = await freePort();
+  const report = () => Promise.reject(new Error("no node"));
+  const server = openMetricsServer({ at: { address: "127.0.0.1", port }, report, log: { write: () => {} } });
+  const idle: Socket[] = [];
+  t.after(() => {
+    for (const socket of idle) socket.destroy();
+    server.close();
+  });
+  for (let count = 0; count < 100; count += 1) {
+    const socket = connect(port, "127.0.0.1").on("error", () => {});
+    idle.push(socket);
+    await once(socket, "connect");
+    if (count % 2 === 0) socket.write("GET /metr");
+  }
+  // The server has asked for the report, which this test does not have.
+  assert.equal((await fetch(`http://127.0.0.1:${port}/metrics`)).status, 500);
+});
