@@ -41,10 +41,13 @@ export function viewEvents(
 /** Who coordinates, and whether this view may act. */
 export function standingEvent(standing: Standing, self: number, nameOf: NameOf): UntimedEvent {
   const role = standing.coordinator === self ? "this node" : nameOf(standing.coordinator);
+  // Every node starts alone, also one that was removed from the cluster: too early for advice on how to go on without the others.
+  const isStarting = !standing.primary && standing.view.members.length === 1 && standing.view.departures.length === 0;
+  const reason = isStarting ? `It waits for the other nodes; "systole status" says more.` : standing.reason;
   return {
     kind: "standing",
     code: standing.primary ? "primary" : standing.quorate ? "quorate" : "no-quorum",
-    text: `${role} is the coordinator. ${standing.reason}`,
+    text: `${role} is the coordinator. ${reason}`,
     severity: standing.primary ? "info" : "warning",
     node: nameOf(standing.coordinator),
   };
