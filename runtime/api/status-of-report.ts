@@ -1,9 +1,12 @@
 // The facts that a node reports -> how the cluster is.
 
+import { localZone } from "../host/time-zone.ts";
 import { given } from "../kernel/members.ts";
+import { momentAt } from "../model/cib/moment.ts";
 import type { ClusterStatus, InFlight, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
 import { type StatusExtras, statusSteps } from "../model/status.ts";
 import { atOnce, type Steps } from "../model/steps.ts";
+import { unfenceableNodes } from "../services/fence-coverage.ts";
 import type { StatusReport } from "./schema.ts";
 
 /** A link that is silent for so much longer than another of the same peer is told as lost. */
@@ -16,8 +19,11 @@ export function statusOfReport(report: StatusReport, events: readonly StatusEven
 
 /** The same, for the node itself. */
 export function* stepsOfReport(report: StatusReport, events: readonly StatusEvent[] = []): Steps<ClusterStatus> {
+  const names = report.nodes.map(({ name }) => name);
   const extras: StatusExtras = {
     epochMs: report.epochMs,
+    zoneMinutes: localZone,
+    unfenceable: yield* unfenceableNodes(report.cib, momentAt(report.epochMs, localZone), names),
     cluster: report.cluster,
     localNode: report.node.name,
     nodes: report.nodes,
