@@ -1,6 +1,8 @@
 // Facts about the fence agents of ClusterLabs (`fence_NAME`) that their metadata does not state.
 // Source: ClusterLabs/fence-agents, agents/*.
 
+import { childNamed, type Element } from "../kernel/cib/element.ts";
+
 type Settings = Readonly<Record<string, string>>;
 
 /** Two names of one option; `plug` is the current one. Of two lines on stdin, the later one wins. */
@@ -21,6 +23,23 @@ export const SBD_REFUSAL =
 /** Why an agent of that name must never be called, as sentences; undefined if its name says nothing against it. */
 export function agentRefusal(type: string): string | undefined {
   return type === "fence_sbd" ? SBD_REFUSAL : undefined;
+}
+
+/** Why a change of the CIB is refused: it adds a device with such an agent. One that was there may stay, so that a cluster can be changed after an upgrade. */
+export function addedRefusedAgent(next: Element, previous: Element): string | undefined {
+  const [after, before] = [next, previous].map((cib) => childNamed(childNamed(cib, "configuration"), "resources"));
+  if (after === before) return undefined;
+  const added = refusedDevices(after);
+  if (added.length === 0) return undefined;
+  const known = new Set(refusedDevices(before).map(({ attributes }) => attributes["id"]));
+  return agentRefusal(added.find(({ attributes }) => !known.has(attributes["id"]))?.attributes["type"] ?? "");
+}
+
+function refusedDevices(element: Element | undefined): readonly Element[] {
+  if (element === undefined) return [];
+  const { class: agentClass, type = "" } = element.attributes;
+  if (agentClass === undefined) return element.children.flatMap(refusedDevices);
+  return agentClass === "stonith" && agentRefusal(type) !== undefined ? [element] : [];
 }
 
 /** Whether the agent switches outlets of a power switch. */

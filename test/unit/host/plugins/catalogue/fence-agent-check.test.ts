@@ -7,7 +7,7 @@ import { parseXml } from "../../../../../runtime/compat/xml.ts";
 import { describeFenceAgent } from "../../../../../runtime/host/plugins/catalogue/describe-installed.ts";
 import type { FenceAgentLookup } from "../../../../../runtime/host/plugins/catalogue/fence-agent-check.ts";
 import { checkUse } from "../../../../../runtime/host/plugins/catalogue/use-check.ts";
-import { staysOff } from "../../../../../runtime/model/fence-agents.ts";
+import { addedRefusedAgent, staysOff } from "../../../../../runtime/model/fence-agents.ts";
 import { validateCib } from "../../../../../runtime/model/validate.ts";
 
 const metadata = readAgentMetadata(`<resource-agent name="fence_strip" shortdesc="A power strip"><parameters>
@@ -81,6 +81,21 @@ test("fence_sbd is refused by the check, but a stored configuration that has it 
     validateCib(cib).filter(({ id }) => id === "strip"),
     [],
   );
+});
+
+test("a change may not add fence_sbd, but one that is there keeps no change from being made", () => {
+  const cibWith = (...what: Parameters<typeof configuration>) => ({
+    name: "cib",
+    attributes: {},
+    children: [configuration(...what)],
+  });
+  const [without, before, after] = [
+    cibWith({}),
+    cibWith({}, "fence_sbd"),
+    cibWith({ devices: "/dev/sdb" }, "fence_sbd"),
+  ];
+  assert.match(addedRefusedAgent(after, without) ?? "", /watchdog --param disk=/);
+  assert.deepEqual([addedRefusedAgent(after, before), addedRefusedAgent(without, before)], [undefined, undefined]);
 });
 
 test("the settle time and the minimum off time are durations", () => {
