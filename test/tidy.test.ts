@@ -318,12 +318,27 @@ const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/services/guard.ts": "judges which pairs an edit touches",
 };
 
-const SELECTS_PAIRS = /(Named\([^;{]*?|[=!]== )"(nvpair|instance_attributes|meta_attributes|cluster_property_set)"/;
+const PAIR_ELEMENTS: readonly unknown[] = ["nvpair", "instance_attributes", "meta_attributes", "cluster_property_set"];
+
+/** Whether it looks for attribute sets or their pairs among the children of an element. */
+function selectsPairs({ program }: Source): boolean {
+  let found = false;
+  new Visitor({
+    CallExpression({ callee, arguments: [, name] }) {
+      const isLookup = callee.type === "Identifier" && /^child(ren)?Named$/.test(callee.name);
+      found ||= isLookup && name?.type === "Literal" && PAIR_ELEMENTS.includes(name.value);
+    },
+    BinaryExpression({ right }) {
+      found ||= right.type === "Literal" && PAIR_ELEMENTS.includes(right.value);
+    },
+  }).visit(program);
+  return found;
+}
 
 test("only model/ and the scheduler interpret attribute sets", () => {
   const readers = sources
     .filter(({ path }) => path.startsWith("runtime/") && layer(path) !== "model" && !path.startsWith(SCHEDULER))
-    .filter(({ text }) => SELECTS_PAIRS.test(text))
+    .filter(selectsPairs)
     .map(({ path }) => path);
   const wrong = readers.filter((path) => READS_PAIRS_AS_WRITTEN[path] === undefined);
   assert.deepEqual(wrong, [], "scores, rules and id-ref decide which value counts: read it with runtime/model/cib/");

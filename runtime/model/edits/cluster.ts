@@ -2,11 +2,20 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { propertyNames } from "../cib/properties.ts";
 import { didYouMean } from "../nearest.ts";
 import { isTrue } from "../text.ts";
 import { CLUSTER_PROPERTIES } from "../validate/options.ts";
 import { INTEGER } from "../validate/values.ts";
-import { deleteOption, type OptionHome, readOption, readOptions, refusedOption, setOption } from "./options.ts";
+import {
+  competingSets,
+  deleteOption,
+  type OptionHome,
+  readOption,
+  readOptions,
+  refusedOption,
+  setOption,
+} from "./options.ts";
 import { type EditResult, findNode, type NodePlace, plan } from "./plan.ts";
 
 const NODES: CibPath = [{ name: "configuration" }, { name: "nodes" }];
@@ -38,9 +47,10 @@ function nodeFlag(
   if ("refused" in node) return node;
   const home = nodeHome(node);
   const now = isTrue(readOption(home, flag));
-  if (now === wanted) return plan([], `${node.name} is already ${words[wanted ? 0 : 1]}.`);
+  const notes = competingSets(cib, home, [flag]);
+  if (now === wanted) return plan([], `${node.name} is already ${words[wanted ? 0 : 1]}.`, notes);
   const edits = wanted ? setOption(cib, home, flag, flag === "standby" ? "on" : "true") : deleteOption(home, flag);
-  return plan(edits, `${node.name} is now ${words[wanted ? 0 : 1]}.`);
+  return plan(edits, `${node.name} is now ${words[wanted ? 0 : 1]}.`, notes);
 }
 
 /** Moves everything off a node and keeps it empty. */
@@ -64,11 +74,12 @@ export function maintenanceEdits(cib: Element, wanted: boolean, node?: string): 
   const words = wanted
     ? "in maintenance: nothing is started, stopped or monitored"
     : "out of maintenance: resources are managed";
-  if (now === wanted) return plan([], `The cluster is already ${words}.`);
+  const notes = competingSets(cib, home, ["maintenance-mode"]);
+  if (now === wanted) return plan([], `The cluster is already ${words}.`, notes);
   const edits: CibEdit[] = wanted
     ? setOption(cib, home, "maintenance-mode", "true")
     : deleteOption(home, "maintenance-mode");
-  return plan(edits, `The cluster is now ${words}.`);
+  return plan(edits, `The cluster is now ${words}.`, notes);
 }
 
 /** The permanent attributes of a node, or its capacities. */
@@ -111,14 +122,17 @@ export function clusterProperties(cib: Element): Record<string, string> {
 /** Sets (a string) or deletes (undefined) a cluster property. One that nobody knows is refused unless `anyName`. */
 export function propertyEdits(cib: Element, name: string, value: string | undefined, anyName = false): EditResult {
   const home = propertyHome(cib);
+  // Under another of its names it would go on overriding this one.
+  const names = propertyNames(name).filter((alias) => alias === name || readOption(home, alias) !== undefined);
+  const notes = competingSets(cib, home, propertyNames(name));
   if (value === undefined) {
-    const edits = deleteOption(home, name);
-    if (edits.length > 0) return plan(edits, `The property ${name} is deleted, so its default holds.`);
+    const edits = names.flatMap((alias) => deleteOption(home, alias));
+    if (edits.length > 0) return plan(edits, `The property ${name} is deleted, so its default holds.`, notes);
     const hint = didYouMean(name, Object.keys(readOptions(home)));
     return { refused: `The property "${name}" is not set, so there is nothing to delete.${hint}` };
   }
   const refused = refusedOption(CLUSTER_PROPERTIES, "property", [name, value], anyName);
   if (refused !== undefined) return refused;
-  const edits = setOption(cib, home, name, value);
-  return plan(edits, `The property ${name} ${edits.length === 0 ? "is already" : "is now"} "${value}".`);
+  const edits = names.flatMap((alias) => setOption(cib, home, alias, value));
+  return plan(edits, `The property ${name} ${edits.length === 0 ? "is already" : "is now"} "${value}".`, notes);
 }

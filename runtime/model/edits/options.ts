@@ -3,7 +3,7 @@
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-import { valuesOf } from "../cib/attribute-sets.ts";
+import { makeResolver, valuesOf } from "../cib/attribute-sets.ts";
 import { momentAt } from "../cib/moment.ts";
 import { didYouMean } from "../nearest.ts";
 import { HOLD } from "../standstill.ts";
@@ -71,6 +71,21 @@ export function setOption(cib: Element, home: OptionHome, name: string, value: s
   const pair = element("nvpair", { id: freshId(cib, `${setId}-${name}`), name, value });
   if (set !== undefined) return [{ edit: "put", parent: [...home.path, stepTo(set)], element: pair }];
   return [{ edit: "put", parent: home.path, element: element(home.set, { id: setId }, [pair]) }];
+}
+
+/** A note for each set with a rule or a reference that has one of these names too: commands do not edit such sets, and they may win. */
+export function competingSets(cib: Element, home: OptionHome, names: readonly string[]): string[] {
+  const resolve = makeResolver(cib);
+  return childrenNamed(home.owner, home.set).flatMap((written) => {
+    const set = resolve(written);
+    const isPlain = plainSets(home).includes(written);
+    const pairs = childrenNamed(set, "nvpair").filter(({ attributes }) => !isPlain || attributes["name"] === undefined);
+    const name = pairs.map((pair) => resolve(pair)?.attributes["name"] ?? "").find((one) => names.includes(one));
+    if (name === undefined) return [];
+    return [
+      `The set "${set?.attributes["id"]}" also sets ${name}, under a rule or by id-ref, and may take precedence. Change it in the CIB ("systole cib query", "systole cib apply").`,
+    ];
+  });
 }
 
 /** Deletes it wherever it stands. Empty when it stands nowhere. */

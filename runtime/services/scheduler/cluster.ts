@@ -43,12 +43,8 @@ function makeCluster(cib: Element, options: ScheduleOptions): RecordedCluster {
   const zoneMinutes = options.timeZoneOffsetMinutes ?? 0;
   const now = options.nowEpochSeconds;
   const moments: number[] = [];
-  const configured = readProperties(configuration, {
-    nowEpochSeconds: now,
-    zoneMinutes,
-    resolve,
-    changesAt: (at) => void moments.push(at),
-  });
+  const changesAt = (at: number): void => void moments.push(at);
+  const configured = readProperties(configuration, { nowEpochSeconds: now, zoneMinutes, resolve, changesAt });
   const properties = withQuorumHistory(configured, cib);
   const resources = childNamed(configuration, "resources");
   const assignment: AssignmentLine[] = [];

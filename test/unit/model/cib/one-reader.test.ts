@@ -8,11 +8,14 @@ import { md5Hex } from "../../../../runtime/host/md5.ts";
 import { type Element, withAttributes } from "../../../../runtime/kernel/cib/element.ts";
 import { formatLastWritten } from "../../../../runtime/kernel/cib/version.ts";
 import { lastWritten } from "../../../../runtime/model/cib/moment.ts";
+import { maintenanceEdits, propertyEdits } from "../../../../runtime/model/edits/cluster.ts";
+import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { readDevices } from "../../../../runtime/services/fencer/devices.ts";
 import { quorumUnder } from "../../../../runtime/services/judgement.ts";
 import { readCluster } from "../../../../runtime/services/scheduler/cluster.ts";
 import { parametersOf } from "../../../../runtime/services/scheduler/state/attributes.ts";
+import { after } from "../edits/applied.ts";
 
 const VOTES = {
   nodes: [{ id: 1, name: "n1", votes: 1 }],
@@ -90,4 +93,21 @@ test("the status names as left behind only the maintenance that is in effect", (
 test("without a clock, rules count as of the last change", () => {
   const written = withAttributes(cibOf(""), { "cib-last-written": formatLastWritten(END_OF_2020 * 1000 + 3_723_000) });
   assert.equal(lastWritten(written).nowEpochSeconds, END_OF_2020 + 3_723);
+});
+
+test("setting or deleting a property also reaches its other name", () => {
+  const cib = cibOf(
+    '<cluster_property_set id="o"><nvpair id="off" name="fencing-enabled" value="false"/></cluster_property_set>',
+  );
+  for (const value of ["true", undefined]) {
+    assert.deepEqual(fencingEnabled(after(cib, propertyEdits(cib, "stonith-enabled", value)), END_OF_2020), all(true));
+  }
+});
+
+test("a command names the set with a rule that may override what it sets", () => {
+  const cib = cibOf(`<cluster_property_set id="window" score="10"><rule id="r"/>
+    <nvpair id="m" name="maintenance-mode" value="true"/></cluster_property_set>`);
+  const notesOf = (result: EditResult) => ("refused" in result ? [] : result.notes);
+  assert.match(notesOf(maintenanceEdits(cib, false)).join(), /"window"/);
+  assert.deepEqual(notesOf(propertyEdits(cib, "batch-limit", "3")), []);
 });
