@@ -91,11 +91,12 @@ export class SlotDisk {
 
   /** The slot of a node; undefined when it has none. */
   async find(node: string): Promise<number | undefined> {
-    for (let slot = 0; slot < this.#slots; slot += 1) {
-      const owner = ownerOf(await this.#read(1 + 2 * slot));
-      if (owner?.toLowerCase() === node.toLowerCase()) return slot;
-    }
+    for (let slot = 0; slot < this.#slots; slot += 1) if (await this.isSlotOf(node, slot)) return slot;
     return undefined;
+  }
+
+  async isSlotOf(node: string, slot: number): Promise<boolean> {
+    return ownerOf(await this.#read(1 + 2 * slot))?.toLowerCase() === node.toLowerCase();
   }
 
   /** The slot of a node, which gets one if it has none. */

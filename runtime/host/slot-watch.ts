@@ -12,6 +12,7 @@ export interface SlotWatchOptions {
   readonly path: string;
   readonly node: string;
   readonly incarnation: Incarnation;
+  readonly intervalMs?: number;
   readonly onReading: (reading: SlotReading) => void;
   /** The disk cannot be read, or again. */
   readonly onProblem: (text: string) => void;
@@ -21,6 +22,7 @@ export class SlotWatch {
   readonly path: string;
   readonly #options: SlotWatchOptions;
   #stopped = false;
+  #hasRead = false;
   #problem = "";
 
   constructor(options: SlotWatchOptions) {
@@ -33,29 +35,44 @@ export class SlotWatch {
     this.#stopped = true;
   }
 
+  /** After any error the disk is opened and the slot looked up again: the device may have been replaced, or its slots allocated differently. */
   async #run(): Promise<void> {
-    let disk: SlotDisk | undefined;
-    let slot = 0;
     while (!this.#stopped) {
+      let disk: SlotDisk | undefined;
       try {
-        if (disk === undefined) {
-          disk = await SlotDisk.open(this.path);
-          slot = await disk.take(this.#options.node);
-          // What was meant for an earlier life is over. The message to this one stays: the others count on it.
-          const message = await disk.isDoomed(slot);
-          if ((message?.incarnation ?? 0) < this.#options.incarnation)
-            await disk.send(slot, SLOT_MESSAGE.clear, this.#options.node);
-        }
-        const beganMs = nowMs();
-        const isDoomed = (await disk.isDoomed(slot)) !== undefined;
-        if (!this.#stopped) this.#options.onReading({ beganMs, isDoomed });
-        this.#tell("");
+        disk = await SlotDisk.open(this.path);
+        await this.#watch(disk, await disk.take(this.#options.node));
       } catch (error) {
         this.#tell(errorText(error));
+        await this.#pause();
+      } finally {
+        await disk?.close().catch(() => {});
       }
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
     }
-    await disk?.close().catch(() => {});
+  }
+
+  async #watch(disk: SlotDisk, slot: number): Promise<void> {
+    const { node, incarnation, onReading } = this.#options;
+    if (!this.#hasRead) {
+      // What was meant for an earlier incarnation is over. Once this one has reported a reading, the others count on every message.
+      const message = await disk.isDoomed(slot);
+      if (message !== undefined && (message.incarnation ?? 0) < incarnation)
+        await disk.send(slot, SLOT_MESSAGE.clear, node);
+    }
+    while (!this.#stopped) {
+      const beganMs = nowMs();
+      const isDoomed = (await disk.isDoomed(slot)) !== undefined;
+      if (!(await disk.isSlotOf(node, slot)))
+        throw new Error(`${node} has lost its slot on the shared disk ${this.path}.`);
+      this.#hasRead = true;
+      if (!this.#stopped) onReading({ beganMs, isDoomed });
+      this.#tell("");
+      await this.#pause();
+    }
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => setTimeout(resolve, this.#options.intervalMs ?? LOOK_MS));
   }
 
   #tell(problem: string): void {

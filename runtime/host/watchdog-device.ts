@@ -4,7 +4,17 @@
 // While it is armed, a file says so. A node that finds this file of the present boot at its start does not start: the machine is about to be reset, and
 // opening the device would prevent that.
 
-import { closeSync, openSync, readFileSync, readlinkSync, rmSync, statSync, writeFileSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
 import { getSystemErrorName } from "node:util";
 import type { WatchdogDevice } from "../kernel/watchdog/terms.ts";
@@ -26,6 +36,11 @@ const GET_TIMEOUT = 0x8004_5707;
 const MAGIC_CLOSE = 0x0100;
 /** struct watchdog_info, in numbers of 4 bytes. */
 const INFO_LENGTH = 10;
+/** In bytes, after the options and the firmware version. */
+const IDENTITY_OFFSET = 8;
+/** ipmi_watchdog reports no options at all, but stays armed without the letter V (Linux, drivers/char/ipmi/ipmi_watchdog.c). */
+const IPMI_IDENTITY = "IPMI";
+const IPMI_ACTION = "/sys/module/ipmi_watchdog/parameters/action";
 
 const MARK = "watchdog-armed";
 
@@ -82,14 +97,30 @@ function disarm(descriptor: number): void {
 function setUp(descriptor: number, device: string, wantedMs: number): number {
   const info = new Int32Array(INFO_LENGTH);
   ask(descriptor, GET_SUPPORT, info, device);
-  if (((info[0] ?? 0) & MAGIC_CLOSE) === 0) {
-    const text = `${device} is disarmed whenever the program that feeds it ends, so it would not reset this machine after a crash of Systole. Use another driver, such as softdog.`;
-    throw new SystoleError("watchdog", text);
-  }
+  const unfit = unfitDriver(device, info, ipmiAction);
+  if (unfit !== undefined) throw new SystoleError("watchdog", unfit);
   const seconds = new Int32Array([Math.ceil(wantedMs / 1000)]);
   ask(descriptor, SET_TIMEOUT, seconds, device);
   ask(descriptor, GET_TIMEOUT, seconds, device);
+  // ipmi_watchdog starts its timer with the first write, not when it is opened.
+  writeSync(descriptor, "\0");
   return (seconds[0] ?? 0) * 1000;
+}
+
+/** Why the driver that reports this `struct watchdog_info` would not reset the machine after a crash of Systole; undefined if it would. */
+export function unfitDriver(device: string, info: Int32Array, actionOfIpmi: () => string): string | undefined {
+  const identity = Buffer.from(info.buffer, info.byteOffset, info.byteLength).toString("latin1", IDENTITY_OFFSET);
+  if (identity.split("\0")[0] === IPMI_IDENTITY) {
+    if (actionOfIpmi() !== "none") return undefined;
+    return `${device} resets nothing, because ipmi_watchdog was loaded with action=none. Load it with action=reset.`;
+  }
+  if (((info[0] ?? 0) & MAGIC_CLOSE) !== 0) return undefined;
+  return `The driver of ${device} does not report that it stays armed when the program that feeds it ends, so it might not reset this machine after a crash of Systole. Use another driver, such as ipmi_watchdog or softdog.`;
+}
+
+/** Without sysfs, the default of the driver. */
+function ipmiAction(): string {
+  return existsSync(IPMI_ACTION) ? readFileSync(IPMI_ACTION, "utf8").trim() : "reset";
 }
 
 function ask(descriptor: number, request: number, value: Int32Array, device: string): void {
