@@ -5,6 +5,8 @@ import type { CibEdit, CibPath } from "../kernel/messages.ts";
 
 /** The node was cut off from its storage and must reboot (services/controller/cut-off.ts). */
 export const CUT_OFF = "systole-cut-off";
+/** The boot on which the node last ran, where storage fencing is used (services/controller/cut-off.ts). */
+export const LAST_BOOT = "systole-last-boot";
 /** The node has promised that its watchdog resets it in time (watchdog.ts). */
 export const WATCHDOG_PROMISE = "systole-watchdog";
 /** The services that the node may have left running (services/controller/kept-services.ts). */

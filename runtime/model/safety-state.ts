@@ -5,7 +5,7 @@ import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { stepOf } from "../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../kernel/messages.ts";
-import { CUT_OFF, KEPT_SERVICES, WATCHDOG_PROMISE } from "./node-records.ts";
+import { CUT_OFF, KEPT_SERVICES, LAST_BOOT, WATCHDOG_PROMISE } from "./node-records.ts";
 import { LOCK_PREFIX } from "./plugin-lock.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "./roster.ts";
 import { NOTES } from "./standstill.ts";
@@ -18,7 +18,7 @@ export interface SafetyKind {
   readonly name: string;
   /** Only the cluster writes it, and this is what to do instead. Without this, an edit that addresses the nvpair itself may change it. */
   readonly instead?: string;
-  /** A cluster that has no state of its own takes it from a backup: it only restricts, or it cannot be found out again. */
+  /** A cluster that has no state of its own takes it from a backup: an old value does no harm there. */
   readonly fromBackup?: true;
   /** Its absence is safe, so a change may drop it. */
   readonly mayVanish?: true;
@@ -35,11 +35,12 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
     instead: 'It is removed when the machine has rebooted, or by "systole fence confirm".',
   },
   { of: "node", name: KEPT_SERVICES, fromBackup: true, instead: "It is removed when the services have been probed." },
+  { of: "node", name: LAST_BOOT, instead: "It follows the boots of the machine." },
   { of: "node", name: WATCHDOG_PROMISE, instead: "Each node sets it while its watchdog is armed." },
   PLUGIN_LOCK,
   // services/judgement.ts checks each step of these two.
-  { of: "cluster", name: "systole-voters" },
-  { of: "cluster", name: "systole-arbiter" },
+  { of: "cluster", name: "systole-voters", fromBackup: true },
+  { of: "cluster", name: "systole-arbiter", fromBackup: true },
   { of: "cluster", name: ROSTER_PROPERTY, instead: 'Use "systole member add" or "systole member remove".' },
   { of: "cluster", name: KEY_PROPERTY, instead: 'Use "systole key change" or "systole cluster invite".' },
   // An old copy would let `cluster start` take an unclean node for one that has stopped cleanly.

@@ -42,15 +42,22 @@ test("a newer store keeps its safety state, and gets the rest from the backup", 
   );
 });
 
-test("an empty cluster gets the plugin lock and the cut-off marks, but no promise and no votes", () => {
-  assert.deepEqual(records(restoredSnapshot(BACKUP, undefined)), { [LOCK]: "a" });
-  assert.deepEqual(records(restoredSnapshot(BACKUP, store(9, undefined, {}, {}))), { [LOCK]: "a" });
-  assert.deepEqual(records(restoredSnapshot(NEWER, undefined)), { [LOCK]: "b", "systole-cut-off": "4" });
+test("an empty cluster gets the plugin lock, the votes and the cut-off marks, but no watchdog promise", () => {
+  assert.deepEqual(records(restoredSnapshot(BACKUP, undefined)), { [LOCK]: "a", "systole-voters": "3:1" });
+  assert.deepEqual(records(restoredSnapshot(BACKUP, store(9, undefined, {}, {}))), {
+    [LOCK]: "a",
+    "systole-voters": "3:1",
+  });
+  assert.deepEqual(records(restoredSnapshot(NEWER, undefined)), records(NEWER));
 });
 
 test("a store that is older than the backup keeps only its restrictions", () => {
   const older = store(1, "older", { [LOCK]: "z" }, { "systole-cut-off": "1", "systole-watchdog": "9000" });
-  assert.deepEqual(records(restoredSnapshot(BACKUP, older)), { [LOCK]: "a", "systole-cut-off": "1" });
+  assert.deepEqual(records(restoredSnapshot(BACKUP, older)), {
+    [LOCK]: "a",
+    "systole-voters": "3:1",
+    "systole-cut-off": "1",
+  });
 });
 
 test("among restored nodes, the one that knew of the mark has the best log", () => {
