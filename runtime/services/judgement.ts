@@ -11,6 +11,7 @@ import { configurationAt } from "../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { fenceDevicesOf } from "../model/cib/resources.ts";
+import { addedRefusedAgent } from "../model/fence-agents.ts";
 import { createConfigurationCheck, problemText } from "../model/validate.ts";
 import { watchdogUse } from "../model/watchdog.ts";
 import type { WantedVoters } from "./controller/effects.ts";
@@ -169,6 +170,8 @@ function problemsOf(
     text: problemText(problem),
   }));
   if (tooMany !== undefined) return [...problems, { code: "too-large", text: tooMany }];
+  const agent = addedRefusedAgent(next, previous);
+  if (agent !== undefined) return [...problems, { code: "invalid-value", text: agent }];
   const impossible = impossibleVotes(next, settings);
   if (impossible !== undefined) return [...problems, { code: "invalid-option", text: impossible }];
   const voters = refusedVoters(next, previous, settings) ?? refusedArbiter(next, previous, settings);

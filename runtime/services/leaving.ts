@@ -43,6 +43,7 @@ export interface LeavingParts {
   readonly controller: Pick<Parts["controller"], "letsGo">;
   readonly executor: Pick<Parts["executor"], "active" | "inFlight">;
   readonly alerts: Pick<Parts["alerts"], "busy">;
+  readonly watchdogs: Pick<Parts["watchdogs"], "wouldStrand">;
 }
 
 /** Decides when this node may go. */
@@ -87,7 +88,7 @@ export class Leaving {
    * once where nobody counts on it, because no other shares its view, all others there end as well, or none has taken it in.
    */
   decide(nowMs: number): Departure | undefined {
-    const { kernel, executor } = this.#parts;
+    const { kernel, executor, watchdogs } = this.#parts;
     const isAsked = this.#askedSinceMs !== undefined;
     const state = nodeState(kernel.cib, `${this.#config.self}`);
     const isTakenIn = state?.attributes[INCARNATION] === `${this.#config.incarnation}`;
@@ -97,7 +98,7 @@ export class Leaving {
     const { active } = executor;
     const isIdle = this.#runsOnlyWhatStays(active) && this.#lastAlertsAreOut(nowMs);
     const isHeedless = isAsked && faultPlanted(this.#config, "leave-with-resources");
-    if (isHeedless || (standing !== undefined && isLetGo && isIdle)) {
+    if (isHeedless || (standing !== undefined && isLetGo && isIdle && !watchdogs.wouldStrand)) {
       return { code: 0, text: `${this.#name} ${stays(active)} and leaves the cluster`, farewell: true };
     }
     if (!isAsked) return undefined;
@@ -134,8 +135,10 @@ export class Leaving {
   }
 
   #givenUp(active: readonly string[]): Departure {
-    const still =
-      active.length === 0 ? "the coordinator has not let it go" : `${active.join(", ")} may still run there`;
+    const waited = this.#parts.watchdogs.wouldStrand
+      ? "a node that loses quorum with it has not disarmed its watchdog"
+      : "the coordinator has not let it go";
+    const still = active.length === 0 ? waited : `${active.join(", ")} may still run there`;
     const text = `The time for a graceful shutdown (shutdown-escalation) is over and ${still}; ${this.#name} stops now. The other nodes will fence it before they start its resources.`;
     return { code: 1, text, farewell: false };
   }

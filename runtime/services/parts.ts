@@ -55,6 +55,8 @@ export class Parts {
   readonly #name: string;
   #handovers: Handover[] = [];
   #isQuiet = true;
+  /** An incarnation that leaves services running withdraws its watchdog promise or is reset. So if the promise still stands, it left nothing. */
+  readonly #startedEmpty: boolean;
   #nowMs = 0;
   #lastCallId: number;
   /** Which part waits for the answer to a change, by the id of the request; the answers to all others are for outside. */
@@ -95,6 +97,7 @@ export class Parts {
     const { quorum } = config.kernel;
     const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs, planted };
     this.watchdogs = new Watchdogs(own, this.kernel.cib);
+    this.#startedEmpty = this.watchdogs.binds;
     const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;
     this.#rules = new RuleClock(timeZoneOffsetMinutes, this.kernel.cib);
     this.alerts = new Alerts({
@@ -171,7 +174,8 @@ export class Parts {
   }
 
   #tellQuiet(): void {
-    const isQuiet = this.executor.isQuiet && (this.executor.hasLooked || !hasServices(this.kernel.cib));
+    const isKnown = this.#startedEmpty || this.executor.hasLooked || !hasServices(this.kernel.cib);
+    const isQuiet = this.executor.isQuiet && isKnown;
     if (isQuiet === this.#isQuiet) return;
     this.#isQuiet = isQuiet;
     this.hand({ part: "watchdogs", input: { type: "quiet", isQuiet } });

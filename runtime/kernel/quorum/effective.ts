@@ -59,6 +59,13 @@ export function effectiveQuorum(config: QuorumConfig, view: View | undefined): E
   };
 }
 
+/** Whether these nodes have quorum by their own votes, whatever an arbiter or a quorum device says. */
+export function holdsQuorumAlone(quorum: EffectiveQuorum, ids: readonly NodeId[]): boolean {
+  const votes = quorum.nodes.reduce((sum, node) => sum + (ids.includes(node.id) ? node.votes : 0), 0);
+  const winsTie = votes * 2 === quorum.expectedVotes && ids.some((id) => id === quorum.tieBreaker);
+  return votes >= quorum.quorumVotes || winsTie;
+}
+
 /**
  * At the start of a whole cluster the quorum device gives no votes: the partition that it prefers may lack what another one has acknowledged. The
  * device may have let any nodes continue that are a majority together with it, so the nodes that start must be enough to include one of those. An

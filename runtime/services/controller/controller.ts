@@ -19,7 +19,7 @@ import type { FenceRecord } from "../fencer/fencer.ts";
 import type { RequestOutcome, ServiceRequest } from "../messages.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { Conductor } from "./conductor.ts";
-import { cutOffBefore, notRebootedWords } from "./cut-off.ts";
+import { cutOffBefore, hasStaleBoot, lastBootEdits, notRebootedWords } from "./cut-off.ts";
 import { type ControllerConfig, type ControllerEffect, type Desk, nodeName } from "./effects.ts";
 import { Fences, lastLife } from "./fences.ts";
 import { activeResources } from "./history.ts";
@@ -114,7 +114,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   deadlineMs(): number | undefined {
     if (!this.#isActing()) return undefined;
-    return earliest(this.#planning.deadlineMs(this.#nowMs), this.#writer?.deadlineMs);
+    return earliest(
+      this.#awaitsBootRecord ? undefined : this.#planning.deadlineMs(this.#nowMs),
+      this.#writer?.deadlineMs,
+    );
   }
 
   step(input: ControllerInput, nowMs: number): ControllerEffect[] {
@@ -166,6 +169,12 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   get #options(): Properties {
     return propertiesIn(this.#configuration);
+  }
+
+  /** The one commit that plans wait for. It follows only the return of a rebooted node, with storage fencing. */
+  get #awaitsBootRecord(): boolean {
+    if (this.#writer === undefined || this.#standing?.primary !== true) return false;
+    return hasStaleBoot(this.#cib, this.#writer.working, this.#config.nodes);
   }
 
   #isActing(): boolean {
@@ -344,7 +353,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#newPlugins.welcome(desk);
       this.#fences.spareNewcomers(desk.lifeOf);
       this.#conductor.dropLost(desk);
-      this.#planning.advance(desk, isTick);
+      if (!this.#awaitsBootRecord) this.#planning.advance(desk, isTick);
       // After the plan: a node that it lets go must be listed in the same change.
       recordKeptServices(desk);
     });
@@ -361,6 +370,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     if (desk.primary) keepVoters(this.#config, this.#cib, standing, desk);
     if (desk.primary) startWhenAllAreBack(desk);
     this.#fences.markCutOff(desk);
+    if (desk.primary) desk.writer.write(lastBootEdits(desk.writer.working, this.#config.nodes, standing.view));
     for (const node of admittedNodes(desk.writer.working, this.#config)) {
       const fenced = this.#fences.lastOff(node.id);
       const member = standing.view.members.find((candidate) => candidate.id === node.id);

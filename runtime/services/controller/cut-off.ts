@@ -3,18 +3,20 @@
 // A device that switches no power leaves the machine running. What ran there may still hold data that it has not written yet. If the node were let in
 // to its storage again, that would be written over what others have written since. So such a node runs no services before it has rebooted; a node
 // that comes back without that counts as one that was never fenced. This must outlive a restart of the whole cluster, so it stands in the configuration.
+// The mark is INCARNATION.MACHINE.BOOT of the incarnation that was cut off, or INCARNATION alone where the boot is not known.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import type { Incarnation, NodeId, View } from "../../kernel/membership/view.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { CUT_OFF, LAST_BOOT, nodeRecord, nodeRecordEdits } from "../../model/node-records.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import { nodeState } from "../attributes/edits.ts";
 import { namesOnlyCutting } from "../fencer/cutting.ts";
 import { readDevices } from "../fencer/devices.ts";
-import { BOOT } from "./node-states.ts";
+import { BOOT, type ConfiguredNode } from "./node-states.ts";
 
-/** The attribute of such a node: INCARNATION.MACHINE.BOOT of the life that was cut off; INCARNATION alone where the boot is not known. */
-export const CUT_OFF = "systole-cut-off";
+/** A coordinator of a lower level does not record boots, so the records would be out of date after its term. */
+const LEVEL_OF_BOOT_RECORDS = 5;
 
 /** By the element that has them: they are asked for after each step. */
 const knownMarks = new WeakMap<Element, ReadonlyMap<string, string>>();
@@ -24,12 +26,10 @@ function marksIn(cib: Element): ReadonlyMap<string, string> {
   if (nodes === undefined) return new Map();
   let marks = knownMarks.get(nodes);
   if (marks === undefined) {
-    const found = childrenNamed(nodes, "node").flatMap((node) =>
-      childrenNamed(node, "instance_attributes")
-        .flatMap((set) => childrenNamed(set, "nvpair"))
-        .filter(({ attributes }) => attributes["name"] === CUT_OFF)
-        .map(({ attributes }) => [node.attributes["id"] ?? "", attributes["value"] ?? ""] as const),
-    );
+    const found = childrenNamed(nodes, "node").flatMap(({ attributes: { id = "" } }) => {
+      const mark = nodeRecord(cib, id, CUT_OFF);
+      return mark === undefined ? [] : [[id, mark] as const];
+    });
     marks = new Map(found);
     knownMarks.set(nodes, marks);
   }
@@ -41,8 +41,12 @@ function bootIn(text: string | undefined): string {
   return text?.split(".").slice(1).join(".") ?? "";
 }
 
+function statusBoot(cib: Element, id: string): string {
+  return bootIn(nodeState(cib, id)?.attributes[BOOT]);
+}
+
 function hasRebooted(cib: Element, id: string, mark: string): boolean {
-  const [before, now] = [bootIn(mark), bootIn(nodeState(cib, id)?.attributes[BOOT])];
+  const [before, now] = [bootIn(mark), statusBoot(cib, id)];
   return before !== "" && now !== "" && before !== now;
 }
 
@@ -62,27 +66,50 @@ export function markEdits(cib: Element, id: NodeId, life: Incarnation, device: s
   // Whoever is fenced by his watchdog may have stopped everything instead of being reset.
   const isByWatchdog = readDevices(cib).some((one) => one.id === device && one.type === WATCHDOG);
   if (isByWatchdog) return [];
-  if (!namesOnlyCutting(cib, device)) return marksIn(cib).has(`${id}`) ? [{ edit: "delete", path: markPath(id) }] : [];
-  const boot = bootIn(nodeState(cib, `${id}`)?.attributes[BOOT]);
-  const value = boot === "" ? `${life}` : `${life}.${boot}`;
-  return [{ edit: "set", path: markPath(id), attributes: { name: CUT_OFF, value } }];
+  if (!namesOnlyCutting(cib, device)) return nodeRecordEdits(cib, `${id}`, CUT_OFF, undefined);
+  // The status knows no boot of a node that has not been seen since the cluster started.
+  const boots = [statusBoot(cib, `${id}`), nodeRecord(cib, `${id}`, LAST_BOOT), bootIn(marksIn(cib).get(`${id}`))];
+  const boot = boots.find((one) => one !== undefined && one !== "");
+  return nodeRecordEdits(cib, `${id}`, CUT_OFF, boot === undefined ? `${life}` : `${life}.${boot}`);
 }
 
 /** Who is here again and has rebooted needs no mark any more. */
 export function outdatedMarks(cib: Element): readonly CibEdit[] {
   const outdated = [...marksIn(cib)].filter(([id, mark]) => hasRebooted(cib, id, mark));
-  return outdated.map(([id]) => ({ edit: "delete", path: markPath(Number(id)) }));
+  return outdated.flatMap(([id]) => nodeRecordEdits(cib, id, CUT_OFF, undefined));
 }
 
-function markPath(id: NodeId): CibPath {
-  const set = `nodes-${id}`;
-  return [
-    ...[{ name: "configuration" }, { name: "nodes" }, { name: "node", id: `${id}` }],
-    ...[
-      { name: "instance_attributes", id: set },
-      { name: "nvpair", id: `${set}-${CUT_OFF}` },
-    ],
-  ];
+/** By configuration: this is asked after each step. */
+const usesStorageFencing = new WeakMap<Element, boolean>();
+
+function hasCuttingDevice(cib: Element): boolean {
+  const configuration = childNamed(cib, "configuration") ?? cib;
+  const uses = usesStorageFencing.get(configuration) ?? readDevices(cib).some(({ cutsOff }) => cutsOff);
+  usesStorageFencing.set(configuration, uses);
+  return uses;
+}
+
+/**
+ * Records the boot of each member, so that a node that is cut off while the cluster starts without it needs only one reboot. A record that nobody
+ * keeps up to date would pass an old boot off as a reboot, so then there is none.
+ */
+export function lastBootEdits(cib: Element, nodes: readonly ConfiguredNode[], { members }: View): CibEdit[] {
+  const isKept = hasCuttingDevice(cib) && members.every(({ featureLevel }) => featureLevel >= LEVEL_OF_BOOT_RECORDS);
+  return nodes.flatMap(({ id }) => {
+    const recorded = nodeRecord(cib, `${id}`, LAST_BOOT);
+    const now = members.some((member) => member.id === id) ? statusBoot(cib, `${id}`) || undefined : recorded;
+    const wanted = isKept ? now : undefined;
+    return wanted === recorded ? [] : nodeRecordEdits(cib, `${id}`, LAST_BOOT, wanted);
+  });
+}
+
+/** Whether the committed record of a node names an earlier boot than the one that it runs on: nothing may start there before that is replaced. */
+export function hasStaleBoot(committed: Element, working: Element, nodes: readonly ConfiguredNode[]): boolean {
+  if (childNamed(committed, "configuration") === childNamed(working, "configuration")) return false;
+  return nodes.some(({ id }) => {
+    const recorded = nodeRecord(committed, `${id}`, LAST_BOOT);
+    return recorded !== undefined && recorded !== nodeRecord(working, `${id}`, LAST_BOOT);
+  });
 }
 
 /** What there is to do about a node that was cut off; undefined if it was not, or has rebooted. */

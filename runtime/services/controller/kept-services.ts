@@ -9,17 +9,17 @@ import { childNamed, childrenNamed, type Element, withAttributes, withChildren }
 import { faultPlanted } from "../../kernel/planted-fault.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
-import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { propertiesIn } from "../../model/cib/properties.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { KEPT_SERVICES, nodeRecord, nodeRecordEdits } from "../../model/node-records.ts";
-import { isTrue, sameText } from "../../model/text.ts";
+import { sameText } from "../../model/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { Synapse, TransitionGraph } from "../transition.ts";
 import type { Desk } from "./effects.ts";
 import { activeResources, lastCallId } from "./history.ts";
 import { isDown, isLeaving } from "./node-states.ts";
 import { isProbe } from "./operations.ts";
+import { unmanagedServices } from "./unmanaged.ts";
 
 const STARTUP_PROBES = "enable-startup-probes";
 const DISCOVERY = "resource-discovery";
@@ -32,7 +32,7 @@ export function recordKeptServices(desk: Desk): void {
     const cib = desk.writer.working;
     const id = `${node.id}`;
     const listed = keptOn(cib, id);
-    const kept = skipsProbes(configuration) && mayKeepServices(cib, configuration, id) ? activeResources(cib, id) : [];
+    const kept = skipsProbes(configuration) ? leftRunning(cib, configuration, id) : [];
     const pending = desk.lifeOf(node.id) === undefined ? listed : unprobedOn(cib, id);
     const wanted = [...new Set([...kept, ...pending])].sort().join(" ");
     if (wanted !== listed.join(" ")) desk.writer.write(nodeRecordEdits(cib, id, KEPT_SERVICES, wanted || undefined));
@@ -80,12 +80,11 @@ function unprobedOn(cib: Element, id: string): readonly string[] {
   return keptOn(cib, id).filter((resource) => lastCallId(cib, id, resource) <= 0 && lineage(cib, resource).length > 0);
 }
 
-/** A node in maintenance is listed before it stops: the last nodes to leave have no quorum to write anything. */
-function mayKeepServices(cib: Element, configuration: Configuration, id: string): boolean {
+/** Unmanaged services are listed before their node stops: the last nodes to leave have no quorum to write anything. */
+function leftRunning(cib: Element, configuration: Configuration, id: string): readonly string[] {
   const state = nodeState(cib, id);
-  if (state === undefined) return false;
-  if (isLeaving(state) || isDown(state) || propertiesIn(configuration).maintenance) return true;
-  return isTrue(nodeAttributes(configuration, id, state).get("maintenance"));
+  const isGoing = state !== undefined && (isLeaving(state) || isDown(state));
+  return isGoing ? activeResources(cib, id) : unmanagedServices(cib, configuration, id);
 }
 
 function configurationOf({ writer, epochMs, config }: Desk): Configuration {

@@ -10,18 +10,19 @@ import { given } from "../../kernel/members.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, Standing } from "../../kernel/messages.ts";
 import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
-import { type EffectiveQuorum, effectiveQuorum } from "../../kernel/quorum/effective.ts";
+import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import { rivalsOf } from "../../kernel/quorum/rivals.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
 import {
   deviceTimeoutMs,
   leaseMs,
+  type Rivals,
   type WatchdogDevice,
   type WatchdogOrder,
   type WatchdogTerms,
   type WatchdogWord,
 } from "../../kernel/watchdog/terms.ts";
-import type { Moment } from "../../model/cib/moment.ts";
+import { lastWritten, type Moment } from "../../model/cib/moment.ts";
 import {
   isSamePromise,
   OWN_REQUEST,
@@ -32,6 +33,7 @@ import {
   watchdogUse,
 } from "../../model/watchdog.ts";
 import type { UntimedEvent } from "../node-events.ts";
+import { strandedNodes } from "./stranded.ts";
 
 /** A change that was refused is asked for again after this. */
 const ASK_AGAIN_MS = 1_000;
@@ -71,6 +73,9 @@ export class OwnWatchdog {
   #armedForMs = 0;
   /** This node leaves, and something goes on running here. */
   #retreats = false;
+  /** See stranded.ts. */
+  #stranded: readonly NodeId[] = [];
+  #moment: Moment | undefined;
   /** Never begins anew: a late word would be taken for one about other terms. */
   #lastNumber = 0;
   #terms: WatchdogTerms | undefined;
@@ -100,17 +105,13 @@ export class OwnWatchdog {
   get problem(): string | undefined {
     if (this.#use?.objection !== undefined) return this.#use.objection;
     if (this.#device !== undefined && "problem" in this.#device) return this.#device.problem;
-    const { twoNode, deviceVotes, acceptLoss } = this.#quorum;
+    const { twoNode, deviceVotes, acceptLoss } = effectiveQuorum(this.#config.quorum(this.#cib), this.#standing?.view);
     if (deviceVotes !== undefined)
       return "The quorum device of Corosync could let any other part of the cluster go on. Use a fence device instead of the watchdog.";
     if (twoNode && this.#use?.disk === undefined)
       return "Two nodes that do not see each other would both be reset. Use an arbiter instead of twoNode, a shared disk, or a fence device.";
     if (acceptLoss) return "With acceptLoss in a configuration file, two parts of the cluster could go on at once.";
     return this.#tooShort();
-  }
-
-  get #quorum(): EffectiveQuorum {
-    return effectiveQuorum(this.#config.quorum(this.#cib), this.#standing?.view);
   }
 
   get problemText(): string {
@@ -158,6 +159,8 @@ export class OwnWatchdog {
   setCib(cib: Element, moment?: Moment): void {
     const before = childNamed(this.#cib, "configuration");
     this.#cib = cib;
+    this.#moment = moment;
+    this.#findStranded();
     const use = watchdogUse(cib, moment);
     // Most changes concern the status alone.
     if (before === childNamed(cib, "configuration") && use === this.#use && !this.#isStale) return;
@@ -168,9 +171,24 @@ export class OwnWatchdog {
 
   setStanding(standing: Standing): void {
     this.#standing = standing;
+    this.#findStranded();
     const isLater = standing.view.id.number > (this.#doubted?.view ?? Number.POSITIVE_INFINITY);
     if (isLater && this.#acts) this.#doubted = undefined;
     this.#isStale = true;
+  }
+
+  #findStranded(): void {
+    const { self, quorum } = this.#config;
+    const wasStranded = this.#stranded.includes(self);
+    const moment = this.#moment ?? lastWritten(this.#cib);
+    const isUsed = watchdogUse(this.#cib, moment) !== undefined;
+    this.#stranded = isUsed ? strandedNodes(this.#cib, this.#standing, quorum, moment) : [];
+    this.#isStale ||= wasStranded !== this.#stranded.includes(self);
+  }
+
+  /** If this node left now, the watchdog of another one would reset it. */
+  get wouldStrand(): boolean {
+    return this.#stranded.some((id) => id !== this.#config.self && promiseOfNode(this.#cib, `${id}`) !== undefined);
   }
 
   setQuiet(isQuiet: boolean): void {
@@ -230,7 +248,8 @@ export class OwnWatchdog {
     if (isDue(this.#pauseUntilMs)) this.#pauseUntilMs = undefined;
     if (isDue(this.#armAgainMs)) this.#armAgain();
     const effects: OwnWatchdogEffect[] = [];
-    const isFit = this.#use !== undefined && this.problem === undefined && !this.#retreats;
+    const withdraws = this.#retreats || this.#stranded.includes(this.#config.self);
+    const isFit = this.#use !== undefined && this.problem === undefined && !withdraws;
     this.#tell(effects);
     if (this.#hasFailed) this.#armAgainMs ??= nowMs + ARM_AGAIN_MS;
     const order = this.#order(isFit);
@@ -273,9 +292,6 @@ export class OwnWatchdog {
   }
 
   #termsFor(totalMs: number, isFit: boolean): WatchdogTerms {
-    const { self } = this.#config;
-    const isBlind = faultPlanted(this.#config, "watchdog-ignores-backend-quorum");
-    const quorum = isBlind ? effectiveQuorum(this.#config.quorum(this.#cib), undefined) : this.#quorum;
     const standing = this.#standing;
     const disk = this.#use?.disk;
     const promises = this.#promises;
@@ -285,13 +301,19 @@ export class OwnWatchdog {
       number: this.#lastNumber + 1,
       totalMs,
       ...(standing?.established === true && standing.quorate ? { view: standing.view.id } : {}),
-      rivals: rivalsOf(quorum, self, standing),
+      rivals: this.#rivals(),
       idle: !isBusy,
       ...given({ disk }),
       // Who writes to another disk, or to none, counts on something else.
       usesDisk: disk !== undefined && promises.length > 0 && promises.every((promise) => promise.disk === disk),
       doomed: this.#doomed,
     };
+  }
+
+  #rivals(): Rivals {
+    const { self, quorum } = this.#config;
+    const standing = faultPlanted(this.#config, "watchdog-ignores-backend-quorum") ? undefined : this.#standing;
+    return rivalsOf(effectiveQuorum(quorum(this.#cib), standing?.view), self, standing);
   }
 
   /** Asks for what the promise should be; for more only when the pulse keeps it already. */

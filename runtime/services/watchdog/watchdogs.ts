@@ -61,6 +61,11 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
     return this.#own.binds;
   }
 
+  /** If this node left now, the watchdog of another one would reset it. */
+  get wouldStrand(): boolean {
+    return this.#own.wouldStrand;
+  }
+
   /** Why this node cannot be fenced by its watchdog, where it should be. */
   get problems(): readonly string[] {
     return this.#own.isUsed && this.#own.problem !== undefined ? [this.#own.problemText] : [];

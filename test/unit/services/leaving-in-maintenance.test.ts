@@ -161,6 +161,7 @@ test("a node that was let go in maintenance, and sees that it has ended, stays u
       controller: { letsGo: () => false },
       executor: { active: ["web"], inFlight: [] },
       alerts: { busy: false },
+      watchdogs: { wouldStrand: false },
     };
     const md5Hex = (text: string): string => createHash("md5").update(text).digest("hex");
     const options = () => ({ nowEpochSeconds: EPOCH_MS / 1000, md5Hex });

@@ -1,0 +1,34 @@
+// Nodes that a clean stop of others would leave without quorum while they run unmanaged services, as in maintenance.
+//
+// Such a node stops nothing, so its watchdog would reset it. Nor may it simply go on feeding: the others can start again, reach quorum without it, and
+// count it as off. So it withdraws its promise while there still is quorum to record that, and the nodes that stop wait for it. A node that is cut off
+// instead withdraws nothing, and is reset.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import type { Standing } from "../../kernel/messages.ts";
+import { effectiveQuorum, holdsQuorumAlone } from "../../kernel/quorum/effective.ts";
+import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import { nodeState, transientAttribute } from "../attributes/edits.ts";
+import { isLeaving } from "../controller/node-states.ts";
+import { unmanagedServices } from "../controller/unmanaged.ts";
+
+/** Follows from the committed CIB and the view alone, so the node that stops and the node that stays agree on it. */
+export function strandedNodes(
+  cib: Element,
+  standing: Standing | undefined,
+  quorum: (cib: Element) => QuorumConfig,
+  moment: Moment,
+): NodeId[] {
+  if (standing?.established !== true || !standing.primary) return [];
+  const members = standing.view.members.map(({ id }) => id);
+  const isStopping = (id: string) =>
+    isLeaving(nodeState(cib, id)) || (transientAttribute(cib, id, "shutdown") ?? "0") !== "0";
+  const staying = members.filter((id) => !isStopping(`${id}`));
+  if (staying.length === members.length) return [];
+  if (holdsQuorumAlone(effectiveQuorum(quorum(cib), standing.view), staying)) return [];
+  const configuration = configurationAt(cib, moment);
+  return members.filter((id) => unmanagedServices(cib, configuration, `${id}`).length > 0);
+}

@@ -1,0 +1,82 @@
+// A node that is cut off from its storage because the cluster starts without it needs one reboot: no more, and no fewer.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
+import { CUT_OFF, LAST_BOOT, nodeRecord } from "../../../runtime/model/node-records.ts";
+import { Cluster } from "./cluster.ts";
+
+const ALL = [1, 2, 3];
+
+function running(): Cluster {
+  const scsi = `<primitive id="scsi" class="stonith" type="fence_scsi"><meta_attributes id="m"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes></primitive>`;
+  const web = `<primitive id="web" class="ocf" provider="systole" type="dummy"/>`;
+  const cluster = new Cluster(
+    3,
+    `<crm_config/><nodes/><resources>${scsi}${web}</resources><constraints><rsc_location id="l" rsc="web" node="n3" score="50"/></constraints>`,
+  );
+  cluster.featureLevel = FEATURE_LEVEL;
+  cluster.devices.set("scsi", "cuts");
+  cluster.start(...ALL);
+  cluster.view(ALL);
+  cluster.run(3000);
+  assert.deepEqual(cluster.where("web"), ["n3"]);
+  return cluster;
+}
+
+function startWithoutN3(cluster: Cluster): void {
+  for (const id of ALL) cluster.kill(id);
+  cluster.start(1, 2);
+  cluster.view([1, 2]);
+  cluster.run(30_000);
+  assert.ok(nodeRecord(cluster.node(1).machine.cib, "3", CUT_OFF) !== undefined && !cluster.letIn.has("n3"));
+}
+
+function isLetIn(cluster: Cluster): boolean {
+  cluster.view(ALL);
+  cluster.run(5000);
+  return cluster.letIn.has("n3");
+}
+
+test("after one boot it is let in, also when the cluster has started twice without it", () => {
+  for (const starts of [1, 2]) {
+    const cluster = running();
+    for (let count = 0; count < starts; count++) startWithoutN3(cluster);
+    cluster.boot(3);
+    assert.equal(isLetIn(cluster), true);
+    assert.deepEqual(cluster.where("web"), ["n3"]);
+  }
+});
+
+test("without a boot it is not", () => {
+  const cluster = running();
+  startWithoutN3(cluster);
+  cluster.start(3);
+  assert.equal(isLetIn(cluster), false);
+});
+
+test("a node is let in only when its new boot is committed, so an earlier boot never counts as a reboot", () => {
+  const cluster = running();
+  cluster.kill(3);
+  cluster.view([1, 2]);
+  cluster.run(5000);
+  const recorded = () => nodeRecord(cluster.node(1).machine.cib, "3", LAST_BOOT);
+  const whenAsked: (string | undefined)[] = [];
+  cluster.beforeEffect = (id, effect) => {
+    if (id === 1 && effect.type === "send" && effect.to === 3 && /^(operation|device-call)$/.test(effect.message.type))
+      whenAsked.push(recorded());
+    return false;
+  };
+  cluster.boot(3);
+  assert.equal(isLetIn(cluster), true);
+  assert.deepEqual([...new Set(whenAsked)], ["n3.1"]);
+});
+
+test("with a member of an earlier release, which would not keep the records, there are none", () => {
+  const cluster = running();
+  assert.equal(nodeRecord(cluster.node(1).machine.cib, "3", LAST_BOOT), "n3.0");
+  cluster.featureLevel = 4;
+  cluster.view(ALL);
+  cluster.run(1000);
+  assert.equal(nodeRecord(cluster.node(1).machine.cib, "3", LAST_BOOT), undefined);
+});
