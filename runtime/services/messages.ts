@@ -224,5 +224,12 @@ export type NodeEffect =
   | { readonly type: "panic"; readonly text: string }
   /** Tell the pulse to leave; then exit. */
   | { readonly type: "leave" }
-  /** `withServices`: everything that the node has started is killed with it. */
-  | { readonly type: "exit"; readonly code: number; readonly text: string; readonly withServices?: boolean };
+  | {
+      readonly type: "exit";
+      readonly code: number;
+      readonly text: string;
+      /** Everything that the node has started is killed with it. */
+      readonly withServices?: boolean;
+      /** The pulse goes on for so long, to deliver what was sent last. */
+      readonly lingerMs?: number;
+    };

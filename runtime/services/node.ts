@@ -31,6 +31,9 @@ import { askedOfWatchdogs } from "./watchdog/watchdogs.ts";
 /** The process ends with this when its configuration is wrong (EXIT.config of the host, after sysexits.h). */
 const CONFIG_EXIT = 78;
 
+/** In which the last message of a failing node is sent, and repeated if it was lost. Its fence comes so much later. */
+const LINGER_MS = 250;
+
 /** Something that is under way, for `status`: hung calls have names. */
 export interface OperationInFlight {
   /** In words: "start of web on n2". */
@@ -101,9 +104,9 @@ class ClusterNode implements NodeMachine {
           return;
         }
         this.#tell({ kind: "disk", code, text, severity: "error" });
-        this.#announceFailure(code);
+        const lingerMs = this.#announceFailure(code) ? LINGER_MS : undefined;
         // Without a farewell: what runs here still runs, and only a fence can tell the others that it does not.
-        this.#stop({ code: 1, text, farewell: false });
+        this.#stop({ code: 1, text, farewell: false }, lingerMs);
       },
     });
     this.#requests = new NodeRequests(config, this.#parts, {
@@ -397,12 +400,12 @@ class ClusterNode implements NodeMachine {
     this.#tell({ kind: "view", code: "shutdown", text, severity: "info", node: this.#name });
   }
 
-  /** Best effort: nobody is left to repeat the datagram. Without it the others only know that this node fell silent. */
-  #announceFailure(code: string): void {
-    for (const { id, featureLevel } of this.#previousView?.members ?? []) {
-      if (id !== this.#config.self && featureLevel >= FENCING_LEVEL)
-        this.#send(id, { type: "node-failing", cause: stepOutCause(code) });
-    }
+  /** Without it the others only know that this node fell silent. False if no member would understand. */
+  #announceFailure(code: string): boolean {
+    const members = this.#previousView?.members ?? [];
+    const others = members.filter(({ id, featureLevel }) => id !== this.#config.self && featureLevel >= FENCING_LEVEL);
+    for (const { id } of others) this.#send(id, { type: "node-failing", cause: stepOutCause(code) });
+    return others.length > 0;
   }
 
   #considerLeaving(): void {
@@ -414,10 +417,10 @@ class ClusterNode implements NodeMachine {
     else this.#stop(departure);
   }
 
-  #stop({ code, text, farewell, withServices = false }: Departure): void {
+  #stop({ code, text, farewell, withServices = false }: Departure, lingerMs?: number): void {
     this.#tell({ kind: "view", code: "exit", text, severity: code === 0 ? "info" : "error", node: this.#name });
     if (farewell) this.#emit({ type: "leave" });
-    this.#emit({ type: "exit", code, text, ...(withServices ? { withServices } : {}) });
+    this.#emit({ type: "exit", code, text, ...(withServices ? { withServices } : {}), ...given({ lingerMs }) });
     this.#isStopped = true;
     this.#parts.drop();
   }

@@ -26,10 +26,11 @@ const NEVER_SEEN: Cause = {
 
 /** Why this node ends without stopping its services, from the code of the kernel's step-out. */
 export function stepOutCause(code: string): Cause {
-  if (code === "ENOSPC" || code === "EDQUOT") return { code: "disk-full", text: "its state disk was full" };
+  if (code === "disk-full") return { code, text: "its state disk was full" };
   if (code === "persist-timeout") return { code: "disk-slow", text: "its state disk did not store a change in time" };
   if (code === "diverged") return { code, text: "its copy of the configuration had diverged from the cluster's" };
-  return { code: "disk-failed", text: `its state disk had failed (${code})` };
+  if (code === "disk-read-only") return { code: "disk-failed", text: "its state disk had become read-only" };
+  return { code: "disk-failed", text: "its state disk had failed" };
 }
 
 export class Causes {

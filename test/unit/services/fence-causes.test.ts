@@ -60,7 +60,7 @@ function failStop(cluster: Cluster): void {
 }
 
 function fillDisk(cluster: Cluster, id: number): void {
-  cluster.input(id, { type: "persist-failed", id: 0, code: "ENOSPC", text: "No space left on device." });
+  cluster.input(id, { type: "persist-failed", id: 0, code: "disk-full", text: "No space left on device." });
   cluster.run(10);
 }
 
