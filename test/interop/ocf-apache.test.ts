@@ -43,7 +43,7 @@ test("Apache is started again when it dies, and on another node when its own die
 
   const since = field.watch.events.length;
   for (const pid of await processesOf(field, field.node(one), "apache2")) process.kill(pid, "SIGKILL");
-  await field.event("the monitor sees it", since, ({ resource, text }) => resource === "web" && /failed/.test(text));
+  await field.event("the monitor sees it", since, { code: "monitor-failed", resource: "web" });
   await answers("the page after a restart", ask, `from ${one}`);
 
   await field.powerOff(field.node(one));

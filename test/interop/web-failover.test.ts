@@ -129,16 +129,18 @@ test("a web site moves with its disk and address when its node loses the network
   writeConfigurations(folder, "two");
   const before = field.watch.events.length;
   await field.give(two, wanted("2"));
-  await field.event("nginx is reloaded", before, ({ text }) =>
-    text.includes("pages has reloaded its parameters on n1"),
+  await field.event(
+    "nginx is reloaded",
+    before,
+    ({ code, resource, node }) => /^reload(-agent)?-done$/.test(code) && resource === "pages" && node === "n1",
   );
   await answers("the new configuration", () => ask("version"), "two");
-  assert.ok(!field.watch.events.slice(before).some(({ text }) => /stop/.test(text)), "nothing was stopped for it");
+  assert.ok(!field.watch.events.slice(before).some(({ code }) => code === "stop"), "nothing was stopped for it");
 
   // A monitor that starts no program sees it, too.
   const since = field.watch.events.length;
   clientOn(field, one, "ip", "address", "del", `${SITE}/24`, "dev", "link0");
-  await field.event("the lost address is noticed", since, ({ text }) => text.includes("address"));
+  await field.event("the lost address is noticed", since, { code: "monitor-failed" });
   await read("once the address is back");
   await field.runs(two, "balancer", (on) => on === "n1");
 

@@ -132,7 +132,7 @@ test("a report has everything but secrets, and can be read on another machine", 
   );
   const since = field.watch.events.length;
   await run(one, "resource", "restart", "light");
-  await field.event("the reason", since, ({ text }) => text.startsWith("light is restarted on"));
+  await field.event("the reason", since, { code: "because", resource: "light" });
   await field.powerOff(three);
   await field.together(...field.nodes.slice(0, 2));
   // A report that is made while services move has those moves in its plan.

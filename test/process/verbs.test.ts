@@ -47,9 +47,9 @@ test("a restart happens in place, with what depends on it", async (t) => {
   const [, home = ""] = /runs on (n\d) now/.exec(await run("resource", "restart", "db", "--reason", "new key")) ?? [];
   const plan = await run("resource", "restart", "db", "--plan");
   assert.match(plan, /^db is interrupted for .* s, by its last stop and 2 starts\.$/m);
-  const reason = `db is restarted on ${home}, because a restart was asked for`;
-  await field.event("the reason", since, ({ text }) => text === reason);
-  await field.event("api runs again", since, ({ text }) => text.startsWith(`api runs on ${home} (start took`));
+  const reason = await field.event("the reason", since, { code: "because", resource: "db" });
+  assert.equal(reason.text, `db is restarted on ${home}, because a restart was asked for`);
+  await field.event("api runs again", since, { code: "start-done", resource: "api", node: home });
   const texts = field.watch.events.slice(since).map(({ text }) => text);
   assert.match(await run("cib", "history", "--limit", "1"), /new key \("db" will be restarted/);
   assert.ok(!texts.some((text) => text.includes("is moved")), texts.join("\n"));

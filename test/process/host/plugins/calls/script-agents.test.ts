@@ -13,6 +13,7 @@ import { Lifetime } from "../../../../../runtime/host/plugins/lifetime.ts";
 import type { PluginLogLine } from "../../../../../runtime/host/plugins/types.ts";
 import { OcfAgents } from "../../../../../runtime/host/programs/ocf-agents.ts";
 import type { AgentCall, AgentOutcome } from "../../../../../runtime/services/calls.ts";
+import { eventually } from "../../../../eventually.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-scripts-"));
 const agents = join(folder, "resource.d");
@@ -128,7 +129,7 @@ test("a late agent is killed with all that it has started; what a start leaves b
   install("slow", `sleep 1000 & echo $! > ${pids}; echo "still waiting" >&2; sleep 1000`);
   const controller = new AbortController();
   const outcome = call(life(), callOf("slow", "start"), controller.signal);
-  while (!existsSync(pids) || readFileSync(pids, "utf8") === "") await new Promise((resolve) => setImmediate(resolve));
+  await eventually(() => existsSync(pids) && readFileSync(pids, "utf8") !== "", "the agent writes its pids");
   controller.abort(new Error("late"));
   assert.equal((await outcome).outcome, "unknown");
   const isThere = (pid: number): boolean => !/^State:\tZ/m.test(readStatus(pid));

@@ -13,6 +13,7 @@ import {
 } from "../../../../../runtime/host/plugins/capabilities/audit.ts";
 import { permissionProblem } from "../../../../../runtime/host/plugins/capabilities/grants.ts";
 import { createPluginHost } from "../../../../../runtime/host/plugins/host.ts";
+import { eventually } from "../../../../eventually.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-audit-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -94,7 +95,7 @@ test("after the file was renamed, a new one begins under its name, and no line i
   const [file, rotated] = [join(folder, "rotated.jsonl"), join(folder, "rotated.jsonl.1")];
   const audit = openAudit(file, assert.fail);
   audit.write({ ...use, resource: "before" });
-  while (!existsSync(file)) await new Promise((resolve) => setImmediate(resolve));
+  await eventually(() => existsSync(file), "the audit file is written");
   renameSync(file, rotated);
   audit.write({ ...use, resource: "between" });
   audit.reopen();
@@ -112,7 +113,7 @@ test("a file that could not be written is written again once it is opened anew",
   const said: string[] = [];
   const file = join(folder, "later/audit.jsonl");
   const audit = openAudit(file, (text) => said.push(text));
-  while (said.length === 0) await new Promise((resolve) => setImmediate(resolve));
+  await eventually(() => said.length > 0, "the problem is reported");
   mkdirSync(join(folder, "later"));
   audit.reopen();
   audit.write(use);
@@ -125,7 +126,7 @@ test("a file that cannot be written is told once, and nothing waits for it", asy
   const audit = openAudit(join(folder, "no/such/folder"), (text) => said.push(text));
   audit.write(use);
   await new Promise((resolve) => setImmediate(resolve));
-  while (said.length === 0) await new Promise((resolve) => setImmediate(resolve));
+  await eventually(() => said.length > 0, "the problem is reported");
   audit.write(use);
   await audit.close();
   assert.equal(said.length, 1);
