@@ -25,7 +25,7 @@ const COMMON = [
   "resource why app",
   "explain --live",
   "plugin list",
-  "plugin describe dummy",
+  "plugin describe process",
   "plugin verify",
   "attribute set n1 rack 3",
   "attribute set n1 load 3 --transient",
@@ -35,6 +35,11 @@ const COMMON = [
   "cib history",
   "cib show 1",
   "resource cleanup app",
+  "resource stop app",
+  "resource start app",
+  "maintenance on",
+  "maintenance off",
+  "cib apply edited.xml",
   "standby n1",
   "status",
   "online n1",
@@ -87,6 +92,7 @@ async function startedNode(field: Field, program: string, release: string): Prom
   await field.together(node);
   await field.give(node, configuration(field));
   await field.runs(node, "app");
+  writeFileSync(join(node.directory, "edited.xml"), configuration(field, { options: { "batch-limit": "9" } }));
   return node;
 }
 
