@@ -344,11 +344,7 @@ export class NodeHost {
         break;
       case "exit":
         this.#outbox.flush();
-        this.#exit({
-          code: effect.code === EXIT.ok ? EXIT.ok : (this.#diskExit ?? effect.code),
-          text: effect.text,
-          withServices: effect.withServices ?? false,
-        });
+        this.#exit(effect);
         break;
     }
   }
@@ -469,9 +465,11 @@ export class NodeHost {
   }
 
   /** After a farewell the others are given a moment to hear it: without it they would wait for the detection time, and fence. */
-  #exit(end: NodeEnd): void {
+  #exit({ code, text, withServices = false, lingerMs = 0 }: Extract<NodeEffect, { type: "exit" }>): void {
+    const end = { code: code === EXIT.ok ? EXIT.ok : (this.#diskExit ?? code), text, withServices };
     this.#last = end;
-    if (this.#leaving) setTimeout(() => this.#end(end), FAREWELL_TIMEOUT_MS);
+    const waitMs = this.#leaving ? FAREWELL_TIMEOUT_MS : lingerMs;
+    if (waitMs > 0) setTimeout(() => this.#end(end), waitMs);
     else this.#end(end);
   }
 
