@@ -18,7 +18,7 @@ const OUTLET_AGENTS: ReadonlySet<string> = new Set(
 
 /** Why fence_sbd is refused, and what replaces it. */
 export const SBD_REFUSAL =
-  'fence_sbd cannot be used: it reads "off" as soon as its message is on the disk, while the node may still run. Replace it by the device watchdog, which uses the same disk: systole fence-device create watchdog watchdog --param disk=DISK';
+  'fence_sbd is refused: it reads "off" as soon as its message is on the disk, while the node may still run. Replace it by the device watchdog, which uses the same disk: systole fence-device create watchdog watchdog --param disk=DISK';
 
 /** Why an agent of that name must never be called, as sentences; undefined if its name says nothing against it. */
 export function agentRefusal(type: string): string | undefined {
