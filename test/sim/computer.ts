@@ -3,6 +3,7 @@
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import type { LogSnapshot } from "../../runtime/kernel/messages.ts";
+import { restoredSnapshot } from "../../runtime/model/restore.ts";
 import { Clock } from "../../runtime/sim/clock.ts";
 import { type Disk, RecordDisk } from "../../runtime/sim/disk.ts";
 import type { ResourceState } from "../../runtime/sim/observations.ts";
@@ -21,6 +22,12 @@ import type { World } from "./world.ts";
 const BOOT_MS = 3_000;
 const RETRY_MS = 1_000;
 
+interface Restoring {
+  readonly backup: LogSnapshot;
+  /** Made once, from the store that is replaced. */
+  restored?: LogSnapshot;
+}
+
 /** One computer. */
 export class Computer implements NodeFacts {
   readonly id: NodeId;
@@ -37,8 +44,7 @@ export class Computer implements NodeFacts {
   #power: "on" | "off" = "off";
   #process: Process | undefined;
   #incarnation = 0;
-  /** Still to be restored. */
-  #backup: LogSnapshot | undefined;
+  #restoring: Restoring | undefined;
   /** Counts what would start the process, so that what is outdated does nothing. */
   #plan = 0;
   boots = 0;
@@ -142,7 +148,7 @@ export class Computer implements NodeFacts {
     this.switchPower("off", "by an operator, to set it up");
     this.isRetired = false;
     this.settings.file = undefined;
-    this.#backup = undefined;
+    this.#restoring = undefined;
     if (this.#incarnation === 0) return;
     this.disk.lose();
     this.#world.observe({ seen: "store-lost", node: this });
@@ -157,17 +163,30 @@ export class Computer implements NodeFacts {
   restore(backup: LogSnapshot): void {
     this.#plan += 1;
     this.disk.interrupt(false);
-    this.#backup = backup;
+    this.#restoring = { backup };
   }
 
-  #writeBackup(snapshot: LogSnapshot): void {
+  #goOnRestoring(restoring: Restoring): void {
+    if (restoring.restored !== undefined) {
+      this.#writeStore(restoring.restored);
+      return;
+    }
+    const plan = this.#plan;
+    this.disk.open(foundingCib([], undefined), (present) => {
+      if (plan !== this.#plan) return;
+      restoring.restored = restoredSnapshot(restoring.backup, present.position.intact ? present : undefined);
+      this.startAfter(0);
+    });
+  }
+
+  #writeStore(snapshot: LogSnapshot): void {
     const plan = this.#plan;
     this.disk.interrupt(false);
     this.disk.lose();
     this.disk.open(snapshot.cib, () =>
       this.disk.persist([{ record: "whole", snapshot }], ({ ok }) => {
         if (plan !== this.#plan) return;
-        if (ok) this.#backup = undefined;
+        if (ok) this.#restoring = undefined;
         this.startAfter(ok ? 0 : RETRY_MS);
       }),
     );
@@ -177,8 +196,8 @@ export class Computer implements NodeFacts {
     if (this.staysStopped || this.settings.file === undefined) return;
     // Before a machine that its watchdog is about to reset, Systole does not start.
     if (this.#power === "off" || this.#process !== undefined || this.watchdog.isArmed) return;
-    if (this.#backup !== undefined) {
-      this.#writeBackup(this.#backup);
+    if (this.#restoring !== undefined) {
+      this.#goOnRestoring(this.#restoring);
       return;
     }
     const plan = this.#plan;

@@ -144,7 +144,7 @@ const quiet = (dials: Dials): Dials => ({ ...calmed(reduced(dials)), calm: false
 /** A node loses its network and its path to the shared disk, for longer than its watchdog takes. */
 const lostSwitch = (dials: Dials): Dials => ({
   ...quiet(dials),
-  faultIntervalMs: 15_000,
+  faultIntervalMs: 40_000,
   faultLength: 3,
   faultWeights: { ...NO_FAULTS, "disk-path": 1 },
 });
@@ -270,7 +270,7 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
     ...all,
     nodes: 2,
     setup: { backend: "engine", quorum: "engineTwoNode", fencing: "sharedDisk" },
-    minutes: 2,
+    minutes: 3,
     turn: lostSwitch,
     text: "the watchdog is fed without regard to the engine's two_node",
   },

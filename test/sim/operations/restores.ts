@@ -4,7 +4,7 @@ import { childNamed, type Element, withChildren } from "../../../runtime/kernel/
 import type { LogSnapshot } from "../../../runtime/kernel/messages.ts";
 import { plan } from "../../../runtime/model/edits/plan.ts";
 import { undoEdits } from "../../../runtime/model/edits/undo.ts";
-import { keepPluginLock } from "../../../runtime/model/plugin-lock.ts";
+import { keepSafetyState } from "../../../runtime/model/safety-state.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import { REGISTER_SET, readRegisters } from "../configuration.ts";
 import type { World } from "../world.ts";
@@ -28,7 +28,10 @@ export function* applyOld(world: World, random: Random): Script {
   return yield* change(world, `cib apply of epoch ${saved.attributes["epoch"]}`, (cib) => {
     const [wanted, running] = [saved, cib].map((document) => childNamed(document, "configuration"));
     if (wanted === undefined || running === undefined) return { refused: "There is no configuration." };
-    const { configuration } = keepPluginLock(withRegistersOf(running, wanted), running);
+    const given = withRegistersOf(running, wanted);
+    const previewed = childNamed(keepSafetyState(withChildren(cib, [given]), cib).cib, "configuration");
+    // The command keeps the safety state itself. Other clients leave that to the node.
+    const configuration = (random.chance(0.5) ? previewed : undefined) ?? given;
     return plan([{ edit: "replace-configuration", element: configuration }], "Applied.");
   });
 }
@@ -61,7 +64,6 @@ function replaceStores(world: World, backup: LogSnapshot): boolean {
   world.operators.giveUp();
   world.logRestored();
   world.archive.rewind(backup.cib);
-  for (const node of world.members)
-    node.restore({ ...backup, position: { ...backup.position, promisedMembers: [], intact: true, empty: false } });
+  for (const node of world.members) node.restore(backup);
   return true;
 }
