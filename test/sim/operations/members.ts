@@ -84,11 +84,13 @@ export function* editMembers(world: World, random: Random): Script {
   if (isTwoNode(world.dials.setup) || world.roster === undefined) return false;
   if (world.members.some(({ settings }) => settings.file === undefined || settings.isEdited)) return false;
   const gone = random.chance(0.5) ? spareMember(world, random) : undefined;
-  if (gone !== undefined && !((yield* stopNode(world, gone)) && gone.active().length === 0)) {
+  if (gone !== undefined) yield* stopNode(world, gone);
+  const staying = world.members.filter((node) => node !== gone);
+  // Nothing but the operator checks that the cluster can do without it.
+  if (gone !== undefined && (gone.life !== undefined || gone.active().length > 0 || !staying.every(isPrimary))) {
     gone.resume();
     return false;
   }
-  const staying = world.members.filter((node) => node !== gone);
   const { key, otherKey, file } = staying[0]?.settings ?? {};
   const added = gone === undefined && otherKey === undefined ? wipedComputer(world) : undefined;
   if (key === undefined || file === undefined || (gone ?? added) === undefined) return false;
