@@ -16,7 +16,7 @@ export interface Mistake {
   readonly setup?: Partial<Setup>;
   readonly minutes: number;
   readonly seeds: number;
-  /** Which checker must speak, where others do in that world without any mistake. */
+  /** Which checker must speak, where others would for another reason. */
   readonly checker?: string;
   /** What must be there for the mistake to be made at all. */
   readonly turn?: (dials: Dials) => Dials;
@@ -148,6 +148,22 @@ const lostSwitch = (dials: Dials): Dials => ({
   faultLength: 3,
   faultWeights: { ...NO_FAULTS, "disk-path": 1 },
 });
+/** Nodes are removed, and after a restart of all another one coordinates. */
+const removalsAndRestarts = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  faultIntervalMs: 30_000,
+  faultWeights: { ...NO_FAULTS, "crash-all": 1 },
+  operationIntervalMs: 15_000,
+  operationWeights: { ...NO_OPERATIONS, "member-remove": 1 },
+});
+/** All processes end, and one comes back long after the others. */
+const unseenNodes = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  faultIntervalMs: 25_000,
+  faultWeights: { ...NO_FAULTS, "crash-all": 1 },
+  restartMs: 8_000,
+  operationWeights: { ...NO_OPERATIONS, "member-add-again": 1 },
+});
 const upgradesWithoutProbes = (dials: Dials): Dials => ({
   ...withoutProbes(quiet(dials)),
   operationWeights: { ...NO_OPERATIONS, "keep-services": 1 },
@@ -274,8 +290,20 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
     turn: lostSwitch,
     text: "the watchdog is fed without regard to the engine's two_node",
   },
-  "node-list-forgotten": { ...all, text: "added and removed nodes are remembered in memory only" },
-  "unseen-node-taken-as-down": { ...all, text: "a node without a node_state is taken as down" },
+  "node-list-forgotten": {
+    ...all,
+    nodes: 4,
+    turn: removalsAndRestarts,
+    checker: "removed-node-fenced",
+    text: "a node that was away when another one was removed keeps its old list of nodes, and acts on it",
+  },
+  "unseen-node-taken-as-down": {
+    ...all,
+    nodes: 3,
+    minutes: 2,
+    turn: unseenNodes,
+    text: "member add of a listed node that nobody has seen since the cluster started makes it count as down",
+  },
   "kept-services-not-probed": {
     ...all,
     nodes: 3,

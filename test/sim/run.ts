@@ -79,7 +79,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   trace.line(0, "", `dials ${JSON.stringify(dials)}`);
   const world = new World(random, dials, options.layer, trace, options);
   const faults = new Faults(world, random.fork("faults"));
-  const enough = (): boolean => world.violations.length >= MAX_VIOLATIONS;
+  const enough = (): boolean => world.violations.length >= (options.planted === undefined ? MAX_VIOLATIONS : 1);
 
   for (const node of world.members) node.switchPower("on", "at the beginning");
   everySecond(world);

@@ -63,15 +63,23 @@ export function addMemberAgain(world: World, random: Random): Script {
   return command(world, random, { command: "add", node: { name, links } });
 }
 
-/** Often while another node is away, and sometimes the removed one starts again with its old files. */
+/** Often while another node is away, and sometimes the removed one starts again with its old files. A cluster that is too small grows first. */
 export function* removeMember(world: World, random: Random): Script {
+  if (spareMember(world, random) === undefined) yield* addMember(world, random);
   const node = spareMember(world, random);
   if (node === undefined) return false;
+  const remove = () => command(world, random, { command: "remove", node: node.name });
   const others = world.members.filter((other) => other !== node);
-  const away = others.length >= 4 && random.chance(0.5) ? [random.pick(others)] : [];
+  const away = others.length >= 3 && random.chance(0.5) ? [random.pick(others)] : [];
   for (const other of away) yield* stopNode(world, other);
-  const isDone =
-    (yield* stopNode(world, node)) && (yield* command(world, random, { command: "remove", node: node.name }));
+  // A running node that the others need for their quorum gives up its vote first; any other is refused.
+  if (yield* remove()) {
+    yield* until(world, () => {
+      const cib = newestCib(world.members);
+      return cib !== undefined && committedVoters(cib)?.has(node.id) === false;
+    });
+  }
+  const isDone = (yield* stopNode(world, node)) && (yield* remove());
   const isRemoved = isDone && (yield* until(world, () => !world.members.includes(node)));
   if (isRemoved) world.observe({ seen: "listed", node, isListed: false });
   yield random.exponential(5_000);
