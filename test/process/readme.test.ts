@@ -24,7 +24,7 @@ function run(directory: string, command: string): { readonly status: number | nu
   return { status, output: stdout + stderr };
 }
 
-const TYPE_CHECK = `"${ROOT}node_modules/.bin/tsc" --ignoreConfig --noEmit --strict --skipLibCheck --module nodenext --allowImportingTsExtensions --types node *.ts`;
+const TYPE_CHECK = `"${ROOT}node_modules/.bin/tsc" --ignoreConfig --singleThreaded --noEmit --strict --skipLibCheck --module nodenext --allowImportingTsExtensions --types node *.ts`;
 
 test("the agent of the README passes its cluster test", (t) => {
   const command = blocks.find(({ text }) => text.endsWith("--test worker.test.ts"))?.text;
