@@ -3,10 +3,14 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { configuration, dummy, Field, type FieldNode } from "./field.ts";
+import { configuration, dummy, Field, type FieldNode, PROGRAM } from "./field.ts";
 
 /** The first three nodes run the service `app`. The file of the fourth names all four. */
-export async function threeOfFour(t: Parameters<typeof Field.create>[0], options: Record<string, string> = {}) {
+export async function threeOfFour(
+  t: Parameters<typeof Field.create>[0],
+  options: Record<string, string> = {},
+  install = (_field: Field) => PROGRAM,
+) {
   const field = await Field.create(t, { nodes: 4, losesNodes: true });
   const [one, two, three, four] = field.nodes;
   assert.ok(one && two && three && four);
@@ -15,12 +19,13 @@ export async function threeOfFour(t: Parameters<typeof Field.create>[0], options
     field.configure(node, { nodes: config.nodes.slice(0, 3), keyFile: ownKey(field, node) });
   }
   field.configure(four, { keyFile: ownKey(field, four) });
-  for (const node of [one, two, three]) field.start(node);
+  const program = install(field);
+  for (const node of [one, two, three]) field.start(node, {}, program);
   await field.together(one, two, three);
   const withFour = configuration(field, { resources: dummy("app"), options });
   await field.give(one, withFour.replace(/<node id="4".*?(\/>|<\/node>)/, ""));
   await field.runs(one, "app");
-  return { field, one, two, three, four };
+  return { field, one, two, three, four, program };
 }
 
 export function keyFileOf(node: FieldNode): string {
