@@ -110,6 +110,13 @@ test("a full disk takes the node out in words, nobody else; full or read-only, i
   );
   await field.together(one, two);
   assert.equal(await field.runs(one, "app"), "n1");
+  const causes = await field.until("both survivors know of the fence", (reports) => {
+    const fences = reports
+      .slice(0, 2)
+      .map(({ report }) => report?.fencingHistory.find(({ target }) => target === "n3"));
+    return fences.includes(undefined) ? undefined : fences.map((fence) => fence?.cause?.code);
+  });
+  assert.deepEqual(causes, ["disk-full", "disk-full"]);
 
   field.start(three);
   assert.equal(await field.ended(three), 74);
