@@ -343,8 +343,10 @@ class ClusterNode implements NodeMachine {
         this.#parts.hand({ part: "fencer", input: { ...message, node: from, incarnation } });
         break;
       case "fence-records":
-      case "fences-under-way":
         if (fromCoordinator) this.#parts.hand({ part: "fencer", input: message });
+        break;
+      case "fences-under-way":
+        if (fromCoordinator) this.#parts.hand({ part: "fencer", input: { ...message, from } });
         break;
       case "device-outcome":
         this.#parts.hand({

@@ -48,7 +48,8 @@ export type FencerInput =
   /** `by`: the node that made the call. */
   | (PluginOutcome<"fence-device"> & { readonly by: NodeId })
   /** From the coordinator on another node. */
-  | Extract<FencerMessage, { readonly type: "fence-records" | "fences-under-way" }>
+  | Extract<FencerMessage, { readonly type: "fence-records" }>
+  | (Extract<FencerMessage, { readonly type: "fences-under-way" }> & { readonly from: NodeId })
   /** This life ends without stopping its services. */
   | { readonly type: "node-failing"; readonly node: NodeId; readonly incarnation: Incarnation; readonly cause: Cause }
   /** An operator answers for it that the node is off. */

@@ -134,7 +134,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
           if (action !== "on") this.#powerOns.cancel(target, "another coordinator has fenced it since", epochMs);
         break;
       case "fences-under-way":
-        this.#peers.hear(input, nowMs);
+        this.#peers.hear(input.from, input, nowMs);
         for (const { target, life, cause } of input.causes) this.#causes.announce(target, life, cause, nowMs);
         break;
       case "node-failing":
@@ -226,7 +226,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   /** It may have waited: meanwhile somebody may have corrected the configuration. */
   #startLate(fence: Fence): void {
-    if (!fence.hasBegun && fence.way === 0) {
+    if (!fence.hasBegun && fence.way === 0 && fence.timings.length === 0) {
       const { ways, refusal } = this.#waysFor(fence);
       fence.ways = ways;
       if (ways.length === 0) this.#fail(fence, refusal);

@@ -23,19 +23,18 @@ function reportKey({ causes, uses, powerOns }: FencesUnderWay): string {
   return JSON.stringify([causes, keyOf(uses), keyOf(powerOns)]);
 }
 
-const NOTHING_KEY = reportKey(NOTHING);
-
 export class Peers {
   readonly #self: NodeId;
   readonly #callers: Callers;
   readonly #emit: (effect: FencerEffect) => void;
   readonly #devices: () => readonly FenceDevice[];
   #isCoordinator = false;
+  #hasReported = false;
   /** Keys of what the members and the host were told last. */
-  #reported = NOTHING_KEY;
+  #reported = reportKey(NOTHING);
   #inUse = "";
   /** The last report of another coordinator. */
-  #heard = { report: NOTHING, atMs: 0 };
+  #heard = { from: 0, report: NOTHING, atMs: 0 };
 
   constructor(
     self: NodeId,
@@ -54,15 +53,15 @@ export class Peers {
    * node again meanwhile.
    */
   established({ coordinator, primary }: Established, records: readonly FenceRecord[], nowMs: number): PowerOn[] {
-    const { report, atMs } = this.#heard;
+    const { from, report, atMs } = this.#heard;
     this.#isCoordinator = coordinator === this.#self;
     if (this.#isCoordinator) {
-      this.#reported = NOTHING_KEY;
+      // A member may have missed a report while it was away, also the one that said that all is over.
+      if (this.#hasReported) this.#reported = "";
       this.sendRecords(records);
     }
-    if (this.#isCoordinator && !primary) return [];
-    // The coordinator reports everything again.
-    this.#heard = { report: NOTHING, atMs: nowMs };
+    if (coordinator === from || (this.#isCoordinator && !primary)) return [];
+    this.#heard = { from: 0, report: NOTHING, atMs: nowMs };
     return (this.#isCoordinator ? report.powerOns : []).flatMap(({ waitMs, ...powerOn }) => {
       const device = this.#device(powerOn.device);
       const notBeforeMs = atMs + waitMs;
@@ -71,8 +70,8 @@ export class Peers {
     });
   }
 
-  hear(report: FencesUnderWay, nowMs: number): void {
-    this.#heard = { report, atMs: nowMs };
+  hear(from: NodeId, report: FencesUnderWay, nowMs: number): void {
+    this.#heard = { from, report, atMs: nowMs };
   }
 
   sendRecords(all: readonly FenceRecord[]): void {
@@ -101,6 +100,7 @@ export class Peers {
     const key = reportKey(report);
     if (!this.#isCoordinator || key === this.#reported) return;
     this.#reported = key;
+    this.#hasReported = true;
     for (const to of this.#others) {
       if (!this.#callers.isOutdated(to))
         this.#emit({ type: "send", to, message: { type: "fences-under-way", ...report } });

@@ -61,6 +61,8 @@ export class Switching {
   /** Readings go on until then; after that the attempt has failed. */
   #readUntilMs: number;
   #isRefused = false;
+  /** The device cannot do this at all. */
+  #isHopeless = false;
   #lastFailure = "";
 
   constructor(order: SwitchOrder, callers: Callers, nowMs: number) {
@@ -140,10 +142,7 @@ export class Switching {
 
   #switched(outcome: DeviceOutcome, nowMs: number): void {
     const { device, attempts, skipsReading } = this.order;
-    if (outcome.outcome === "error" && outcome.isPermanent === true) {
-      this.#fail(outcome.reason);
-      return;
-    }
+    this.#isHopeless = outcome.outcome === "error" && outcome.isPermanent === true;
     // A fence agent reads the power itself, so its failure is final. A plugin may have switched and lost only the reply.
     if (outcome.outcome === "timeout" || (outcome.outcome === "error" && isFenceAgent(device.type))) {
       this.#attemptFailed(outcome.reason, nowMs);
@@ -189,7 +188,7 @@ export class Switching {
     const { attempts, backoffMs } = this.order;
     const retryMs = nowMs + Math.min(backoffMs * 2 ** (this.#attempt - 1), RETRY_MAX_MS);
     this.#lastFailure = reason;
-    if (this.#attempt >= attempts || retryMs >= this.endsMs) {
+    if (this.#isHopeless || this.#attempt >= attempts || retryMs >= this.endsMs) {
       this.#fail(reason);
       return;
     }

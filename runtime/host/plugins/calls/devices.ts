@@ -1,6 +1,5 @@
 // Performs DeviceCalls: finds the fence device's plugin, reads its parameters, reads or switches, and says what came of it.
 
-import { isAgentError } from "../../../../sdk/mod.ts";
 import { given, isRecord } from "../../../kernel/members.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../../../services/calls.ts";
@@ -8,7 +7,7 @@ import { errorText } from "../../errors.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { Residents } from "../sandbox/residents.ts";
-import { GuestGone } from "../sandbox/session.ts";
+import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
 
@@ -101,7 +100,7 @@ async function performDeviceCall(
     const reason = instance?.redact(errorText(error)) ?? errorText(error);
     // A plugin that dies in the middle of a switch was cut short like one that is aborted.
     if (error instanceof GuestGone && call.verb === "setPower") return { outcome: "timeout", reason };
-    const isPermanent = isAgentError(error) && error.code === "unimplemented";
+    const isPermanent = error instanceof GuestFailure && error.code === "unimplemented";
     return { outcome: "error", reason, ...(isPermanent ? { isPermanent } : {}) };
   }
 }

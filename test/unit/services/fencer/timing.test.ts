@@ -182,9 +182,12 @@ function successorOf(coordinator: Rig): Rig {
   rig.power.set("pdu", "off");
   for (const { atMs, message } of coordinator.effects("send")) {
     rig.runTo(atMs);
-    if (message.type === "fence-records" || message.type === "fences-under-way") rig.give(message);
+    if (message.type === "fence-records") rig.give(message);
+    if (message.type === "fences-under-way") rig.give({ ...message, from: 1 });
   }
   rig.runTo(coordinator.nowMs);
+  // A report can overtake the view that it belongs to.
+  rig.give({ type: "established", coordinator: 1, primary: true });
   rig.members([2]);
   return rig;
 }
