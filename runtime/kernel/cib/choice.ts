@@ -66,7 +66,7 @@ function cameAlong(coordinator: NodeId, states: States, state: State): boolean {
 
 /**
  * The coordinator's status, with what the members say of themselves: all of it of those that were not with the coordinator, what is newer
- * of the others (see `mergeNodeState`). No node is removed.
+ * of the others (see `mergeNodeState`). No node is removed, unless the status is stale.
  */
 export function mergedStatus(
   status: Element,
@@ -77,7 +77,7 @@ export function mergedStatus(
     readonly mergeNodeState: (recorded: Element, own: Element) => Element;
   },
 ): Element {
-  const children = [...status.children];
+  const children = withoutStaleDowns(status, coordinator, states);
   for (const [, state] of byNode(states)) {
     const own = state.nodeState;
     if (own === undefined || state.brief === true) continue;
@@ -93,6 +93,17 @@ export function mergedStatus(
     if (how.digestOf(recorded) !== how.digestOf(fresh)) children[at] = fresh;
   }
   return withChildren(status, children);
+}
+
+/**
+ * A coordinator that has missed a primary view does not know who ran in it. A node that its status has as down may have come back since, so it counts
+ * as not seen, as after a restart of all nodes.
+ */
+function withoutStaleDowns(status: Element, coordinator: NodeId, states: States): Element[] {
+  const known = states.get(coordinator)?.position.adoptedPrimary ?? 0;
+  const isStale = [...states.values()].some(({ position }) => position.adoptedPrimary > known);
+  const isDown = ({ attributes: { id, expected } }: Element) => expected === "down" && !states.has(Number(id));
+  return status.children.filter((child) => !(isStale && isDown(child)));
 }
 
 /**

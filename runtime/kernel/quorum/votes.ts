@@ -147,7 +147,8 @@ function startObstacle(
 ): string | undefined {
   if (hasRunningMember(view) || isOverridden(view, states)) return undefined;
   const present = new Set(view.members.map((member) => member.id));
-  const absent = config.nodes.filter((node) => !present.has(node.id));
+  // Only committed votes are the same on all members: their lists may differ in a node that is being added.
+  const absent = config.nodes.filter((node) => node.votes > 0 && !present.has(node.id));
   if (config.waitForAll && absent.length > 0 && !faultPlanted(config, "wait-for-all-ignored")) {
     return (
       `wait_for_all: after a start the cluster waits until all nodes have been seen together once; ` +

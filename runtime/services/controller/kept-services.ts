@@ -8,7 +8,7 @@
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { faultPlanted } from "../../kernel/planted-fault.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "../../model/cib/configuration.ts";
-import { momentAt } from "../../model/cib/moment.ts";
+import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { propertiesIn } from "../../model/cib/properties.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { KEPT_SERVICES, nodeRecord, nodeRecordEdits } from "../../model/node-records.ts";
@@ -17,7 +17,7 @@ import { nodeState } from "../attributes/edits.ts";
 import type { Synapse, TransitionGraph } from "../transition.ts";
 import type { Desk } from "./effects.ts";
 import { activeResources, lastCallId } from "./history.ts";
-import { isDown, isLeaving } from "./node-states.ts";
+import { type ConfiguredNode, isDown, isLeaving } from "./node-states.ts";
 import { isProbe } from "./operations.ts";
 import { unmanagedServices } from "./unmanaged.ts";
 
@@ -37,6 +37,15 @@ export function recordKeptServices(desk: Desk): void {
     const wanted = [...new Set([...kept, ...pending])].sort().join(" ");
     if (wanted !== listed.join(" ")) desk.writer.write(nodeRecordEdits(cib, id, KEPT_SERVICES, wanted || undefined));
   }
+}
+
+/** Why a node cannot go into maintenance now: without quorum its services cannot be listed, so nothing would probe them later. */
+export function refusedKeeping(cib: Element, node: ConfiguredNode, isPrimary: boolean): string | undefined {
+  if (isPrimary || !skipsProbes(configurationAt(cib, lastWritten(cib)))) return undefined;
+  const listed = keptOn(cib, `${node.id}`);
+  const unlisted = activeResources(cib, `${node.id}`).filter((resource) => !listed.includes(resource));
+  if (unlisted.length === 0) return undefined;
+  return `${node.name} has no quorum and probes are disabled, so ${unlisted.join(", ")} could start a second time later. Restore quorum first, or stop ${node.name} with its services.`;
 }
 
 /** The CIB to plan from: one in which nothing prevents the probes of kept services. Usually the working CIB itself. */

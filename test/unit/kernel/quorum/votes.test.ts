@@ -157,6 +157,11 @@ describe("two nodes", () => {
     }
   });
 
+  it("after a start, nobody waits for a node that has no vote yet: not every member may know of it", () => {
+    const added = { ...two, nodes: [...two.nodes, { id: 3, name: "node3", votes: 0 }] };
+    assert.equal(judgeQuorum(added, view([1, 2], false), states([1, 2], [1, 2])).primary, true);
+  });
+
   it("after a start, one waits for the other even when it is confirmed off", () => {
     const fenced = [{ id: 2, incarnation: 1 }];
     const alone = judgeQuorum(two, view([1], false), states([1], [1, 2], { fenced }));
