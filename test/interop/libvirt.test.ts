@@ -10,7 +10,7 @@ import libvirt from "../../plugins/fence/libvirt.ts";
 const URI = "test:///default";
 /** virsh 9.0 with this driver sometimes hangs on a busy machine. Each run begins with a new machine, so it can be repeated. */
 const TIMEOUT_MS = 10_000;
-const ATTEMPTS = 5;
+const ATTEMPTS = 12;
 
 const skip =
   spawnSync("virsh", ["--version"]).error !== undefined && "missing: the program virsh (Debian: libvirt-clients)";

@@ -3,6 +3,7 @@
 
 import type { AgentMetadata } from "../../../compat/agent-metadata.ts";
 import { childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { serviceNameProblem } from "../../../model/agent-names.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { agentOf, readResource } from "../../../model/cib/resources.ts";
 import { didYouMean } from "../../../model/nearest.ts";
@@ -131,7 +132,11 @@ async function checkPrimitive(
     if (whole.attributes["class"] === "stonith" && isFenceAgent(whole.attributes["type"] ?? "")) return;
     const { class: agentClass, provider, type = "" } = whole.attributes;
     // Which services its system has, only each node knows.
-    if (["systemd", "lsb", "service"].includes(agentClass ?? "")) return;
+    if (["systemd", "lsb", "service"].includes(agentClass ?? "")) {
+      const objection = serviceNameProblem(whole.attributes);
+      if (objection !== undefined) problems.add("error", "service-name", place, objection);
+      return;
+    }
     if (agentClass === "ocf" && provider !== undefined) {
       await checkInstalled(found, owners, { agent, metadata: await installed({ provider, type }) }, checking);
       return;
