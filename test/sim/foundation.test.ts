@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { Dials } from "./dials.ts";
+import { type Dials, NO_FAULTS, NO_OPERATIONS, workingDevice } from "./dials.ts";
 import type { Layer } from "./layer.ts";
 import { allLayers } from "./layers/all.ts";
 import { kernelLayer } from "./layers/kernel.ts";
@@ -93,6 +93,18 @@ describe("the checkers see what a lying world does", () => {
   test("an agent that says stopped while the resource runs leaves it active twice", async () => {
     const turn = (dials: Dials): Dials => ({ ...dials, agents: { ...dials.agents, deniesRunning: true } });
     assert.ok((await seedsUntil("active-twice", allLayers, 5, turn)) <= 5);
+  });
+
+  test("an outlet whose computer rides through longer than the settle time lets a recovery run before its fence", async () => {
+    const turn = (dials: Dials): Dials => ({
+      ...dials,
+      devices: { ...workingDevice(dials.devices), durationMs: 50, rideThroughMs: 10_000 },
+      faultWeights: { ...NO_FAULTS, isolation: 1 },
+      faultLength: 3,
+      noQuorumPolicy: "freeze",
+      operationWeights: NO_OPERATIONS,
+    });
+    assert.ok((await seedsUntil("recovery-before-fence", allLayers, 5, turn)) <= 5);
   });
 
   test("a device that reads off what is on lets a recovery run before its fence", async () => {
