@@ -126,7 +126,7 @@ function dialsOf({ seed, nodes, setup: wanted = {}, small, ordinary, layer, turn
   return turn?.(dials) ?? dials;
 }
 
-async function passTime(world: World, untilMs: number, enough: () => boolean): Promise<void> {
+export async function passTime(world: World, untilMs: number, enough = (): boolean => false): Promise<void> {
   while (!world.queue.runUntil(untilMs, enough)) await settled();
 }
 

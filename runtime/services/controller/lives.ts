@@ -20,10 +20,14 @@ export class Lives {
     { readonly incarnation: Incarnation; readonly machine: string; readonly boot: string }
   >();
 
-  /** A view is established: what went cleanly or is off is over, who is a member of a primary view may act from now on. */
+  /**
+   * What went cleanly or is off is over, who is a member of a primary view may act from now on. A clean leave counts even in a view that is never
+   * established: when the node is back in the next one, no view names that leave again.
+   */
   standing(standing: Standing): void {
     for (const { id, incarnation, cause } of standing.view.departures)
       if (cause === "left") this.#left(id, incarnation);
+    if (!standing.established) return;
     for (const { id, incarnation, account } of standing.missing) {
       if (account === "left") this.#left(id, incarnation);
       else if (account === "fenced") this.close(id, incarnation);
