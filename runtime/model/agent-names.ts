@@ -10,7 +10,7 @@ const OF_MACHINE = /^(systemd|lsb|service):(.+)$/;
 const OF_OTHERS = /^ocf:(?!systole:)([^:]+):([^:]+)$/;
 
 /** One file name, which is neither a path, an option of systemctl nor a pattern for several units. */
-const SERVICE_NAME = /^\w[\w.@:+\\-]{0,246}$/;
+const SERVICE_NAME = /^[\w@][\w@:.\\-]{0,254}$/;
 
 /** Why the type of an `lsb`, `systemd` or `service` resource names no service; undefined when it does, and for other classes. */
 export function serviceNameProblem({ class: kind, type }: Partial<AgentAttributes>): string | undefined {

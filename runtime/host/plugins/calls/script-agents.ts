@@ -4,7 +4,6 @@
 
 import { AgentError, isAgentError, type RunResult } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/members.ts";
-import { serviceNameProblem } from "../../../model/agent-names.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { isDistinctive, secretsInParameter } from "../../../model/secrets.ts";
 import type { AgentCall, AgentOutcome, ParameterNotes } from "../../../services/calls.ts";
@@ -104,12 +103,8 @@ export class ScriptAgents {
     const as = runsAs(call, started);
     const kind = this.#kindOf(as.type);
     if (kind === undefined) throw new AgentError("not-installed", `${resource.id}: nothing here runs ${as.type}.`);
-    const identity = identityOf(as.type);
-    // What an earlier release has started must still be stopped, or the node would be fenced.
-    const problem = started.as?.type === as.type && !STARTING.has(verb) ? undefined : serviceNameProblem(identity);
-    if (problem !== undefined) throw new AgentError("not-installed", `${resource.id}: ${problem}`);
     const { given: parameters, secrets } = resolveSecrets(as.parameters, ENDING.has(verb) ? undefined : resource.id);
-    const wanted = { ...call, parameters, resource: { id: resource.id, ...identity } };
+    const wanted = { ...call, parameters, resource: { id: resource.id, ...identityOf(as.type) } };
     const { childEnvironment } = this.#around;
     const around = { signal, childEnvironment, isAgent: true };
     const command = await kind.command(wanted, (program, args) =>

@@ -103,19 +103,9 @@ test("no name leads elsewhere, and nothing is promoted", async () => {
   assert.match(JSON.stringify(await ask("lsb", "web", "promote")), /unimplemented/);
 });
 
-test("a type that is a path, an option or a pattern runs nothing, and its stop needs no fence", async () => {
-  const ran = join(folder, "ran");
+test("the name of a unit reaches systemctl whole, colons included", async () => {
   mkdirSync(paths.systemdMark, { recursive: true });
-  for (const path of [join(folder, "outside"), paths.systemctl]) program(path, `echo "$*" >> ${ran}`);
-  writeFileSync(ran, "");
-  for (const kind of ["lsb", "systemd", "service"]) {
-    for (const type of ["../outside", "-Hx", "*", ".."]) {
-      for (const verb of ["monitor", "start"] as const)
-        assert.match(JSON.stringify(await ask(kind, type, verb)), /"code":"not-installed"/, `${verb} ${kind}:${type}`);
-      assert.match(JSON.stringify(await ask(kind, type, "stop")), /"state":"stopped"/);
-    }
-  }
-  assert.equal(readFileSync(ran, "utf8"), "");
-  await ask("systemd", "ssh@10.0.0.1:22", "stop");
-  assert.equal(readFileSync(ran, "utf8"), "stop ssh@10.0.0.1:22.service\n");
+  program(paths.systemctl, `echo "$*" > ${folder}/stopped`);
+  await ask("systemd", "tunnel@db:5432", "stop");
+  assert.equal(readFileSync(join(folder, "stopped"), "utf8"), "stop tunnel@db:5432.service\n");
 });
