@@ -44,14 +44,27 @@ export function isParams<Method extends ApiMethod>(method: Method, value: unknow
   return validatorOf(method).Check(value);
 }
 
+/** Saying where a request is wrong collects all its errors, which takes seconds for a large one. */
+const MAX_EXPLAINED_VALUES = 20_000;
+
+function hasFewValues(params: unknown): boolean {
+  const values = [params];
+  for (const value of values) {
+    if (typeof value !== "object" || value === null) continue;
+    const names = Array.isArray(value) ? value : Object.keys(value);
+    if (values.length + names.length > MAX_EXPLAINED_VALUES) return false;
+    values.push(...Object.values(value));
+  }
+  return true;
+}
+
 /** @throws SystoleError `request-invalid` */
 export function checked<Method extends ApiMethod>(method: Method, params: unknown): ApiParams<Method> {
   if (isParams(method, params)) return params;
-  const [, errors] = validatorOf(method).Errors(params);
-  const [first] = errors;
+  const [first] = hasFewValues(params) ? validatorOf(method).Errors(params)[1] : [];
   const where = first === undefined || first.instancePath === "" ? "its parameters" : first.instancePath;
   throw new SystoleError(
     "request-invalid",
-    `The request "${method}" is not valid: ${where} ${first?.message ?? "is wrong"}. Nothing was done.`,
+    `The request "${method}" is not valid: ${where} ${first?.message ?? "do not fit the method"}. Nothing was done.`,
   );
 }

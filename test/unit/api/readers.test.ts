@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { objectOf } from "../../../runtime/api/call-record.ts";
 import { Readers, refuseManyValues } from "../../../runtime/api/readers.ts";
+import { checked } from "../../../runtime/api/request-line.ts";
 import { API_LIMITS } from "../../../runtime/api/schema.ts";
 
 test("other work gets a turn between any two steps, also after one that failed", async () => {
@@ -47,4 +48,10 @@ test("values are counted before a line is parsed, and commas in a text are none"
 
 test("the audit takes parameters that cannot be made a text", () => {
   assert.equal(objectOf({ change: { edits: [{ element: { name: { toString: 1 } } }] } }), "");
+});
+
+test("only a small request is searched for the place of its error", () => {
+  const question = (count: number) => ({ sinceEpochMs: 0, untilEpochMs: 1, limit: 1, resources: Array(count).fill(1) });
+  assert.throws(() => checked("events", question(1)), { code: "request-invalid", message: /\/resources\/0/ });
+  assert.throws(() => checked("events", question(100_000)), { code: "request-invalid", message: /^[^/]*$/ });
 });
