@@ -1,10 +1,10 @@
 // The request `why`: where a resource is placed, and because of what.
 
-import { epochMs } from "../host/clock.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { epochMs, nowMs } from "../host/clock.ts";
 import { errorText, SystoleError } from "../host/errors.ts";
 import { Planner } from "../host/planner/planner.ts";
-import { BUILD } from "../host/planner/plans.ts";
-import { startOrdinaryWorker } from "../host/threads.ts";
+import { turns } from "../host/turns.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/members.ts";
 import { didYouMean } from "../model/nearest.ts";
@@ -14,21 +14,29 @@ import type { ApiResult } from "./schema.ts";
 /** A client asks for each resource of a group in turn. After that the thread gives its memory back. */
 const IDLE_MS = 10_000;
 
-/** Plans in a thread of its own at ordinary priority, so that no question delays the plan of a failover. */
+/** Plans in a thread of its own, so that the plan of a failover never waits behind a question. */
 export class Placements {
   readonly #planner: Planner;
+  readonly #inTurn = turns(1);
+  #pauseUntilMs = 0;
   #idle: NodeJS.Timeout | undefined;
 
   constructor(warn: (text: string) => void) {
-    this.#planner = new Planner(
-      (_, error) => warn(`The thread that answers "why" has failed (${errorText(error)}). Failovers are not affected.`),
-      () => startOrdinaryWorker("planner", { workerData: BUILD }),
+    this.#planner = new Planner((_, error) =>
+      warn(`The thread that answers "why" has failed (${errorText(error)}). Failovers are not affected.`),
     );
   }
 
   /** @throws SystoleError `not-found`, `internal-error` */
   async of(resource: string, cib: Element): Promise<ApiResult<"why">["placements"]> {
-    const all = await this.#planner.placements(cib, Math.floor(epochMs() / 1000));
+    const all = await this.#inTurn(async () => {
+      // The thread has real-time priority like all threads of a node, so it leaves half of the time to the services.
+      await sleep(Math.max(0, this.#pauseUntilMs - nowMs()));
+      const beganMs = nowMs();
+      const placements = await this.#planner.placements(cib, Math.floor(epochMs() / 1000));
+      this.#pauseUntilMs = 2 * nowMs() - beganMs;
+      return placements;
+    });
     clearTimeout(this.#idle);
     this.#idle = setTimeout(() => this.close(), IDLE_MS).unref();
     return select(all, resource);

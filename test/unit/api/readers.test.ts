@@ -30,7 +30,7 @@ test("few requests of a method run at once, and they do not hold up other method
   assert.equal(started, 2);
 });
 
-test("large requests wait only up to a bound, and small ones always get in", () => {
+test("large requests wait only up to a bound, and do not keep small ones out", () => {
   const readers = new Readers();
   const large = "x".repeat(API_LIMITS.requestBytes);
   const release = readers.hold(large);
@@ -44,6 +44,10 @@ test("values are counted before a line is parsed, and commas in a text are none"
   const values = `[${"0,".repeat(API_LIMITS.readerValues)}0]`;
   assert.throws(() => refuseManyValues(values), { code: "request-too-large" });
   refuseManyValues(JSON.stringify([`"${values}`]));
+  const named = (name: (at: number) => string) =>
+    JSON.stringify(Array.from({ length: 20_000 }, (_, at) => ({ [name(at)]: 1 })));
+  assert.throws(() => refuseManyValues(named((at) => `name${at}`)), { code: "request-too-large" });
+  refuseManyValues(named(() => "name"));
 });
 
 test("the audit takes parameters that cannot be made a text", () => {
