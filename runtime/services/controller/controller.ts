@@ -238,7 +238,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const before = this.#standing;
     this.#standing = standing;
     this.#startedMs ??= this.#nowMs;
-    if (standing.established) this.#lives.standing(standing);
+    this.#lives.standing(standing);
     if (standing.coordinator !== this.#config.self) {
       if (standing.established && !faultPlanted(this.#config, "stale-coordinator-goes-on")) this.#stepDown();
       return;
