@@ -4,7 +4,6 @@ import { setTimeout as wait } from "node:timers/promises";
 import { type FenceTarget, isAgentError, type Power, powerOfAll } from "../../sdk/mod.ts";
 import { withDeadline } from "../host/deadline.ts";
 import { errorText } from "../host/errors.ts";
-import type { OffTiming } from "../services/calls.ts";
 
 /** What switches. */
 export interface Switch {
@@ -27,7 +26,7 @@ export interface Patience {
   /** After each switching. */
   readonly waitMs: number;
   /** From the moment the power reads "off": until that counts, and until a reboot switches on. */
-  readonly timing: OffTiming;
+  readonly timing: { readonly settleMs: number; readonly minOffMs: number };
   /** In which an "on" that the device refuses is sent again. */
   readonly refusalsMs: number;
   /** Between two readings. */
