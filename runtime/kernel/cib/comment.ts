@@ -19,20 +19,25 @@ export function commentElement(text: string, siblings: readonly Element[]): Elem
   return { name: NAME, attributes: { id: alike === 0 ? base : `${base}-${alike}`, text }, children: [] };
 }
 
-/** Asked with every plan, and changes seldom. */
+/** Of configurations, their sections and what stands in these: asked with every plan and after every change, which leaves most as they are. */
 const known = new WeakMap<Element, Element>();
+const REMEMBERED_LEVELS = 3;
 
 /** The same without comments; the same object when there are none. */
 export function withoutComments(configuration: Element): Element {
-  let bare = known.get(configuration);
-  if (bare === undefined) {
-    bare = stripped(configuration);
-    known.set(configuration, bare);
-  }
-  return bare;
+  return stripped(configuration, 0);
 }
 
-function stripped(element: Element): Element {
+function stripped(element: Element, level: number): Element {
   if (element.children.length === 0) return element;
-  return withChildren(element, element.children.filter((child) => commentText(child) === undefined).map(stripped));
+  const isRemembered = level < REMEMBERED_LEVELS;
+  const before = isRemembered ? known.get(element) : undefined;
+  if (before !== undefined) return before;
+  const kept = element.children.filter((child) => commentText(child) === undefined);
+  const bare = withChildren(
+    element,
+    kept.map((child) => stripped(child, level + 1)),
+  );
+  if (isRemembered) known.set(element, bare);
+  return bare;
 }

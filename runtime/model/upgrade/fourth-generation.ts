@@ -41,20 +41,32 @@ function offendingPair(pair: Element, set: Element, owner: Element): boolean {
   return set.name === "cluster_property_set" ? isOldProperty(name, value) : isGoneMeta(name, set, owner);
 }
 
+/** Resources and constraints that were found in order. Every node asks after each change, which leaves most of them as they are. */
+const current = new WeakSet<Element>();
+
 /** Whether there is something in a configuration that schema 4.0 does not take, and 3.10 did. */
 export function offendsFourthGeneration(configuration: Element): boolean {
-  return someWithin(configuration, (child, parent) => {
-    const { name, attributes } = child;
-    if (PAIR_SETS.has(name)) {
-      return child.children.some((pair) => pair.name === "nvpair" && offendingPair(pair, child, parent));
-    }
-    if (GONE_ELEMENTS.has(name) || attributes["masters"] !== undefined) return true;
-    if (name === "primitive" || name === "template") return GONE_CLASSES.has(attributes["class"] ?? "");
-    if (name === "node") return attributes["type"] === "ping";
-    if (name === "rsc_location") return child.children.filter((rule) => rule.name === "rule").length > 1;
-    if (name === "fencing-level") return Number(attributes["index"]) > 9;
-    return name === "date_spec" && attributes["moon"] !== undefined;
-  });
+  return configuration.children.some((section) =>
+    section.children.some((child) => {
+      if (current.has(child)) return false;
+      if (offends(child, section) || someWithin(child, offends)) return true;
+      if (section.name === "resources" || section.name === "constraints") current.add(child);
+      return false;
+    }),
+  );
+}
+
+function offends(child: Element, parent: Element): boolean {
+  const { name, attributes } = child;
+  if (PAIR_SETS.has(name)) {
+    return child.children.some((pair) => pair.name === "nvpair" && offendingPair(pair, child, parent));
+  }
+  if (GONE_ELEMENTS.has(name) || attributes["masters"] !== undefined) return true;
+  if (name === "primitive" || name === "template") return GONE_CLASSES.has(attributes["class"] ?? "");
+  if (name === "node") return attributes["type"] === "ping";
+  if (name === "rsc_location") return child.children.filter((rule) => rule.name === "rule").length > 1;
+  if (name === "fencing-level") return Number(attributes["index"]) > 9;
+  return name === "date_spec" && attributes["moon"] !== undefined;
 }
 
 /** A configuration that schema 3.10 takes, as 4.0 wants it. */
