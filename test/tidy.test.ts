@@ -311,7 +311,6 @@ const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/host/plugins/catalogue/use-check.ts": "checks every value, in effect or not",
   "runtime/host/rival-things.ts": "every address and disk that another cluster may use counts",
   "runtime/services/attributes/edits.ts": "transient attributes, which the cluster writes",
-  "runtime/services/controller/cut-off.ts": "state that the cluster writes",
   "runtime/services/controller/kept-services.ts": "rewrites every pair of one name for a plan",
   "runtime/services/controller/unexpected.ts": "compares two documents",
   "runtime/services/controller/voters.ts": "state that all nodes must read alike, whatever their clocks say",

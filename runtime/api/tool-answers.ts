@@ -6,6 +6,7 @@ import { answerTool } from "../compat/tools/tools.ts";
 import { epochMs } from "../host/clock.ts";
 import type { NodeConfig } from "../host/config.ts";
 import type { NodeHost } from "../host/node-host.ts";
+import { localZone } from "../host/time-zone.ts";
 import type { ApiParams, ApiResult } from "./schema.ts";
 import { recordedWho } from "./who.ts";
 
@@ -33,6 +34,7 @@ export async function answerAgent(
     nodes: config.nodes.map(({ id, name: node }) => ({ id, name: node, member: members.has(id) })),
     quorate: standing?.primary === true,
     epochMs: epochMs(),
+    zoneMinutes: localZone,
     pending: (attribute) => host.pendingAttribute(attribute),
   });
   const refusal = wish === undefined ? undefined : await fulfil(wish, question.resource ?? name, parts);

@@ -8,6 +8,7 @@ import { metaEdits } from "../model/edits/meta.ts";
 import { isFenceAgent } from "../model/plugin-kinds.ts";
 import { PROVIDES, readDevices, UNFENCING } from "../services/fencer/devices.ts";
 import type { PluginHost } from "./plugins/types.ts";
+import { momentNow } from "./time-zone.ts";
 
 /** What it takes. */
 export interface UnfencingDevicesOptions {
@@ -35,7 +36,7 @@ export class UnfencingDevices {
       this.#known.clear();
       return;
     }
-    for (const { id, type, cutsOff } of readDevices(cib())) {
+    for (const { id, type, cutsOff } of readDevices(cib(), momentNow())) {
       const key = `${id} ${type}`;
       if (cutsOff || !isFenceAgent(type) || this.#known.has(key)) continue;
       this.#known.add(key);

@@ -36,7 +36,7 @@ export const crmMon: Tool = ({ words }, facts) => {
       EXIT.usage,
       'crm_mon: Systole prints this once, as XML, for resource agents. For yourself use "systole status --watch".',
     );
-  const status = clusterStatus(facts.cib, undefined, { epochMs: facts.epochMs });
+  const status = clusterStatus(facts.cib, undefined, { epochMs: facts.epochMs, zoneMinutes: facts.zoneMinutes ?? 0 });
   const nodes = element(
     "nodes",
     {},

@@ -3,6 +3,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import type { ZoneOffset } from "../../model/iso8601.ts";
 
 /** A command line. */
 export interface ToolQuestion {
@@ -21,6 +22,8 @@ export interface ToolFacts {
   readonly nodes: readonly { readonly id: number; readonly name: string; readonly member: boolean }[];
   readonly quorate: boolean;
   readonly epochMs: number;
+  /** For date rules; UTC without it. */
+  readonly zoneMinutes?: ZoneOffset;
   /** What this node has set of itself and the CIB does not show yet (null: removed); undefined when there is no such thing. */
   readonly pending: (attribute: string) => string | null | undefined;
 }
