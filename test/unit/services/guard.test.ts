@@ -126,9 +126,10 @@ describe("a node that may run a service and cannot be fenced", () => {
   const configuration = (nodes = "<nodes/>") =>
     `<crm_config/>${nodes}<resources><primitive id="power" class="stonith" type="systole:dummy"/>${WEB}</resources><constraints><rsc_location id="l" rsc="web" node="n3" score="50"/></constraints>`;
 
-  /** web runs on n3. "unseen": the others have restarted since, so n3 has no <node_state>. */
+  /** web runs on n3. "unseen": the others have restarted since, so n3 has no <node_state>. "lost": before it reported the start. */
   function unclean(how: "unseen" | "lost", prepare: (cluster: Cluster) => void = () => {}): Cluster {
     const cluster = new Cluster(3, configuration());
+    if (how === "lost") cluster.agentMs.set("start web", 10_000);
     cluster.start(1, 2, 3);
     cluster.view([1, 2, 3]);
     cluster.run(3000);
@@ -213,7 +214,9 @@ describe("a node that may run a service and cannot be fenced", () => {
     let stopped: readonly CibEdit[] = [];
     const cluster = unclean("unseen", ({ nodes: [first] }) => {
       assert.ok(first !== undefined);
-      const idle = applyEdits(first.machine.cib, [{ edit: "delete", path: [...nodeStatePath("3"), { name: "lrm" }] }]);
+      const idle = applyEdits(first.machine.cib, [
+        { edit: "delete", path: [...nodeStatePath("3"), { name: "lrm", id: "3" }] },
+      ]);
       const held = idle.ok ? applyEdits(idle.cib, editsOf(holdEdits(idle.cib, false))) : idle;
       const ended = held.ok ? applyEdits(held.cib, editsOf(endNodesEdits(held.cib))) : held;
       assert.ok(ended.ok);
