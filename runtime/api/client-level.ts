@@ -9,6 +9,7 @@ import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { turns } from "../host/turns.ts";
 import { RELEASED_ANSWERS, RELEASED_PUSHES, TOLERANT_LEVEL } from "./released.ts";
+import { API_LIMITS } from "./schema.ts";
 import { narrow, variantOf } from "./shape.ts";
 
 /** The methods whose answers differ between levels 1 and 4. */
@@ -52,12 +53,17 @@ export class ClientLevel {
 
 /** A process can make the read of its command line hang. One at a time leaves the other I/O threads to the store. */
 const oneAtATime = turns(1);
+let waiting = 0;
 
 /** Whether that process runs the `systole` command. True when that cannot be found out, since every client can read level 1. */
 export async function runsCommand(pid: number | undefined): Promise<boolean> {
-  if (pid === undefined) return true;
-  const signal = AbortSignal.timeout(COMMAND_LINE_TIMEOUT_MS);
-  const read = oneAtATime(() => readFile(`/proc/${pid}/cmdline`, { encoding: "latin1", signal })).catch(() => "");
+  if (pid === undefined || waiting >= API_LIMITS.clients) return true;
+  waiting += 1;
+  const read = oneAtATime(() => readFile(`/proc/${pid}/cmdline`, "latin1"))
+    .catch(() => "")
+    .finally(() => {
+      waiting -= 1;
+    });
   const line = await Promise.race([read, sleep(COMMAND_LINE_TIMEOUT_MS, "", { ref: false })]);
   // The program, or the script behind the options of Node.js.
   const [program = "", script = ""] = line.split("\0", 64).filter((word) => !word.startsWith("-"));

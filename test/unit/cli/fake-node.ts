@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { testAlert } from "../../../runtime/api/alert-test.ts";
 import { fencingBoard } from "../../../runtime/api/fencing-board.ts";
 import { changedAt, documentAt, historyOf } from "../../../runtime/api/history.ts";
@@ -12,6 +13,7 @@ import { statusOfReport } from "../../../runtime/api/status-of-report.ts";
 import type { CliIo } from "../../../runtime/cli/io.ts";
 import { runCli } from "../../../runtime/cli/program.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
+import { readStreamBounded } from "../../../runtime/host/bounded-read.ts";
 import { eventFilter } from "../../../runtime/host/event-history.ts";
 import { EventLog } from "../../../runtime/host/event-log.ts";
 import { bundledManifest } from "../../../runtime/host/plugins/catalogue/bundled.ts";
@@ -146,9 +148,9 @@ export async function systole(words: readonly string[], options: RunOptions = {}
       err += `${question}\n`;
       return options.answer;
     },
-    readStdin: async () => {
+    readStdin: (maxBytes) => {
       const { stdin = "" } = options;
-      return typeof stdin === "string" ? new TextEncoder().encode(stdin) : stdin;
+      return readStreamBounded(Readable.from([Buffer.from(stdin)]), maxBytes);
     },
     interrupted: () => interrupt.signal,
     exit: (code) => {
