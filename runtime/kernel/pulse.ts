@@ -45,7 +45,7 @@ export type PulseInput =
   /** The watchdog of this machine is armed with this timeout, and is to be fed under these terms. */
   | { readonly type: "watchdog"; readonly terms: WatchdogTerms; readonly timeoutMs: number }
   | ({ readonly type: "slot" } & SlotReading)
-  /** Everything here has stopped: tell the others and be gone. Answered by the effect `gone`. */
+  /** Everything here has stopped: deliver what was submitted, tell the others and be gone. Answered by the effect `gone`. */
   | { readonly type: "leave" };
 
 export type PulseEffect =
@@ -86,6 +86,8 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
   #gone = false;
   /** A question that is not answered yet. */
   #question: number | undefined;
+  /** This node is to leave as soon as its messages are acknowledged, and then at the latest. */
+  #leaveByMs: number | undefined;
   readonly #longestPauseMs: number;
   readonly #links: number;
   /** When the channel could last work, and for how long in all it could not. */
@@ -104,18 +106,24 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
     const out: PulseEffect[] = [];
     // A message to submit still lets membership see the time first: a node that slept knows that it is in doubt before it speaks. After a
     // hang it may come before the word that the main thread turns, and says so itself: dropped, the others would wait for it for ever.
-    const turned = input.type === "submit" || input.type === "confirm";
+    const turned = input.type === "submit" || input.type === "confirm" || input.type === "leave";
     const foreign =
       input.type === "watchdog" ||
       input.type === "slot" ||
       (input.type === "datagram" && isKeeperDatagram(input.datagram));
     const seen = foreign ? TICK : !turned ? input : this.#silent ? ALIVE : TICK;
-    if (seen.type === "alive" || seen.type === "leave") this.#silent = this.#gone;
+    if (seen.type === "alive") this.#silent = this.#gone;
+    if (input.type === "leave") this.#leaveByMs ??= nowMs + this.#longestPauseMs;
     if (input.type === "confirm") this.#question = input.id;
     if (!this.#silent) this.#excusePause(nowMs);
     this.#stepMembership(seen, out, nowMs);
     this.#stepKeeper(input, out, nowMs);
-    if (this.#silent) return out;
+    if (!this.#silent) this.#deliver(input, out, nowMs);
+    this.#leaveWhenDrained(out, nowMs);
+    return out;
+  }
+
+  #deliver(input: PulseInput, out: PulseEffect[], nowMs: number): void {
     if (input.type === "submit") this.#stepChannel(input, out, nowMs);
     else if (input.type === "datagram" && !this.#membership.inDoubt) {
       const { from, datagram } = input;
@@ -129,7 +137,14 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
       out.push({ type: "confirmed", id: this.#question });
       this.#question = undefined;
     }
-    return out;
+  }
+
+  /** The last entries of a coordinator say that its own services have stopped. If the leave overtook them, the others would fence it. */
+  #leaveWhenDrained(out: PulseEffect[], nowMs: number): void {
+    if (this.#leaveByMs === undefined || (nowMs < this.#leaveByMs && this.#channel.deadlineMs() !== undefined)) return;
+    this.#leaveByMs = undefined;
+    this.#silent = this.#gone;
+    this.#stepMembership({ type: "leave" }, out, nowMs);
   }
 
   deadlineMs(): number | undefined {
@@ -138,6 +153,7 @@ class Pulse implements Machine<PulseInput, PulseEffect> {
     return earliest(
       membershipMs,
       this.#keeper.deadlineMs(),
+      this.#leaveByMs,
       this.#silent || membershipMs === undefined ? undefined : this.#channelDeadlineMs(),
     );
   }

@@ -1,0 +1,31 @@
+// A leave does not overtake the messages that were submitted before it, and does not wait for ever for them.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PulseNet } from "../../sim/pulse-net.ts";
+
+function leavingAfterMessage(lostFragments: number): string[] {
+  const net = new PulseNet({ nodes: 2 });
+  net.startAll();
+  net.run(1_000);
+  const before = net.events.length;
+  let lost = 0;
+  net.filter = (_from, _to, _link, { type }) => type !== "fragment" || lost++ >= lostFragments;
+  net.input(1, { type: "submit", to: 2, bytes: new Uint8Array([1]) });
+  net.input(1, { type: "leave" });
+  net.run(3_000);
+  assert.deepEqual(
+    net.viewOf(2)?.departures.map(({ cause }) => cause),
+    ["left"],
+  );
+  const received = net.events.slice(before).filter(({ node, effect }) => node === 2 && effect.type !== "note");
+  return received.map(({ effect }) => effect.type);
+}
+
+test("a message that is lost once arrives before the view without its sender", () => {
+  assert.deepEqual(leavingAfterMessage(1), ["deliver", "view"]);
+});
+
+test("a node whose message never gets through leaves cleanly all the same", () => {
+  assert.deepEqual(leavingAfterMessage(Number.POSITIVE_INFINITY), ["view"]);
+});
