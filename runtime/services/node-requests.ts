@@ -3,6 +3,7 @@
 import { given } from "../kernel/members.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { unfitAttribute } from "./attributes/unfit.ts";
+import { refusedKeeping } from "./controller/kept-services.ts";
 import type { Surroundings } from "./handover.ts";
 import type { CoordinatorRequest, RequestOutcome } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
@@ -74,10 +75,17 @@ export class NodeRequests {
       this.answer(from, request.id, { outcome: "refused", code: "no-such-node", reason: refusal });
       return;
     }
+    const target = this.#config.nodes.find((one) => one.name === node);
+    const { cib, standing } = this.#parts.kernel;
+    const isKeeping = target !== undefined && name === "maintenance" && value !== null;
+    const reason = isKeeping ? refusedKeeping(cib, target, standing?.primary === true) : undefined;
+    if (reason !== undefined) {
+      this.answer(from, request.id, { outcome: "refused", code: "no-quorum", reason });
+      return;
+    }
     this.#parts.hand({ part: "attributes", input: { type: "set", node, name, value, dampeningMs, byOther: true } });
-    const owner = this.#config.nodes.find((one) => one.name === node)?.id;
-    const isMember = this.#parts.kernel.standing?.view.members.some(({ id }) => id === owner) === true;
-    if (owner !== undefined && isMember && owner !== this.#config.self)
+    const owner = standing?.view.members.find(({ id }) => id === target?.id)?.id;
+    if (owner !== undefined && owner !== this.#config.self)
       this.#around.send(owner, { type: "attribute", node, name, value, dampeningMs });
     const what = value === null ? `${name} of ${node} is removed` : `${name} of ${node} is set to ${value}`;
     const when = dampeningMs > 0 ? ` within ${dampeningMs} ms` : "";
