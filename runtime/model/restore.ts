@@ -6,16 +6,22 @@ import { compareLogs } from "../kernel/cib/log.ts";
 import { makePatchset } from "../kernel/cib/patchset.ts";
 import { versionOf, withVersion } from "../kernel/cib/version.ts";
 import type { LogEntry, LogSnapshot } from "../kernel/messages.ts";
+import { isSameList, type NodeList } from "./node-list.ts";
+import { ROSTER_PROPERTY, rosterOf } from "./roster.ts";
 import { isEmptyCluster, keepSafetyState, type SafetyRecord, safetyRecords } from "./safety-state.ts";
 
 /**
  * `present` is the store that is replaced, if the node has a readable one. Where that is at least as new as the backup, its safety state stays.
- * The members of the backup's last view are left out: nobody waits for machines that may not exist any more.
+ * `nodes` is the list in the configuration file. The members of the backup's last view are left out: nobody waits for machines that may not exist any more.
  */
-export function restoredSnapshot(backup: LogSnapshot, present: LogSnapshot | undefined): LogSnapshot {
+export function restoredSnapshot(
+  backup: LogSnapshot,
+  present: LogSnapshot | undefined,
+  nodes: NodeList = [],
+): LogSnapshot {
   const position = { ...backup.position, promisedMembers: [], intact: true, empty: false };
   if (present === undefined || isEmptyCluster(present.cib) || compareLogs(present.position, backup.position) < 0)
-    return withChange({ ...backup, position }, forNewCluster(backup.cib, present?.cib));
+    return withChange({ ...backup, position }, forNewCluster(backup.cib, present?.cib, nodes));
   // Of several restored nodes, the one whose store was the newest must win: a node that was fenced does not know of its own mark.
   const { adoptedPrimary, promisedPrimary } = present.position;
   const ranked = { ...backup, position: { ...position, adoptedPrimary, promisedPrimary } };
@@ -23,8 +29,14 @@ export function restoredSnapshot(backup: LogSnapshot, present: LogSnapshot | und
 }
 
 /** Only what a new cluster may take from a backup, and the restrictions that an older store has on its nodes. */
-function forNewCluster(backup: Element, older: Element | undefined): Element {
-  const { cib } = keepSafetyState(backup, withChildren(backup, []), ({ kind }) => kind.fromBackup === true);
+function forNewCluster(backup: Element, older: Element | undefined, nodes: NodeList): Element {
+  // The configuration file says who the nodes are. A roster that says the same stays, and with it the ids that must not be used again.
+  const roster = rosterOf(backup);
+  const isSettled = roster !== undefined && roster.unstarted.length + roster.outdated.length === 0;
+  const hasSameNodes = isSettled && isSameList(roster.nodes, nodes);
+  const isTaken = ({ kind, name }: SafetyRecord) =>
+    kind.fromBackup === true || (name === ROSTER_PROPERTY && hasSameNodes);
+  const { cib } = keepSafetyState(backup, withChildren(backup, []), isTaken);
   if (older === undefined) return cib;
   const isInBackup = ({ key }: SafetyRecord) => safetyRecords(cib).some((record) => record.key === key);
   return keepSafetyState(

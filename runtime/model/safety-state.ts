@@ -48,6 +48,12 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   { of: "cluster", name: NOTES.empty, mayVanish: true },
 ];
 
+/** Undefined for an ordinary property or attribute. */
+export function safetyKindOf(of: SafetyKind["of"], name: string): SafetyKind | undefined {
+  const isNamed = (kind: SafetyKind) => (kind.name.endsWith("-") ? name.startsWith(kind.name) : name === kind.name);
+  return SAFETY_STATE.find((kind) => kind.of === of && isNamed(kind));
+}
+
 /** One nvpair of safety state in a CIB. */
 export interface SafetyRecord {
   readonly kind: SafetyKind;
@@ -68,8 +74,7 @@ function recordsIn(owner: Element | undefined, of: SafetyKind["of"], above: CibP
   return sets.flatMap((set) =>
     set.children.flatMap((pair) => {
       const { name = "" } = pair.attributes;
-      const isNamed = (kind: SafetyKind) => (kind.name.endsWith("-") ? name.startsWith(kind.name) : name === kind.name);
-      const kind = SAFETY_STATE.find((candidate) => candidate.of === of && isNamed(candidate));
+      const kind = safetyKindOf(of, name);
       const node = of === "node" ? owner : undefined;
       const key = `${node?.attributes["id"] ?? ""} ${name}`;
       return kind === undefined ? [] : [{ kind, name, key, node, pair, path: [...above, stepOf(set), stepOf(pair)] }];

@@ -4,7 +4,7 @@ import type { ApiClient } from "../../api/client.ts";
 import { EXIT } from "../../host/errors.ts";
 import { redact } from "../../host/plugins/catalogue/redact.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
-import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { formatVersion } from "../../kernel/cib/version.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { type Agents, configurationOf } from "../../model/as-code/build.ts";
@@ -12,6 +12,7 @@ import { describeConfiguration, openSecrets } from "../../model/as-code/describe
 import { FileFault, type Part } from "../../model/as-code/document.ts";
 import { fileText } from "../../model/as-code/text.ts";
 import { clusterProperties } from "../../model/edits/cluster.ts";
+import { keepSafetyState } from "../../model/safety-state.ts";
 import { type Problem, problemText, validateCib } from "../../model/validate.ts";
 import { interruptedBy, type Preview, previewOf } from "../commands/cib-plan.ts";
 import { refuseBlotted, refuseUnusable } from "../commands/cib-use.ts";
@@ -115,7 +116,8 @@ function placesOf({ document, located }: ReadConfiguration): ReadonlyMap<string,
 function wantedOf({ document, located }: ReadConfiguration, cib: Element, agents: Agents, file: string): Element {
   try {
     const { configuration, lost } = configurationOf(document, cib, agents);
-    if (lost.length === 0) return configuration;
+    const guarded = keepSafetyState(withChildren(cib, [configuration]), cib).cib;
+    if (lost.length === 0) return childNamed(guarded, "configuration") ?? configuration;
     const lines = lost.map(({ resource, parameter }) => `${parameter} of ${resource}`);
     const next = "Write each into a file on every node, and name the file: secret:file:/etc/systole/NAME";
     throw invalid(`${file} keeps secrets that this cluster does not have. ${next}`, lines);

@@ -6,6 +6,7 @@ import { childNamed, childrenNamed, type Element, sameElement } from "../../kern
 import { shortName } from "../agent-names.ts";
 import { constraintText } from "../constraint-words.ts";
 import { parseIntervalMs } from "../duration.ts";
+import { safetyKindOf } from "../safety-state.ts";
 import { soundsSecret } from "../secrets.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../validate/options.ts";
@@ -245,10 +246,13 @@ function optionSection(
   return { values: isKnown ? valuesOf(first.pairs) : {}, rest };
 }
 
-/** What people have set of nodes. Standby and maintenance are for a time. */
+/** What people have set of nodes. Standby and maintenance are for a time, and safety state is the cluster's. */
 function nodeWords(nodes: Element | undefined): NonNullable<ClusterDocument["nodes"]> {
   const entries = childrenNamed(nodes, "node").flatMap((node) => {
-    const { standby, maintenance, ...attributes } = firstPairs(node, "instance_attributes").pairs;
+    const { standby, maintenance, ...all } = firstPairs(node, "instance_attributes").pairs;
+    const attributes = Object.fromEntries(
+      Object.entries(all).filter(([name]) => safetyKindOf("node", name) === undefined),
+    );
     const { pairs } = firstPairs(node, "utilization");
     const said = {
       ...(hasMembers(attributes) && { attributes: valuesOf(attributes) }),

@@ -370,7 +370,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     if (desk.primary) keepVoters(this.#config, this.#cib, standing, desk);
     if (desk.primary) startWhenAllAreBack(desk);
     this.#fences.markCutOff(desk);
-    if (desk.primary) desk.writer.write(lastBootEdits(desk.writer.working, this.#config.nodes, standing.view));
+    const moment = momentAt(desk.epochMs, this.#config.timeZoneOffsetMinutes);
+    if (desk.primary) desk.writer.write(lastBootEdits(desk.writer.working, this.#config.nodes, standing.view, moment));
     for (const node of admittedNodes(desk.writer.working, this.#config)) {
       const fenced = this.#fences.lastOff(node.id);
       const member = standing.view.members.find((candidate) => candidate.id === node.id);

@@ -8,6 +8,8 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId, View } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
+import { lastWritten, type Moment } from "../../model/cib/moment.ts";
 import { CUT_OFF, LAST_BOOT, nodeRecord, nodeRecordEdits } from "../../model/node-records.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import { nodeState } from "../attributes/edits.ts";
@@ -62,9 +64,15 @@ export function cutOffBefore(cib: Element, id: NodeId, incarnation: Incarnation)
 }
 
 /** What a fence means for the mark: `device` has ended this life. Whoever switched the power, or answers for it, has ended more than a device that cuts off. */
-export function markEdits(cib: Element, id: NodeId, life: Incarnation, device: string | undefined): readonly CibEdit[] {
+export function markEdits(
+  cib: Element,
+  id: NodeId,
+  life: Incarnation,
+  device: string | undefined,
+  moment = lastWritten(cib),
+): readonly CibEdit[] {
   // Whoever is fenced by his watchdog may have stopped everything instead of being reset.
-  const isByWatchdog = readDevices(cib).some((one) => one.id === device && one.type === WATCHDOG);
+  const isByWatchdog = readDevices(cib, moment).some((one) => one.id === device && one.type === WATCHDOG);
   if (isByWatchdog) return [];
   if (!namesOnlyCutting(cib, device)) return nodeRecordEdits(cib, `${id}`, CUT_OFF, undefined);
   // The status knows no boot of a node that has not been seen since the cluster started.
@@ -79,12 +87,12 @@ export function outdatedMarks(cib: Element): readonly CibEdit[] {
   return outdated.flatMap(([id]) => nodeRecordEdits(cib, id, CUT_OFF, undefined));
 }
 
-/** By configuration: this is asked after each step. */
-const usesStorageFencing = new WeakMap<Element, boolean>();
+/** This is asked after each step. */
+const usesStorageFencing = new WeakMap<Configuration, boolean>();
 
-function hasCuttingDevice(cib: Element): boolean {
-  const configuration = childNamed(cib, "configuration") ?? cib;
-  const uses = usesStorageFencing.get(configuration) ?? readDevices(cib).some(({ cutsOff }) => cutsOff);
+function hasCuttingDevice(cib: Element, moment: Moment): boolean {
+  const configuration = configurationAt(cib, moment);
+  const uses = usesStorageFencing.get(configuration) ?? readDevices(cib, moment).some(({ cutsOff }) => cutsOff);
   usesStorageFencing.set(configuration, uses);
   return uses;
 }
@@ -93,8 +101,14 @@ function hasCuttingDevice(cib: Element): boolean {
  * Records the boot of each member, so that a node that is cut off while the cluster starts without it needs only one reboot. A record that nobody
  * keeps up to date would pass an old boot off as a reboot, so then there is none.
  */
-export function lastBootEdits(cib: Element, nodes: readonly ConfiguredNode[], { members }: View): CibEdit[] {
-  const isKept = hasCuttingDevice(cib) && members.every(({ featureLevel }) => featureLevel >= LEVEL_OF_BOOT_RECORDS);
+export function lastBootEdits(
+  cib: Element,
+  nodes: readonly ConfiguredNode[],
+  { members }: View,
+  moment: Moment,
+): CibEdit[] {
+  const isKept =
+    hasCuttingDevice(cib, moment) && members.every(({ featureLevel }) => featureLevel >= LEVEL_OF_BOOT_RECORDS);
   return nodes.flatMap(({ id }) => {
     const recorded = nodeRecord(cib, `${id}`, LAST_BOOT);
     const now = members.some((member) => member.id === id) ? statusBoot(cib, `${id}`) || undefined : recorded;

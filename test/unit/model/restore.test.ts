@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, sameElement } from "../../../runtime/kernel/cib/element.ts";
 import { documentAfter } from "../../../runtime/kernel/cib/history.ts";
 import { compareLogs } from "../../../runtime/kernel/cib/log.ts";
 import type { LogSnapshot } from "../../../runtime/kernel/messages.ts";
 import { restoredSnapshot } from "../../../runtime/model/restore.ts";
+import { rosterEdit, rosterOf } from "../../../runtime/model/roster.ts";
 import { safetyRecords } from "../../../runtime/model/safety-state.ts";
 
 const LOCK = "systole-plugin-resource-agent-mine";
@@ -75,4 +77,15 @@ test("the history leads back to the backup, and a backup without safety state is
     ...plain,
     position: { ...plain.position, promisedMembers: [] },
   });
+});
+
+test("the backup's roster stays only if it is settled and the configuration file has the same nodes", () => {
+  const at = (address: string) => [{ id: 3, name: "n3", links: [{ address, port: 5405 }] }];
+  const isKept = (unstarted: number[], address: string) => {
+    const roster = { version: 1, nodes: at("192.0.2.3"), lastId: 7, removed: [], unstarted, outdated: [] };
+    const edited = applyEdits(BACKUP.cib, [rosterEdit(roster)]);
+    assert.ok(edited.ok);
+    return rosterOf(restoredSnapshot({ ...BACKUP, cib: edited.cib }, undefined, at(address)).cib) !== undefined;
+  };
+  assert.deepEqual([isKept([], "192.0.2.3"), isKept([], "192.0.2.9"), isKept([3], "192.0.2.3")], [true, false, false]);
 });
