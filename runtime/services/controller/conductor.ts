@@ -315,8 +315,10 @@ export class Conductor {
   #tryFence(walk: Walk, action: GraphAction, desk: Desk): boolean {
     const target = action.node ?? "";
     if (this.#retries.isPaused(target, desk.nowMs)) return false;
-    walk.start(action.id);
     const wanted = fenceActionOf(action);
+    // Outside of a primary view, the other one of two nodes may just have cut this one off, and counts on that.
+    if (wanted === "on" && !desk.primary) return false;
+    walk.start(action.id);
     const waiting = { id: action.id, isOn: wanted === "on" };
     if (faultPlanted(desk.config, "recovery-before-fence")) walk.confirm(action.id);
     else this.#fences.set(target, [...(this.#fences.get(target) ?? []), waiting]);

@@ -1,6 +1,7 @@
 // The order for the fencer that a fencing action of the plan becomes, with its cause as far as the plan and the status know it.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { nodeState } from "../attributes/edits.ts";
 import { LOST } from "../fencer/causes.ts";
@@ -50,7 +51,7 @@ function causeOf(action: GraphAction, cib: Element): Cause {
 
 /** Which operation failed, and what its agent said. An instance of an anonymous clone has its history under the plain id. */
 function failureOf(cib: Element, nodeId: string, resource: string): Cause | undefined {
-  const history = historyOf(cib, nodeId, resource) ?? historyOf(cib, nodeId, resource.replace(/:\d+$/, ""));
+  const history = historyOf(cib, nodeId, resource) ?? historyOf(cib, nodeId, baseId(resource));
   const entry = history?.children.find(({ attributes }) => attributes["id"]?.endsWith("_last_failure_0"));
   if (entry === undefined) return undefined;
   const { operation = "operation", "exit-reason": reason = "" } = entry.attributes;

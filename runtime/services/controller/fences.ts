@@ -6,6 +6,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { Standing } from "../../kernel/messages.ts";
+import { momentAt } from "../../model/cib/moment.ts";
 import { namesOnlyCutting } from "../fencer/cutting.ts";
 import type { FenceAction, FenceRecord } from "../fencer/fencer.ts";
 import type { RequestOutcome } from "../messages.ts";
@@ -100,10 +101,12 @@ export class Fences {
   }
 
   /** Writes down who has to reboot before it runs services, as soon as that can be written. */
-  markCutOff({ writer, primary }: Desk): void {
+  markCutOff({ writer, primary, epochMs, config }: Desk): void {
     if (!primary) return;
     writer.write(outdatedMarks(writer.working));
-    for (const [id, { life, device }] of this.#unmarked) writer.write(markEdits(writer.working, id, life, device));
+    const moment = momentAt(epochMs, config.timeZoneOffsetMinutes);
+    for (const [id, { life, device }] of this.#unmarked)
+      writer.write(markEdits(writer.working, id, life, device, moment));
     this.#unmarked.clear();
   }
 

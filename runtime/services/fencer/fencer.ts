@@ -18,6 +18,7 @@ import { WATCHDOG } from "../../model/watchdog.ts";
 import { Callers } from "./callers.ts";
 import { Causes } from "./causes.ts";
 import type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
+import { onlyCutsOff } from "./cutting.ts";
 import {
   deviceActionLimit,
   deviceAttempts,
@@ -64,6 +65,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   #cib: Element | undefined;
   /** For date rules. The CIB comes again whenever one changes its result. */
   #moment: Moment | undefined;
+  #isPrimary = true;
   #nowMs = 0;
   #epochOffsetMs = 0;
   #effects: FencerEffect[] = [];
@@ -127,6 +129,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         this.#membersChanged();
         break;
       case "established":
+        this.#isPrimary = input.primary;
         for (const powerOn of this.#peers.established(input, this.#records.all, nowMs)) this.#powerOns.add(powerOn);
         break;
       case "fence-records":
@@ -177,12 +180,20 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       this.#powerOns.collect();
       for (const fence of [...this.#fences.values()]) {
         const { switching, wakeMs } = fence;
-        if (switching?.result !== undefined) this.#deviceEnded(fence, switching, switching.result);
+        if (!this.#isPrimary && fence.want === "on" && onlyCutsOff(wayOf(fence))) this.#refuseUnfencing(fence);
+        else if (switching?.result !== undefined) this.#deviceEnded(fence, switching, switching.result);
         else if (wakeMs !== undefined && wakeMs <= this.#nowMs) this.#waitEnded(fence);
       }
       for (const fence of queueOf(this.#fences.values())) this.#startLate(fence);
       this.#powerOns.start((device) => this.#rivals(device, "on").length === 0, this.#nowMs);
     } while (this.#users.some(({ switching }) => switching?.result !== undefined));
+  }
+
+  /** Another partition may just have cut the node off, and counts on that. */
+  #refuseUnfencing(fence: Fence): void {
+    const why = "this part of the cluster may not act, so it lets no node in to its storage";
+    fence.switching?.abort(why);
+    this.#fail(fence, why);
   }
 
   #begin(order: FenceOrder): void {

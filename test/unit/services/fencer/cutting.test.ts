@@ -156,3 +156,16 @@ test("no off by the word of a node that the device is not there for: it could no
   bench.fence("n3");
   assert.deepEqual(bench.log, ["n2 disk setPower off 3"]);
 });
+
+test("no node is let in outside of a primary view, and what is under way ends with that view", () => {
+  const bench = new Bench(cutting("disk"));
+  bench.fence("n1", "on");
+  bench.give({ type: "established", coordinator: 1, primary: false });
+  bench.fence("n1", "on");
+  const happened = bench.effects.flatMap((effect) => {
+    if (effect.type === "fence-outcome") return [effect.record.state];
+    return effect.type === "plugin-call" || effect.type === "plugin-abort" ? [effect.type] : [];
+  });
+  assert.deepEqual(happened, ["plugin-call", "plugin-abort", "failed", "failed"]);
+  assert.equal(bench.fencer.deadlineMs(), undefined);
+});
