@@ -32,7 +32,7 @@ export function setupVerbs(io: CliIo): readonly Command[] {
     machineOptions(
       verb("join", "add this machine to a cluster: it gets the key and the configuration, and starts", [
         "systole cluster join TOKEN",
-        "systole cluster join --token-file /root/token",
+        "systole cluster join --token-file token.txt",
       ])
         .argument("[token]", `what "systole cluster init" or "systole cluster invite" showed; "-" reads it from stdin`)
         .option("--token-file <file>", "read the token from this file, so that it is not in the list of processes"),
