@@ -98,7 +98,7 @@ function renderNodes(status: ClusterStatus, options: RenderOptions): string[] {
     return [
       span(`  ${glyph(sign, options)} ${node.name}`, nameTone),
       span(text, tone),
-      span(node.running === 0 ? "" : `${node.running} running`, "dim"),
+      span(node.running === 0 ? "" : `${node.running} ${node.state === "unclean" ? "in doubt" : "running"}`, "dim"),
       span(node.version ?? "", "dim"),
     ];
   });
