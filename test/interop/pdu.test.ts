@@ -17,6 +17,11 @@ const LOGINS = {
   "SHA-1 alone": { username: "shaonly", password: PASSWORDS.password },
 } as const;
 
+const READINGS = {
+  on: { outcome: "power", power: "on" },
+  off: { outcome: "power", power: "off", timing: { settleMs: 2_000, minOffMs: 5_000 } },
+} as const;
+
 for (const model of MODELS) {
   const skip = missing({ snmpd: "snmpd", python3: "python3" });
   describe(`pdu with a power switch of ${model}`, { skip }, () => {
@@ -41,7 +46,7 @@ for (const model of MODELS) {
         for (const want of ["off", "off", "on", "on"] as const) {
           assert.deepEqual(await call(want, "3", login), { outcome: "done" }, `${want} with ${name}`);
           assert.equal(outlets(), `on on ${want} on`, name);
-          assert.deepEqual(await call("power", "3", login), { outcome: "power", power: want }, name);
+          assert.deepEqual(await call("power", "3", login), READINGS[want], name);
         }
       }
       assert.deepEqual(await call("check", "3"), { outcome: "done" });
@@ -49,10 +54,10 @@ for (const model of MODELS) {
 
     test("a node with two supplies is off when both are", async () => {
       await call("off", "4");
-      assert.deepEqual(await call("power", "2,4"), { outcome: "power", power: "on" });
+      assert.deepEqual(await call("power", "2,4"), READINGS.on);
       await call("off", "2,4");
       assert.equal(outlets(), "on off on off");
-      assert.deepEqual(await call("power", "2,4"), { outcome: "power", power: "off" });
+      assert.deepEqual(await call("power", "2,4"), READINGS.off);
       await call("on", "2,4");
       assert.equal(outlets(), "on on on on");
     });
@@ -80,7 +85,7 @@ for (const model of MODELS) {
       assert.equal(outlets(), "on on on on");
       bench.device("fault", "ignore");
       await call("off", "3");
-      assert.deepEqual(await call("power", "3"), { outcome: "power", power: "on" });
+      assert.deepEqual(await call("power", "3"), READINGS.on);
       bench.device("fault", "none");
     });
 
