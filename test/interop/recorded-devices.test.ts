@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Static, Type } from "typebox";
 import { createFakeWorld, type ScriptedFetch } from "systole/sdk/testing";
+import { type Static, Type } from "typebox";
 import { Value } from "typebox/value";
 import {
   item,
