@@ -254,19 +254,9 @@ export class Process implements LifeFacts {
         this.pulseThread.post(() => this.#pulse.input(effect));
         return;
       case "watchdog":
-        // The pulse takes this order before a later one to stop.
-        this.#isIdle = effect.terms?.idle !== false;
-        this.pulseThread.post(() => this.#obeyWatchdogOrder(effect));
-        return;
       case "slot-write":
-        world.slots?.write(this.#computer.name, effect, (problem) =>
-          this.input({ type: "slot-written", callId: effect.callId, ...given({ problem }) }),
-        );
-        return;
       case "panic":
-        world.note(this.#computer.name, effect.text);
-        this.#computer.switchPower("off", "by itself");
-        this.#computer.switchPower("on", "again");
+        this.#actOnMachine(effect);
         return;
       case "plugin-call":
         this.#callPlugin(effect);
@@ -310,6 +300,27 @@ export class Process implements LifeFacts {
         return;
       case "exit":
         this.#exit(effect);
+        return;
+    }
+  }
+
+  #actOnMachine(effect: Extract<NodeEffect, { type: "watchdog" | "slot-write" | "panic" }>): void {
+    const { name } = this.#computer;
+    switch (effect.type) {
+      case "watchdog":
+        // The pulse takes this order before a later one to stop.
+        this.#isIdle = effect.terms?.idle !== false;
+        this.pulseThread.post(() => this.#obeyWatchdogOrder(effect));
+        return;
+      case "slot-write":
+        this.#world.slots?.write(name, effect, (problem) =>
+          this.input({ type: "slot-written", callId: effect.callId, ...given({ problem }) }),
+        );
+        return;
+      case "panic":
+        this.#world.note(name, effect.text);
+        this.#computer.switchPower("off", "by itself");
+        this.#computer.switchPower("on", "again");
         return;
     }
   }

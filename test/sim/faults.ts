@@ -326,7 +326,7 @@ export class Faults {
   }
 
   /**
-   * Bits of what has long been on the disk are others. It shows when the store is read again. Not together with a loss of power: to lose
+   * Bits of what has long been on the disk are others. It shows when the store is read again. Only what has rested rots: to lose
    * the last write and what would have told of it is more than one fault.
    */
   #rot(node: Computer): string | undefined {
@@ -335,6 +335,7 @@ export class Faults {
     const where = node.disk.rot();
     if (where === undefined) return undefined;
     this.#world.observe({ seen: "store-lost", node });
+    if (this.#random.chance(0.5)) node.reboot("after its disk has rotten");
     return `${node.name}: ${where}`;
   }
 

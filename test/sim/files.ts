@@ -5,6 +5,8 @@
 import { diskError, type StoreFile, type StoreFiles } from "../../runtime/host/store/files.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 
+/** The end of a file, for bit rot. */
+const TAIL_BYTES = 32;
 /** What a disk writes whole or not at all. */
 const SECTOR_BYTES = 512;
 /** Bits do not rot in what was written only now: the store promises to notice after a rest that is shorter than this. */
@@ -95,8 +97,10 @@ export class SimulatedFiles implements StoreFiles {
     );
     if (files.length === 0) return undefined;
     const [name, file] = this.#random.pick(files);
+    // Damage at the very end is the hardest to tell from a torn write.
+    const first = this.#random.chance(0.3) ? Math.max(0, file.bytes.length - TAIL_BYTES) : 0;
     for (let flips = this.#random.integer(1, 8); flips > 0; flips -= 1) {
-      const at = this.#random.integer(0, file.bytes.length - 1);
+      const at = this.#random.integer(first, file.bytes.length - 1);
       file.bytes[at] = (file.bytes[at] ?? 0) ^ (1 << this.#random.integer(0, 7));
     }
     file.synced = file.bytes.slice();

@@ -27,15 +27,19 @@ const all = { layer: "all", nodes: 5, minutes: 3, seeds: 20 } as const;
 const halves = { layer: "kernel", nodes: 4, setup: { quorum: "arbiter" }, minutes: 5, seeds: 30 } as const;
 const twoNode = { nodes: 2, setup: { quorum: "twoNode" } } as const;
 const watchdogs = { ...all, setup: { fencing: "watchdog" } } as const;
+/** Nothing fails, and no operation is under way, but what a row adds. */
+const quiet = (dials: Dials): Dials => ({ ...calmed(reduced(dials)), calm: false, operationWeights: NO_OPERATIONS });
 /** The product's own store on simulated files. */
 const realStore = (dials: Dials): Dials => ({ ...dials, disk: { ...dials.disk, realStore: true } });
-/** The same, and bits rot just before everything goes off. */
+/** The same, and bits rot all the time. Changes are rare, so that the end of a log is old enough to rot. */
 const rottenStore = (dials: Dials): Dials => ({
   ...dials,
-  disk: { ...dials.disk, realStore: true },
-  faultIntervalMs: 1_500,
-  faultWeights: { ...NO_FAULTS, "bit-rot": 2, blackout: 1 },
-  restartMs: 4_500,
+  disk: { ...dials.disk, realStore: true, syncMs: 1, slowRate: 0 },
+  network: { ...dials.network, lossRate: 0 },
+  changeIntervalMs: 2_000,
+  faultIntervalMs: 3_000,
+  faultWeights: { ...NO_FAULTS, "bit-rot": 1 },
+  restartMs: 100,
 });
 /** The same, where writes take so long that the power goes in the midst of them. */
 const slowStore = (dials: Dials): Dials => ({
@@ -46,17 +50,29 @@ const slowStore = (dials: Dials): Dials => ({
   faultWeights: { ...NO_FAULTS, "power-loss": 2, "rack-loss": 0.5, crash: 0.5, "bit-rot": 0.2 },
   powerOnMs: 3_000,
 });
-/** Stores are lost often, and many computers lose their power together. */
+/** Stores are lost often while another node is behind. */
 const lostStores = (dials: Dials): Dials => ({
   ...dials,
-  faultWeights: { ...dials.faultWeights, "store-lost": 1, "rack-loss": 2, blackout: 1 },
+  faultIntervalMs: 3_000,
+  faultWeights: { ...NO_FAULTS, "store-lost": 2, isolation: 2, "power-loss": 2 },
+  powerOnMs: 3_000,
+});
+/** All start again while one of them is behind. */
+const restartsOfAll = (dials: Dials): Dials => ({
+  ...dials,
+  changeIntervalMs: 400,
+  faultIntervalMs: 5_000,
+  faultLength: 1,
+  faultWeights: { ...NO_FAULTS, isolation: 2, "crash-all": 1 },
+  restartMs: 3_000,
 });
 
-/** Nodes without power switches hang for long, or are cut off. */
+/** Nodes without power switches hang for long. */
 const hangingWatchdogs = (dials: Dials): Dials => ({
-  ...dials,
-  faultLength: 3,
-  faultWeights: { ...NO_FAULTS, "main-hang": 2, isolation: 1, partition: 1 },
+  ...quiet(dials),
+  faultIntervalMs: 20_000,
+  faultLength: 10,
+  faultWeights: { ...NO_FAULTS, "main-hang": 1 },
 });
 
 /** Writes take long, so that some wait while another is under way, and views change all the time. */
@@ -102,12 +118,12 @@ const shortCuts = (dials: Dials): Dials => ({
  * time to fence the other.
  */
 const oneAfterTheOther = (dials: Dials): Dials => ({
-  ...dials,
+  ...quiet(dials),
   stonithAction: "off",
-  devices: workingDevice(dials.devices),
+  changeIntervalMs: 5_000,
   faultIntervalMs: 30_000,
   faultWeights: { ...NO_FAULTS, "power-loss": 1 },
-  powerOnMs: 60_000,
+  powerOnMs: 30_000,
 });
 /** The quorum device lets one node alone go on; computers are off so long that often one is alone, and then another one. */
 const strongDevice = (dials: Dials): Dials => ({
@@ -139,8 +155,6 @@ const lyingDevice = (dials: Dials): Dials => ({
   faultWeights: { ...NO_FAULTS, pause: 1 },
 });
 
-/** Nothing fails, and no operation is under way, but what a row adds. */
-const quiet = (dials: Dials): Dials => ({ ...calmed(reduced(dials)), calm: false, operationWeights: NO_OPERATIONS });
 /** A node loses its network and its path to the shared disk, for longer than its watchdog takes. */
 const lostSwitch = (dials: Dials): Dials => ({
   ...quiet(dials),
@@ -169,6 +183,21 @@ const upgradesWithoutProbes = (dials: Dials): Dials => ({
   operationWeights: { ...NO_OPERATIONS, "keep-services": 1 },
 });
 
+/** Agents are so slow that some start is always under way when a node is cut off. */
+const slowStarts = (dials: Dials): Dials => {
+  const calm = quiet(dials);
+  return {
+    ...calm,
+    agents: { ...calm.agents, durationMs: 1_500 },
+    noQuorumPolicy: "stop",
+    changeIntervalMs: 500,
+    faultIntervalMs: 6_000,
+    faultLength: 0.5,
+    faultWeights: { ...NO_FAULTS, isolation: 1, "resource-dies": 1 },
+    powerOnMs: 1_000,
+  };
+};
+
 /** All mistakes. */
 export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   "ack-before-persist": { ...kernel, text: "a member says that it has stored a change when it has only received it" },
@@ -178,9 +207,15 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   "client-table-lost": { ...kernel, text: "what was carried out before is not looked up by the request's id" },
   "open-requests-forgotten": {
     ...kernel,
+    turn: slowDisks,
     text: "a request that is under way is carried out again when it is asked again",
   },
-  "coordinators-log-wins": { ...kernel, text: "the coordinator takes its own log for the best one" },
+  "coordinators-log-wins": {
+    ...kernel,
+    nodes: 3,
+    turn: restartsOfAll,
+    text: "the coordinator takes its own log for the best one",
+  },
   "old-data-unchecked": { ...kernel, turn: shortCuts, text: "logs count as equal when they are equally long" },
   "arbiter-timeout-taken-as-granted": {
     ...halves,
@@ -202,7 +237,7 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
     nodes: 2,
     text: "a half takes the arbiter's vote whatever the other one has done with it",
   },
-  "damaged-store-votes": { ...kernel, turn: lostStores, text: "a member whose store was lost counts a vote" },
+  "damaged-store-votes": { ...kernel, nodes: 3, turn: lostStores, text: "a member whose store was lost counts a vote" },
   "quorum-off-by-one": { ...kernel, text: "half of the votes are a quorum" },
   "quorum-of-the-living": { ...kernel, text: "the votes are counted against those of the members that are here" },
   "waiting-writes-kept": {
@@ -213,7 +248,7 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   "wait-for-all-ignored": {
     ...all,
     ...twoNode,
-    minutes: 6,
+    minutes: 10,
     turn: oneAfterTheOther,
     text: "one of two nodes goes on after a start without having seen the other",
   },
@@ -242,6 +277,7 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   },
   "mark-not-synced": {
     ...kernel,
+    nodes: 3,
     turn: rottenStore,
     text: "what the store knows of its log never reaches the disk",
   },
@@ -276,6 +312,8 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   "status-not-rebuilt": { ...all, text: "the status after a merge is that of the coordinator alone" },
   "action-without-quorum": {
     ...all,
+    nodes: 3,
+    turn: slowStarts,
     text: "nobody asks whether the view is primary before something is started",
   },
   "missing-incarnation-check": {
