@@ -260,11 +260,6 @@ export class Cluster {
     return this.#eventTimesMs.find((atMs, index) => atMs >= sinceMs && hasFields(this.events[index]!, pattern));
   }
 
-  /** When a line with this text came first (since a time). */
-  whenSaid(pattern: RegExp, sinceMs = 0): number | undefined {
-    return this.lines.find((line) => line.atMs >= sinceMs && pattern.test(line.text))?.atMs;
-  }
-
   /** Lets time pass: what is on its way arrives, deadlines are met. */
   run(forMs: number, until?: () => boolean): void {
     const endMs = this.nowMs + forMs;
