@@ -11,6 +11,7 @@ import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { snapshotOf } from "../kernel/cib/log.ts";
 import type { LogSnapshot } from "../kernel/messages.ts";
+import type { NodeList } from "../model/node-list.ts";
 import { restoredSnapshot } from "../model/restore.ts";
 import { readFileBounded } from "./bounded-read.ts";
 import { epochMs } from "./clock.ts";
@@ -148,14 +149,19 @@ export interface Restored {
  * it is moved aside, not deleted.
  * @throws SystoleError `store-not-empty`, `already-running`, or what the disk says.
  */
-export async function restoreBackup(stateDirectory: string, backup: Backup, overwrite: boolean): Promise<Restored> {
+export async function restoreBackup(
+  stateDirectory: string,
+  backup: Backup,
+  overwrite: boolean,
+  nodes: NodeList = [],
+): Promise<Restored> {
   const state = takeStateDirectory(stateDirectory, epochMs());
   try {
     const directory = join(stateDirectory, STORE_FOLDER);
     const { aside, present } = await makeRoom(directory, overwrite);
     const store = await openStore(directory);
     try {
-      await store.persist([{ record: "whole", snapshot: restoredSnapshot(backup.snapshot, present) }]);
+      await store.persist([{ record: "whole", snapshot: restoredSnapshot(backup.snapshot, present, nodes) }]);
     } finally {
       await store.close();
     }
