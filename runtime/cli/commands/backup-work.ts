@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import { type Backup, readBackup, restoreBackup, writeBackup } from "../../host/backup.ts";
 import { loadConfig, type NodeConfig } from "../../host/config.ts";
+import { listOf } from "../../host/settings/node-file.ts";
 import { formatVersion, versionOf } from "../../kernel/cib/version.ts";
 import { given } from "../../kernel/members.ts";
 import { formatInstant } from "../../model/iso8601.ts";
@@ -56,7 +57,7 @@ export async function restore(io: CliIo, options: RestoreFlags, file: string, co
   const config = loadConfig(configFile);
   const taken = await readBackup(file);
   if (taken.cluster !== config.cluster && options.otherCluster !== true) refuseOther(taken, config, file);
-  const { aside } = await restoreBackup(config.stateDirectory, taken, options.overwrite === true);
+  const { aside } = await restoreBackup(config.stateDirectory, taken, options.overwrite === true, listOf(config.nodes));
   const { changes, version } = describe(taken);
   const when = formatInstant(Math.floor(taken.takenEpochMs / 1000));
   const lines = [

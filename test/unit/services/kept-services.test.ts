@@ -100,3 +100,14 @@ test("where all probes run anyway, the configuration is not changed", () => {
   returns(cluster, 3);
   assert.equal(cluster.node(1).machine.cib.attributes["epoch"], epoch);
 });
+
+test("without quorum nothing can be listed, so the maintenance of a node is refused", () => {
+  const { cluster } = started(`${NO_PROBES}<nvpair id="o-q" name="no-quorum-policy" value="freeze"/>`);
+  cluster.view([3]);
+  cluster.run(1000);
+  const about = { id: "r", who: "test", node: "n3", name: "maintenance", value: "true", dampeningMs: 0 };
+  cluster.input(3, { type: "request", request: { request: "attribute", ...about } });
+  cluster.run(1000);
+  const answer = cluster.answers.get("r");
+  assert.equal(answer?.outcome === "refused" && answer.code, "no-quorum");
+});
