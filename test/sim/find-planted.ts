@@ -1,5 +1,5 @@
 // Tests that mistakes in the product are found: each is planted, and some checker speaks within the stated number of seeds, though none was
-// written for it. With nothing planted none speaks: foundation.test.ts.
+// written for it. In the same world without the mistake, none speaks.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,6 +16,8 @@ export function testMistakesOf(layer: "kernel" | "all"): void {
         const [first] = (await runTask(taskFor(name, seed))).result.violations;
         if (first === undefined) continue;
         context.diagnostic(`seed ${seed}: ${first.checker}: ${first.text}`);
+        const control = await runTask({ ...taskFor(name, seed), isControl: true });
+        assert.deepEqual(control.result.violations, [], `seed ${seed} without the mistake`);
         return;
       }
       assert.fail(`no checker has found it in ${mistake.seeds} seeds`);

@@ -183,20 +183,17 @@ const upgradesWithoutProbes = (dials: Dials): Dials => ({
   operationWeights: { ...NO_OPERATIONS, "keep-services": 1 },
 });
 
-/** Agents are so slow that some start is always under way when a node is cut off. */
-const slowStarts = (dials: Dials): Dials => {
-  const calm = quiet(dials);
-  return {
-    ...calm,
-    agents: { ...calm.agents, durationMs: 1_500 },
-    noQuorumPolicy: "stop",
-    changeIntervalMs: 500,
-    faultIntervalMs: 6_000,
-    faultLength: 0.5,
-    faultWeights: { ...NO_FAULTS, isolation: 1, "resource-dies": 1 },
-    powerOnMs: 1_000,
-  };
-};
+/** Frozen minorities last long, and their services fail, so that their plans move some from one node to another. */
+const frozenMinorities = (dials: Dials): Dials => ({
+  ...quiet(dials),
+  primitives: 8,
+  noQuorumPolicy: "freeze",
+  devices: { ...dials.devices, failRate: 1 },
+  changeIntervalMs: 1e9,
+  faultIntervalMs: 2_000,
+  faultLength: 3,
+  faultWeights: { ...NO_FAULTS, partition: 1, "resource-dies": 4, "agents-fail": 2 },
+});
 
 /** All mistakes. */
 export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
@@ -229,6 +226,7 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   },
   "register-base-ignored": {
     ...halves,
+    seeds: 60,
     turn: voteInVain,
     text: "who belongs to the registered half takes the vote, even if an earlier half has gone on without him",
   },
@@ -312,8 +310,8 @@ export const PLANTED: Readonly<Record<PlantedFault, Mistake>> = {
   "status-not-rebuilt": { ...all, text: "the status after a merge is that of the coordinator alone" },
   "action-without-quorum": {
     ...all,
-    nodes: 3,
-    turn: slowStarts,
+    minutes: 1,
+    turn: frozenMinorities,
     text: "nobody asks whether the view is primary before something is started",
   },
   "missing-incarnation-check": {

@@ -19,6 +19,8 @@ export interface Task {
   readonly setup: Partial<Setup>;
   readonly small: boolean;
   readonly planted: PlantedFault | undefined;
+  /** The world of that bug, without the bug. */
+  readonly isControl?: boolean;
   /** Put in the place of what the seed has drawn. */
   readonly dials?: Partial<Dials> | undefined;
 }
@@ -38,7 +40,7 @@ export async function runTask(task: Task, print?: (line: string) => void) {
     seed,
     minutes,
     layer: layer === "kernel" ? kernelLayer : allLayers,
-    planted,
+    planted: task.isControl === true ? undefined : planted,
     setup,
     small,
     turn: (drawn) => ({ ...(mistake?.turn?.(drawn) ?? drawn), ...dials }),
