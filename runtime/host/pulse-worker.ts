@@ -272,9 +272,11 @@ class Pulse {
 
   #perform(effect: PulseEffect, atMs: number): void {
     switch (effect.type) {
-      case "feed":
-        this.#watchdog?.feed();
+      case "feed": {
+        const text = this.#watchdog?.feed();
+        if (text !== undefined) say({ type: "note", code: "watchdog-unfed", text });
         break;
+      }
       case "watchdog":
         say({ ...effect, type: "watchdog-word" });
         break;

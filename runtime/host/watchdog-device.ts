@@ -47,7 +47,8 @@ const MARK = "watchdog-armed";
 /** An armed device. */
 export interface ArmedWatchdog {
   readonly timeoutMs: number;
-  feed(): void;
+  /** Returns what went wrong, in a sentence. A BMC may refuse one feeding and take the next. */
+  feed(): string | undefined;
   disarm(): void;
 }
 
@@ -64,7 +65,7 @@ export function armWatchdog(
     writeFileSync(mark, machineNow(isPipe), { mode: 0o600, flush: true });
     descriptor = openSync(device, "r+");
     const gotMs = isPipe ? (timeoutMs ?? wantedMs) : setUp(descriptor, device, timeoutMs ?? wantedMs);
-    return armed(descriptor, gotMs, mark);
+    return armedWatchdog(descriptor, gotMs, mark);
   } catch (error) {
     if (descriptor !== undefined) disarm(descriptor);
     rmSync(mark, { force: true });
@@ -72,12 +73,18 @@ export function armWatchdog(
   }
 }
 
-function armed(descriptor: number, timeoutMs: number, mark: string): ArmedWatchdog {
+/** The watchdog behind an open descriptor. `mark` is the file that says that it is armed. */
+export function armedWatchdog(descriptor: number, timeoutMs: number, mark: string): ArmedWatchdog {
   let isOpen = true;
   return {
     timeoutMs,
     feed: () => {
-      if (isOpen) writeSync(descriptor, "\0");
+      try {
+        if (isOpen) writeSync(descriptor, "\0");
+        return undefined;
+      } catch (error) {
+        return `The watchdog could not be fed (${errorText(error)}). If this lasts ${timeoutMs} ms, it resets the machine.`;
+      }
     },
     disarm: () => {
       if (!isOpen) return;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { closeSync, openSync } from "node:fs";
 import { test } from "node:test";
-import { unfitDriver } from "../../../runtime/host/watchdog-device.ts";
+import { armedWatchdog, unfitDriver } from "../../../runtime/host/watchdog-device.ts";
 
 /** Whether a driver is accepted that answers WDIOC_GETSUPPORT with these options and this identity. */
 function isAccepted(options: number, identity: string, ipmiAction = "reset"): boolean {
@@ -16,4 +17,10 @@ test("a driver must stay armed after a crash: it reports WDIOF_MAGICCLOSE, or it
   assert.equal(isAccepted(0, "IPMI"), true);
   assert.equal(isAccepted(0, "IPMI", "none"), false);
   assert.equal(isAccepted(0, "IPMI-like"), false);
+});
+
+test("a feeding that the device refuses is reported, not thrown", (t) => {
+  const descriptor = openSync("/dev/full", "w");
+  t.after(() => closeSync(descriptor));
+  assert.match(armedWatchdog(descriptor, 5_000, "unused").feed() ?? "", /ENOSPC|space/);
 });
