@@ -199,6 +199,8 @@ export async function preview(
   client: ApiClient,
   make: (cib: Element) => EditResult,
   check?: Check,
+  /** What `check` collects. */
+  warnings: readonly string[] = [],
 ): Promise<undefined> {
   const { version, cib } = await queryCib(client);
   const made = make(cib);
@@ -212,7 +214,10 @@ export async function preview(
   const { interruptionsOf, interruptionText } = await import("./commands/interruption.ts");
   const interruptions = await interruptionsOf(client, data.actions);
   const shown = made.edits.length === 0 ? [made.summary] : [...lines, ...interruptions.map(interruptionText)];
-  tell(io, options, { ...data, interruptions, changed: false, version }, "Nothing was changed (--plan).", shown);
+  tell(io, options, { ...data, interruptions, changed: false, version }, "Nothing was changed (--plan).", [
+    ...warnings,
+    ...shown,
+  ]);
 }
 
 /** A request without its id and author, which are filled in here. */

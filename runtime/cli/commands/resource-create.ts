@@ -72,7 +72,7 @@ async function create(io: CliIo, options: CreateFlags, id: string, agentName: st
     if (!options.force && wish.clone === "promotable") refusePromotion(agent);
     const warnings: string[] = [];
     const check = checkTyped(client, options.force === true, warnings);
-    if (options.plan) return preview(io, options, client, (cib) => createEdits(cib, wish), check);
+    if (options.plan) return preview(io, options, client, (cib) => createEdits(cib, wish), check, warnings);
     const done = await change(client, authorOf(io, options), (cib) => createEdits(cib, wish), check);
     const text = [...warnings, done.summary, ...done.notes].join("\n");
     const result = { ...done, warnings };
