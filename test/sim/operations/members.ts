@@ -46,6 +46,16 @@ export function installNewMembers(world: World): void {
   }
 }
 
+/** A node that was not known to be down when it left the files stays in the cluster until somebody says that it is off. */
+export function confirmRetired(world: World): void {
+  const via = world.members.find(isPrimary);
+  for (const node of world.members) {
+    if (via === undefined || !node.isRetired || world.members.some(({ settings }) => settings.isEdited)) continue;
+    node.switchPower("off", "by an operator, for good");
+    world.operators.request(via, (id) => ({ id, request: "fence-confirm", node: node.name, who: "operator" }));
+  }
+}
+
 export function* addMember(world: World, random: Random): Script {
   const node = wipedComputer(world);
   if (node === undefined) return false;

@@ -11,7 +11,7 @@ import { NO_OPERATIONS, type OperationKind } from "../dials.ts";
 import type { World } from "../world.ts";
 import { clusterStop } from "./cluster-stop.ts";
 import { keepServices, maintenance, nodeMaintenance, restartInMaintenance } from "./maintenance.ts";
-import { addMember, addMemberAgain, changeKey, editMembers, installNewMembers, removeMember } from "./members.ts";
+import { addMember, addMemberAgain, changeKey, confirmRetired, editMembers, installNewMembers, removeMember } from "./members.ts";
 import { applyOld, restore, undo } from "./restores.ts";
 import type { Operation, Script } from "./script.ts";
 
@@ -61,9 +61,10 @@ export class Operations {
     this.#followUp();
   }
 
-  /** New members get their files, and nodes whose file was edited restart, one at a time. */
+  /** New members get their files, retired ones are confirmed off, and nodes whose file was edited restart, one at a time. */
   #followUp(): void {
     installNewMembers(this.#world);
+    confirmRetired(this.#world);
     this.#world.nodes
       .find(({ life, settings }) => life !== undefined && settings.isEdited)
       ?.life?.input({ type: "shutdown" });
