@@ -27,6 +27,7 @@ export interface LifeFacts {
   readonly incarnation: Incarnation;
   /** World time from which it has not been stopped or hung; undefined while it is. */
   readonly runningSinceMs: number | undefined;
+  readonly isAskedToStop?: boolean;
   /** As it said last. */
   readonly view: View | undefined;
   readonly standing: Standing | undefined;

@@ -40,6 +40,7 @@ export class Process implements LifeFacts {
   view: View | undefined;
   standing: Standing | undefined;
   cib: Element | undefined;
+  isAskedToStop = false;
   /** The process ends when so many effects more have been carried out; undefined: it does not. */
   effectsUntilCrash: number | undefined;
   readonly #world: Surroundings;
@@ -136,6 +137,7 @@ export class Process implements LifeFacts {
 
   /** Something for the main thread, from the world (a client, an agent, the disk). */
   input(input: NodeInput): void {
+    this.isAskedToStop ||= input.type === "shutdown";
     if (this.mainThread.isFree) this.#main.input(input);
     else this.mainThread.run(() => this.#main.input(input));
   }

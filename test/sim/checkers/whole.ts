@@ -12,6 +12,7 @@ export function membersMissing(facts: Facts): string | undefined {
     if (power === "off") return `${name} is off`;
     const standing = life?.standing;
     if (life?.cib === undefined || standing === undefined) return `${name} has no standing`;
+    if (life.isAskedToStop === true) return `${name} was asked to stop, and runs on`;
     if (!standing.established) return `${name}: the view is not established`;
     if (!standing.primary) return `${name}: the view is not primary: ${standing.reason}`;
     if (standing.view.members.length !== facts.members.length)

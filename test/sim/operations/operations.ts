@@ -11,7 +11,15 @@ import { NO_OPERATIONS, type OperationKind } from "../dials.ts";
 import type { World } from "../world.ts";
 import { clusterStop } from "./cluster-stop.ts";
 import { keepServices, maintenance, nodeMaintenance, restartInMaintenance } from "./maintenance.ts";
-import { addMember, addMemberAgain, changeKey, confirmRetired, editMembers, installNewMembers, removeMember } from "./members.ts";
+import {
+  addMember,
+  addMemberAgain,
+  changeKey,
+  confirmRetired,
+  editMembers,
+  installNewMembers,
+  removeMember,
+} from "./members.ts";
 import { applyOld, restore, undo } from "./restores.ts";
 import type { Operation, Script } from "./script.ts";
 
