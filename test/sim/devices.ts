@@ -45,12 +45,7 @@ export class Devices {
   perform(by: Computer, call: DeviceCall, answer: (outcome: DeviceOutcome) => void): void {
     const duration = this.#random.exponential(this.#dials.durationMs);
     const troubled = !this.honest;
-    const { boots } = by;
-    // The storage is driven by a program on the caller's machine.
-    const work = (): DeviceOutcome =>
-      this.#storage !== undefined && (by.power === "off" || by.boots !== boots)
-        ? { outcome: "error", reason: `${by.name} has lost its power` }
-        : this.#outcome(by, call);
+    const work = this.#work(by, call);
     if (troubled && this.#random.chance(this.#dials.lateRate)) {
       // The device has done its work in time; whoever called it was too busy to say so.
       const lateMs = this.#random.exponential(this.#dials.lateMs);
@@ -71,6 +66,21 @@ export class Devices {
       if (fails) answer({ outcome: "error", reason: `${call.device.id} has failed, as it was to` });
       else answer(work());
     });
+  }
+
+  /** What gives the outcome when the call's time has come. */
+  #work(by: Computer, call: DeviceCall): () => DeviceOutcome {
+    if (this.#storage === undefined) return () => this.#outcome(by, call);
+    if (call.want === "on" && this.#dials.unfencesLate !== true) {
+      const outcome = this.#outcome(by, call);
+      return () => outcome;
+    }
+    // The storage is driven by a program on the caller's machine.
+    const { boots } = by;
+    return () =>
+      by.power === "off" || by.boots !== boots
+        ? { outcome: "error", reason: `${by.name} has lost its power` }
+        : this.#outcome(by, call);
   }
 
   #outcome(by: Computer, call: DeviceCall): DeviceOutcome {

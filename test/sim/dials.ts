@@ -37,6 +37,8 @@ export interface DeviceDials {
   readonly bannedNodes: number;
   /** So long a computer runs on after its outlet was switched off. 0: the device is a BMC. */
   readonly rideThroughMs: number;
+  /** No seed sets this: a node's key is registered at the end of a slow call, perhaps after the node was cut off. The product does not survive that. */
+  readonly unfencesLate?: boolean;
   /** Planted: reads "off" of what is on. */
   readonly readsOff: boolean;
 }
