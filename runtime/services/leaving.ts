@@ -6,7 +6,7 @@ import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { endsWithAll } from "../model/standstill.ts";
-import { nodeState } from "./attributes/edits.ts";
+import { nodeState, transientAttribute } from "./attributes/edits.ts";
 import type { Scheduler } from "./controller/effects.ts";
 import { activeResources } from "./controller/history.ts";
 import { busyNodes, INCARNATION, isLeaving } from "./controller/node-states.ts";
@@ -76,6 +76,16 @@ export class Leaving {
   get isDue(): boolean {
     const { self, incarnation } = this.#config;
     return this.#askedSinceMs === undefined && endsWithAll(this.#parts.kernel.cib, self, incarnation);
+  }
+
+  /** The coordinator clears the request of a node that it has lost. When the node is back, it has to ask again. */
+  get isForgotten(): boolean {
+    if (this.#askedSinceMs === undefined) return false;
+    const { kernel } = this.#parts;
+    const id = `${this.#config.self}`;
+    const state = nodeState(kernel.cib, id)?.attributes;
+    const isOnline = state?.["in_ccm"] === "true" && state[INCARNATION] === `${this.#config.incarnation}`;
+    return isOnline && (transientAttribute(kernel.cib, id, "shutdown") ?? "0") === "0";
   }
 
   deadlineMs(nowMs: number): number | undefined {

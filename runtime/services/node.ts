@@ -204,6 +204,8 @@ class ClusterNode implements NodeMachine {
     }
     this.#take(input);
     if (this.#leaving.isDue) this.#shutDown();
+    else if (this.#leaving.isForgotten && this.#parts.attributes.pending("shutdown") === undefined)
+      this.#askToLeave();
     this.#parts.settle(nowMs);
     this.#considerLeaving();
     return this.#effects;
@@ -394,12 +396,16 @@ class ClusterNode implements NodeMachine {
 
   #shutDown(): void {
     if (!this.#leaving.begin(this.#nowMs)) return;
+    this.#askToLeave();
+    const text = `${this.#name} shuts down: its resources are moved away or stopped, then it leaves`;
+    this.#tell({ kind: "view", code: "shutdown", text, severity: "info", node: this.#name });
+  }
+
+  #askToLeave(): void {
     const value = `${Math.floor((this.#nowMs + (this.#epochOffsetMs ?? 0)) / 1000)}`;
     const isAlone = this.standing?.view.members.length === 1;
     const dampeningMs = isAlone ? 0 : STOPPED_TOGETHER_MS;
     this.#parts.hand({ part: "attributes", input: { type: "own", name: "shutdown", value, dampeningMs } });
-    const text = `${this.#name} shuts down: its resources are moved away or stopped, then it leaves`;
-    this.#tell({ kind: "view", code: "shutdown", text, severity: "info", node: this.#name });
   }
 
   /** Without it the others only know that this node fell silent. False if no member would understand. */
