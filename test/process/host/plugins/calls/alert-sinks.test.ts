@@ -102,7 +102,7 @@ const wicked = (does: string, more: Given = {}) => call({ ...more, parameters: {
 
 test("a sandboxed sink delivers to the recipient that it was granted, and to nobody else", async () => {
   assert.deepEqual(await wicked("post", { recipient: url }), { outcome: "done" });
-  assert.deepEqual(posted.splice(0), ["resource monitor of web on node1 failed: not running"]);
+  assert.deepEqual(posted.splice(0), ["resource monitor of web on node1 failed: it is not running"]);
   const denied = await wicked("stray", { recipient: url });
   assert.equal(denied.outcome, "refused");
   assert.ok(events.some(({ code, resource }) => code === "permission-denied" && resource === "ops"));
