@@ -101,7 +101,8 @@ export function* removeMember(world: World, random: Random): Script {
 export function* editMembers(world: World, random: Random): Script {
   if (isTwoNode(world.dials.setup) || world.roster === undefined) return false;
   if (world.members.some(({ settings }) => settings.file === undefined || settings.isEdited)) return false;
-  const gone = random.chance(0.5) ? spareMember(world, random) : undefined;
+  // With waitForAll, a restart of all nodes before its vote is gone would wait for it, as that option promises.
+  const gone = random.chance(0.5) && world.dials.arbiter?.waitForAll !== true ? spareMember(world, random) : undefined;
   if (gone !== undefined) yield* stopNode(world, gone);
   const staying = world.members.filter((node) => node !== gone);
   // Nothing but the operator checks that the cluster can do without it.
