@@ -63,7 +63,16 @@ export class Settings {
   }
 
   get peers(): readonly NodeId[] {
-    return this.#nodes.map(({ id }) => id).filter((id) => id !== this.#computer.id);
+    return this.#heard.map(({ id }) => id).filter((id) => id !== this.#computer.id);
+  }
+
+  get #takesPeers(): boolean {
+    return this.#world.dials.setup.backend === "datagrams";
+  }
+
+  /** The transport of an engine keeps the list that it was opened with. */
+  get #heard(): readonly { readonly id: NodeId }[] {
+    return this.#takesPeers ? this.#nodes : this.#read;
   }
 
   /** A process is about to start. */
@@ -86,7 +95,7 @@ export class Settings {
   }
 
   knows(id: NodeId): boolean {
-    return this.#nodes.some((node) => node.id === id);
+    return this.#heard.some((node) => node.id === id);
   }
 
   /** Whether a datagram of this computer reaches the pulse. One of a removed node is reported instead. */
@@ -107,8 +116,7 @@ export class Settings {
 
   reportFiles(problem?: string): void {
     const files = { nodes: this.#read, key: this.key, ...given({ otherKey: this.otherKey }) };
-    const takesPeers = this.#world.dials.setup.backend === "datagrams";
-    this.#report({ report: "files", files, takesPeers, ...given({ problem }) });
+    this.#report({ report: "files", files, takesPeers: this.#takesPeers, ...given({ problem }) });
   }
 
   /** A node of an earlier release has no roster. */
