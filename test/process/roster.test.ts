@@ -109,10 +109,10 @@ test("a node whose file cannot be written works with the new list, and writes it
   await does(field, one, ...adding("n4", 4));
   // A directory where the new file is to be written stops root, too.
   mkdirSync(`${three.configPath}.new`);
-  const since = field.watch.events.length;
   for (const node of [three, four]) field.start(node);
   await field.together(one, two, three, four);
-  await field.event("the failed write", since, { code: "files-unwritten" });
+  // In its log: the event may be over before the field listens to this node.
+  await eventually(() => field.log(three, 100).includes('"code":"files-unwritten"'), "the failed write");
   assert.match(await does(field, one, "status"), /file of n3/);
   rmdirSync(`${three.configPath}.new`);
   await eventually(async () => pendingRosterChanges(await cibOf(field, one)).length === 0, "the file of n3");
