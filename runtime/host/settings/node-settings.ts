@@ -163,7 +163,8 @@ export class NodeSettings {
 
   async #configurePulse(keys: SealKeys): Promise<Problem> {
     const { config, pulse } = this.#deps;
-    const peers = pulsePeers(config.nodes, config.self.id);
+    // A backend with its own list of nodes is opened once, for the file. The other nodes of the roster can still be fenced.
+    const peers = pulsePeers(pulse.takesPeers ? config.nodes : this.#file, config.self.id);
     const removed = pulsePeers(
       this.#removed.map((node) => ({ ...node, votes: 0 })),
       config.self.id,

@@ -35,7 +35,7 @@ export function ownNodes({ self, file, roster, isCommitted, announced, takesPeer
         listed,
         announced?.nodes ?? [],
       )
-    : file;
+    : mergeLists(file, listed);
   const links = entryOf(file, self)?.links.length;
   return merged
     .filter((node) => node.links.length === links)

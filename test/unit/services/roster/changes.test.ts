@@ -106,7 +106,7 @@ test("a node talks to the nodes of file, roster and announcement, and drops one 
   const moved = { ...node(2), links: node(9).links };
   const nodes = [moved, node(5)];
   assert.deepEqual(idsOf(ownNodes(behind)), ALL);
-  assert.deepEqual(idsOf(ownNodes({ ...behind, takesPeers: false })), [1, 2]);
+  assert.deepEqual(idsOf(ownNodes({ ...behind, takesPeers: false, announced: { version: 2, nodes } })), ALL);
   assert.deepEqual(ownNodes({ ...behind, announced: { version: 2, nodes } })[1]?.links, moved.links);
   assert.deepEqual(ownNodes({ ...behind, announced: { version: 1, nodes } })[1]?.links, node(2).links);
 });
