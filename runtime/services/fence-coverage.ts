@@ -8,7 +8,7 @@ import { agentRefusal } from "../model/fence-agents.ts";
 import type { Steps } from "../model/steps.ts";
 import { promiseByName, WATCHDOG, watchdogUse } from "../model/watchdog.ts";
 import { mayCall } from "./fencer/callers.ts";
-import { canFence, deviceOn, type FenceDevice, readDevices, readLevels } from "./fencer/devices.ts";
+import { type FenceDevice, readDevices, readLevels, readStoppedDevices, serves } from "./fencer/devices.ts";
 import { waysFor } from "./fencer/fence.ts";
 
 /** The reason with what to do, by name of the node. */
@@ -36,10 +36,7 @@ export function* unfenceableNodes(cib: Element, moment: Moment, nodes: readonly 
 }
 
 function gapOf(cib: Element, moment: Moment, target: string, nodes: readonly string[]): string | undefined {
-  const covers = (device: FenceDevice): boolean =>
-    device.byNode === undefined
-      ? canFence(device, target)
-      : nodes.some((name) => canFence(deviceOn(device, name), target));
+  const covers = (device: FenceDevice): boolean => serves(device, target);
   const obstacle = (device: FenceDevice): string | undefined => {
     if (!nodes.some((name) => mayCall(name, device, target, "off"))) {
       return `No other node may use ${device.id}. Check its location constraints and its pcmk_host_list.`;
@@ -53,7 +50,26 @@ function gapOf(cib: Element, moment: Moment, target: string, nodes: readonly str
     way.map(({ device }) => obstacle(device)).find((text) => text !== undefined),
   );
   if (obstacles.length > 0) return obstacles.includes(undefined) ? undefined : obstacles[0];
-  return readLevels(cib, target, moment).length > 0
-    ? `Each fencing level of ${target} has a device that is disabled or missing. Start the device, or correct the level.`
-    : `List ${target} in pcmk_host_list or pcmk_host_map of a running device, or add a device with "systole fence-device create".`;
+  const inLevels = readLevels(cib, target, moment).flatMap(({ devices }) => devices);
+  if (inLevels.length > 0) {
+    const incomplete = `Each fencing level of ${target} has a device that is disabled or missing. Start the device, or correct the level.`;
+    return levelObjection(cib, target, inLevels, moment) ?? incomplete;
+  }
+  const stopped = readStoppedDevices(cib, moment).find(covers)?.id;
+  return stopped === undefined
+    ? `List ${target} in pcmk_host_list or pcmk_host_map of a running device, or add a device with "systole fence-device create".`
+    : `Its device ${stopped} is stopped. Start it with "systole resource start ${stopped}".`;
+}
+
+/** Why a level of these devices would not be used for the node. */
+export function levelObjection(
+  cib: Element,
+  target: string,
+  ids: readonly string[],
+  moment?: Moment,
+): string | undefined {
+  const devices = [...readDevices(cib, moment), ...readStoppedDevices(cib, moment)];
+  const id = devices.find((device) => ids.includes(device.id) && !serves(device, target))?.id;
+  if (id === undefined) return undefined;
+  return `The pcmk_host_list or pcmk_host_map of ${id} does not name ${target}, so a level with ${id} cannot fence it. Use another device in the level, or list the node there.`;
 }

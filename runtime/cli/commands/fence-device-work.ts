@@ -2,6 +2,8 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { addLevelEdits, levelsOf, refusedDevice, removeLevelEdits } from "../../model/edits/fence-level.ts";
+import { findAnyNode } from "../../model/edits/plan.ts";
+import { levelObjection } from "../../services/fence-coverage.ts";
 import { refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { columns, span } from "../render/text.ts";
@@ -57,7 +59,11 @@ export async function addLevel(
   level: string,
   devices: readonly string[],
 ): Promise<void> {
-  await changeAndTell(io, options, (cib) => addLevelEdits(cib, node, level, devices));
+  await changeAndTell(io, options, (cib) => {
+    const found = findAnyNode(cib, node);
+    const objection = "refused" in found ? undefined : levelObjection(cib, found.name, devices);
+    return objection === undefined ? addLevelEdits(cib, node, level, devices) : { refused: objection, code: "level" };
+  });
 }
 
 /** Removes a level. */

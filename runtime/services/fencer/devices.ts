@@ -54,6 +54,12 @@ export function readDevices(cib: Element, moment: Moment = lastWritten(cib)): Fe
   );
 }
 
+/** Those that are stopped on purpose. */
+export function readStoppedDevices(cib: Element, moment: Moment = lastWritten(cib)): FenceDevice[] {
+  const stopped = fenceDevicesOf(configurationAt(cib, moment)).filter((resource) => isDisabled(resource));
+  return stopped.map((resource) => readDevice(cib, moment, resource, []));
+}
+
 function readDevice(
   cib: Element,
   moment: Moment,
@@ -131,6 +137,12 @@ export function canFence(device: Pick<FenceDevice, "settings">, target: string):
   if (check === "none") return true;
   // A list that only the device knows is asked of it by trying: whom it does not know it cannot read as off.
   return check === "static-list" || hasList ? isListed : true;
+}
+
+/** The same, for any node that may call it: rules can give each its own parameters. */
+export function serves(device: FenceDevice, target: string): boolean {
+  const variants = [...(device.byNode?.values() ?? [])];
+  return (variants.length === 0 ? [device] : variants).some((own) => canFence(own, target));
 }
 
 /** What the device itself calls the victim. */

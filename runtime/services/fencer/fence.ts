@@ -6,7 +6,7 @@ import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import type { OffTiming } from "../calls.ts";
 import type { Cause } from "../transition.ts";
-import { type FenceAction, type FenceDevice, readDevices, readLevels } from "./devices.ts";
+import { type FenceAction, type FenceDevice, readDevices, readLevels, serves } from "./devices.ts";
 import type { Switching } from "./switching.ts";
 import type { FenceOrder, FenceRecord, Task } from "./terms.ts";
 
@@ -143,9 +143,9 @@ export function waysFor(
     const tasks: Task[] = [];
     for (const id of level.devices) {
       const device = devices.find((candidate) => candidate.id === id);
-      if (device !== undefined) tasks.push({ device, level: level.index });
+      if (device !== undefined && serves(device, target)) tasks.push({ device, level: level.index });
     }
-    // A level of which a device is missing cannot succeed as a whole.
+    // A level cannot succeed as a whole if a device is missing, or is one for other nodes: that would switch the wrong machine.
     if (tasks.length === level.devices.length && tasks.length > 0) ways.push(tasks);
   }
   return ways;

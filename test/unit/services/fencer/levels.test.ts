@@ -1,0 +1,37 @@
+// Fencing levels: which devices they may use, and what becomes of a level that fails halfway.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { momentAt } from "../../../../runtime/model/cib/moment.ts";
+import { atOnce } from "../../../../runtime/model/steps.ts";
+import { levelObjection, unfenceableNodes } from "../../../../runtime/services/fence-coverage.ts";
+import { device, Rig, TIMEOUT_MS } from "./rig.ts";
+
+function levels(...devices: readonly string[]): string {
+  const all = devices.map((ids, at) => `<fencing-level id="l${at}" target="n3" index="${at + 1}" devices="${ids}"/>`);
+  return `<fencing-topology>${all.join("")}</fencing-topology>`;
+}
+
+function fenced(rig: Rig, action: "off" | "reboot"): Rig {
+  rig.fence(action);
+  rig.runTo(2 * TIMEOUT_MS);
+  return rig;
+}
+
+for (const settings of [{ pcmk_host_list: "n2" }, { pcmk_host_map: "n2:2" }]) {
+  test(`a level does not override ${Object.keys(settings)}`, () => {
+    const devices = device("other", settings) + device("any");
+    const alone = fenced(new Rig(devices, levels("any,other")), "off");
+    assert.deepEqual([alone.switches, alone.outcomes], [[], ["0 failed"]]);
+    assert.deepEqual(fenced(new Rig(devices, levels("other", "any")), "off").switches, ["0 any off"]);
+
+    const cib = parseXml(
+      `<cib><configuration><resources>${devices}</resources>${levels("other")}</configuration></cib>`,
+    );
+    const gaps = atOnce(unfenceableNodes(cib, momentAt(0), ["n1", "n2", "n3"]));
+    assert.deepEqual([...gaps.keys()], ["n3"]);
+    assert.equal(gaps.get("n3"), levelObjection(cib, "n3", ["any", "other"]));
+    assert.equal(levelObjection(cib, "n2", ["any", "other"]), undefined);
+  });
+}
