@@ -27,6 +27,11 @@ export function forgetOldPlaces(desk: Desk): void {
   if (!desk.primary || constraints === undefined || withoutPlaces.has(constraints) || holdOf(working) !== undefined)
     return;
   const edits = forgetPlaces(working);
-  if (edits.length === 0) withoutPlaces.add(constraints);
-  else desk.writer.write(edits);
+  if (edits.length === 0) {
+    withoutPlaces.add(constraints);
+    return;
+  }
+  desk.writer.write(edits);
+  // The coordinator's own edits cause no plan.
+  if (desk.writer.working !== working) desk.replan("the services are no longer held where they were");
 }

@@ -148,3 +148,17 @@ test("a node that never comes back is not fenced: it stopped with all others, an
   cluster.run(SETTLE_MS);
   assert.match(cluster.xml(1), /<node_state id="3" uname="n3" in_ccm="true" crmd="online"/);
 });
+
+test("once all is back where it was, constraints count again at once, and not at some later change", () => {
+  const cluster = scattered(3);
+  const node = cluster.where("e")[0] === "n1" ? "n2" : "n1";
+  stopAll(cluster, false);
+  for (const id of [1, 2, 3]) cluster.boot(id);
+  cluster.view([1, 2, 3]);
+  cluster.run(SETTLE_MS);
+  const prefers = { name: "rsc_location", attributes: { id: "prefers", rsc: "e", node, score: "50" }, children: [] };
+  change(cluster, 1, [{ edit: "put", parent: [{ name: "configuration" }, { name: "constraints" }], element: prefers }]);
+  change(cluster, 1, editsOf(releaseEdits(cluster.node(1).machine.cib)));
+  cluster.run(SETTLE_MS);
+  assert.deepEqual(cluster.where("e"), [node]);
+});
