@@ -13,7 +13,7 @@ import { listOf } from "../host/settings/node-file.ts";
 import { given } from "../kernel/members.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import { didYouMean } from "../model/nearest.ts";
-import { entryOf, MAX_NODES, type NodeEntry, type NodeList, votesOf } from "../model/node-list.ts";
+import { endpointsOf, entryOf, MAX_NODES, type NodeEntry, type NodeList, votesOf } from "../model/node-list.ts";
 import { isUnderWay, keyStateOf, outdatedEntries, pendingRosterChanges, rosterOf } from "../model/roster.ts";
 import { committedVoters } from "../services/controller/voters.ts";
 import { LEVEL_OF_ROSTER, type RosterCommand } from "../services/roster/contract.ts";
@@ -141,6 +141,9 @@ export async function addMember(
   }
   const present = clusterNodes(parts);
   if (nodeNamed(parts, node.name) === undefined) {
+    const taken = present.find((other) => endpointsOf(other).some((one) => endpointsOf({ links }).includes(one)));
+    if (taken !== undefined)
+      throw refused(`${taken.name} has this address already, so nothing was changed. Give ${node.name} another one.`);
     // The coordinator chooses the id; any free one does for the check.
     let id = 1;
     while (entryOf(present, id) !== undefined) id += 1;

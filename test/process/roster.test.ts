@@ -96,6 +96,7 @@ test("neither member add nor member remove makes a node count as down that was n
   for (const node of [one, two]) field.start(node);
   await field.together(one, two);
   await does(field, one, ...adding("n3", 3));
+  assert.match((await field.systole(one, ...adding("other", 3))).err, /n3 has this address/);
   assert.equal((await field.systole(one, "member", "remove", "n3")).code, EXIT.failed);
   assert.doesNotMatch(await does(field, one, "cib", "query"), /<node_state id="3"/);
   await does(field, one, "fence", "confirm", "n3", "--yes");

@@ -64,7 +64,7 @@ export async function restore(io: CliIo, options: RestoreFlags, file: string, co
     `${config.self.name} has configuration ${version} of cluster ${taken.cluster} as of ${when}, and ${changes}.`,
     ...(aside === undefined ? [] : [`What was there before is in ${aside}.`]),
   ];
-  const next = `Restore it on the other nodes too (a majority is enough) before you start them.`;
+  const next = `Restore it on all other nodes too before you start any: a node that keeps an old store can undo the restore.`;
   tell(io, options, { node: config.self.name, ...data(taken), ...given({ aside }) }, next, lines);
 }
 

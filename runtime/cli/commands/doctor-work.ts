@@ -102,10 +102,11 @@ function uncleanServices({ nodes, resources }: ClusterStatus): Located[] {
 
 function absent({ nodes, standing, transport }: StatusReport): Located[] {
   const members = standing?.view.members.map(({ id }) => id) ?? [];
-  const port = /port (\d+)/.exec(transport.links[0] ?? "")?.[1] ?? "7405";
   return nodes
     .filter(({ id }) => !members.includes(id))
-    .map(({ name: node }) => {
+    .map(({ id, name: node }) => {
+      const address = transport.peers.find((peer) => peer.id === id)?.links[0]?.address;
+      const port = /:(\d+)$/.exec(address ?? "")?.[1] ?? "7405";
       const text = `This node is not in the cluster. Start Systole there. If it runs, open UDP port ${port} between the nodes.`;
       return { node, topic: "cluster", text, command: "systemctl start systole" };
     });

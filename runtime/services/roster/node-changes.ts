@@ -168,7 +168,7 @@ function whyNotDown(cib: Element, { id, name }: NodeEntry): string | undefined {
   }
   const left = activeResources(cib, `${id}`);
   if (left.length === 0) return undefined;
-  const how = `Start ${name} and stop it without --keep-services. If it cannot come back, run "systole fence ${name}"`;
+  const how = `Start ${name}, end any maintenance, and stop it without --keep-services. If it cannot come back, run "systole fence ${name}"`;
   return `${name} has stopped, but ${left.join(", ")} may still run there. ${how}.`;
 }
 

@@ -42,7 +42,7 @@ function disturbanceOf(instance: InstanceExplanation): Disturbance[] {
 function deed({ node }: InstanceExplanation, actions: readonly ActionExplanation[], from: string | undefined): string {
   const does = (operation: string) => actions.some((action) => action.operation === operation);
   if (does("stop") || does("migrate_to")) {
-    if (node === undefined) return `is stopped on ${from}`;
+    if (node === undefined || (node === from && !does("start"))) return `is stopped on ${from}`;
     return node === from ? `is restarted on ${node}` : `is moved from ${from} to ${node}`;
   }
   return does("promote") ? `is demoted and promoted on ${from}` : `is demoted on ${from}`;

@@ -36,7 +36,11 @@ function clusterOf(status: string, constraints = "", resources = WEB): Element {
 }
 
 function told(...parts: Parameters<typeof clusterOf>): string[] {
-  const plan = schedule(clusterOf(...parts), { nowEpochSeconds: 1_000_000, md5Hex, explain: true });
+  return toldOf(clusterOf(...parts));
+}
+
+function toldOf(cib: Element): string[] {
+  const plan = schedule(cib, { nowEpochSeconds: 1_000_000, md5Hex, explain: true });
   return disturbances(plan).map(({ text }) => text);
 }
 
@@ -56,6 +60,14 @@ test("a failure, a constraint and a lost node each say so", () => {
   assert.deepEqual(
     told(state(1, LOST, ran("cache", "start", 0)) + state(2, HERE, ran("cache", "start", 0)), "", clone),
     ["cache:0 is stopped on n1, because n1 is fenced"],
+  );
+});
+
+test("what is stopped for lack of quorum is not said to restart", () => {
+  const cib = clusterOf(state(1, HERE, ran("web", "start", 0)) + state(2, HERE));
+  assert.deepEqual(
+    toldOf({ ...cib, attributes: { ...cib.attributes, "have-quorum": "0" } }).map((text) => text.split(",")[0]),
+    ["web is stopped on n1"],
   );
 });
 
