@@ -16,6 +16,7 @@ import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
 import { findProcesses, signalProcess } from "../../runtime/host/processes/find.ts";
 import { childrenNamed, type Element } from "../../runtime/kernel/cib/element.ts";
+import { nodeState } from "../../runtime/services/attributes/edits.ts";
 import { schedule } from "../../runtime/services/scheduler/schedule.ts";
 import { eventually } from "../eventually.ts";
 
@@ -109,7 +110,11 @@ test("crm_simulate finds nothing to do in an idle cluster, and after a failure p
       WAIT_MS,
     );
     assert.ok(refused, `the device did not refuse: ${watch.events.map((event) => event.text).join("\n")}`);
-    const failed = await client.call("cib-query", {});
+    // The coordinator fences without waiting for its own changes of the status.
+    const failed = await eventually(async () => {
+      const queried = await client.call("cib-query", {});
+      return nodeState(queried.element, `${victim.id}`)?.attributes["in_ccm"] === "false" && queried;
+    }, "the status has the loss");
     const plan = pacemakerPlans(failed.element, cluster.directory);
     assert.ok(plan.actions.includes(`stonith ${victim.name}`), plan.text);
 
