@@ -235,7 +235,10 @@ export async function requestAndTell(
     for (const asked of prepare(cib)) {
       const request = { ...asked, id: randomUUID(), who: whoAsks(io) };
       const outcome = await client.call("request", { request }, { signal: io.interrupted() });
-      if (outcome.outcome === "refused") throw refused(outcome.code, `Not done: ${outcome.reason}`);
+      if (outcome.outcome === "refused") {
+        const mayBeDone = outcome.code === "coordinator-changed";
+        throw refused(outcome.code, mayBeDone ? outcome.reason : `Not done: ${outcome.reason}`);
+      }
       texts.push(outcome.text);
     }
   });

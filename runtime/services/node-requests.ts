@@ -100,7 +100,8 @@ export class NodeRequests {
   /** Another coordinator knows nothing of what was asked of the one before. */
   coordinatorIs(coordinator: NodeId): void {
     if (this.#lastCoordinator !== undefined && this.#lastCoordinator !== coordinator) {
-      const reason = "The coordinator has changed before it answered. Look whether it was done, and ask again if not.";
+      const reason =
+        'The coordinator changed before it answered, so this may be done or still under way. Check "systole status" before you ask again.';
       for (const requestId of this.#asked)
         this.answer(this.#config.self, requestId, { outcome: "refused", code: "coordinator-changed", reason });
     }

@@ -121,7 +121,17 @@ export const fenceRecordSchema = Type.Object(
 const fencesUnderWaySchema = Type.Object(
   {
     type: Type.Literal("fences-under-way"),
-    causes: Type.Array(Type.Object({ target: text, life: count, cause: causeSchema }, closed)),
+    causes: Type.Array(
+      Type.Object(
+        {
+          target: text,
+          life: count,
+          cause: causeSchema,
+          requested: Type.Optional(Type.Union([Type.Literal("off"), Type.Literal("reboot")])),
+        },
+        closed,
+      ),
+    ),
     uses: Type.Array(Type.Object({ target: text, device: text, forMs: milliseconds }, closed)),
     powerOns: Type.Array(
       Type.Object(

@@ -177,7 +177,8 @@ export class Fences {
   giveUpRequests(): void {
     this.#unmarked.clear();
     for (const { requestId, from } of this.#waiting.splice(0)) {
-      const reason = "Another node has become the coordinator. Look at the fencing history, and ask again if needed.";
+      const reason =
+        'Another node has become the coordinator, so this may be done or still under way. Check "systole status" before you ask again.';
       this.#answer(from, requestId, { outcome: "refused", code: "coordinator-changed", reason });
     }
   }

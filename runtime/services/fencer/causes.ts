@@ -2,11 +2,11 @@
 //
 // The real cause is often known earlier, and elsewhere: a node whose disk is full says so before it ends, and a coordinator that is fenced for a
 // failed stop has announced that fence before it went off. Every member remembers these, because any may be the next coordinator.
+// The same goes for the action that an operator has asked for: the next coordinator's plan would only know stonith-action.
 
-import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { Cause } from "../transition.ts";
 import type { Callers } from "./callers.ts";
-import type { FenceOrder } from "./terms.ts";
+import type { AnnouncedFence, FenceOrder, FenceRecord } from "./terms.ts";
 
 /** The code of a fence for which nothing is known but that the node is no member. */
 export const LOST = "node-lost";
@@ -33,24 +33,48 @@ export function stepOutCause(code: string): Cause {
   return { code: "disk-failed", text: "its state disk had failed" };
 }
 
+type Remembered = AnnouncedFence & { readonly atMs: number };
+
 export class Causes {
   readonly #callers: Callers;
   /** By the node's name. */
-  readonly #announced = new Map<string, { readonly life: Incarnation; readonly cause: Cause; readonly atMs: number }>();
+  readonly #announced = new Map<string, Remembered>();
+  /** Those that an operator has asked for; kept apart, so that the earlier cause holds again when one is withdrawn. */
+  readonly #requested = new Map<string, Remembered>();
 
   constructor(callers: Callers) {
     this.#callers = callers;
   }
 
-  announce(target: string, life: Incarnation, cause: Cause, nowMs: number): void {
-    this.#announced.set(target, { life, cause, atMs: nowMs });
+  announce(fence: AnnouncedFence, nowMs: number): void {
+    (fence.requested === undefined ? this.#announced : this.#requested).set(fence.target, { ...fence, atMs: nowMs });
+  }
+
+  /** The operator's request has failed or was overtaken, and says nothing of a later loss of the node. */
+  withdraw(target: string): void {
+    this.#requested.delete(target);
+  }
+
+  /** Of another coordinator. If it tries again, it announces that again. */
+  learn({ target, state }: FenceRecord): void {
+    if (state === "failed") this.withdraw(target);
+  }
+
+  /** What an operator has asked for, if this is an order of the plan about the same incarnation. */
+  requestedFor({ target, action, life, byHand }: FenceOrder): AnnouncedFence["requested"] {
+    if (action === "on") return undefined;
+    if (byHand === true) return action;
+    const request = this.#requested.get(target);
+    return request?.life === (life ?? this.#callers.lastLifeOf(target)) ? request.requested : undefined;
   }
 
   /** To be called before the members change. */
   expire(nowMs: number): void {
-    for (const [target, { life, atMs }] of this.#announced) {
-      const isMember = this.#callers.memberNamed(target)?.incarnation === life;
-      if (isMember && nowMs - atMs > CAUSE_EXPIRY_MS) this.#announced.delete(target);
+    for (const remembered of [this.#announced, this.#requested]) {
+      for (const [target, { life, atMs }] of remembered) {
+        const isMember = this.#callers.memberNamed(target)?.incarnation === life;
+        if (isMember && nowMs - atMs > CAUSE_EXPIRY_MS) remembered.delete(target);
+      }
     }
   }
 
@@ -58,8 +82,9 @@ export class Causes {
   of({ target, why, code = "unknown", life }: FenceOrder): Cause {
     if (code !== LOST) return { code, text: why };
     const lastLife = this.#callers.lastLifeOf(target);
-    const announced = this.#announced.get(target);
-    if (announced?.life === (life ?? lastLife)) return announced.cause;
+    const known = [this.#requested.get(target), this.#announced.get(target)];
+    const announced = known.find((one) => one?.life === (life ?? lastLife));
+    if (announced !== undefined) return announced.cause;
     if (lastLife === 0) return NEVER_SEEN;
     const departure = this.#callers.departureOf(target)?.cause;
     if (lastLife > (life ?? lastLife) || departure === "restarted") return RESTARTED;

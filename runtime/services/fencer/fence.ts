@@ -8,7 +8,7 @@ import type { OffTiming } from "../calls.ts";
 import type { Cause } from "../transition.ts";
 import { type FenceAction, type FenceDevice, readDevices, readLevels, serves } from "./devices.ts";
 import type { Switching } from "./switching.ts";
-import type { FenceOrder, FenceRecord, Task } from "./terms.ts";
+import type { AnnouncedFence, FenceOrder, FenceRecord, Task } from "./terms.ts";
 
 /** A fence that is under way. It ends when it is confirmed; the "on" of a reboot is not part of it (power-ons.ts). */
 export interface Fence {
@@ -19,6 +19,10 @@ export interface Fence {
   readonly cause: Cause;
   /** The incarnation of the victim that the cause is about. */
   readonly causeLife: Incarnation;
+  /** The action, if an operator has asked for it: of this coordinator, or of one before. */
+  requested: AnnouncedFence["requested"];
+  /** An operator waits for its outcome. */
+  isAwaited: boolean;
   readonly startedMs: number;
   readonly epochMs: number;
   /** Groups of devices, each a way to do it; the first that succeeds as a whole is enough. */
@@ -101,10 +105,15 @@ export function recordOf(fence: Fence, state: FenceRecord["state"], durationMs: 
   };
 }
 
+/** The fence as the members remember it. */
+export function announcementOf({ target, causeLife: life, cause, requested }: Fence): AnnouncedFence {
+  return { target, life, cause, ...given({ requested }) };
+}
+
 /** A fence that begins now. */
 export function newFence(
-  { target, action, timeoutMs }: FenceOrder,
-  known: Pick<Fence, "ways" | "cause" | "causeLife" | "isForAbsence" | "startedMs" | "epochMs">,
+  { target, action, timeoutMs, byHand }: FenceOrder,
+  known: Pick<Fence, "ways" | "cause" | "causeLife" | "requested" | "isForAbsence" | "startedMs" | "epochMs">,
 ): Fence {
   return {
     ...known,
@@ -112,6 +121,7 @@ export function newFence(
     action,
     want: action === "on" ? "on" : "off",
     timeoutMs,
+    isAwaited: byHand === true,
     way: 0,
     task: 0,
     hasBegun: false,

@@ -30,7 +30,7 @@ import {
   switchesOnAgain,
 } from "./devices.ts";
 import { toldToEnd } from "./ending.ts";
-import { type Fence, longest, newFence, progressWords, recordOf, taskOf, wayOf } from "./fence.ts";
+import { announcementOf, type Fence, longest, newFence, progressWords, recordOf, taskOf, wayOf } from "./fence.ts";
 import { duelWaitMs } from "./head-start.ts";
 import { Offs, onlyWatchdogs } from "./offs.ts";
 import { Peers } from "./peers.ts";
@@ -133,15 +133,17 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
         for (const powerOn of this.#peers.established(input, this.#records.all, nowMs)) this.#powerOns.add(powerOn);
         break;
       case "fence-records":
-        for (const { target, action, epochMs } of this.#records.learn(input.records))
-          if (action !== "on") this.#powerOns.cancel(target, "another coordinator has fenced it since", epochMs);
+        this.#learn(input.records);
         break;
       case "fences-under-way":
         this.#peers.hear(input.from, input, nowMs);
-        for (const { target, life, cause } of input.causes) this.#causes.announce(target, life, cause, nowMs);
+        for (const fence of input.causes) this.#causes.announce(fence, nowMs);
         break;
       case "node-failing":
-        this.#causes.announce(this.#callers.nameOf(input.node), input.incarnation, input.cause, nowMs);
+        this.#causes.announce(
+          { target: this.#callers.nameOf(input.node), life: input.incarnation, cause: input.cause },
+          nowMs,
+        );
         break;
       case "watched":
         this.#watched(input.node, input.incarnation, input.heard);
@@ -167,6 +169,14 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       case "plugin-outcome":
         for (const { switching } of this.#users) switching?.outcome(input.by, input.id, input.outcome, nowMs);
         break;
+    }
+  }
+
+  #learn(records: readonly FenceRecord[]): void {
+    for (const record of this.#records.learn(records)) {
+      const { target, action, epochMs } = record;
+      this.#causes.learn(record);
+      if (action !== "on") this.#powerOns.cancel(target, "another coordinator has fenced it since", epochMs);
     }
   }
 
@@ -196,11 +206,16 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     this.#fail(fence, why);
   }
 
-  #begin(order: FenceOrder): void {
+  #begin(asked: FenceOrder): void {
+    const requested = this.#causes.requestedFor(asked);
+    const order = { ...asked, action: requested ?? asked.action };
     const { target, action } = order;
     const nowMs = this.#nowMs;
     const running = this.#fences.get(target);
-    if (running !== undefined && joins(running, action)) return;
+    if (running !== undefined && joins(running, order)) {
+      if (running.want === "off") this.#causes.announce(announcementOf(running), nowMs);
+      return;
+    }
     this.#drop(target, "the next fence of this node was asked for");
     this.#powerOns.cancel(target, "the next fence of this node was asked for");
     const { ways, refusal } = this.#waysFor(order);
@@ -208,11 +223,12 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       ways,
       cause: this.#causes.of(order),
       causeLife: order.life ?? this.#callers.lastLifeOf(target),
+      requested,
       isForAbsence: order.byHand !== true && this.#callers.memberNamed(target) === undefined,
       startedMs: nowMs,
       epochMs: Math.round(nowMs + this.#epochOffsetMs),
     });
-    if (action !== "on") this.#causes.announce(target, fence.causeLife, fence.cause, nowMs);
+    if (action !== "on") this.#causes.announce(announcementOf(fence), nowMs);
     this.#effects.push({ type: "fence-begins", target, action, why: fence.cause.text });
     if (ways.length === 0 || this.#fences.size >= MAX_FENCES) {
       this.#fail(fence, ways.length === 0 ? refusal : `${MAX_FENCES} fences are under way already`);
@@ -432,6 +448,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   #fail(fence: Fence, text: string): void {
     this.#fences.delete(fence.target);
+    if (fence.isAwaited) this.#causes.withdraw(fence.target);
     const record = { ...recordOf(fence, "failed", this.#nowMs - fence.startedMs), text };
     this.#effects.push({ type: "fence-outcome", record, ok: false, life: 0 });
     this.#remember(record);
@@ -447,6 +464,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     const fence = this.#fences.get(target);
     if (fence === undefined) return;
     fence.switching?.abort(why);
+    if (fence.requested !== undefined) this.#causes.withdraw(target);
     this.#fences.delete(target);
     this.#note(target, why, "warning");
   }

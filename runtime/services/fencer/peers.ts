@@ -8,7 +8,7 @@ import { WATCHDOG } from "../../model/watchdog.ts";
 import type { Callers } from "./callers.ts";
 import type { Established, FencerEffect } from "./contract.ts";
 import { deviceOn, type FenceDevice, targetName } from "./devices.ts";
-import type { Fence } from "./fence.ts";
+import { announcementOf, type Fence } from "./fence.ts";
 import type { PowerOn, PowerOns } from "./power-ons.ts";
 import type { FenceRecord, FencesUnderWay } from "./terms.ts";
 
@@ -88,8 +88,7 @@ export class Peers {
       if (switching === undefined || switching.order.device.type === WATCHDOG) return [];
       return [{ target, device: switching.order.device.id, forMs: Math.max(0, switching.endsMs - nowMs) }];
     });
-    const offs = fences.filter(({ want }) => want === "off");
-    const causes = offs.map(({ target, causeLife: life, cause }) => ({ target, life, cause }));
+    const causes = fences.filter(({ want }) => want === "off").map(announcementOf);
     this.#report({ causes, uses, powerOns: powerOns.report(nowMs) });
     const { report, atMs } = this.#heard;
     const elsewhere = report.uses.map((use) => ({ ...use, forMs: Math.max(0, atMs + use.forMs - nowMs) }));

@@ -74,9 +74,18 @@ export interface PendingPowerOn {
   readonly timeoutMs: number;
 }
 
+/** Why an incarnation of a node is fenced, or will have to be. */
+export interface AnnouncedFence {
+  readonly target: string;
+  readonly life: Incarnation;
+  readonly cause: Cause;
+  /** The action, if an operator has asked for it. */
+  readonly requested?: "off" | "reboot";
+}
+
 /** The coordinator's report to the members (peers.ts). */
 export interface FencesUnderWay {
-  readonly causes: readonly { readonly target: string; readonly life: Incarnation; readonly cause: Cause }[];
+  readonly causes: readonly AnnouncedFence[];
   /** Devices that are switching a node, for `forMs` at most. */
   readonly uses: readonly { readonly target: string; readonly device: string; readonly forMs: number }[];
   readonly powerOns: readonly PendingPowerOn[];

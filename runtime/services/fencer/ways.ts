@@ -7,7 +7,7 @@ import { compareText } from "../../model/text.ts";
 import { lettingIn } from "./cutting.ts";
 import { canFence, deviceOn, type FenceAction, type FenceDevice } from "./devices.ts";
 import { type Fence, waysFor } from "./fence.ts";
-import type { Task } from "./terms.ts";
+import type { FenceOrder, Task } from "./terms.ts";
 import type { Trust } from "./trust.ts";
 
 /** What can be tried, best first; empty with the reason. */
@@ -55,9 +55,13 @@ export function queueOf(fences: Iterable<Fence>): readonly Fence[] {
 }
 
 /** Whether a fence that is under way is an answer to who asks for this, too. What switches a node on is none to who wants it off. */
-export function joins(running: Fence, action: FenceAction): boolean {
+export function joins(running: Fence, { action, byHand }: FenceOrder): boolean {
   if (running.action === "on" && action !== "on") return false;
   // Off is the stronger wish, because what one wants to stay down may not come up for another.
   if (action === "off" && running.action === "reboot") running.action = "off";
+  if (byHand === true && running.action !== "on" && action !== "on") {
+    running.requested = running.action;
+    running.isAwaited = true;
+  }
   return true;
 }
