@@ -5,22 +5,14 @@
 
 import { childNamed, type Element, withAttributes, withChildren } from "../kernel/cib/element.ts";
 import { baseId } from "./cib/resources.ts";
+import { BLOT, markedIn, valueWithoutMarked, withoutMarked } from "./secret-marks.ts";
 
-/** What stands in the place of a secret. */
-export const BLOT = "******";
+export { BLOT, withoutMarked };
 
 const NAME = /pass|community|secret|token|credential|key|kg$/i;
 /** A secret that lies on each node, and not here. */
 const REFERENCE = /^secret:(?:file:|env:|\/)/;
 
-/** `user:password@` in an address. */
-const IN_ADDRESS = /(\w:\/\/)([^\s/@]+)@/g;
-/** Texts are scanned word by word, and no pattern spans a word: one that did would take quadratic time on a long one. */
-const WORD = /[\w-]+/g;
-const MARK = /pass(?:w(?:or)?d|phrase)?|secret|token|credentials?|api[_-]?key/i;
-/** What follows a marking word: `DB_PASSWORD=x`, `?access_token=x`, `token: x`, `--api-key x`; not `secret:file:PATH`. */
-const AFTER_MARK = /(["']?\s*[=:]\s*["']?|\s+["']?)(?!file:|env:|\/)([^\s"'&,;]+)/y;
-const SIGN = /["']?\s*([=:])/y;
 /** Shorter values, and these words, stand in texts that have no secret: `passive=true`. */
 const SHORTEST_SECRET = 4;
 const TRUTH = /^(?:true|false|none)$/i;
@@ -37,70 +29,19 @@ export function isDistinctive(secret: string): boolean {
   return secret.length >= SHORTEST_SECRET && !TRUTH.test(secret);
 }
 
-/** A text without what is marked in it as a password. Takes linear time. */
-export function withoutMarked(text: string): string {
-  return replaceMarked(text, () => undefined);
-}
-
-function replaceMarked(whole: string, onFound: (secret: string) => void): string {
-  const text = whole.replace(IN_ADDRESS, (_, scheme: string, login: string) => {
-    if (login.includes(":")) onFound(login.slice(login.indexOf(":") + 1));
-    return `${scheme}${BLOT}@`;
-  });
-  if (!MARK.test(text)) return text;
-  let redacted = "";
-  let copied = 0;
-  for (const { 0: word, index } of text.matchAll(WORD)) {
-    if (index < copied || !MARK.test(word)) continue;
-    const end = index + word.length;
-    if (!marks(word, text, end)) continue;
-    AFTER_MARK.lastIndex = end;
-    const [all, separator = "", value = ""] = AFTER_MARK.exec(text) ?? [];
-    if (all === undefined) continue;
-    onFound(value);
-    redacted += `${text.slice(copied, end)}${separator}${BLOT}`;
-    copied = end + all.length;
-  }
-  return redacted + text.slice(copied);
-}
-
-/** An option marks the next word. Before a colon the mark must end the name: `token-service: stopped` has no secret. */
-function marks(word: string, text: string, end: number): boolean {
-  if (word.startsWith("-")) return true;
-  SIGN.lastIndex = end;
-  const sign = SIGN.exec(text)?.[1];
-  return (
-    sign === "=" ||
-    (sign === ":" &&
-      MARK.test(
-        word
-          .split("-")
-          .slice(/-key$/i.test(word) ? -2 : -1)
-          .join("-"),
-      ))
-  );
-}
-
 function isSecret(name: string, value: string, names: ReadonlySet<string>): boolean {
   return value !== "" && !REFERENCE.test(value) && (names.has(name) || soundsSecret(name));
 }
 
-/** The value itself, or the passwords that are marked in it. `names`: of the parameters that agents call secret. */
+/** The passwords that are marked in a value, and the value itself if it is one. `names`: of the parameters that agents call secret. */
 export function secretsInParameter(name: string, value: string, names: ReadonlySet<string>): string[] {
-  return isSecret(name, value, names) ? [value] : markedIn(value);
+  return isSecret(name, value, names) ? [value, ...markedIn(value)] : markedIn(value);
 }
 
 /** The password and the path of the address to which an alert goes. */
 export function secretsInRecipient(value: string): string[] {
   const path = ADDRESS.exec(value)?.[3];
   return [...markedIn(value), ...(path === undefined ? [] : [path])];
-}
-
-/** A number after a mark is a setting, such as `--token-ttl 3600`. */
-function markedIn(text: string): string[] {
-  const found: string[] = [];
-  replaceMarked(text, (secret) => found.push(secret));
-  return found.filter((secret) => !/^\d+$/.test(secret));
 }
 
 /** Takes the secrets out of CIBs that have one configuration. Those who look on ask again and again, so it remembers what it has done. */
@@ -134,7 +75,7 @@ const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_sta
 /** Adds to `found` what it takes out. Of pairs, only instance attributes: neither options nor properties are secrets. */
 function withoutValues(top: Element, names: ReadonlySet<string>, found: Set<string>): Element {
   const value = (name: string, text: string): string => {
-    if (!isSecret(name, text, names)) return withoutMarked(text);
+    if (!isSecret(name, text, names)) return valueWithoutMarked(text);
     found.add(text);
     return BLOT;
   };
@@ -145,7 +86,7 @@ function withoutValues(top: Element, names: ReadonlySet<string>, found: Set<stri
     const kept = withChildren(each, children);
     const { value: text, name = "" } = each.attributes;
     if (text === undefined || (each.name === "nvpair" ? !isParameter : each.name !== "recipient")) return kept;
-    const clean = each.name === "recipient" ? withoutMarked(text) : value(name, text);
+    const clean = each.name === "recipient" ? valueWithoutMarked(text) : value(name, text);
     const shown = inAlerts ? clean.replace(ADDRESS, keepHost) : clean;
     return shown === text ? kept : withAttributes(kept, { value: shown });
   };

@@ -64,3 +64,29 @@ test("current and former secrets are stored nowhere but in the configuration, an
   const documents = await Promise.all(changes.map(({ number }) => client.call("cib-document", { number })));
   assert.deepEqual(leaksIn(JSON.stringify([changes, documents, await client.call("accounts", {})])), []);
 });
+
+test("a program that prints its arguments and its environment shows no password, quoted or from a file", async (t) => {
+  const field = await Field.create(t, { nodes: 1 });
+  const node = field.node("n1");
+  const program = join(field.directory, "talker");
+  const variables = join(field.directory, "variables");
+  writeFileSync(program, '#!/bin/sh\necho "refused $DB_PASSWORD on port $PORT: $*" >&2; exit 3\n', { mode: 0o755 });
+  writeFileSync(variables, "DB_PASSWORD='kiwi-1 kiwi-2'\nPORT=5432\n");
+  field.start(node);
+  await field.together(node);
+  await field.give(node, configuration(field, { resources: "" }));
+  const parameters = [
+    `program=${program}`,
+    "readyUrl=http://127.0.0.1:1/",
+    `environment=secret:file:${variables}`,
+    "arguments=--password 'kiwi-3 kiwi-4' --token=abcd&kiwi-5 mysql://u:ab@kiwi-6@h/db",
+  ];
+  await field.systole(node, "resource", "create", "db", "process", ...parameters.flatMap((one) => ["--param", one]));
+  const said = "refused ****** on port 5432: --password ****** --token=****** mysql://******@h/db";
+  await field.event("db fails", 0, (event) => event.resource === "db" && event.text.includes(said));
+  const client = await connectApi(node.socketPath);
+  t.after(() => client.close());
+  await client.call("look-only", {});
+  const answers = [client.call("cib-query", {}), client.call("events", ALL_TIME), client.call("accounts", {})];
+  assert.deepEqual(leaksIn(JSON.stringify(await Promise.all(answers)) + readFileSync(node.logPath, "utf8")), []);
+});

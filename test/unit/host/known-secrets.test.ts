@@ -86,9 +86,22 @@ test("no secret is left in a text, however the secrets overlap", () => {
 // Quadratic work on these takes hours, and the runner ends the file.
 test("the longest values are redacted, whatever they repeat and however many secrets there are", () => {
   const secrets = Array.from({ length: 5_000 }, (_, at) => `pass-${at}`);
-  for (const unit of ["a-", "-", "pass", "pass ", "token:/", "--token  ", "x://", " "]) {
+  for (const unit of [
+    "a-",
+    "-",
+    "pass",
+    "pass ",
+    "token:/",
+    "--token  ",
+    "x://",
+    " ",
+    "pass='",
+    "pass=a;",
+    "x://a:@",
+    ',pass=\\"',
+  ]) {
     const text = unit.repeat(1_000_000 / unit.length);
-    assert.ok(redact(withoutMarked(text), secrets).startsWith(unit.trim()), unit);
+    assert.ok(redact(withoutMarked(text), secrets).startsWith(unit.trim().slice(0, 4)), unit);
   }
 });
 

@@ -241,7 +241,7 @@ async function checkDirectory({ params, grants }: ContextParts, directory = "/")
 
 function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, guard: Guard): Daemon {
   const { grants } = parts;
-  const daemon = parts.daemons.of(parts.resource, lifetime);
+  const daemon = parts.daemons.of(parts.resource, lifetime, parts.redact);
   return {
     start: guard(async (program, args = [], options = {}) => {
       grants.check({ kind: "daemon", program, args });

@@ -34,7 +34,9 @@ const KEPT_BYTES = 64 * 1024;
 const GROWING_LOOK_MS = 50;
 const QUIET_LOOK_MS = 1_000;
 /** Of the output, in a message. */
-const QUOTED_BYTES = 400;
+const QUOTED_CHARACTERS = 400;
+/** More is read and redacted first: a secret that the cut divides would not be recognized. */
+const REDACTED_BYTES = 16_384;
 
 /** No link is followed, and nobody waits for the other end of a pipe: this is the node's main thread. */
 const CAREFULLY = constants.O_NOFOLLOW | constants.O_NONBLOCK;
@@ -71,11 +73,12 @@ export function openOutput(path: string, fresh: boolean): Output {
 }
 
 /** The end of what a daemon printed, for a message. */
-export function lastOutput(path: string): string {
+export function lastOutput(path: string, redact: (text: string) => string): string {
   let descriptor: number | undefined;
   try {
     descriptor = openSync(path, constants.O_RDONLY | CAREFULLY);
-    return oneLine(endOf(descriptor, QUOTED_BYTES).toString("utf8"), QUOTED_BYTES);
+    const output = redact(endOf(descriptor, REDACTED_BYTES).toString("utf8"));
+    return oneLine(output.slice(-QUOTED_CHARACTERS), QUOTED_CHARACTERS);
   } catch {
     return "";
   } finally {

@@ -70,10 +70,12 @@ const intentionSchema = Type.Object({ bootId: Type.String(), ...recordMembers })
 type Intention = Static<typeof intentionSchema>;
 const intention = Compile(intentionSchema);
 
+type Redact = (text: string) => string;
+
 /** Daemons of all instances of this node. */
 export interface Daemons {
-  /** The daemon of one instance. `lifetime`: that of the call which asks. */
-  of(instance: string, lifetime: Lifetime): Daemon;
+  /** The daemon of one instance. `lifetime`: that of the call which asks. `redact` is applied to its quoted output. */
+  of(instance: string, lifetime: Lifetime, redact?: Redact): Daemon;
   /** Whether this instance has a daemon that was started and not stopped. */
   has(instance: string): boolean;
   /** Ends those of all instances. */
@@ -141,16 +143,21 @@ async function withMark(state: InstanceState, known: DaemonRecord): Promise<Daem
   return marked;
 }
 
-async function endedInWords(record: DaemonRecord, endings: Endings, instance: string): Promise<string> {
+async function endedInWords(record: DaemonRecord, endings: Endings, instance: string, redact: Redact): Promise<string> {
   const ending = endings.get(instance);
   const unseen = "in a way that nobody saw";
   const how =
     ending?.pid === record.identity.pid ? await Promise.race([ending.how, wait(NEWS_OF_END_MS, unseen)]) : unseen;
-  const said = lastOutput(record.logFile);
+  const said = lastOutput(record.logFile, redact);
   return `${record.program} (pid ${record.identity.pid}) ended ${how}${said === "" ? "" : `; its last output: ${said}`}`;
 }
 
-async function adopt(instance: string, surroundings: DaemonSurroundings, endings: Endings): Promise<DaemonState> {
+async function adopt(
+  instance: string,
+  surroundings: DaemonSurroundings,
+  endings: Endings,
+  redact: Redact,
+): Promise<DaemonState> {
   const state = surroundings.states.of(instance);
   const record = await knownDaemon(state);
   if (record === undefined) return { leftBehind: [] };
@@ -160,7 +167,7 @@ async function adopt(instance: string, surroundings: DaemonSurroundings, endings
   }
   if (lives(record.identity)) return { identity: record.identity, leftBehind: [] };
   const left = await findLeftBehind(record.identity, signsOf(record));
-  return { leftBehind: left.map(({ pid }) => pid), ended: await endedInWords(record, endings, instance) };
+  return { leftBehind: left.map(({ pid }) => pid), ended: await endedInWords(record, endings, instance, redact) };
 }
 
 const oneAtATime = turns(1);
@@ -309,9 +316,9 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
     program: string,
     args: readonly string[],
     options: DaemonOptions,
-    lifetime: Lifetime,
+    { lifetime, redact }: { readonly lifetime: Lifetime; readonly redact: Redact },
   ): Promise<ProcessIdentity> => {
-    const before = await adopt(instance, surroundings, endings);
+    const before = await adopt(instance, surroundings, endings, redact);
     lifetime.throwIfOver();
     if (before.identity !== undefined) return before.identity;
     if (before.leftBehind.length > 0) {
@@ -347,10 +354,10 @@ export function openDaemons(surroundings: DaemonSurroundings): Daemons {
   };
 
   return {
-    of: (instance, lifetime) => ({
-      start: (program, args = [], options = {}) => start(instance, program, args, options, lifetime),
-      adopt: () => adopt(instance, surroundings, endings),
-      signal: async (name) => tellLeader(name, await adopt(instance, surroundings, endings)),
+    of: (instance, lifetime, redact = (text) => text) => ({
+      start: (program, args = [], options = {}) => start(instance, program, args, options, { lifetime, redact }),
+      adopt: () => adopt(instance, surroundings, endings, redact),
+      signal: async (name) => tellLeader(name, await adopt(instance, surroundings, endings, redact)),
       stop: (options = {}) => stop(instance, options, lifetime.signal),
     }),
     has: (instance) => readRecord(states.of(instance)) !== undefined,

@@ -2,7 +2,8 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { KINDS, SANDBOXED_KINDS } from "../../../model/plugin-kinds.ts";
-import { BLOT, soundsSecret, withoutMarked } from "../../../model/secrets.ts";
+import { valueWithoutMarked } from "../../../model/secret-marks.ts";
+import { BLOT, soundsSecret } from "../../../model/secrets.ts";
 import { pacer } from "../../turns.ts";
 import type { ArbiterSetting } from "../types.ts";
 import type { Manifest } from "./manifest.ts";
@@ -76,7 +77,7 @@ export async function shownArbiter(setting: ArbiterSetting, { lookup }: AgentSou
   const secrets = secretsIn(await lookup({ kind: "arbiter", name: plugin })) ?? Object.keys(parameters);
   const shown = Object.entries(parameters).map(([name, value]) => [
     name,
-    secrets.includes(name) || soundsSecret(name) ? BLOT : withoutMarked(value),
+    secrets.includes(name) || soundsSecret(name) ? BLOT : valueWithoutMarked(value),
   ]);
   return { plugin, parameters: Object.fromEntries(shown) };
 }

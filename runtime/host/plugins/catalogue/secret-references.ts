@@ -4,6 +4,8 @@
 import { readFileSync, statSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { AgentError } from "../../../../sdk/errors.ts";
+import { markedIn } from "../../../model/secret-marks.ts";
+import { isDistinctive } from "../../../model/secrets.ts";
 import { systemCode } from "../../errors.ts";
 
 /** A path alone is a slip of the hand. */
@@ -13,7 +15,7 @@ const LONGEST_BYTES = 65_536;
 /** Parameters with the secrets in their places. */
 export interface ResolvedParameters<Value> {
   readonly given: Readonly<Record<string, Value | string>>;
-  /** What must never be printed. */
+  /** What must never be printed: the referenced values, and the passwords that are marked inside any value. */
   readonly secrets: readonly string[];
 }
 
@@ -41,7 +43,8 @@ export function resolveSecrets<Value>(given: Readonly<Record<string, Value>>, wh
       );
     }
   }
-  return { given: Object.fromEntries(values), secrets };
+  const marked = values.flatMap(([, value]) => (typeof value === "string" ? markedIn(value) : []));
+  return { given: Object.fromEntries(values), secrets: [...secrets, ...marked.filter(isDistinctive)] };
 }
 
 type Found = { readonly secret: string } | { readonly problem: string };
