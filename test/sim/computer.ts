@@ -52,6 +52,8 @@ export class Computer implements NodeFacts {
   staysStopped = false;
   /** An operator has taken Systole off it for good, and its name out of the files. */
   isRetired = false;
+  /** Its store was wiped, and it has not been in a primary view since. */
+  isNew = false;
 
   constructor(world: World, id: NodeId, name: string) {
     this.#world = world;
@@ -147,6 +149,7 @@ export class Computer implements NodeFacts {
   wipe(): void {
     this.switchPower("off", "by an operator, to set it up");
     this.isRetired = false;
+    this.isNew = true;
     this.settings.file = undefined;
     this.#restoring = undefined;
     if (this.#incarnation === 0) return;

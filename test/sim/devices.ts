@@ -107,7 +107,8 @@ export class Devices {
   #read(by: Computer, target: Computer): DeviceOutcome {
     if (this.#dials.readsOff) return { outcome: "power", power: "off" };
     if (!this.honest && this.#random.chance(this.#dials.misreadRate))
-      return { outcome: "power", power: this.#random.pick(["on", "unknown"]) };
+      // "on" of a key that is not registered is as fatal to an unfencing as "off" of a running computer is to a fence.
+      return { outcome: "power", power: by === target ? "unknown" : this.#random.pick(["on", "unknown"]) };
     if (this.#storage !== undefined) return this.#storage.read(by, target);
     if (target.power === "on" && !this.#ridingThrough.has(target)) return { outcome: "power", power: "on" };
     return { outcome: "power", power: "off", ...(this.#dials.rideThroughMs > 0 ? { timing: OUTLET_TIMING } : {}) };

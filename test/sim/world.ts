@@ -173,7 +173,10 @@ export class World implements Facts {
     if (observation.seen === "view") this.counts.views += 1;
     else if (observation.seen === "standing") {
       this.counts.standings += 1;
-      this.founded ||= observation.standing.established && observation.standing.primary;
+      const isPrimary = observation.standing.established && observation.standing.primary;
+      this.founded ||= isPrimary;
+      const computer = this.nodes[observation.node.id - 1];
+      if (isPrimary && computer !== undefined) computer.isNew = false;
     } else if (observation.seen === "started") this.counts.starts += 1;
     else if (observation.seen === "power" && observation.power === "off") this.counts.fences += 1;
     else if (observation.seen === "access" && !observation.hasAccess) this.counts.fences += 1;

@@ -111,7 +111,8 @@ export function* editMembers(world: World, random: Random): Script {
     return false;
   }
   const { key, otherKey, file } = staying[0]?.settings ?? {};
-  const added = gone === undefined && otherKey === undefined ? wipedComputer(world) : undefined;
+  const added =
+    gone === undefined && otherKey === undefined && staying.every(isPrimary) ? wipedComputer(world) : undefined;
   if (key === undefined || file === undefined || (gone ?? added) === undefined) return false;
   const list = mergeLists(file, added === undefined ? [] : [entryFor(added)]).filter(({ id }) => id !== gone?.id);
   world.note("op", `the files list ${list.map(({ name }) => name).join(" ")}`);
