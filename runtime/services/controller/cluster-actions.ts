@@ -11,7 +11,11 @@ import { clearFailureEdits, forgetFailureEdits, forgetResourceEdits } from "./re
 import { because } from "./words.ts";
 
 /** Does an action of kind `cluster` that is not fencing. Its effect stands in the status at once, so it is done when this returns. */
-export function clusterAction(action: GraphAction, node: ConfiguredNode | undefined, desk: Desk): void {
+export function clusterAction(
+  action: GraphAction,
+  node: ConfiguredNode | undefined,
+  desk: Pick<Desk, "writer" | "tell">,
+): void {
   const { writer } = desk;
   const nodeId = node === undefined ? (action.nodeId ?? "") : `${node.id}`;
   const resource = action.primitive?.id;
@@ -26,8 +30,8 @@ export function clusterAction(action: GraphAction, node: ConfiguredNode | undefi
       if (resource !== undefined) edits.push(...forgetResourceEdits(writer.working, nodeId, resource));
       break;
     case "do_shutdown":
-      // The node sees this in the status, and leaves.
-      edits.push({ edit: "set", path: nodeStatePath(nodeId), attributes: { expected: "down" } });
+      // The node sees this in the status, and leaves. Repeated in a later view, it could let the next incarnation go before that is probed.
+      writer.report([{ edit: "set", path: nodeStatePath(nodeId), attributes: { expected: "down" } }], undefined);
       desk.tell({
         kind: "view",
         code: "may-leave",
