@@ -103,7 +103,7 @@ export class PowerWatch {
     if (machine !== undefined && isOwn(machine))
       return `it would switch off ${self}, not ${node}. Correct its pcmk_host_map, or the address.`;
     if (power === "off" && isOn(node, device))
-      return "it says that a node is off that is here. Look at its pcmk_host_map.";
+      return "it says that a node is off that is here. If the node runs on another supply, switch this one on. Otherwise check its pcmk_host_map.";
     if (power === "on" || power === "off" || problem === NO_TIME) return undefined;
     return problem ?? "it does not know the power.";
   }

@@ -204,8 +204,7 @@ class ClusterNode implements NodeMachine {
     }
     this.#take(input);
     if (this.#leaving.isDue) this.#shutDown();
-    else if (this.#leaving.isForgotten && this.#parts.attributes.pending("shutdown") === undefined)
-      this.#askToLeave();
+    else if (this.#leaving.isForgotten && this.#parts.attributes.pending("shutdown") === undefined) this.#askToLeave();
     this.#parts.settle(nowMs);
     this.#considerLeaving();
     return this.#effects;
@@ -345,7 +344,8 @@ class ClusterNode implements NodeMachine {
         this.#parts.hand({ part: "fencer", input: { ...message, node: from, incarnation } });
         break;
       case "fence-records":
-        if (fromCoordinator) this.#parts.hand({ part: "fencer", input: message });
+        if (fromCoordinator || this.standing?.coordinator === this.#config.self)
+          this.#parts.hand({ part: "fencer", input: message });
         break;
       case "fences-under-way":
         if (fromCoordinator) this.#parts.hand({ part: "fencer", input: { ...message, from } });

@@ -76,7 +76,10 @@ function devicesText(
     : [];
   const wrong = devices
     .filter((device) => isHere && isWrong(device))
-    .map(({ id }) => `${id} is WRONG: this node is on. Look which machine or outlet ${id} has for it (pcmk_host_map).`);
+    .map(
+      ({ id }) =>
+        `${id} reads "off", but this node is on. If the node runs on another supply, as after a fence that failed halfway, switch this one on. Otherwise ${id} is WRONG: check its machine or outlet for the node (pcmk_host_map).`,
+    );
   return [...devices.flatMap(deviceText), ...wrong, ...own];
 }
 

@@ -20,10 +20,13 @@ const SETTINGS = [
 export function checkFenceSettings(survey: Survey, problems: Problems): void {
   const nodes = foundNamed(survey, "node").flatMap(({ element }) => element.attributes["uname"] ?? []);
   for (const found of foundNamed(survey, "nvpair")) {
-    const { name = "" } = found.element.attributes;
+    const { name = "", value = "" } = found.element.attributes;
     if (name === "pcmk_host_map") checkHostMap(found, nodes, problems);
     else if (DURATIONS.includes(name)) checkDuration(found, name, problems);
-    else if (problems.wantsWarnings && name.startsWith("pcmk_") && !SETTINGS.includes(name)) {
+    else if (/^pcmk_(off|reboot)_action$/.test(name) && value.toLowerCase() === "on") {
+      const text = `${shownValue(name, value)} would fence nobody, so it counts as "off". Write off or reboot.`;
+      problems.add("warning", "invalid-value", found.place, text);
+    } else if (problems.wantsWarnings && name.startsWith("pcmk_") && !SETTINGS.includes(name)) {
       const text = `Fence devices have no setting ${name}, so nobody looks at it.${didYouMean(name, SETTINGS)}`;
       problems.add("warning", "unknown-setting", found.place, text);
     }

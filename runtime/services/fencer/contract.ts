@@ -47,7 +47,7 @@ export type FencerInput =
   | { readonly type: "trust"; readonly device?: string }
   /** `by`: the node that made the call. */
   | (PluginOutcome<"fence-device"> & { readonly by: NodeId })
-  /** From the coordinator on another node. */
+  /** From the fencer of another node. */
   | Extract<FencerMessage, { readonly type: "fence-records" }>
   | (Extract<FencerMessage, { readonly type: "fences-under-way" }> & { readonly from: NodeId })
   /** This life ends without stopping its services. */

@@ -53,6 +53,8 @@ export interface Fence {
   by: string | undefined;
   /** Of each device that was given up, in their order. */
   readonly failures: string[];
+  /** By id: devices that read "off" in a level that then failed, with the end of their minimum off time (left-off.ts). */
+  readonly leftOff: Map<string, { readonly device: FenceDevice; readonly notBeforeMs: number }>;
   /** It was cut off and is heard: until then it has to end itself. */
   endsByMs: number | undefined;
 }
@@ -79,7 +81,7 @@ export function progressWords(fence: Fence, nowMs: number): string {
   const wait = `${Math.max(0, Math.ceil((wakeMs - nowMs) / 1000))} s`;
   const progress = {
     delay: `begins in ${wait}`,
-    queue: "which is busy with other nodes",
+    queue: "which is busy with other commands",
     device: switching?.progress(nowMs),
     settle: `the power is off; it counts in ${wait}`,
     silence: "it is off; waiting until it is silent",
@@ -134,6 +136,7 @@ export function newFence(
     lifeAtReading: 0,
     by: undefined,
     failures: [],
+    leftOff: new Map(),
     endsByMs: undefined,
   };
 }

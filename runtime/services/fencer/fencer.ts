@@ -25,16 +25,15 @@ import {
   deviceDelayMs,
   deviceTimeoutMs,
   type FenceDevice,
-  powerOnTimeoutMs,
   readDevices,
-  switchesOnAgain,
 } from "./devices.ts";
 import { toldToEnd } from "./ending.ts";
 import { announcementOf, type Fence, longest, newFence, progressWords, recordOf, taskOf, wayOf } from "./fence.ts";
 import { duelWaitMs } from "./head-start.ts";
+import { isKeptOff, leftOffWords, noteLeftOff, powerOnsAfter } from "./left-off.ts";
 import { Offs, onlyWatchdogs } from "./offs.ts";
 import { Peers } from "./peers.ts";
-import { PowerOns, powerOnWords } from "./power-ons.ts";
+import { asPowerOn, PowerOns, powerOnWords } from "./power-ons.ts";
 import { FenceRecords } from "./records.ts";
 import { READ_AGAIN_FIRST_MS, Switching, type SwitchResult } from "./switching.ts";
 import type { FenceOrder, FenceRecord } from "./terms.ts";
@@ -173,7 +172,9 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   #learn(records: readonly FenceRecord[]): void {
-    for (const record of this.#records.learn(records)) {
+    const news = this.#records.learn(records);
+    this.#peers.passOn(news);
+    for (const record of news) {
       const { target, action, epochMs } = record;
       this.#causes.learn(record);
       if (action !== "on") this.#powerOns.cancel(target, "another coordinator has fenced it since", epochMs);
@@ -216,8 +217,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       if (running.want === "off") this.#causes.announce(announcementOf(running), nowMs);
       return;
     }
-    this.#drop(target, "the next fence of this node was asked for");
-    this.#powerOns.cancel(target, "the next fence of this node was asked for");
+    this.#makeWay(target, running);
     const { ways, refusal } = this.#waysFor(order);
     const fence = newFence(order, {
       ways,
@@ -240,6 +240,15 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       fence.phase = "delay";
       fence.wakeMs = nowMs + delayMs;
     }
+  }
+
+  /** Ends what is being done to the node, for its next fence. */
+  #makeWay(target: string, running: Fence | undefined): void {
+    const why = "the next fence of this node was asked for";
+    const byHand = running && asPowerOn(running);
+    if (byHand !== undefined) this.#fences.delete(target);
+    this.#drop(target, why);
+    this.#powerOns.overtake(target, why, byHand);
   }
 
   #waysFor(order: Pick<Fence, "target" | "action">): Ways {
@@ -300,10 +309,13 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   #startDevice(fence: Fence): void {
     const { target, want, action } = fence;
     const device = taskOf(fence)?.device;
-    if (device === undefined) return;
+    if (device === undefined || this.#powerOns.isEnding(target)) return;
     const rivals = this.#rivals(device, want);
     // To switch a node on can wait, to switch one off cannot.
-    const yielding = want === "off" ? rivals.find(({ switching }) => switching?.order.want === "on") : undefined;
+    const yielding =
+      want === "off"
+        ? rivals.find(({ switching }) => switching?.order.want === "on" && !switching.isEnding)
+        : undefined;
     if (yielding !== undefined) {
       yielding.switching?.abort("another node has to be switched off first");
       yielding.switching = undefined;
@@ -330,6 +342,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     fence.by = by ?? fence.by;
     if (!result.ok) {
       fence.failures.push(result.reason);
+      noteLeftOff(fence, this.#nowMs);
       this.#nextWay(fence, result.reason);
       return;
     }
@@ -417,19 +430,17 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   #confirm(fence: Fence): void {
-    const { target, epochMs, offSinceMs = this.#nowMs } = fence;
+    const { target } = fence;
     this.#fences.delete(target);
     if (fence.want === "off") this.#offs.note(this.#callers.idOf(target), fence);
+    const powerOns = powerOnsAfter(fence, this.#nowMs);
+    if (isKeptOff(fence)) fence.action = "off";
     const before = fence.failures.length === 0 ? "" : `. Before that failed ${fence.failures.join("; ")}`;
-    const record = { ...recordOf(fence, "done", this.#nowMs - fence.startedMs), text: `${fence.cause.text}${before}` };
+    const text = `${fence.cause.text}${before}${leftOffWords(fence, [...wayOf(fence), ...powerOns])}`;
+    const record = { ...recordOf(fence, "done", this.#nowMs - fence.startedMs), text };
     this.#effects.push({ type: "fence-outcome", record, ok: true, life: fence.want === "off" ? fence.life : 0 });
     this.#remember(record);
-    const notBeforeMs = offSinceMs + longest(fence, "minOffMs");
-    for (const { device } of wayOf(fence)) {
-      if (fence.want === "on" || !switchesOnAgain(device, fence.action)) continue;
-      const timeoutMs = powerOnTimeoutMs(device, fence.timeoutMs);
-      this.#powerOns.add({ target, device, epochMs, sinceMs: fence.startedMs, notBeforeMs, timeoutMs });
-    }
+    for (const powerOn of powerOns) this.#powerOns.add(powerOn);
   }
 
   #nextWay(fence: Fence, failure: string): void {
@@ -446,7 +457,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     this.#note(fence.target, `${failure}; trying ${taskOf(fence)?.device.id ?? ""} next`, "warning");
   }
 
-  #fail(fence: Fence, text: string): void {
+  #fail(fence: Fence, failure: string): void {
+    const text = `${failure}${leftOffWords(fence, [])}`;
     this.#fences.delete(fence.target);
     if (fence.isAwaited) this.#causes.withdraw(fence.target);
     const record = { ...recordOf(fence, "failed", this.#nowMs - fence.startedMs), text };

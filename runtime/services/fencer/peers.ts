@@ -13,6 +13,8 @@ import type { PowerOn, PowerOns } from "./power-ons.ts";
 import type { FenceRecord, FencesUnderWay } from "./terms.ts";
 
 const NOTHING: FencesUnderWay = { causes: [], uses: [], powerOns: [] };
+/** In this time the members of a new view report their confirmations, which may cancel an "on" that is taken over. */
+const CONFIRMATIONS_MS = 1_000;
 
 /** Changes when something begins or ends, not as time passes. */
 function keyOf(list: readonly { readonly target: string; readonly device: string }[]): string {
@@ -59,15 +61,40 @@ export class Peers {
       // A member may have missed a report while it was away, also the one that said that all is over.
       if (this.#hasReported) this.#reported = "";
       this.sendRecords(records);
+    } else {
+      this.#sendConfirmations(coordinator, records);
     }
-    if (coordinator === from || (this.#isCoordinator && !primary)) return [];
+    if (coordinator === from) return [];
+    const open = report.powerOns.filter(({ target, epochMs }) =>
+      records.every((record) => record.target !== target || record.action === "on" || record.epochMs <= epochMs),
+    );
+    if (this.#isCoordinator && !primary) {
+      for (const target of new Set(open.map((powerOn) => powerOn.target))) {
+        const text = `its reboot is not finished without quorum. If it stays off: systole fence ${target} --action on`;
+        this.#emit({ type: "fence-note", target, text, severity: "warning" });
+      }
+      return [];
+    }
+    const earliestMs = this.#others.length === 0 ? nowMs : nowMs + CONFIRMATIONS_MS;
     this.#heard = { from: 0, report: NOTHING, atMs: nowMs };
-    return (this.#isCoordinator ? report.powerOns : []).flatMap(({ waitMs, ...powerOn }) => {
+    return (this.#isCoordinator ? open : []).flatMap(({ waitMs, ...powerOn }) => {
       const device = this.#device(powerOn.device);
       const notBeforeMs = atMs + waitMs;
       if (device === undefined || notBeforeMs + powerOn.timeoutMs <= nowMs) return [];
-      return [{ ...powerOn, device, sinceMs: nowMs, notBeforeMs }];
+      return [{ ...powerOn, device, sinceMs: nowMs, notBeforeMs: Math.max(notBeforeMs, earliestMs) }];
     });
+  }
+
+  /** An operator may have given them in a partition that the coordinator was not in. */
+  #sendConfirmations(to: NodeId, all: readonly FenceRecord[]): void {
+    const records = all.filter(({ cause }) => cause?.code === "confirmed");
+    if (records.length > 0 && !this.#callers.isOutdated(to))
+      this.#emit({ type: "send", to, message: { type: "fence-records", records } });
+  }
+
+  /** Records that were news to this node. */
+  passOn(records: readonly FenceRecord[]): void {
+    if (this.#isCoordinator) this.sendRecords(records);
   }
 
   hear(from: NodeId, report: FencesUnderWay, nowMs: number): void {

@@ -7,6 +7,7 @@
 import { earliest } from "../../kernel/machine.ts";
 import type { Callers } from "./callers.ts";
 import { type FenceDevice, powerOnAttempts } from "./devices.ts";
+import type { Fence } from "./fence.ts";
 import { Switching } from "./switching.ts";
 import type { PendingPowerOn } from "./terms.ts";
 
@@ -30,6 +31,8 @@ export class PowerOns {
   readonly #callers: Callers;
   readonly #note: (target: string, text: string) => void;
   #pending: PowerOn[] = [];
+  /** Overtaken by a newer fence after the command was sent. That fence waits for them: a late "on" would undo it. */
+  #ending: PowerOn[] = [];
 
   constructor(callers: Callers, note: (target: string, text: string) => void) {
     this.#callers = callers;
@@ -37,7 +40,7 @@ export class PowerOns {
   }
 
   get all(): readonly PowerOn[] {
-    return this.#pending;
+    return [...this.#pending, ...this.#ending];
   }
 
   add(powerOn: PowerOn): void {
@@ -51,13 +54,32 @@ export class PowerOns {
     if (cancelled.length === 0) return;
     for (const { switching } of cancelled) switching?.abort(why);
     this.#pending = this.#pending.filter((one) => !cancelled.includes(one));
-    this.#note(target, `it is not switched on again: ${why}`);
+    const isSent = cancelled.some(({ switching }) => switching !== undefined);
+    const caveat = isSent ? '. But "on" was sent already, and the device may still carry it out' : "";
+    this.#note(target, `it is not switched on again: ${why}${caveat}`);
+  }
+
+  /** The node is to be switched off. `byHand`: an "on" of that node which is a fence of its own. */
+  overtake(target: string, why: string, byHand?: PowerOn): void {
+    const sent = [...this.#pending, ...(byHand === undefined ? [] : [byHand])].filter(
+      (one) => one.target === target && one.switching !== undefined,
+    );
+    for (const { switching } of sent) switching?.endAfterAttempt();
+    this.#pending = this.#pending.filter((one) => !sent.includes(one));
+    this.#ending.push(...sent);
+    this.cancel(target, why);
+    if (this.isEnding(target))
+      this.#note(target, 'an earlier "on" is under way: the next fence begins when that has ended');
+  }
+
+  isEnding(target: string): boolean {
+    return this.#ending.some((one) => one.target === target && one.switching?.result === undefined);
   }
 
   /** One that is due and waits for its device has no deadline: it starts in the step that frees the device. */
   deadlineMs(nowMs: number): number | undefined {
     const dueMs = ({ notBeforeMs }: PowerOn) => (notBeforeMs > nowMs ? notBeforeMs : undefined);
-    return earliest(...this.#pending.map((one) => one.switching?.deadlineMs() ?? dueMs(one)));
+    return earliest(...this.all.map((one) => one.switching?.deadlineMs() ?? dueMs(one)));
   }
 
   /** Removes those that have ended. */
@@ -68,6 +90,7 @@ export class PowerOns {
       this.#note(target, `it is off, but could not be switched on again (${switching.result.reason}). ${remedy}`);
     }
     this.#pending = this.#pending.filter(({ switching }) => switching?.result === undefined);
+    this.#ending = this.#ending.filter(({ switching }) => switching?.result === undefined);
   }
 
   /** Starts those that are due. */
@@ -90,6 +113,13 @@ export class PowerOns {
       timeoutMs: switching === undefined ? timeoutMs : Math.max(0, switching.endsMs - nowMs),
     }));
   }
+}
+
+/** A fence that is switching the power of its node on, as one of these. */
+export function asPowerOn({ target, epochMs, startedMs, switching }: Fence): PowerOn | undefined {
+  if (switching?.order.want !== "on" || switching.order.device.cutsOff) return undefined;
+  const { device, timeoutMs } = switching.order;
+  return { target, device, epochMs, sinceMs: startedMs, notBeforeMs: startedMs, timeoutMs, switching };
 }
 
 /** How far it is, for people who wait for it. */

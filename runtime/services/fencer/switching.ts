@@ -50,6 +50,8 @@ export class Switching {
   /** The victim's latest incarnation at the last switch, and at the last reading. */
   life: Incarnation = 0;
   lifeAtReading: Incarnation = 0;
+  /** No attempt follows the one that is under way. */
+  isEnding = false;
   readonly endsMs: number;
   readonly #callers: Callers;
   #attempt = 0;
@@ -89,6 +91,15 @@ export class Switching {
     if (this.#call !== undefined) this.#callers.abort(this.#call, why);
     this.#call = undefined;
     this.#wakeMs = undefined;
+  }
+
+  /** Unlike an abort, this leaves no command behind that the device may still carry out. */
+  endAfterAttempt(): void {
+    this.isEnding = true;
+    const isInBackoff = this.#call === undefined && this.#verb === "setPower";
+    if (!isInBackoff || this.result !== undefined) return;
+    this.#wakeMs = undefined;
+    this.#fail(this.#lastFailure);
   }
 
   /** Acts on what is due, and on a caller that is gone. */
@@ -188,7 +199,7 @@ export class Switching {
     const { attempts, backoffMs } = this.order;
     const retryMs = nowMs + Math.min(backoffMs * 2 ** (this.#attempt - 1), RETRY_MAX_MS);
     this.#lastFailure = reason;
-    if (this.#isHopeless || this.#attempt >= attempts || retryMs >= this.endsMs) {
+    if (this.#isHopeless || this.isEnding || this.#attempt >= attempts || retryMs >= this.endsMs) {
       this.#fail(reason);
       return;
     }

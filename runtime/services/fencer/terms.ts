@@ -93,7 +93,7 @@ export interface FencesUnderWay {
 
 /** Fencer to fencer. All but `fence-records` go only to members of level 5. */
 export type FencerMessage =
-  /** What the coordinator has fenced: new records as they come, and all it knows to those in a new view. */
+  /** What the coordinator has fenced: new records as they come, and all it knows to those in a new view. To it: a member's confirmations. */
   | { readonly type: "fence-records"; readonly records: readonly FenceRecord[] }
   /** Replaces the report before it. */
   | ({ readonly type: "fences-under-way" } & FencesUnderWay)

@@ -6,7 +6,7 @@ import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { momentAt } from "../../../../runtime/model/cib/moment.ts";
 import { atOnce } from "../../../../runtime/model/steps.ts";
 import { levelObjection, unfenceableNodes } from "../../../../runtime/services/fence-coverage.ts";
-import { device, Rig, TIMEOUT_MS } from "./rig.ts";
+import { device, OUTLET, Rig, TIMEOUT_MS } from "./rig.ts";
 
 function levels(...devices: readonly string[]): string {
   const all = devices.map((ids, at) => `<fencing-level id="l${at}" target="n3" index="${at + 1}" devices="${ids}"/>`);
@@ -35,3 +35,24 @@ for (const settings of [{ pcmk_host_list: "n2" }, { pcmk_host_map: "n2:2" }]) {
     assert.equal(levelObjection(cib, "n2", ["any", "other"]), undefined);
   });
 }
+
+/** The outlet "first" goes off, and "broken" fails. */
+function halfway(...more: readonly string[]): Rig {
+  const rig = new Rig(device("first") + device("broken") + device("bmc"), levels("first,broken", ...more));
+  rig.timings.set("first", OUTLET);
+  rig.instead = ({ device: { id } }) =>
+    id === "broken" ? { outcome: "error", reason: "500", isPermanent: true } : undefined;
+  return rig;
+}
+
+test("an outlet of a level that failed halfway comes on when a later level has rebooted the node", () => {
+  const ons = fenced(halfway("bmc"), "reboot").switches.filter((line) => line.endsWith(" on"));
+  assert.deepEqual(ons, ["0 bmc on", "5000 first on"]);
+});
+
+test("otherwise it stays off, and the history names it", () => {
+  for (const rig of [fenced(halfway(), "reboot"), fenced(halfway("bmc"), "off")]) {
+    assert.equal(rig.power.get("first"), "off");
+    assert.match(rig.fencer.history[0]?.text ?? "", /\bfirst\b/);
+  }
+});

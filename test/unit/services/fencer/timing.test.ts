@@ -162,11 +162,33 @@ test("a confirmation ends a reboot that is still switching off, and stands in th
   assert.deepEqual([rig.switches, rig.fencer.history], [["0 pdu off"], [CONFIRMED]]);
 });
 
-test("an on that is in flight is aborted by a newer fence, also on another node", () => {
+test("a newer fence waits for an on that was sent, which is not repeated", () => {
+  const slow = outlet();
+  slow.callMs = ({ want }) => (want === "on" ? 8_000 : 0);
+  rebooted(slow, 6_000).fence("off");
+  slow.runTo(LATER_MS);
+  assert.deepEqual(slow.switches, ["0 pdu off", "5000 pdu on", "13000 pdu off"]);
+  assert.deepEqual([slow.outcomes.at(-1), slow.power.get("pdu")], ["15000 done", "off"]);
+
+  const hanging = outlet({ pcmk_on_timeout: "20s" });
+  hanging.instead = ({ want }) => (want === "on" ? "hang" : undefined);
+  hanging.fence("on");
+  hanging.fence("off");
+  hanging.runTo(LATER_MS);
+  assert.deepEqual([hanging.switches, hanging.outcomes], [["0 pdu on", "20000 pdu off"], ["22000 done"]]);
+
+  const refusing = outlet();
+  refusing.instead = ({ want }) => (want === "on" ? REFUSED : undefined);
+  rebooted(refusing, 5_100).fence("off");
+  refusing.runTo(LATER_MS);
+  assert.deepEqual(refusing.switches, ["0 pdu off", "5000 pdu on", "5100 pdu off"]);
+});
+
+test("an on that is in flight is aborted by a confirmation, also on another node", () => {
   for (const more of ["", banned("pdu")]) {
     const rig = outlet({}, more);
     rig.instead = ({ want }) => (want === "on" ? "hang" : undefined);
-    rebooted(rig, 6_000).fence("off");
+    rebooted(rig, 6_000).give({ type: "fence-confirmed", record: CONFIRMED });
     const on = rig.effects("plugin-call").find(({ call }) => call.want === "on");
     const aborts = more === "" ? rig.effects("plugin-abort") : rig.sent.filter((one) => one.type === "device-abort");
     assert.deepEqual(
@@ -205,6 +227,38 @@ test("the next coordinator finishes a reboot, unless it lacks quorum, is too lat
   assert.deepEqual(switches(3_000, 4_000, false), []);
   assert.deepEqual(switches(3_000, 2 * TIMEOUT_MS), []);
   assert.deepEqual(switches(6_000, 7_000), []);
+});
+
+test("a confirmation without quorum cancels the on that would be taken over when quorum returns", () => {
+  const rig = successorOf(rebooted(outlet(), 2_500));
+  rig.give({ type: "established", coordinator: 2, primary: false });
+  rig.give({ type: "fence-confirmed", record: CONFIRMED });
+  rig.give({ type: "established", coordinator: 2, primary: true });
+  rig.runTo(LATER_MS);
+  assert.deepEqual(rig.switches, []);
+});
+
+test("so does a confirmation that only another member knows of", () => {
+  const member = outlet();
+  member.give({ type: "fence-confirmed", record: { ...CONFIRMED, cause: { code: "confirmed", text: "by hand" } } });
+  const before = member.sent.length;
+  member.give({ type: "established", coordinator: 2, primary: true });
+
+  const rig = successorOf(rebooted(outlet(), 2_500));
+  rig.runTo(9_000);
+  rig.members([1, 2]);
+  rig.give({ type: "established", coordinator: 2, primary: true });
+  rig.runTo(9_100);
+  for (const message of member.sent.slice(before)) if (message.type === "fence-records") rig.give(message);
+  rig.runTo(LATER_MS);
+  assert.deepEqual(rig.switches, []);
+});
+
+test("a reboot that leaves the node off stands in the history as off", () => {
+  const actions = [{}, { pcmk_reboot_action: "off" }].map(
+    (settings) => rebooted(outlet(settings)).fencer.history[0]?.action,
+  );
+  assert.deepEqual(actions, ["reboot", "off"]);
 });
 
 test("every member keeps its monitors off a device for as long as a fence uses it", () => {
