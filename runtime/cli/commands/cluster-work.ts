@@ -13,7 +13,7 @@ import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { authorOf, type ChangeOptions, change, preview, queryCib, tell, withClient } from "../session.ts";
-import { isActive, isManaged } from "./resource-create.ts";
+import { isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "./left-running.ts";
 import { awaitRunning, awaitStopped } from "./run-wait.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
@@ -46,46 +46,68 @@ export async function stopCluster(io: CliIo, options: StopFlags): Promise<void> 
     const make = (cib: Element) => holdEdits(cib, startAgain);
     if (options.plan) return preview(io, options, client, make);
     refuseOlderNodes(await firstReleaseMembers(client), "stop the whole cluster", "Upgrade all nodes first.");
-    const running = (await statusOf(client)).resources.filter((one) => isActive(one) && !isFenceDevice(one));
-    refuseUnmanaged(running, options);
+    const left = leftRunning((await queryCib(client)).cib);
+    refuseUnmanaged(left, options);
+    const ids = (await statusOf(client)).resources.filter((one) => hasToStop(one, left)).map(({ id }) => id);
     const { cluster, node } = client.hello;
-    const effect = `${running.length} services of the cluster ${cluster} stop${keepNodes ? "" : ", and all nodes end"}.`;
+    const effect = `${ids.length} services of the cluster ${cluster} stop${keepNodes ? "" : ", and all nodes end"}.`;
     if (!options.yes) await askForName(io, "the cluster's name", cluster, effect, "nothing was stopped");
     // Who has typed the name has agreed to everything that follows.
     const agreed = { ...options, yes: true } as const;
-    const held = await change(client, authorOf(io, agreed), make);
-    if (!options.json) io.out(`${held.summary}\n`);
-    const ids = running.filter(isManaged).map(({ id }) => id);
+    // Maintenance may have begun while the question was open.
+    const held = await change(client, authorOf(io, agreed), (cib) => {
+      refuseUnmanaged(leftRunning(cib), options);
+      return make(cib);
+    });
+    if (!options.json && left.length === 0) io.out(`${held.summary}\n`);
     const otherwise = 'the nodes run on. "systole cluster start" starts everything again';
-    if (ids.length > 0) await awaitStopped(io, options, client, ids, otherwise);
-    const stopped = ids.length === 0 ? "No service runs." : "All services are stopped.";
-    const back = startAgain
-      ? "The services start by themselves when all nodes are back."
-      : 'When the nodes are back, "systole cluster start" starts the services where they were.';
+    if (ids.length > 0) await awaitStopped(io, options, client, ids, otherwise, left);
+    const stopped = stoppedText(ids, left);
+    const result = { services: ids, leftRunning: left };
     if (keepNodes) {
-      const next = 'They start again with "systole cluster start".';
-      return tell(io, options, { services: ids, nodes: [] }, `${stopped} ${next}`);
+      const next = `${left.length === 0 ? "They start" : "Stopped services start"} again with "systole cluster start".`;
+      return tell(io, options, { ...result, nodes: [] }, `${stopped} ${next}`);
     }
     if (!options.json) io.out(`${stopped} Now the nodes end.\n`);
     const nodes = await endNodes(client, agreed, io);
-    const text = `${node} has ended, and all other nodes end as well. You can switch the machines off. ${back}`;
-    tell(io, options, { services: ids, nodes }, text);
+    const power =
+      left.length === 0
+        ? "You can switch the machines off."
+        : `Before you switch the machines off, stop these services by hand: ${leftRunningText(left)}.`;
+    const back = startAgain
+      ? "The services start by themselves when all nodes are back."
+      : 'When the nodes are back, "systole cluster start" starts the services where they were.';
+    tell(io, options, { ...result, nodes }, `${node} has ended, and all other nodes end as well. ${power} ${back}`);
   });
+}
+
+function stoppedText(stopped: readonly string[], left: readonly LeftRunning[]): string {
+  if (left.length === 0) return stopped.length === 0 ? "No service runs." : "All services are stopped.";
+  const managed = stopped.length === 0 ? "No service was stopped." : "The managed services are stopped.";
+  const later = 'If one becomes managed before "systole cluster start", the cluster stops it.';
+  return `${managed} Still running, unmanaged: ${leftRunningText(left)}. ${later}`;
 }
 
 async function statusOf(client: ApiClient): Promise<ClusterStatus> {
   return await readStatus(client, STATUS_TIMEOUT_MS);
 }
 
-function isFenceDevice({ agent = "" }: ResourceStatus): boolean {
-  return agent.startsWith("stonith:");
+/** Whether some of it is active where the cluster can stop it. Fence devices do not count. */
+function hasToStop({ id, agent = "", activities, members }: ResourceStatus, left: readonly LeftRunning[]): boolean {
+  if (agent.startsWith("stonith:")) return false;
+  const active = activities.filter(({ role, pending }) => role !== "Stopped" || pending !== undefined);
+  return active.some(({ node }) => !isLeftOn(left, id, node)) || members.some((member) => hasToStop(member, left));
 }
 
 /** What nobody may stop would lose its power while it runs. */
-function refuseUnmanaged(running: readonly ResourceStatus[], { force }: StopFlags): void {
-  const left = running.filter((one) => !isManaged(one)).map(({ id }) => id);
+function refuseUnmanaged(left: readonly LeftRunning[], { force }: StopFlags): void {
   if (left.length === 0 || force) return;
-  const text = `Not managed, so the cluster cannot stop it: ${left.join(", ")}. Nothing was stopped. End the maintenance first ("systole status" names the command), or add --force: then it runs on.`;
+  const offline = left.filter((one) => one.offline).map(({ node }) => node);
+  const steps = [
+    ...(offline.length > 0 ? [`start ${offline.join(", ")}`] : []),
+    ...(offline.length < left.length ? ['end the maintenance ("systole status" names the command)'] : []),
+  ];
+  const text = `Nothing was changed: the cluster cannot stop services that it does not manage: ${leftRunningText(left)}. First ${steps.join(" and ")}, or add --force to leave them running.`;
   throw refused("unmanaged", text);
 }
 
@@ -95,7 +117,7 @@ async function endNodes(client: ApiClient, options: StopFlags, io: CliIo): Promi
   await change(client, authorOf(io, options), endNodesEdits);
   const late = new Promise<undefined>((resolve) => setTimeout(() => resolve(undefined), END_TIMEOUT_MS).unref());
   if ((await Promise.race([client.closed, late])) === undefined) {
-    const text = 'All services are stopped, but this node has not ended yet. "systole status" shows what it waits for.';
+    const text = 'This node has not ended yet. "systole status" shows what it waits for.';
     throw new CliFailure("still-stopping", EXIT.unavailable, text);
   }
   return nodes.filter(({ state }) => state === "online").map(({ name }) => name);

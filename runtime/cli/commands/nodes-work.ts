@@ -30,6 +30,7 @@ import {
   withClient,
 } from "../session.ts";
 import { changeAndTell } from "../tell-change.ts";
+import { leftRunning } from "./left-running.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
 /** While something is waited for: a person sees what at least so often. */
@@ -88,15 +89,26 @@ async function leaveServicesAlone(io: CliIo, client: ApiClient): Promise<void> {
   if (outcome.outcome === "refused") throw refused(outcome.code, `The node runs on as before: ${outcome.reason}`);
 }
 
+/** The services that the node that answers will leave running. A node that cannot say must still be stoppable. */
+async function unmanagedHere(client: ApiClient): Promise<readonly string[]> {
+  const answer = await queryCib(client).catch(() => undefined);
+  const left = answer === undefined ? [] : leftRunning(answer.cib);
+  return left.find(({ node }) => node === client.hello.node)?.resources ?? [];
+}
+
 /** Stops the node that answers. */
 export async function stopNode(io: CliIo, options: StopNodeFlags): Promise<void> {
   await withClient(io, options, async (client) => {
     const { node } = client.hello;
     if (options.keepServices) await leaveServicesAlone(io, client);
+    const kept = await unmanagedHere(client);
     await client.call("shutdown", { who: whoAsks(io) }, { timeoutMs: STATUS_TIMEOUT_MS });
-    if (!options.wait) return tell(io, options, { node, stopped: false }, `${node} is stopping.`);
+    const keeps = `${kept.join(", ")} ${kept.length === 1 ? "keeps" : "keep"} running, unmanaged`;
+    const stopping = `${node} is stopping${kept.length === 0 ? "" : `; ${keeps}`}.`;
+    if (!options.wait) return tell(io, options, { node, stopped: false }, stopping);
     const first = options.keepServices ? "its services run on" : "its resources move away first";
-    if (!options.json) io.err(`${node} is stopping: ${first}.\n`);
+    const isPlain = options.keepServices || kept.length === 0;
+    if (!options.json) io.err(`${isPlain ? `${node} is stopping: ${first}.` : stopping}\n`);
     const late = new Promise<undefined>((resolve) => setTimeout(() => resolve(undefined), STOP_TIMEOUT_MS).unref());
     const interrupted = new Promise<undefined>((resolve) => {
       io.interrupted().addEventListener("abort", () => resolve(undefined));
@@ -106,7 +118,7 @@ export async function stopNode(io: CliIo, options: StopNodeFlags): Promise<void>
     const tellWhatRuns = async (): Promise<void> => {
       // The node may end while it is asked.
       const status = await readStatus(client).catch(() => undefined);
-      const runs = status === undefined ? [] : runningOn(status.resources, node);
+      const runs = runningOn(status?.resources ?? [], node).filter((id) => !kept.includes(id));
       const text = runs.length === 0 ? "" : `Waiting for ${runs.join(", ")}: still on ${node}.`;
       if (text !== "" && text !== told) io.err(`${text}\n`);
       told = text;

@@ -9,7 +9,8 @@ import { whyLines } from "../explain/explain.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
-import { awaitDone, isBusy, type Look, whereText } from "./wait.ts";
+import { isLeftOn, type LeftRunning } from "./left-running.ts";
+import { type Activities, awaitDone, isBusy, type Look, whereText } from "./wait.ts";
 
 /** What changes where a resource runs, and as what. */
 export const MOVING = ["start", "stop", "promote", "demote", "migrate_to", "migrate_from"];
@@ -34,8 +35,22 @@ function notRunning({ cib, found }: Look, resources: readonly string[]): string[
   });
 }
 
-/** Whether it runs there, and has not failed. */
-export const isRunning = ({ role, failed }: Activity): boolean => role !== "Stopped" && !failed;
+/** Whether it is known to run there, and has not failed. On an unclean node the role is only the last that was known. */
+export const isRunning = ({ role, failed, unclean }: Activity): boolean => role !== "Stopped" && !failed && !unclean;
+
+function filtered(found: Activities, keep: (activity: Activity, id: string) => boolean): Activities {
+  return new Map([...found].map(([id, activities]) => [id, activities.filter((one) => keep(one, id))]));
+}
+
+/** A line for each primitive whose state is unknown. */
+function uncleanLines(found: Activities): string[] {
+  return [...filtered(found, ({ unclean }) => unclean === true)].flatMap(([id, activities]) =>
+    activities.map(
+      ({ node }) =>
+        `${id} is UNCLEAN on ${node}: it may still run there. Start ${node}. If it cannot come back, run "systole fence ${node}".`,
+    ),
+  );
+}
 
 /** Waits until all of the resources run; `said` begins the sentence if they do not. `isDue`: something has still to begin. */
 export function awaitRunning(
@@ -53,15 +68,17 @@ export function awaitRunning(
     done(look) {
       const { found } = look;
       if (notRunning(look, resources).length > 0 || isDue(look) || isBusy(found) || isMoving(look)) return undefined;
-      return isOne
-        ? `"${first}" runs on ${whereText(found)} now.`
-        : `All ${resources.length} run now, on ${whereText(found)}.`;
+      const where = whereText(filtered(found, isRunning));
+      return isOne ? `"${first}" runs on ${where} now.` : `All ${resources.length} run now, on ${where}.`;
     },
     isPlanned: (look) => isBusy(look.found) || isMoving(look),
     held(look) {
       const { cib, status } = look;
-      const reasons = notRunning(look, resources).flatMap((id) => whyLines(cib, status, id));
-      throw new CliFailure("held", EXIT.failed, `${said}, but ${isOne ? "it does not run" : "not all run"}:`, reasons);
+      const unclean = uncleanLines(look.found);
+      const reasons = [...unclean, ...notRunning(look, resources).flatMap((id) => whyLines(cib, status, id))];
+      const unknown = isOne ? "it is not known to run" : "not all are known to run";
+      const stopped = isOne ? "it does not run" : "not all run";
+      throw new CliFailure("held", EXIT.failed, `${said}, but ${unclean.length > 0 ? unknown : stopped}:`, reasons);
     },
     unfinished: {
       code: "still-starting",
@@ -70,26 +87,29 @@ export function awaitRunning(
   });
 }
 
-/** Waits until nothing of the resources runs any more. */
+/** Waits until nothing of the resources runs any more, except for what is `left` running. */
 export function awaitStopped(
   io: CliIo,
   options: SessionOptions,
   client: ApiClient,
   resources: readonly string[],
   otherwise: string,
+  left: readonly LeftRunning[] = [],
 ): Promise<string> {
   const isOne = resources.length === 1;
+  const toStop = (found: Activities) => filtered(found, ({ node }, id) => !isLeftOn(left, id, node));
   return awaitDone(io, options, client, {
     resources,
     done: ({ found }) =>
-      !isBusy(found) && whereText(found) === ""
+      !isBusy(toStop(found)) && whereText(toStop(found)) === ""
         ? `${isOne ? named(resources) : `All ${resources.length}`} ${isOne ? "is" : "are"} stopped.`
         : undefined,
     isPlanned: (look) => isBusy(look.found) || isMoving(look),
     held({ cib, status, found }) {
+      const active = filtered(toStop(found), ({ role, failed }) => role !== "Stopped" && !failed);
       const running = resources.filter((id) => {
         const place = findResource(cib, id);
-        return !("refused" in place) && primitiveIds(place.element).some((part) => found.get(part)?.some(isRunning));
+        return !("refused" in place) && primitiveIds(place.element).some((part) => active.get(part)?.length);
       });
       throw new CliFailure(
         "held",

@@ -1,6 +1,6 @@
 // Verbs about nodes and the cluster: standby, maintenance, permanent node attributes, cluster properties.
 
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { propertyNames } from "../cib/properties.ts";
 import { didYouMean } from "../nearest.ts";
@@ -63,14 +63,38 @@ export function onlineEdits(cib: Element, node: string): EditResult {
   return nodeFlag(cib, node, "standby", false, ["in standby", "online: it may run resources"]);
 }
 
+/** Why a node stays in maintenance whatever the configuration says: `stop --keep-services` sets a transient attribute. */
+function transientMaintenance(cib: Element, { id, name }: NodePlace): string | undefined {
+  const state = childNamed(childNamed(cib, "status"), "node_state", id);
+  const sets = childrenNamed(childNamed(state, "transient_attributes"), "instance_attributes");
+  const pairs = sets.flatMap((set) => childrenNamed(set, "nvpair"));
+  if (!pairs.some(({ attributes }) => attributes["name"] === "maintenance" && isTrue(attributes["value"]))) {
+    return undefined;
+  }
+  return state?.attributes["in_ccm"] === "false"
+    ? `it was stopped with --keep-services. Start ${name}: its resources are then managed again. If it cannot come back, run "systole fence ${name}"`
+    : `it has the transient attribute "maintenance", which "systole stop --keep-services" sets. Unless ${name} is stopping, run "systole attribute delete ${name} maintenance --transient"`;
+}
+
+function nodeMaintenanceEdits(cib: Element, name: string, wanted: boolean, isClusterWide: boolean): EditResult {
+  const node = findNode(cib, name);
+  if ("refused" in node) return node;
+  const on = "in maintenance: its resources are neither started, stopped nor monitored";
+  const off = isClusterWide
+    ? 'out of maintenance, but the whole cluster is in maintenance: "systole maintenance off" ends that'
+    : "out of maintenance: its resources are managed";
+  const result = nodeFlag(cib, name, "maintenance", wanted, [on, off]);
+  const why = wanted ? undefined : transientMaintenance(cib, node);
+  if (why === undefined || "refused" in result) return result;
+  if (result.edits.length === 0) return { refused: `${node.name} stays in maintenance: ${why}.` };
+  return { ...result, summary: `The setting is removed, but ${node.name} stays in maintenance: ${why}.` };
+}
+
 /** Maintenance of a node, or of the whole cluster when no node is given. */
 export function maintenanceEdits(cib: Element, wanted: boolean, node?: string): EditResult {
-  if (node !== undefined) {
-    const on = "in maintenance: its resources are neither started, stopped nor monitored";
-    return nodeFlag(cib, node, "maintenance", wanted, [on, "out of maintenance: its resources are managed"]);
-  }
   const home = propertyHome(cib);
   const now = isTrue(readOption(home, "maintenance-mode"));
+  if (node !== undefined) return nodeMaintenanceEdits(cib, node, wanted, now);
   const words = wanted
     ? "in maintenance: nothing is started, stopped or monitored"
     : "out of maintenance: resources are managed";

@@ -49,7 +49,7 @@ export function holdEdits(cib: Element, startsAgain: boolean): EditResult {
   const pairs = Object.entries(own).map(([name, value]) => element("nvpair", { id: `${HOLD}-${name}`, name, value }));
   const set = element("cluster_property_set", { id: HOLD }, pairs);
   const put: CibEdit = { edit: "put", parent: CRM_CONFIG, element: set };
-  if (holdOf(cib) !== undefined) return plan([put], "All services are stopped already, and stay so.");
+  if (holdOf(cib) !== undefined) return plan([put], "A stop of the cluster is already in force.");
   const kept = renames(cib, (name) => (Object.hasOwn(HELD, name) ? `${KEPT}${name}` : undefined));
   const online = nodes.filter(({ state }) => state === "online").length;
   const remembered = running

@@ -29,7 +29,7 @@ export function leftBehind(cib: Element, epochMs: number, zoneMinutes: ZoneOffse
 /** `systole cluster stop` holds all services. */
 function stoppedCluster(cib: Element): Leftover[] {
   const hold = holdOf(cib);
-  const text = "all services are stopped by a stop of the cluster";
+  const text = "managed services are kept stopped by a stop of the cluster";
   return hold === undefined ? [] : [{ kind: "stopped", text, command: commandLine("cluster", "start"), element: HOLD }];
 }
 

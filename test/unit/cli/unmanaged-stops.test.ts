@@ -1,0 +1,123 @@
+// `cluster stop`, `cluster start`, `stop` and `maintenance off` with services that the cluster does not manage.
+
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
+import { holdEdits } from "../../../runtime/model/edits/standstill.ts";
+import { holdOf } from "../../../runtime/model/standstill.ts";
+import { CIB_TEXT, FakeNode } from "./fake-node.ts";
+
+const AGENT = 'class="ocf" provider="systole" type="dummy"';
+const ONLINE = 'in_ccm="true" crmd="online" join="member" expected="member"';
+const DOWN = 'in_ccm="false" crmd="offline" join="down" expected="down"';
+const KEEPS = `<transient_attributes id="3"><instance_attributes id="status-3"><nvpair id="status-3-m" name="maintenance" value="true"/></instance_attributes></transient_attributes>`;
+
+function nodeState(id: number, state: string, running: string | undefined, more = ""): string {
+  const start = `<lrm_rsc_op id="${running}_last_0" operation="start" interval="0" call-id="4" rc-code="0" op-status="0" transition-key="3:1:0:x"/>`;
+  const history = running === undefined ? "" : `<lrm_resource id="${running}" ${AGENT}>${start}</lrm_resource>`;
+  return `<node_state id="${id}" uname="n${id}" ${state}>${more}<lrm id="${id}"><lrm_resources>${history}</lrm_resources></lrm></node_state>`;
+}
+
+/** a runs on n1 and b on n2. With `keptOnN3`, n3 has left c running with `stop --keep-services`. */
+async function cluster(t: TestContext, keptOnN3 = false): Promise<FakeNode> {
+  const node = await FakeNode.start();
+  t.after(() => node.stop());
+  const resources = ["a", "b", ...(keptOnN3 ? ["c"] : [])].map((id) => `<primitive id="${id}" ${AGENT}/>`).join("");
+  const third = keptOnN3 ? nodeState(3, DOWN, "c", KEEPS) : nodeState(3, DOWN, undefined);
+  const status = `<status>${nodeState(1, ONLINE, "a")}${nodeState(2, ONLINE, "b")}${third}</status>`;
+  const text = CIB_TEXT.replace(/<primitive id="web".*(?=<\/resources>)/s, resources);
+  node.cib = parseXml(text.replace(/<status>.*<\/status>/s, status));
+  return node;
+}
+
+/** The services of these nodes stop with the next change. */
+function stopsWithNextChange(node: FakeNode, ...ids: string[]): void {
+  node.beforeChange = () => {
+    node.beforeChange = () => {};
+    const path = (id: string) => [{ name: "status" }, { name: "node_state", id }, { name: "lrm", id }];
+    const edited = applyEdits(
+      node.cib,
+      ids.map((id) => ({ edit: "delete", path: path(id) })),
+    );
+    assert.ok(edited.ok);
+    node.cib = edited.cib;
+  };
+}
+
+const CASES = [
+  { command: "maintenance on", left: "a on n1; b on n2", stopping: [] },
+  { command: "maintenance on --node n2", left: "b on n2", stopping: ["1"] },
+  { command: "resource unmanage a", left: "a on n1", stopping: ["2"] },
+  { command: undefined, left: "c on n3 (offline)", stopping: ["1", "2"] },
+];
+
+for (const { command, left, stopping } of CASES) {
+  test(`after ${command ?? "stop --keep-services"}, cluster stop needs --force and names what runs on`, async (t) => {
+    const node = await cluster(t, command === undefined);
+    if (command !== undefined) assert.equal((await node.run(command)).code, 0);
+    const before = node.cib;
+    const refused = await node.run("cluster stop --yes --keep-nodes", { columns: 1000 });
+    assert.equal(refused.code, 1);
+    assert.ok(refused.err.includes(`: ${left}.`), refused.err);
+    assert.equal(node.cib, before);
+
+    stopsWithNextChange(node, ...stopping);
+    for (const attempt of ["first", "second"]) {
+      const { code, out, err } = await node.run("cluster stop --yes --keep-nodes --force");
+      assert.equal(code, 0, `${attempt}: ${err}`);
+      assert.ok(out.includes(`unmanaged: ${left}.`), out);
+      assert.doesNotMatch(out, /all services/i);
+    }
+    assert.notEqual(holdOf(node.cib), undefined);
+    assert.doesNotMatch((await node.run("status")).out, /all services/i);
+  });
+}
+
+test("cluster stop --force does not invite to switch off a machine on which a service runs", async (t) => {
+  const node = await cluster(t);
+  await node.run("maintenance on");
+  node.beforeChange = () => {
+    if (holdOf(node.cib) !== undefined) setImmediate(() => void node.stop());
+  };
+  const { code, out, err } = await node.run("cluster stop --yes --force");
+  assert.equal(code, 0, err);
+  assert.match(out, /by hand: a on n1; b on n2\./);
+  assert.doesNotMatch(out, /You can switch/);
+});
+
+for (const command of ["maintenance on", "maintenance on --node n1", "resource unmanage a"]) {
+  test(`after ${command}, stop names what keeps running`, async (t) => {
+    const node = await cluster(t);
+    await node.run(command);
+    const { code, err } = await node.run("stop");
+    assert.equal(code, 0, err);
+    assert.match(err, /\ba keeps running, unmanaged/);
+    assert.doesNotMatch(err, /move away/);
+  });
+}
+
+test("cluster start does not count a service on an unclean node as running", async (t) => {
+  const node = await cluster(t, true);
+  stopsWithNextChange(node, "1", "2");
+  await node.run("standby n2");
+  const held = holdEdits(node.cib, false);
+  assert.ok(!("refused" in held));
+  const edited = applyEdits(node.cib, held.edits);
+  assert.ok(edited.ok);
+  node.cib = edited.cib;
+  const { code, err } = await node.run("cluster start --without n3 --yes");
+  assert.equal(code, 1);
+  assert.match(err, /c is UNCLEAN on n3/);
+});
+
+test("maintenance off does not claim to manage what a node has left running", async (t) => {
+  const node = await cluster(t, true);
+  const refused = await node.run("maintenance off --node n3");
+  assert.equal(refused.code, 1);
+  assert.match(refused.err, /n3 stays in maintenance/);
+  await node.run("maintenance on --node n3");
+  assert.match((await node.run("maintenance off --node n3")).out, /n3 stays in maintenance/);
+  await node.run("maintenance on");
+  assert.doesNotMatch((await node.run("maintenance off --node n1")).out, /are managed/);
+});
