@@ -93,12 +93,14 @@ function resourceIds(element: Element): string[] {
 
 /** Who took the file from a report, or may only look, has no passwords in it. To apply them would lose those that run. */
 export function refuseBlotted(changes: readonly CibChange[], file: string): void {
+  // Also inside a value, as in `--password ******`. A longer row of asterisks is the user's own text.
+  const isRedacted = (value = ""): boolean => value.split(/[^*]+/).includes(BLOT);
   const isBlotted = ({ attributes, children }: Element): boolean =>
-    attributes["value"] === BLOT || children.some(isBlotted);
+    isRedacted(attributes["value"]) || children.some(isBlotted);
   const isLoss = changes.some(
     (change) =>
       (change.operation === "create" && isBlotted(change.element)) ||
-      (change.operation === "modify" && change.set["value"] === BLOT),
+      (change.operation === "modify" && isRedacted(change.set["value"])),
   );
   if (!isLoss) return;
   const text = `Nothing was changed: ${file} has "${BLOT}" in the place of secrets. Take a file that root has written with "systole cib query", or write the secrets into this one.`;

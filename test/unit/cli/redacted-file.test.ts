@@ -1,0 +1,12 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { refuseBlotted } from "../../../runtime/cli/commands/cib-use.ts";
+
+const applying = (value: string) => () =>
+  refuseBlotted([{ operation: "modify", path: [], set: { value }, unset: [] }], "shop.xml");
+
+test("a file with a redacted password is refused, also where that is part of a value", () => {
+  for (const value of ["******", "--password '******' --port 5432", "mysql://app:******@db"])
+    assert.throws(applying(value), { code: "secrets-missing" }, value);
+  for (const value of ["* * * * *", "********** banner **********"]) assert.doesNotThrow(applying(value), value);
+});
