@@ -15,6 +15,7 @@ import { cutsOff, type FenceAgent, InstalledFenceAgents, objectionTo } from "../
 import { type RunSurroundings, runCommand } from "../../programs/run.ts";
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
+import { endingWithHost } from "../sandbox/rights.ts";
 import type { CallPlan } from "./calls.ts";
 import { devicePlan } from "./devices.ts";
 
@@ -59,9 +60,12 @@ export class FenceAgents {
     // Such an agent has nothing to check before. The device is started anew when it has let this node in.
     if (isCutting && verb === "check" && !this.#letIn.has(device.id)) return { outcome: "done" };
     const action = actionOf(call);
+    // An "on" that outlives a crash of this node could undo a later fence, such as the one for that crash.
+    const prefix = verb === "setPower" && call.want === "on" ? await endingWithHost() : [];
+    const [program = agent.path, ...args] = [...prefix, agent.path];
     const ask = (plug: string | undefined): Promise<RunResult> => {
       const options = { ...optionsOf(device.parameters, plug, agent), action };
-      return runCommand(agent.path, [], { input: linesOf(device.id, options), allowFailure: true }, around);
+      return runCommand(program, args, { input: linesOf(device.id, options), allowFailure: true }, around);
     };
     const result = await ask(target);
     const failed = (): DeviceOutcome => ({ outcome: "error", reason: complaint(device, action, result, secrets) });

@@ -78,3 +78,11 @@ export function guestRights(user: GuestUser): Promise<Rights> {
   found.set(key, rights);
   return rights;
 }
+
+let ending: Promise<readonly string[]> | undefined;
+
+/** What is put before a program so that Linux kills it when this process ends; nothing where setpriv cannot do that. */
+export function endingWithHost(): Promise<readonly string[]> {
+  ending ??= works([WITH_HOST]).then((does) => (does ? [SETPRIV, WITH_HOST, "--"] : []));
+  return ending;
+}

@@ -192,3 +192,12 @@ test("metadata that could not be read is asked for again", async () => {
   rmSync(broken);
   assert.deepEqual(await call("fence_flaky", "check"), { outcome: "done" });
 });
+
+test("an agent that switches on is killed when the node ends; one that switches off may finish", async () => {
+  const dump = join(folder, "dump");
+  install("fence_dump", `exec setpriv --dump > ${dump}`);
+  await call("fence_dump", "setPower", {}, "on");
+  assert.match(readFileSync(dump, "utf8"), /Parent death signal: KILL/);
+  await call("fence_dump", "setPower", {}, "off");
+  assert.doesNotMatch(readFileSync(dump, "utf8"), /Parent death signal: KILL/);
+});
