@@ -3,11 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
-import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { rosterEdit, rosterOf } from "../../../../runtime/model/roster.ts";
+import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
+import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
+import { type KeyChange, type Roster, rosterEdit, rosterOf } from "../../../../runtime/model/roster.ts";
 import { nodeState } from "../../../../runtime/services/attributes/edits.ts";
 import { DOWN } from "../../../../runtime/services/controller/node-states.ts";
 import { admissionEdits, admittedNodes } from "../../../../runtime/services/roster/admission.ts";
+import type { Refusal } from "../../../../runtime/services/roster/contract.ts";
 import { beginKeyChange, keyOrder, nextPhase } from "../../../../runtime/services/roster/key-changes.ts";
 import { addNode, firstRoster, followFiles, removeNode } from "../../../../runtime/services/roster/node-changes.ts";
 import { entriesToWrite, ownNodes } from "../../../../runtime/services/roster/own-list.ts";
@@ -26,17 +28,17 @@ function cibOf(listed: number[], states: Record<number, Record<string, string>> 
 }
 
 /** `files`: the ids in the file of each member. */
-function factsOf(cib, files: Record<number, number[]>) {
+function factsOf(cib: Element, files: Record<number, number[]>) {
   const lists = new Map(Object.entries(files).map(([id, ids]) => [Number(id), list(...ids)]));
   return { cib, members: [...lists.keys()], files: lists, expectedVotes: undefined };
 }
 
-function accepted(result) {
-  assert.equal(result.refused, undefined);
+function accepted<Result extends object>(result: Result | Refusal): Result {
+  if ("refused" in result) assert.fail(result.refused);
   return result;
 }
 
-function edited(cib, edits) {
+function edited(cib: Element, edits: readonly CibEdit[]) {
   const result = applyEdits(cib, edits);
   assert.ok(result.ok);
   return result.cib;
@@ -47,7 +49,7 @@ const FOUR = firstRoster(factsOf(cibOf(ALL), { 1: ALL }));
 const FOUR_IS_DOWN = cibOf(ALL, { 4: DOWN });
 /** n4 was removed while n1 was away. */
 const REMOVED = accepted(removeNode(FOUR, "n4", factsOf(FOUR_IS_DOWN, { 2: ALL, 3: ALL })));
-const add = (roster, name, id, cib = cibOf([1, 2, 3])) =>
+const add = (roster: Roster, name: string, id: number, cib = cibOf([1, 2, 3])) =>
   addNode(roster, { command: "add", node: { name, links: node(id).links } }, factsOf(cib, { 1: [1, 2, 3] }));
 
 test("the first roster leaves out a node that only an old file lists", () => {
@@ -127,10 +129,11 @@ test("the controller plans nothing for a removed node, and nothing on a new one 
 const [OLD, NEW] = ["000000000000", "111111111111"];
 const keysOf = (...keys: [string, string?][]) =>
   new Map(keys.map(([key, otherKey], at) => [at + 1, { nodes: [], key, ...(otherKey && { otherKey }) }]));
-const changeIn = (phase, generated = true) => ({ fingerprint: NEW, phase, generated });
+const changeIn = (phase: KeyChange["phase"], generated = true) => ({ fingerprint: NEW, phase, generated });
 
 test("a key change advances only when every node is through the phase, and rolls back only before any node may use the key", () => {
-  const next = (phase, keys, isOverdue = false) => nextPhase(changeIn(phase), REMOVED, keys, isOverdue);
+  const next = (phase: KeyChange["phase"], keys: ReturnType<typeof keysOf>, isOverdue = false) =>
+    nextPhase(changeIn(phase), REMOVED, keys, isOverdue);
   assert.equal(next("learn", keysOf([OLD, NEW], [OLD, NEW], [OLD])), "learn");
   assert.equal(next("learn", keysOf([OLD, NEW], [OLD, NEW], [OLD]), true), "dropped");
   assert.equal(next("learn", keysOf([OLD, NEW], [OLD, NEW])), "dropped");
