@@ -3,18 +3,21 @@
 import type { ApiClient } from "../../api/client.ts";
 import { readStatus } from "../../api/read-status.ts";
 import { EXIT } from "../../host/errors.ts";
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { findNode } from "../../model/edits/plan.ts";
 import { endNodesEdits, holdEdits, releaseEdits } from "../../model/edits/standstill.ts";
 import { holdOf, nodesBefore, ranBefore } from "../../model/standstill.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
+import { byPrimitive } from "../../services/scheduler/explain/goal.ts";
 import { askForName } from "../confirm.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { authorOf, type ChangeOptions, change, preview, queryCib, tell, withClient } from "../session.ts";
+import { scheduleNow } from "./cib-plan.ts";
 import { isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "./left-running.ts";
-import { awaitRunning, awaitStopped } from "./run-wait.ts";
+import { awaitRunning, awaitStopped, isRunning } from "./run-wait.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
 const LOOK_EVERY_MS = 500;
@@ -46,9 +49,12 @@ export async function stopCluster(io: CliIo, options: StopFlags): Promise<void> 
     const make = (cib: Element) => holdEdits(cib, startAgain);
     if (options.plan) return preview(io, options, client, make);
     refuseOlderNodes(await firstReleaseMembers(client), "stop the whole cluster", "Upgrade all nodes first.");
-    const left = leftRunning((await queryCib(client)).cib);
+    const { cib: before } = await queryCib(client);
+    const left = leftRunning(before);
     refuseUnmanaged(left, options);
-    const ids = (await statusOf(client)).resources.filter((one) => hasToStop(one, left)).map(({ id }) => id);
+    const { resources } = await statusOf(client);
+    if (left.length > 0) refuseBlocked(before, resources, left);
+    const ids = resources.filter((one) => hasToStop(one, left)).map(({ id }) => id);
     const { cluster, node } = client.hello;
     const effect = `${ids.length} services of the cluster ${cluster} stop${keepNodes ? "" : ", and all nodes end"}.`;
     if (!options.yes) await askForName(io, "the cluster's name", cluster, effect, "nothing was stopped");
@@ -108,6 +114,24 @@ function refuseUnmanaged(left: readonly LeftRunning[], { force }: StopFlags): vo
     ...(offline.length < left.length ? ['end the maintenance ("systole status" names the command)'] : []),
   ];
   const text = `Nothing was changed: the cluster cannot stop services that it does not manage: ${leftRunningText(left)}. First ${steps.join(" and ")}, or add --force to leave them running.`;
+  throw refused("unmanaged", text);
+}
+
+/** A service that has to stop after an unmanaged one never stops, and its node could not end. */
+function refuseBlocked(cib: Element, resources: readonly ResourceStatus[], left: readonly LeftRunning[]): void {
+  const hold = holdEdits(cib, false);
+  const held = "refused" in hold ? undefined : applyEdits(cib, hold.edits);
+  if (!held?.ok) return;
+  const plans = byPrimitive(scheduleNow(held.cib));
+  const blockedIn = ({ id, kind, agent = "", activities, members }: ResourceStatus): string[] => {
+    if (kind !== "primitive") return members.flatMap(blockedIn);
+    const runs = activities.some((one) => isRunning(one) && one.pending === undefined && !isLeftOn(left, id, one.node));
+    const stops = plans.get(id)?.actions.some(({ operation }) => operation === "stop");
+    return runs && !stops && !agent.startsWith("stonith:") ? [id] : [];
+  };
+  const blocked = resources.flatMap(blockedIn);
+  if (blocked.length === 0) return;
+  const text = `Nothing was changed: ${blocked.join(", ")} cannot stop while unmanaged services keep running: ${leftRunningText(left)}. Let the cluster manage these again, or unmanage ${blocked.join(", ")} as well.`;
   throw refused("unmanaged", text);
 }
 

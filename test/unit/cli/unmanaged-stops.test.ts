@@ -9,6 +9,7 @@ import { holdOf } from "../../../runtime/model/standstill.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 
 const AGENT = 'class="ocf" provider="systole" type="dummy"';
+const RESOURCES = [{ name: "configuration" }, { name: "resources" }];
 const ONLINE = 'in_ccm="true" crmd="online" join="member" expected="member"';
 const DOWN = 'in_ccm="false" crmd="offline" join="down" expected="down"';
 const KEEPS = `<transient_attributes id="3"><instance_attributes id="status-3"><nvpair id="status-3-m" name="maintenance" value="true"/></instance_attributes></transient_attributes>`;
@@ -73,6 +74,23 @@ for (const { command, left, stopping } of CASES) {
     assert.doesNotMatch((await node.run("status")).out, /all services/i);
   });
 }
+
+test("cluster stop --force changes nothing when an unmanaged service blocks the stop of another", async (t) => {
+  const node = await cluster(t);
+  const group = `<group id="g"><primitive id="a" ${AGENT}/><primitive id="b" ${AGENT}/></group>`;
+  const edited = applyEdits(node.cib, [
+    ...["a", "b"].map((id) => ({ edit: "delete" as const, path: [...RESOURCES, { name: "primitive", id }] })),
+    { edit: "put", parent: RESOURCES, element: parseXml(group) },
+  ]);
+  assert.ok(edited.ok);
+  node.cib = edited.cib;
+  await node.run("resource unmanage b");
+  const before = node.cib;
+  const { code, err } = await node.run("cluster stop --yes --force");
+  assert.equal(code, 1);
+  assert.equal(node.cib, before);
+  assert.match(err, /\ba cannot stop/);
+});
 
 test("cluster stop --force does not invite to switch off a machine on which a service runs", async (t) => {
   const node = await cluster(t);
