@@ -3,7 +3,7 @@
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
-import { entryOf, isSameEntry } from "../../model/node-list.ts";
+import { entryOf, isSameEntry, mergeLists } from "../../model/node-list.ts";
 import {
   isUnderWay,
   type KeyChange,
@@ -86,7 +86,11 @@ export function commandedChange(command: RosterCommand, situation: Situation): D
         isRoutine: true,
       };
     case "change-key": {
-      const absent = roster.nodes.filter(({ id }) => !facts.members.includes(id)).map(({ name }) => name);
+      // A node that only some files list yet has a copy of the old key, too.
+      const proposed = [...facts.files.values()].flat().filter(({ id }) => entryOf(roster.removed, id) === undefined);
+      const absent = mergeLists(roster.nodes, proposed)
+        .filter(({ id }) => !facts.members.includes(id))
+        .map(({ name }) => name);
       const next = beginKeyChange(keys, command, absent, [...situation.files.values()]);
       return "refused" in next ? next : keyDecision(keys, next);
     }

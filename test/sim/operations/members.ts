@@ -46,6 +46,17 @@ export function installNewMembers(world: World): void {
   }
 }
 
+/** Computers that an operator has set up by hand. The cluster knows nothing of them until the files of its members agree. */
+const addedByFiles = new WeakSet<Computer>();
+
+/** The key may have changed between the copy and that agreement. The node then says that it has another key, and gets the present one. */
+export function copyKeyAgain(world: World): void {
+  const { key, otherKey } = world.members.find(isPrimary)?.settings ?? {};
+  if (key === undefined || otherKey !== undefined) return;
+  for (const node of world.members)
+    if (addedByFiles.has(node) && world.roster?.unstarted.includes(node.id)) node.settings.key = key;
+}
+
 /** A node that was not known to be down when it left the files stays in the cluster until somebody says that it is off. */
 export function confirmRetired(world: World): void {
   const via = world.members.find(isPrimary);
@@ -119,6 +130,7 @@ export function* editMembers(world: World, random: Random): Script {
   for (const node of staying) node.settings.file = list;
   gone?.retire();
   added?.settings.install(list, key);
+  if (added !== undefined) addedByFiles.add(added);
   for (const node of random.shuffled(staying)) {
     yield* stopNode(world, node);
     node.resume();

@@ -16,6 +16,7 @@ import {
   addMemberAgain,
   changeKey,
   confirmRetired,
+  copyKeyAgain,
   editMembers,
   installNewMembers,
   removeMember,
@@ -72,6 +73,7 @@ export class Operations {
   /** New members get their files, retired ones are confirmed off, and nodes whose file was edited restart, one at a time. */
   #followUp(): void {
     installNewMembers(this.#world);
+    copyKeyAgain(this.#world);
     confirmRetired(this.#world);
     this.#world.nodes
       .find(({ life, settings }) => life !== undefined && settings.isEdited)

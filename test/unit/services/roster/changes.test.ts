@@ -10,6 +10,7 @@ import { nodeState } from "../../../../runtime/services/attributes/edits.ts";
 import { DOWN } from "../../../../runtime/services/controller/node-states.ts";
 import { admissionEdits, admittedNodes } from "../../../../runtime/services/roster/admission.ts";
 import type { Refusal } from "../../../../runtime/services/roster/contract.ts";
+import { commandedChange } from "../../../../runtime/services/roster/coordinator.ts";
 import { beginKeyChange, keyOrder, nextPhase } from "../../../../runtime/services/roster/key-changes.ts";
 import { addNode, firstRoster, followFiles, removeNode } from "../../../../runtime/services/roster/node-changes.ts";
 import { entriesToWrite, ownNodes } from "../../../../runtime/services/roster/own-list.ts";
@@ -152,4 +153,22 @@ test("a rollback deletes a generated key, never one that an administrator brough
   const command = { command: "change-key", fingerprint: "222222222222", generated: true } as const;
   assert.ok("refused" in beginKeyChange({ change: changeIn("dropped") }, command, [], [files]));
   assert.equal(accepted(beginKeyChange({ invitation: "a" }, command, [], [])).invitation, undefined);
+});
+
+test("the key does not change while a member's file lists a node that is yet to come", () => {
+  const command = { command: "change-key", fingerprint: NEW, generated: true } as const;
+  const decide = (first: number[]) =>
+    commandedChange(command, {
+      roster: FOUR,
+      keys: {},
+      facts: factsOf(cibOf(ALL), { 1: first, 2: ALL, 3: ALL, 4: ALL }),
+      view: { id: { number: 1, proposer: 1 }, members: [], departures: [] },
+      files: new Map(),
+      twoNode: false,
+      takesPeers: true,
+      isKeyOverdue: false,
+      nameOf: String,
+    });
+  assert.ok("edits" in decide(ALL));
+  assert.ok("refused" in decide([...ALL, 5]));
 });
