@@ -6,7 +6,7 @@ import { momentAt } from "../model/cib/moment.ts";
 import type { ClusterStatus, InFlight, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
 import { type StatusExtras, statusSteps } from "../model/status.ts";
 import { atOnce, type Steps } from "../model/steps.ts";
-import { unfenceableNodes } from "../services/fence-coverage.ts";
+import { sharedPlugs, unfenceableNodes } from "../services/fence-coverage.ts";
 import type { StatusReport } from "./schema.ts";
 
 /** A link that is silent for so much longer than another of the same peer is told as lost. */
@@ -20,10 +20,11 @@ export function statusOfReport(report: StatusReport, events: readonly StatusEven
 /** The same, for the node itself. */
 export function* stepsOfReport(report: StatusReport, events: readonly StatusEvent[] = []): Steps<ClusterStatus> {
   const names = report.nodes.map(({ name }) => name);
+  const moment = momentAt(report.epochMs, localZone);
   const extras: StatusExtras = {
     epochMs: report.epochMs,
     zoneMinutes: localZone,
-    unfenceable: yield* unfenceableNodes(report.cib, momentAt(report.epochMs, localZone), names),
+    unfenceable: yield* unfenceableNodes(report.cib, moment, names),
     cluster: report.cluster,
     localNode: report.node.name,
     nodes: report.nodes,
@@ -35,7 +36,7 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     ...(report.transition === undefined ? {} : { transition: underWay(report.transition) }),
     inFlight: [...report.operations, ...report.inFlight.filter((call) => call.overdue).map(hanging)],
     plugins: { ...report.plugins, used: [...report.plugins.used] },
-    problems: [...problemsOf(report), ...pluginProblems(report)],
+    problems: [...problemsOf(report), ...sharedPlugs(report.cib, moment, names), ...pluginProblems(report)],
   };
   const status = yield* statusSteps(report.cib, report.standing, extras);
   return { ...status, ...given({ advice: report.advice }), problems: [...status.problems, ...failedFences(status)] };

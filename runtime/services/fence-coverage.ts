@@ -4,7 +4,8 @@ import type { Element } from "../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { propertiesIn } from "../model/cib/properties.ts";
-import { agentRefusal } from "../model/fence-agents.ts";
+import { agentRefusal, PLUG_PARAMETERS, plugArgument } from "../model/fence-agents.ts";
+import { isFenceAgent } from "../model/plugin-kinds.ts";
 import type { Steps } from "../model/steps.ts";
 import { promiseByName, WATCHDOG, watchdogUse } from "../model/watchdog.ts";
 import { mayCall } from "./fencer/callers.ts";
@@ -59,6 +60,27 @@ function gapOf(cib: Element, moment: Moment, target: string, nodes: readonly str
   return stopped === undefined
     ? `List ${target} in pcmk_host_list or pcmk_host_map of a running device, or add a device with "systole fence-device create".`
     : `Its device ${stopped} is stopped. Start it with "systole resource start ${stopped}".`;
+}
+
+/** Fence agents with a fixed plug that are used for several nodes, in sentences. */
+export function sharedPlugs(cib: Element, moment: Moment, nodes: readonly string[]): string[] {
+  if (!propertiesIn(configurationAt(cib, moment)).fencingEnabled) return [];
+  return readDevices(cib, moment).flatMap((device) => {
+    const argument = isFenceAgent(device.type) ? plugArgument(device.settings, PLUG_PARAMETERS) : undefined;
+    // With rules, each node may have a plug of its own.
+    if (argument?.isFixed !== true || device.byNode !== undefined) return [];
+    const served = nodes.filter((node) => {
+      if (!serves(device, node)) return false;
+      const levels = readLevels(cib, node, moment);
+      return levels.length === 0 || levels.some(({ devices }) => devices.includes(device.id));
+    });
+    if (served.length < 2) return [];
+    return [`The fence device ${device.id}: ${sharedPlugWords(argument.name, served.join(" and "))}`];
+  });
+}
+
+export function sharedPlugWords(parameter: string, nodes: string): string {
+  return `${parameter} is set, so this device switches the same plug for ${nodes}: a fence can switch off the wrong machine, and the victim runs on. Remove ${parameter} and give each node its plug in pcmk_host_map, or name the one node in pcmk_host_list.`;
 }
 
 /** Why a level of these devices would not be used for the node. */

@@ -6,6 +6,7 @@ import { agentRefusal, PLUG_PARAMETERS, plugArgument } from "../../../model/fenc
 import { readHostMap } from "../../../model/host-map.ts";
 import { isFenceAgent } from "../../../model/plugin-kinds.ts";
 import { foundNamed } from "../../../model/validate/structure.ts";
+import { sharedPlugWords } from "../../../services/fence-coverage.ts";
 import { canFence, type FenceDevice, readDevices, readLevels } from "../../../services/fencer/devices.ts";
 import { type FenceAgent, objectionTo } from "../../programs/fence-agents.ts";
 import { agentParameterComplaint } from "./agent-schema.ts";
@@ -43,10 +44,8 @@ export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, c
     const declared = agent?.metadata.parameters.map(({ name }) => name) ?? PLUG_PARAMETERS;
     const argument = plugArgument(settings, declared);
     const several = device !== undefined && argument?.isFixed === true ? await served.several(device) : undefined;
-    if (several !== undefined) {
-      const text = `${argument?.name} is set, so this device switches the same plug for ${several}: a fence can switch off the wrong machine, and the victim runs on. Remove ${argument?.name} and give each node its plug in pcmk_host_map, or name the one node in pcmk_host_list.`;
-      problems.add("warning", "shared-plug", found.place, text);
-    }
+    if (argument !== undefined && several !== undefined)
+      problems.add("warning", "shared-plug", found.place, sharedPlugWords(argument.name, several));
     if (agent === undefined || declared.length === 0) continue;
     await checkParameters(found, ownersOf(found, template, survey), usedAgent(agent, argument?.aliases), checking);
   }
@@ -83,7 +82,7 @@ class ServedNodes {
   #serves(device: FenceDevice, node: string): boolean {
     const inLevels = this.#inLevels.get(node) ?? readLevels(this.#cib, node).flatMap(({ devices }) => devices);
     this.#inLevels.set(node, inLevels);
-    return inLevels.length > 0 ? inLevels.includes(device.id) : canFence(device, node);
+    return canFence(device, node) && (inLevels.length === 0 || inLevels.includes(device.id));
   }
 }
 

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { momentAt } from "../../../../runtime/model/cib/moment.ts";
 import { atOnce } from "../../../../runtime/model/steps.ts";
-import { levelObjection, unfenceableNodes } from "../../../../runtime/services/fence-coverage.ts";
+import { levelObjection, sharedPlugs, unfenceableNodes } from "../../../../runtime/services/fence-coverage.ts";
 import { device, OUTLET, Rig, TIMEOUT_MS } from "./rig.ts";
 
 function levels(...devices: readonly string[]): string {
@@ -35,6 +35,21 @@ for (const settings of [{ pcmk_host_list: "n2" }, { pcmk_host_map: "n2:2" }]) {
     assert.equal(levelObjection(cib, "n2", ["any", "other"]), undefined);
   });
 }
+
+test("a fixed plug is a problem where the device is used for several nodes", () => {
+  const count = (hosts: string, more = "") => {
+    const devices = device("strip", { plug: "2", pcmk_host_list: hosts }, "fence_apc") + device("any");
+    const cib = parseXml(`<cib><configuration><resources>${devices}</resources>${more}</configuration></cib>`);
+    return sharedPlugs(cib, momentAt(0), ["n2", "n3"]).length;
+  };
+  assert.deepEqual([count(""), count("n2 n3"), count("n2"), count("", levels("any"))], [1, 1, 0, 0]);
+});
+
+test("a node whose device is merely stopped is told to start it", () => {
+  const stopped = `<primitive id="bmc" class="stonith" type="systole:dummy"><meta_attributes id="m"><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes></primitive>`;
+  const cib = parseXml(`<cib><configuration><resources>${stopped}</resources></configuration></cib>`);
+  assert.match(atOnce(unfenceableNodes(cib, momentAt(0), ["n2", "n3"])).get("n3") ?? "", /resource start bmc/);
+});
 
 /** The outlet "first" goes off, and "broken" fails. */
 function halfway(...more: readonly string[]): Rig {

@@ -61,6 +61,7 @@ test("a fixed plug is flagged on a device that serves several nodes, also where 
       [{ plug: "3", pcmk_host_list: "n2", pcmk_host_check: "none" }, NODES, true],
       [{ plug: "3" }, levels("strip"), true],
       [{ plug: "3" }, levels("other"), false],
+      [{ plug: "3", pcmk_host_list: "n2" }, levels("strip"), false],
       [{ plug: "3", pcmk_host_list: "N2" }, NODES, false],
       [{ plug: "3", pcmk_host_map: "n2:3" }, "", false],
     ] as const) {
