@@ -311,7 +311,8 @@ export class Faults {
     }
     const spoilt = this.#spoilt.size + (this.#spoilt.has(node) ? 0 : 1);
     const { members, dials } = this.#world;
-    // The store of a retired member is as good as lost while its vote counts, and so is that of a new node which an engine expects.
+    // The store of a retired or removed member is as good as lost while its vote counts, and so is that of a new node which an engine expects.
+    if (this.#world.hasRemovedVoter) return false;
     if (members.some(({ isRetired }) => isRetired) || this.#inUse().some(({ isNew }) => isNew)) return false;
     // A member may be removed before it has caught up.
     const size = Math.min(members.length, dials.nodes > 3 && this.#world.hasServices ? dials.nodes - 1 : dials.nodes);

@@ -8,6 +8,7 @@ import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
 import { entryOf, votesOf } from "../../runtime/model/node-list.ts";
 import { type Roster, rosterOf } from "../../runtime/model/roster.ts";
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
+import { committedVoters } from "../../runtime/services/controller/voters.ts";
 import { Mailbag, type Post } from "../../runtime/sim/mailbag.ts";
 import { Network } from "../../runtime/sim/network.ts";
 import { EventQueue } from "../../runtime/sim/queue.ts";
@@ -64,6 +65,8 @@ export class World implements Facts {
   members: readonly Computer[];
   roster: Roster | undefined;
   fewestVoters: number;
+  /** The vote of a removed node still counts. */
+  hasRemovedVoter = false;
   /** Those with which the cluster is founded. */
   readonly names: readonly NodeName[];
   readonly devices: Devices;
@@ -193,6 +196,8 @@ export class World implements Facts {
   #committed(cib: Element): void {
     if (!this.archive.add(cib)) return;
     const roster = rosterOf(cib);
+    const voterIds = [...(committedVoters(cib)?.keys() ?? [])];
+    this.hasRemovedVoter = roster !== undefined && voterIds.some((id) => entryOf(roster.nodes, id) === undefined);
     if (roster === undefined || roster === this.roster) return;
     this.roster = roster;
     this.members = this.nodes.filter(({ id }) => entryOf(roster.nodes, id) !== undefined);
