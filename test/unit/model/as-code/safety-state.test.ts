@@ -7,5 +7,7 @@ test("an exported configuration has the attributes of a node, but not the cluste
   const cib = parseXml(
     `<cib><configuration><nodes><node id="1" uname="n1"><instance_attributes id="a"><nvpair id="r" name="rack" value="left"/><nvpair id="c" name="systole-cut-off" value="4"/></instance_attributes></node></nodes></configuration></cib>`,
   );
-  assert.deepEqual(describeConfiguration(cib, () => ({ timeouts: {} })).nodes, { n1: { attributes: { rack: "left" } } });
+  assert.deepEqual(describeConfiguration(cib, () => ({ timeouts: {} })).nodes, {
+    n1: { attributes: { rack: "left" } },
+  });
 });
