@@ -194,7 +194,9 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const text = `This node was silent for ${waking.silentMs} ms, so the others no longer count it as a member. It joins again.`;
     this.#note("slept", text);
     for (const peer of this.#surroundings.peerList) forget(peer);
-    if (this.view.members.length > 1) this.#negotiation.installAlone(nowMs);
+    // Others may have installed a view that this node accepted before it slept. Only a later view shows them that it is not in theirs.
+    const hasPromised = this.#agreement.promised > this.view.id.number;
+    if (this.view.members.length > 1 || hasPromised) this.#negotiation.installAlone(nowMs);
     this.#nextHeartbeatMs = nowMs;
   }
 

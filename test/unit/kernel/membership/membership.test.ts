@@ -365,6 +365,21 @@ describe("membership: lives", () => {
 });
 
 describe("membership: sleep", () => {
+  it("a newcomer that sleeps between its accept and the install joins all the same", () => {
+    const net = new PulseNet({ nodes: 3 });
+    net.start(1);
+    net.start(2);
+    net.run(1000);
+    net.filter = (_from, to, _link, { type }) => to !== 3 || type !== "install";
+    net.start(3);
+    assert.ok(net.runUntil(() => [1, 2].every((id) => net.viewOf(id)?.members.length === 3), 1000));
+    for (const id of net.ids) net.pause(id);
+    net.run(1500);
+    for (const id of net.ids) net.resume(id);
+    net.filter = () => true;
+    assertAgree(net, net.ids, 10_000);
+  });
+
   it("a node that slept longer than the detection timeout is alone before anything else, then joins", () => {
     const net = formed({ nodes: 3 });
     net.pause(1);
