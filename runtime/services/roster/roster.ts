@@ -229,13 +229,14 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files } });
   }
 
-  /** A node that does not know all members cannot join their view, where it would get the log. */
+  /** A node that does not know all members cannot join their view, where it would get the log. Every member announces: it may know only one. */
   #announce({ takesPeers }: Host): void {
     const standing = this.#standing;
     const roster = this.#roster;
     const nodes = roster?.nodes ?? this.#used?.nodes ?? [];
-    const announces = takesPeers && standing?.established === true && (roster !== undefined || standing.primary);
-    if (!announces || standing.coordinator !== this.#config.self || standing.view.members.length >= nodes.length) {
+    const isLeader = this.#isPrimary && standing?.coordinator === this.#config.self;
+    const announces = takesPeers && standing?.established === true && (roster !== undefined || isLeader);
+    if (!announces || standing.view.members.length >= nodes.length) {
       this.#announceMs = undefined;
       return;
     }

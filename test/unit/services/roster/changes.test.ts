@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
+import { undecided } from "../../../../runtime/kernel/cib/formation.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { type KeyChange, type Roster, rosterEdit, rosterOf } from "../../../../runtime/model/roster.ts";
 import { nodeState } from "../../../../runtime/services/attributes/edits.ts";
@@ -14,6 +15,7 @@ import { commandedChange } from "../../../../runtime/services/roster/coordinator
 import { beginKeyChange, keyOrder, nextPhase } from "../../../../runtime/services/roster/key-changes.ts";
 import { addNode, firstRoster, followFiles, removeNode } from "../../../../runtime/services/roster/node-changes.ts";
 import { entriesToWrite, ownNodes } from "../../../../runtime/services/roster/own-list.ts";
+import { RETRY_MS, RosterService } from "../../../../runtime/services/roster/roster.ts";
 
 const node = (id: number, name = `n${id}`) => ({ id, name, links: [{ address: `192.0.2.${id}`, port: 7405 }] });
 const list = (...ids: number[]) => ids.map((id) => node(id));
@@ -171,4 +173,18 @@ test("the key does not change while a member's file lists a node that is yet to 
     });
   assert.ok("edits" in decide(ALL));
   assert.ok("refused" in decide([...ALL, 5]));
+});
+
+test("every member announces the list to a node outside of the view, which may not know the coordinator", () => {
+  const nodes = list(...ALL).map((one) => ({ ...one, votes: 1 }));
+  const modes = { twoNode: false, waitForAll: false, autoTieBreaker: false, fencing: true, acceptLoss: false };
+  const config = { self: 2, nodes, runId: "run", quorum: () => ({ nodes, ...modes }), workingCib: () => undefined };
+  const service = new RosterService(config, edited(cibOf(ALL), [rosterEdit(FOUR)]));
+  const members = [1, 2, 3].map((id) => ({ id, incarnation: 1, featureLevel: 5, primaryNumber: 1, seniority: 1 }));
+  const view = { id: { number: 1, proposer: 1 }, members, departures: [] };
+  service.step({ type: "roster", report: "files", files: { nodes: list(...ALL), key: OLD }, takesPeers: true }, 0);
+  service.step({ type: "standing", standing: { ...undecided(view, 1), established: true } }, 0);
+  assert.deepEqual(service.step({ type: "tick" }, RETRY_MS), [
+    { type: "roster", order: "announce", announcement: { version: 1, nodes: FOUR.nodes }, to: [4], toOlder: false },
+  ]);
 });
