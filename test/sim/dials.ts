@@ -231,6 +231,8 @@ export function drawDials(random: Random, nodes: number | undefined, setup = PLA
   const votes = random.fork("votes");
   const operations = random.fork("operations");
   const hasVotes = size >= LEAST_FOR_VOTES && setup.quorum !== "autoTieBreaker";
+  const devices = drawDevices(random.fork("devices"), setup, size);
+  const processes = drawProcesses(random.fork("processes"));
   return {
     setup,
     calm: false,
@@ -258,12 +260,13 @@ export function drawDials(random: Random, nodes: number | undefined, setup = PLA
       lieRate: random.seldom(0.02),
       deniesRunning: false,
     },
-    devices: drawDevices(random.fork("devices"), setup, size),
+    // A coordinator of an earlier release knows no settle time.
+    devices: processes.featureLevels === undefined ? devices : { ...devices, rideThroughMs: 0 },
     ...(setup.quorum === "arbiter" ? { arbiter: drawArbiter(random.fork("arbiter")) } : {}),
     ...(setup.backend === "engine" ? { rings: drawRings(random.fork("views"), setup) } : {}),
     ...(services.chance(0.3) ? { alerts: drawAlerts(services) } : {}),
     gatherMonitors: services.chance(0.5),
-    ...drawProcesses(random.fork("processes")),
+    ...processes,
     heartbeatIntervalMs: 200,
     detectionTimeoutMs: 1000,
     mainSilenceMs: 3000,
