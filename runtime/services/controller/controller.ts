@@ -14,6 +14,7 @@ import { type Configuration, configurationAt } from "../../model/cib/configurati
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
 import { nodeState } from "../attributes/edits.ts";
+import { lettingIn } from "../fencer/cutting.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import type { RequestOutcome, ServiceRequest } from "../messages.ts";
@@ -25,7 +26,7 @@ import { Fences, lastLife } from "./fences.ts";
 import { activeResources } from "./history.ts";
 import type { ControllerInput } from "./inputs.ts";
 import { recordKeptServices } from "./kept-services.ts";
-import { Lives } from "./lives.ts";
+import { Lives, uncleanBefore } from "./lives.ts";
 import type { TransitionStatus } from "./moves.ts";
 import { NewPlugins } from "./new-plugins.ts";
 import { INCARNATION, isLeaving, nodeStateUpdate } from "./node-states.ts";
@@ -63,6 +64,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   /** When this life of the node met its first view. */
   #startedMs: number | undefined;
   readonly #lives = new Lives();
+  /** The earlier life of this node that another coordinator was about to fence. */
+  #ownUnclean: Incarnation | undefined;
   readonly #fences: Fences;
   readonly #newPlugins = new NewPlugins();
   #epochOffsetMs = 0;
@@ -253,6 +256,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   #takeOver(cib: Element): void {
     this.#tenure += 1;
+    const { self } = this.#config;
+    // That fence may have cut this node off from its storage without a mark in the log. Probes would not show it, and it would unfence itself.
+    if (this.#ownUnclean !== undefined && lettingIn(cib, nodeName(this.#config, self)).length > 0)
+      this.#lives.inherit(self, this.#ownUnclean);
+    this.#ownUnclean = undefined;
     const who = `coordinator ${nodeName(this.#config, this.#config.self)}`;
     this.#writer = new StatusWriter(`${this.#config.runId}:status-${this.#tenure}`, who, cib);
   }
@@ -280,6 +288,10 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     }
     this.#cib = cib;
     this.#lives.cib(cib);
+    const { self } = this.#config;
+    const follows = this.#standing?.established === true && this.#standing.primary && this.#writer === undefined;
+    const own = follows ? this.#standing?.view.members.find(({ id }) => id === self) : undefined;
+    if (own !== undefined) this.#ownUnclean = uncleanBefore(cib, own);
     const difference = this.#writer?.committed(cib);
     if (difference === undefined) return;
     const place = placeWords(difference, (id) => nodeName(this.#config, Number(id)));

@@ -7,7 +7,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import type { Standing } from "../../kernel/messages.ts";
+import type { NodeLife, Standing } from "../../kernel/messages.ts";
 import { nodeState } from "../attributes/edits.ts";
 import { BOOT, INCARNATION, isDown } from "./node-states.ts";
 
@@ -72,9 +72,22 @@ export class Lives {
     if (!this.#open.has(id)) this.#open.set(id, incarnation);
   }
 
+  /** An earlier life is not accounted for, although this node has not seen it act. */
+  inherit(id: NodeId, incarnation: Incarnation): void {
+    this.#open.set(id, Math.min(incarnation, this.#open.get(id) ?? incarnation));
+  }
+
   /** A life before this one that is not accounted for. */
   earlier(id: NodeId, incarnation: Incarnation): Incarnation | undefined {
     const open = this.#open.get(id);
     return open !== undefined && open < incarnation ? open : undefined;
   }
+}
+
+/** The earlier life of a member for which the status holds it unclean; undefined if there is none. */
+export function uncleanBefore(cib: Element, { id, incarnation }: NodeLife): Incarnation | undefined {
+  const state = nodeState(cib, `${id}`);
+  if (state?.attributes["in_ccm"] !== "false" || isDown(state)) return undefined;
+  const recorded = Number(state.attributes[INCARNATION]);
+  return recorded < incarnation ? recorded : undefined;
 }

@@ -128,3 +128,28 @@ test("with a power switch beside it, that is used first, and its word ends the n
   assert.ok(cluster.whenDone({ action: "power-off", node: "n2" }) !== undefined);
   assert.doesNotMatch(cluster.xml(1), /systole-cut-off/);
 });
+
+test("a restarted node that takes over in the middle of its own fence does not let itself in", () => {
+  const cluster = running();
+  // The fence reaches the storage, but its coordinator never learns of that.
+  cluster.devices.set("scsi", "hangs");
+  cluster.silence(2);
+  cluster.start(2);
+  cluster.view([1, 2, 3]);
+  cluster.run(SETTLE_MS);
+  cluster.letIn.delete("n2");
+  // Now n3 restarts, too, so n2 has been a member for longest when n1 is lost.
+  cluster.kill(3);
+  cluster.view([1, 2]);
+  cluster.run(100);
+  cluster.boot(3);
+  cluster.view([1, 2, 3]);
+  cluster.run(100);
+  const sinceMs = cluster.nowMs;
+  cluster.devices.set("scsi", "cuts");
+  cluster.silence(1);
+  cluster.view([2, 3]);
+  cluster.run(SETTLE_MS);
+  assert.ok(cluster.whenEvent({ code: "primary", node: "n2" }, sinceMs), "n2 coordinates");
+  assert.equal(cluster.whenDone({ action: "let-in", node: "n2" }, sinceMs), undefined);
+});
