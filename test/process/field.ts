@@ -89,6 +89,8 @@ export class Field {
   readonly watch: ClusterWatch;
   readonly networks: Networks | undefined;
   readonly #children = new Map<string, ChildProcess>();
+  /** The incarnation before the last start, if the watch still had its report then. */
+  readonly #earlier = new Map<number, number>();
   readonly #config: Readonly<Record<string, unknown>>;
   readonly port: number;
   readonly #machines: Machines;
@@ -137,6 +139,8 @@ export class Field {
 
   /** Starts the node's process; `environment` is added to its own. `program` may be another build, also at a restart. */
   start(node: FieldNode, environment: Readonly<Record<string, string>> = {}, program = PROGRAM): void {
+    const last = this.watch.reports().find((one) => one.node.id === node.id);
+    if (last !== undefined) this.#earlier.set(node.id, last.report.node.incarnation);
     const log = openSync(node.logPath, "a", 0o600);
     const enter = this.networks?.enter(node.id) ?? [];
     const machine = this.#machines(node, [process.execPath, program, "node", node.configPath]);
@@ -246,7 +250,10 @@ export class Field {
   async together(...nodes: readonly FieldNode[]): Promise<void> {
     const wanted = nodes.map((node) => node.id).join();
     await this.until(`one view of ${nodes.map((node) => node.name).join(", ")}`, (reports) => {
-      const said = reports.filter(({ node }) => nodes.some((one) => one.id === node.id));
+      const said = reports.filter(
+        ({ node, report }) =>
+          nodes.some((one) => one.id === node.id) && report.node.incarnation !== this.#earlier.get(node.id),
+      );
       const agreed = said.filter(
         ({ report: { standing } }) =>
           standing?.established === true &&
