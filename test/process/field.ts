@@ -140,7 +140,9 @@ export class Field {
   /** Starts the node's process; `environment` is added to its own. `program` may be another build, also at a restart. */
   start(node: FieldNode, environment: Readonly<Record<string, string>> = {}, program = PROGRAM): void {
     const last = this.watch.reports().find((one) => one.node.id === node.id);
-    if (last !== undefined) this.#earlier.set(node.id, last.report.node.incarnation);
+    const before = this.#children.get(node.name);
+    const hasEnded = before !== undefined && (before.exitCode ?? before.signalCode) !== null;
+    if (hasEnded && last !== undefined) this.#earlier.set(node.id, last.report.node.incarnation);
     const log = openSync(node.logPath, "a", 0o600);
     const enter = this.networks?.enter(node.id) ?? [];
     const machine = this.#machines(node, [process.execPath, program, "node", node.configPath]);
