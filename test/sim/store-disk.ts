@@ -25,6 +25,7 @@ export class StoreDisk implements Disk {
   readonly #planted: PlantedFault | undefined;
   #store: Store | undefined;
   #life = 0;
+  #openings = 0;
 
   constructor(queue: EventQueue, random: Random, dials: DiskDials, planted: PlantedFault | undefined) {
     this.#queue = queue;
@@ -43,13 +44,17 @@ export class StoreDisk implements Disk {
 
   open(founding: Element, done: (initial: KernelInitial) => void): void {
     const life = this.#life;
+    // Two starts may overlap. As with the lock of a real state directory, only one of them gets the store.
+    this.#openings += 1;
+    const opening = this.#openings;
+    const isCurrent = () => life === this.#life && opening === this.#openings;
     const again = () => {
-      if (life === this.#life) this.open(founding, done);
+      if (isCurrent()) this.open(founding, done);
     };
     const timers = { after: (delayMs: number, call: () => void) => this.#after(delayMs, call) };
     openStore(DIRECTORY, { files: this.#files, rotateBytes: ROTATE_BYTES, planted: this.#planted, timers }).then(
       (store) => {
-        if (life !== this.#life) return;
+        if (!isCurrent()) return;
         this.#store = store;
         done({ ...store.initial, cib: store.initial.cib ?? founding });
       },
