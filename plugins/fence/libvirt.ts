@@ -11,17 +11,17 @@ const IS_SO_ALREADY = /domain is (not|already) (running|active)/i;
 const IS_GONE = /failed to get domain|domain not found/i;
 const QUOTED_CHARACTERS = 300;
 
-interface Surroundings {
+interface VirshContext {
   readonly run: Run;
   readonly params: { readonly uri: string };
 }
 
-async function virsh({ run, params }: Surroundings, ...words: readonly string[]): Promise<RunResult> {
+async function virsh({ run, params }: VirshContext, ...words: readonly string[]): Promise<RunResult> {
   const env = { LC_ALL: "C" };
   return await run("virsh", ["--quiet", "--connect", params.uri, ...words], { env, allowFailure: true });
 }
 
-function fault({ uri }: Surroundings["params"], what: string, { stderr, code }: RunResult): AgentError {
+function fault({ uri }: VirshContext["params"], what: string, { stderr, code }: RunResult): AgentError {
   const said = stderr.trim().slice(0, QUOTED_CHARACTERS) || `exit code ${code}`;
   const gone = IS_GONE.test(stderr)
     ? ". A machine that is not there never counts as off: it may run on another host. Check its name, and make a transient machine persistent (virsh define)."
@@ -30,14 +30,14 @@ function fault({ uri }: Surroundings["params"], what: string, { stderr, code }: 
 }
 
 /** Whether libvirt keeps the memory of the machine, to resume it at the next start. Undefined: it does not say, as drivers that cannot save. */
-async function hasSavedState(ctx: Surroundings, target: string): Promise<boolean | undefined> {
+async function hasSavedState(ctx: VirshContext, target: string): Promise<boolean | undefined> {
   const { stdout } = await virsh(ctx, "dominfo", "--domain", target);
   const said = /^Managed save:\s*(yes|no)\s*$/m.exec(stdout)?.[1];
   return said === undefined ? undefined : said === "yes";
 }
 
 /** Why a machine that is shut off does not count as off; undefined if it does. */
-async function doubtAbout(ctx: Surroundings, target: string, reason: string): Promise<string | undefined> {
+async function doubtAbout(ctx: VirshContext, target: string, reason: string): Promise<string | undefined> {
   if (!OFF_REASONS.has(reason)) return `its reason is "${reason}", so it may have moved to another host`;
   const isSaved = (await hasSavedState(ctx, target)) ?? reason === "saved";
   return isSaved ? "its memory is saved, so it would resume with its services" : undefined;

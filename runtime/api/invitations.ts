@@ -30,7 +30,7 @@ import type { ApiParams, ApiResult } from "./schema.ts";
 const PATIENCE_MS = 30_000;
 const MAX_CONNECTIONS = 8;
 
-const isWish = Compile(joinWishSchema);
+const isJoinRequest = Compile(joinWishSchema);
 
 /** What it takes. */
 export interface InvitationsParts extends MembersParts {
@@ -123,10 +123,10 @@ export class Invitations {
   /** Never rejects. */
   async #answer(asked: string, from: string, invitation: Invitation): Promise<JoinAnswer> {
     try {
-      const wish: unknown = JSON.parse(asked);
-      if (!isWish.Check(wish))
+      const request: unknown = JSON.parse(asked);
+      if (!isJoinRequest.Check(request))
         throw new SystoleError("request-invalid", "This release does not understand the question.");
-      return await this.#takeIn(wish, from.replace(/^::ffff:/, ""), invitation);
+      return await this.#takeIn(request, from.replace(/^::ffff:/, ""), invitation);
     } catch (error) {
       return { refused: errorText(error) };
     }
