@@ -277,6 +277,28 @@ export interface Cluster {
   instances(): Promise<readonly RunningInstance[]>;
 }
 
+/**
+ * One text that all instances of a resource share, in the replicated configuration. It survives a restart of all nodes, and `undo`, `restore` and
+ * `apply` never roll it back. Each change is written to every node's disk: keep it for facts that change rarely.
+ */
+export interface SharedRecord {
+  /** As far as this node has seen it committed; undefined if it was never written. */
+  get(): Promise<string | undefined>;
+  /**
+   * Compare and swap; `value` has at most 16 KiB. True: it is committed. False: the record was not `expected`. Either way `get` is up to date
+   * afterwards. Rejects with AgentError `generic`: at once without quorum, and within 5 s if the outcome is unknown.
+   */
+  replace(expected: string | undefined, value: string): Promise<boolean>;
+}
+
+/** When this instance is monitored. */
+export interface Schedule {
+  /** In a recurring monitor, its interval; 0 in a probe and in every other call. */
+  intervalMs(): Promise<number>;
+  /** Runs the next recurring monitor after this time (at least 100 ms), if it is not due earlier. For work that is under way. */
+  recheck(afterMs: number): Promise<void>;
+}
+
 /** Ciphers of old devices that a plugin's own `node:crypto` does not have. */
 export type Cipher = "des-cbc" | "aes-128-cfb" | "aes-192-cfb" | "aes-256-cfb";
 
@@ -335,6 +357,8 @@ export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run }> &
   If<Has<P, "attributes">, { readonly attributes: Attributes }> &
   If<Has<P, "processes">, { readonly processes: Processes }> &
   If<Has<P, "cluster">, { readonly cluster: Cluster }> &
+  If<Has<P, "record">, { readonly record: SharedRecord }> &
+  If<Has<P, "schedule">, { readonly schedule: Schedule }> &
   If<
     Has<P, "promotionScore">,
     {

@@ -40,6 +40,8 @@ export type {
   RunningInstance,
   RunOptions,
   RunResult,
+  Schedule,
+  SharedRecord,
   State,
   Tcp,
   TcpPeer,
@@ -81,9 +83,13 @@ export { API_VERSION, type Plugin } from "./plugin.ts";
 export {
   type AgentTimeouts,
   defineResourceAgent,
+  type Exclusive,
   type Notification,
+  type OperatorAction,
   type ResourceAgentSpec,
+  type ResourceReport,
   type ResourceState,
+  type Switchover,
 } from "./resource-agent.ts";
 export {
   defineTransport,

@@ -45,6 +45,10 @@ export interface Permissions {
   readonly promotionScore?: true;
   /** The plugin sees the nodes of the cluster and where the instances of its clone run, by `ctx.cluster`. */
   readonly cluster?: true;
+  /** The instances of a resource share a durable record, by `ctx.record`. */
+  readonly record?: true;
+  /** The agent sees its monitor interval and may ask for an earlier monitor, by `ctx.schedule`. */
+  readonly schedule?: true;
   /** For transports only: takes part in groups of the corosync daemon of this machine, by `ctx.corosync`. */
   readonly corosync?: true;
 }

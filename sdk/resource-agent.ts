@@ -11,6 +11,43 @@ import { brand, type Plugin } from "./plugin.ts";
  */
 export type ResourceState = "running" | "promoted" | "stopped" | { readonly failed: string };
 
+/**
+ * A service that runs, with more to say about it. `status`, alerts and metrics show the latest report of each instance; the cluster restarts and
+ * moves nothing because of it.
+ */
+export interface ResourceReport {
+  readonly state: "running" | "promoted";
+  /** It works, but needs attention: what is wrong and what to do. `status --check` warns until a monitor answers without it. */
+  readonly degraded?: string;
+  /** A few words for the instance's line in `status`, such as "streaming" or "copying, 40%". */
+  readonly detail?: string;
+  /** At most 16 numbers for `status` and metrics, named in camelCase with the unit last: `lagBytes`, `lagMs`. */
+  readonly figures?: Readonly<Record<string, number>>;
+}
+
+/** Something that an operator can ask of one instance: `systole resource action ID NAME --node NODE`. */
+export interface OperatorAction<Ctx> {
+  /** One line: what it does. */
+  readonly summary: string;
+  /** What it may cost. With it, the command shows this and asks for confirmation. */
+  readonly warning?: string;
+  /** Never runs at the same time as another call of the instance. Resolves with a sentence for the operator; a failure is no failure of the resource. */
+  run(ctx: Ctx): Promise<string>;
+}
+
+/** A change that an operator asked for, and that would demote this instance although the clone goes on running. */
+export interface Switchover {
+  /** The node that would be promoted, or that the operator named; undefined if no other instance would be promoted. */
+  readonly target: string | undefined;
+}
+
+/** Why a resource may run on only one node at a time. */
+export interface Exclusive {
+  readonly reason: string;
+  /** It may be cloned if one of these parameters has one of its values. */
+  readonly unless?: Readonly<Record<string, readonly string[]>>;
+}
+
 /** What can be given a default deadline. */
 export type AgentTimeouts = Partial<
   Record<"monitor" | "start" | "stop" | "promote" | "demote" | "notify" | "reload" | "migrate", string>
@@ -51,8 +88,12 @@ export interface ResourceAgentSpec<Schema extends TObject = TObject, P extends P
   readonly memoryLimitMiB?: number;
   /** Deadlines to suggest to configuration tools, such as "20s"; the operation's own timeout in the CIB counts. */
   readonly timeouts?: AgentTimeouts;
+  /** Meta attributes that a clone of this agent needs, such as `{ notify: "true" }`. Commands set them, and flag a configuration without them. */
+  readonly cloneMeta?: Readonly<Record<string, string>>;
+  /** With it, a clone of more than one instance is refused. */
+  readonly exclusive?: Exclusive;
   /** Observes, and changes nothing. Called on every node, also where the software is missing: `stopped` there. */
-  monitor(ctx: Context<Static<Schema>, P>): Promise<ResourceState>;
+  monitor(ctx: Context<Static<Schema>, P>): Promise<ResourceState | ResourceReport>;
   /** Resolves when the service works. A promotable service ends unpromoted. */
   start(ctx: Context<Static<Schema>, P>): Promise<void>;
   /** Resolves when nothing of it is left, by force if need be. If this rejects or is late, the node is fenced. */
@@ -62,6 +103,8 @@ export interface ResourceAgentSpec<Schema extends TObject = TObject, P extends P
     promote(ctx: Context<Static<Schema>, P>): Promise<void>;
     /** Leads to running, unpromoted. */
     demote(ctx: Context<Static<Schema>, P>): Promise<void>;
+    /** Called on the promoted instance before a planned switchover begins. Resolves with a reason to refuse it, or undefined. Changes nothing. */
+    veto?(ctx: Context<Static<Schema>, P>, switchover: Switchover): Promise<string | undefined>;
   };
   /** For services that move without a stop: `to` on the source, then `from` on the target, then `stop` on the source. */
   readonly migration?: {
@@ -70,6 +113,8 @@ export interface ResourceAgentSpec<Schema extends TObject = TObject, P extends P
   };
   /** Takes changed parameters without a restart. */
   reload?(ctx: Context<Static<Schema>, P>): Promise<void>;
+  /** Operator actions by name: lower case and hyphens. */
+  readonly actions?: Readonly<Record<string, OperatorAction<Context<Static<Schema>, P>>>>;
   /** Told before and after instances of the clone change; a failure is ignored. */
   notify?(ctx: Context<Static<Schema>, P>, notification: Notification): Promise<void>;
 }

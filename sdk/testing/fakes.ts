@@ -16,6 +16,7 @@ import type {
   RunningInstance,
   RunOptions,
   RunResult,
+  SharedRecord,
   State,
   Tcp,
   Udp,
@@ -320,6 +321,18 @@ function fakeState({ record, guard }: Surroundings): State {
   };
 }
 
+function fakeRecord(shared: { value?: string }, guard: Surroundings["guard"]): SharedRecord {
+  return {
+    get: () => guard().then(() => shared.value),
+    async replace(expected, value) {
+      await guard();
+      if (shared.value !== expected) return false;
+      shared.value = value;
+      return true;
+    },
+  };
+}
+
 function fakeLog(lines: string[]): Log {
   const at = (level: string) => (text: string) => void lines.push(`${level} ${text}`);
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
@@ -334,6 +347,7 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
   };
   const record = new Map<string, string>();
   const processes = [...(options.processes ?? [])];
+  const shared: { value?: string } = {};
   let clockMs = 0;
   const context = <Parameters>(params: Parameters, { aborted = false } = {}): FakeContext<Parameters> => {
     const controller = new AbortController();
@@ -355,6 +369,8 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
       tcp: fakeTcp(around),
       attributes: fakeAttributes(around),
       cluster: fakeCluster(around),
+      record: fakeRecord(shared, guard),
+      schedule: { intervalMs: () => guard().then(() => 0), recheck: guard },
       promotionScore: (score: number | undefined) => guard().then(() => void world.promotionScores.push(score)),
     };
     return {
