@@ -41,6 +41,14 @@ export type AgentVerb =
   | "migrateTo"
   | "migrateFrom";
 
+/**
+ * What an operator asks of an agent. Neither is an operation: it is not in the history, and its failure is no failure of the resource.
+ * - `action`: the meta attribute `action` names it. "done" has the sentence for the operator as its `reason`.
+ * - `veto`: the meta attribute `target` names the node that would be promoted, if any. "done" allows the switchover, also for an agent without a veto
+ *   and for a script; "error" refuses it.
+ */
+export type RequestVerb = "action" | "veto";
+
 /** One call of one agent. */
 export interface AgentCall {
   /** Unique in this life of the node; the outcome carries it. */
