@@ -67,7 +67,7 @@ export const PERMISSION_KINDS = [
 ] as const;
 
 /** The kinds that are there or not, shown after the others. */
-export const PERMISSION_FLAGS = ["promotionScore", "cluster", "corosync"] as const;
+export const PERMISSION_FLAGS = ["promotionScore", "cluster", "record", "schedule", "corosync"] as const;
 
 /** A kind of permission that has patterns. */
 export type PermissionKind = (typeof PERMISSION_KINDS)[number];

@@ -37,6 +37,15 @@ const pluginSchema = Type.Object(
     ),
     permissions: Type.Record(Type.String(), texts),
     timeouts: Type.Record(Type.String(), Type.String()),
+    cloneMeta: Type.Optional(Type.Record(Type.String(), Type.String())),
+    exclusive: Type.Optional(
+      Type.Object({ reason: Type.String(), unless: Type.Optional(Type.Record(Type.String(), texts)) }, closed),
+    ),
+    actions: Type.Optional(
+      Type.Array(
+        Type.Object({ name: Type.String(), summary: Type.String(), warning: Type.Optional(Type.String()) }, closed),
+      ),
+    ),
     problem: Type.Optional(Type.Object({ code: Type.String(), text: Type.String() }, closed)),
   },
   closed,

@@ -71,6 +71,8 @@ const DEEDS: Readonly<Record<string, string>> = {
   processes: "see and kill processes with this mark",
   promotionScore: "say how well a node suits for promotion",
   cluster: "see the nodes, and where its other instances run",
+  record: "keep a record that its instances share",
+  schedule: "ask for an earlier monitor",
 };
 
 function permissionTable({ permissions }: Manifest): string {

@@ -19,6 +19,8 @@ export const PERMISSION_MEANINGS: Readonly<Record<string, string>> = {
   processes: "see and kill processes with",
   promotionScore: "say how well this node is suited for promotion",
   cluster: "see the nodes, and where the service runs",
+  record: "keep a record in the cluster's configuration",
+  schedule: "ask for an earlier monitor",
   corosync: "use the corosync daemon of this machine",
 };
 

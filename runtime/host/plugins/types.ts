@@ -71,6 +71,8 @@ export interface ClusterView {
   /** Of the clone that the resource is an instance of. */
   instances(resource: string): readonly RunningInstance[];
   attribute(node: string, name: string): string | undefined;
+  /** The committed record of the resource (`ctx.record`). Absent where records cannot be kept. */
+  record?(resource: string): string | undefined;
 }
 
 /** How the plugin host is set up. */
@@ -111,6 +113,13 @@ export interface PluginHostOptions {
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
   /** What plugins may know of the cluster; they are refused, if not given. */
   readonly cluster?: ClusterView;
+  /**
+   * Compare and swap of a resource's record; `resource` is the instance's id (`db:0`). When it resolves, `cluster.record` is up to date. Rejects,
+   * with a sentence, without quorum and when the outcome is unknown.
+   */
+  readonly replaceRecord?: (resource: string, expected: string | undefined, value: string) => Promise<boolean>;
+  /** The next recurring monitor of the instance is wanted after this time (100 ms at least), unless it is due earlier. */
+  readonly onRecheck?: (resource: string, afterMs: number) => void;
 }
 
 /** A plugin that is used here, and whether its process is there. */

@@ -1,5 +1,6 @@
 // A plugin in words, for `systole plugin list` and `describe`.
 
+import { given } from "../../../kernel/members.ts";
 import { KINDS, referenceOf } from "../../../model/plugin-kinds.ts";
 import { describePermissions } from "../capabilities/grants.ts";
 import type { PluginDescription } from "./description.ts";
@@ -15,6 +16,7 @@ function verbsOf({ kind, functions }: Manifest): string[] {
     ...required,
     ...optional.filter((name) => functions.includes(name)),
     ...grouped.flatMap(([group, names]) => (group === "promotion" ? names : [group])),
+    ...(functions.includes("promotion.veto") ? ["veto"] : []),
   ];
 }
 
@@ -40,5 +42,6 @@ export function describePlugin(found: FoundPlugin): PluginDescription {
     parameters: describeParameters(manifest.parameters),
     permissions: describePermissions(manifest.permissions),
     timeouts: manifest.timeouts,
+    ...given({ cloneMeta: manifest.cloneMeta, exclusive: manifest.exclusive, actions: manifest.actions }),
   };
 }

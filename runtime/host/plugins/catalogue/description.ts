@@ -1,6 +1,7 @@
 // What people are told of a plugin.
 
 import type { PluginKind } from "../../../../sdk/mod.ts";
+import type { AgentTraits } from "./agent-traits.ts";
 
 /** One parameter of a plugin, for people. */
 export interface ParameterDescription {
@@ -20,7 +21,7 @@ export interface ParameterDescription {
 export type Trust = "in-process, trusted" | "sandboxed" | "not sandboxed";
 
 /** A plugin that was found, usable or not. */
-export interface PluginDescription {
+export interface PluginDescription extends AgentTraits {
   readonly kind: PluginKind | "unknown";
   readonly name: string;
   /** What it is called: `ocf:systole:dummy`, `stonith:systole:dummy`, `systole:webhook`; a transport by its name. */

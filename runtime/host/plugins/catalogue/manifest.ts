@@ -10,13 +10,14 @@ import { isPluginKind, KINDS, PLUGIN_KINDS } from "../../../model/plugin-kinds.t
 import { permissionProblem } from "../capabilities/grants.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Summary } from "../sandbox/wire.ts";
+import { type AgentTraits, readAgentTraits } from "./agent-traits.ts";
 import { API_VERSIONS, apiProblem, isRunnableApi } from "./api-version.ts";
 import { rebuildParameters } from "./parameter-schema.ts";
 import { readDuration, readParameters } from "./parameters.ts";
 import { summarize } from "./summary.ts";
 
 /** A plugin as data; its functions are called where they live, by their names. */
-export interface Manifest {
+export interface Manifest extends AgentTraits {
   readonly kind: PluginKind;
   readonly api: number;
   readonly name: string;
@@ -170,6 +171,9 @@ function readContract(
   if (wrong !== undefined) throw new Error(wrong);
   const read = readPermissions(permissions);
   if (read.corosync === true && kind !== "transport") throw new Error("permissions.corosync is for transports only");
+  const ofAgents = (["record", "schedule"] as const).find((flag) => read[flag] === true);
+  if (ofAgents !== undefined && kind !== "resource-agent")
+    throw new Error(`permissions.${ofAgents} is for resource agents only`);
   return { parameters, permissions: read };
 }
 
@@ -237,6 +241,7 @@ export function checkManifest(summary: Summary, file: string, apis: readonly num
       memoryLimitMiB: typeof limitMiB === "number" ? limitMiB : DEFAULT_MEMORY_LIMIT_MIB,
       functions: [...functions].sort(),
       ...(kind === "fence-device" ? { device: readDeviceTraits(spec, contract.parameters) } : {}),
+      ...(kind === "resource-agent" ? readAgentTraits(spec, contract.parameters, functions) : {}),
     };
   } catch (error) {
     throw refuse(error instanceof Error ? error.message : String(error));

@@ -21,17 +21,15 @@ function plain(value: unknown, depth = 0): unknown {
   return Object.fromEntries(copy);
 }
 
-/** Functions of a specification and of the groups in it. */
-function functionsOf(spec: Readonly<Record<string, unknown>>): string[] {
-  const found: string[] = [];
-  for (const [name, member] of Object.entries(spec)) {
-    if (typeof member === "function") found.push(name);
-    else if (isRecord(member)) {
-      for (const [inner, value] of Object.entries(member))
-        if (typeof value === "function") found.push(`${name}.${inner}`);
-    }
-  }
-  return found;
+/** As deep as `actions.NAME.run`. */
+const FUNCTION_DEPTH = 3;
+
+/** Paths of the functions of a specification and of the groups in it. */
+function functionsOf(group: Readonly<Record<string, unknown>>, depth = FUNCTION_DEPTH): string[] {
+  return Object.entries(group).flatMap(([name, member]) => {
+    if (typeof member === "function") return [name];
+    return depth > 1 && isRecord(member) ? functionsOf(member, depth - 1).map((path) => `${name}.${path}`) : [];
+  });
 }
 
 /** Summarizes an export. The specification is only touched when kind and API version are among the given. */

@@ -1,0 +1,93 @@
+// What a resource agent declares besides its functions: the meta attributes of its clones, whether it may be cloned, and its operator actions.
+
+import type { TObject } from "typebox";
+import type { Exclusive } from "../../../../sdk/mod.ts";
+import { given, isRecord } from "../../../kernel/members.ts";
+import { oneLine } from "../../../model/one-line.ts";
+
+/** An operator action without its function. */
+export interface ActionDescription {
+  readonly name: string;
+  readonly summary: string;
+  /** With it, the operator has to confirm. */
+  readonly warning?: string;
+}
+
+/** Meaning as in sdk/resource-agent.ts. A member is absent if the agent declares nothing. */
+export interface AgentTraits {
+  readonly cloneMeta?: Readonly<Record<string, string>>;
+  readonly exclusive?: Exclusive;
+  /** Sorted by name. */
+  readonly actions?: readonly ActionDescription[];
+}
+
+const ACTION_NAME = /^(?=.{1,64}$)[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
+const META_NAME = /^[a-z][a-z0-9_-]{0,63}$/;
+const MAX_TEXT_LENGTH = 500;
+
+/** The path of an action's function in the agent. */
+export function actionPath(name: string): string {
+  return `actions.${name}.run`;
+}
+
+function readText(text: unknown, where: string): string {
+  if (typeof text !== "string" || text.trim() === "") throw new Error(`${where} must be one line of text`);
+  return oneLine(text, MAX_TEXT_LENGTH);
+}
+
+function readEntries(members: unknown, where: string): [string, unknown][] {
+  if (members === undefined) return [];
+  if (!isRecord(members)) throw new Error(`${where} must be an object`);
+  return Object.entries(members);
+}
+
+function readCloneMeta(cloneMeta: unknown): AgentTraits["cloneMeta"] {
+  const entries = readEntries(cloneMeta, "cloneMeta").map(([name, value]) => {
+    if (!META_NAME.test(name)) throw new Error(`cloneMeta.${name} is not the name of a meta attribute`);
+    if (typeof value !== "string" || value === "") throw new Error(`cloneMeta.${name} must be a text, such as "true"`);
+    return [name, value] as const;
+  });
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+function readExclusive(exclusive: unknown, parameters: TObject): Exclusive | undefined {
+  if (exclusive === undefined) return undefined;
+  if (!isRecord(exclusive)) throw new Error("exclusive must be an object with a reason");
+  const reason = readText(exclusive["reason"], "exclusive.reason");
+  const unless = readEntries(exclusive["unless"], "exclusive.unless").map(([name, values]) => {
+    if (!Object.hasOwn(parameters.properties, name))
+      throw new Error(`exclusive.unless.${name} is not the name of a parameter`);
+    if (!Array.isArray(values) || !values.every((value) => typeof value === "string"))
+      throw new Error(`exclusive.unless.${name} must be a list of texts`);
+    return [name, values] as const;
+  });
+  return unless.length === 0 ? { reason } : { reason, unless: Object.fromEntries(unless) };
+}
+
+function readActions(actions: unknown, functions: ReadonlySet<string>): AgentTraits["actions"] {
+  const read = readEntries(actions, "actions").map(([name, action]): ActionDescription => {
+    if (!ACTION_NAME.test(name))
+      throw new Error(`actions.${name} must be named in lower-case letters, digits and single hyphens`);
+    if (!isRecord(action) || !functions.has(actionPath(name)))
+      throw new Error(`${actionPath(name)} must be a function`);
+    const summary = readText(action["summary"], `actions.${name}.summary`);
+    if (action["warning"] === undefined) return { name, summary };
+    return { name, summary, warning: readText(action["warning"], `actions.${name}.warning`) };
+  });
+  return read.length === 0 ? undefined : read.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Throws what is wrong, as an error whose message is a clause. */
+export function readAgentTraits(
+  spec: Readonly<Record<string, unknown>>,
+  parameters: TObject,
+  functions: ReadonlySet<string>,
+): AgentTraits {
+  const { promotion } = spec;
+  if (isRecord(promotion) && promotion["veto"] !== undefined) throw new Error("promotion.veto must be a function");
+  return given({
+    cloneMeta: readCloneMeta(spec["cloneMeta"]),
+    exclusive: readExclusive(spec["exclusive"], parameters),
+    actions: readActions(spec["actions"], functions),
+  });
+}
