@@ -42,6 +42,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   "alert-test": "change",
   "cluster-tool": "change",
   request: "change",
+  "agent-request": "change",
   "plugin-offer": "change",
   "plugin-prove": "change",
   "plugin-calls": "change",

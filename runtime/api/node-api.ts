@@ -24,6 +24,7 @@ import { leftBehind } from "../model/status/left-behind.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import { recounted } from "../services/judgement.ts";
 import type { Caller } from "./access.ts";
+import { requestOfAgent } from "./agent-requests.ts";
 import { testAlert } from "./alert-test.ts";
 import { withDroppedPeers } from "./dropped-peers.ts";
 import { fencingBoard } from "./fencing-board.ts";
@@ -36,6 +37,7 @@ import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from ".
 import type { ApiHandlers } from "./server.ts";
 import { stepsOfReport } from "./status-of-report.ts";
 import { answerAgent } from "./tool-answers.ts";
+import { recordedWho } from "./who.ts";
 import type { Placements } from "./why.ts";
 
 /** What the answers are made of. */
@@ -60,6 +62,10 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
   return {
     ...whatIsSeen(parts),
     ...whatPeopleDo(host, parts.config.self.name, open),
+    "agent-request": (request, { user }) => {
+      if (request.call.verb === "action") open();
+      return requestOfAgent(parts, { ...request, who: recordedWho(request.who, user) });
+    },
     backup: () => ({
       cluster: parts.config.cluster,
       primary: host.standing?.primary === true,

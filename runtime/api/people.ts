@@ -36,7 +36,7 @@ export function whatPeopleDo(host: NodeHost, node: string, refuseWhenStopping: (
 }
 
 /** Somebody has done something. */
-function personEvent(text: string): Omit<ClusterEvent, "epochMs"> {
+export function personEvent(text: string): Omit<ClusterEvent, "epochMs"> {
   return { kind: "person", code: "person", text, severity: "info" };
 }
 

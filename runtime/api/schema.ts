@@ -10,6 +10,7 @@ import * as Type from "typebox";
 import { MAX_SHADOW_MS } from "../host/plugins/package/limits.ts";
 import type { CallInFlight } from "../host/plugins/types.ts";
 import { accountFiles } from "../host/schema/account.ts";
+import { agentQuestionSchema } from "../host/schema/agent-requests.ts";
 import { checkupSchema } from "../host/schema/checkup.ts";
 import { eventQuestionSchema } from "../host/schema/events.ts";
 import {
@@ -298,6 +299,11 @@ export const API = {
   /** Fence, cleanup or attribute; answered by the coordinator. */
   request: {
     params: Type.Object({ request: serviceRequestSchema }, closed),
+    result: requestOutcomeSchema,
+  },
+  /** An operator action or a veto of the instance on that node. A veto that is "done" allows the switchover. */
+  "agent-request": {
+    params: Type.Object({ ...agentQuestionSchema.properties, node: id, who: text }, closed),
     result: requestOutcomeSchema,
   },
   /** Every plugin of this node, usable or not. */

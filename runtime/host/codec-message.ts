@@ -10,6 +10,7 @@ import type { Message } from "../services/messages.ts";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
 import { type Codec, createCodec, type Decoded, type Rejection } from "./codec.ts";
 import { type AccountMessage, accountMessageSchemas } from "./schema/account.ts";
+import { type AgentMessage, agentMessageSchemas } from "./schema/agent-requests.ts";
 import { type BundleMessage, bundleMessageSchemas } from "./schema/bundle.ts";
 import { type CheckupMessage, checkupMessageSchemas } from "./schema/checkup.ts";
 import { MAX_ELEMENT_DEPTH } from "./schema/element.ts";
@@ -40,6 +41,7 @@ export type WireMessage = Message | HostMessage;
 /** What the hosts of two nodes say to one another, and not their machines. */
 export type HostMessage =
   | AccountMessage
+  | AgentMessage
   | BundleMessage
   | CheckupMessage
   | EventMessage
@@ -48,6 +50,7 @@ export type HostMessage =
 
 const hostMessageSchemas = [
   ...accountMessageSchemas,
+  ...agentMessageSchemas,
   ...bundleMessageSchemas,
   ...checkupMessageSchemas,
   ...eventMessageSchemas,

@@ -4,6 +4,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
 import type { DisturbingPlan } from "../services/messages.ts";
 import { AccountExchange } from "./account-exchange.ts";
+import { AgentExchange, type AgentExchangeOptions } from "./agent-exchange.ts";
 import { BundleExchange } from "./bundle-exchange.ts";
 import { CheckupExchange } from "./checkup-exchange.ts";
 import type { HostMessage } from "./codec-message.ts";
@@ -22,7 +23,7 @@ import { SettingsExchange } from "./settings/exchange.ts";
 import type { NodeSettings } from "./settings/node-settings.ts";
 
 /** What they take. */
-export interface ExchangeOptions {
+export interface ExchangeOptions extends Pick<AgentExchangeOptions, "askAgent"> {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly plugins: PluginHost;
@@ -62,6 +63,7 @@ export class HostExchanges {
   readonly powers: PowerExchange;
   readonly checkups: CheckupExchange;
   readonly accounts: AccountExchange;
+  readonly agents: AgentExchange;
   readonly settings: SettingsExchange;
   /** The powers that this node itself reads. */
   readonly readPowers: () => Promise<readonly PowerReading[]>;
@@ -98,6 +100,7 @@ export class HostExchanges {
       isTooOld,
       give: () => options.account(cib(), options.plans()),
     });
+    this.agents = new AgentExchange(options);
     this.settings = new SettingsExchange({ self, send, peers, take: (step) => options.settings.take(step) });
     this.readPowers = powerReader(options, cib);
     this.powers = new PowerExchange({ self, send, peers, isTooOld, machine: thisMachine(), read: this.readPowers });
@@ -131,6 +134,9 @@ export class HostExchanges {
       case "account-wanted":
       case "account-given":
         return await this.accounts.hear(from, message);
+      case "agent-wanted":
+      case "agent-given":
+        return await this.agents.hear(from, message);
       case "settings-wanted":
       case "settings-given":
         return await this.settings.hear(from, message);

@@ -39,6 +39,7 @@ const handlers: ApiHandlers = {
     throw new SystoleError("stopping", "not now");
   },
   request: () => new Promise(() => {}),
+  "agent-request": () => ({ outcome: "done", text: "" }),
   "plugin-list": () => ({ plugins: [] }),
   "plugin-describe": () => ({ plugins: [] }),
   "plugin-offer": () => {

@@ -7,7 +7,7 @@ import { Readable } from "node:stream";
 import { testAlert } from "../../../runtime/api/alert-test.ts";
 import { fencingBoard } from "../../../runtime/api/fencing-board.ts";
 import { changedAt, documentAt, historyOf } from "../../../runtime/api/history.ts";
-import type { StatusReport } from "../../../runtime/api/schema.ts";
+import type { ApiParams, ApiResult, StatusReport } from "../../../runtime/api/schema.ts";
 import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
 import { statusOfReport } from "../../../runtime/api/status-of-report.ts";
 import type { CliIo } from "../../../runtime/cli/io.ts";
@@ -163,6 +163,8 @@ export async function systole(words: readonly string[], options: RunOptions = {}
 
 /** A node's document, and what it was asked. */
 export class FakeNode {
+  described: ApiResult<"plugin-list">["plugins"] = PLUGINS;
+  askAgent: (request: ApiParams<"agent-request">) => ApiResult<"agent-request"> = () => ({ outcome: "done", text: "" });
   cib: Element = parseXml(CIB_TEXT);
   history: readonly PastChange[] = [];
   /** What became of fences. */
@@ -262,8 +264,11 @@ export class FakeNode {
         }
         return { outcome: "done", text: `Done: ${request.request}.` };
       },
-      "plugin-list": () => ({ plugins: PLUGINS }),
-      "plugin-describe": ({ name }) => ({ plugins: PLUGINS.filter((plugin) => plugin.name === name) }),
+      "agent-request": (request) => this.askAgent(request),
+      "plugin-list": () => ({ plugins: this.described }),
+      "plugin-describe": ({ name }) => ({
+        plugins: this.described.filter((plugin) => plugin.name === name || plugin.reference === name),
+      }),
       "plugin-offer": (params) => this.plugins.offer(params),
       "plugin-verify": () => this.plugins.verify(this.cib),
       // Nothing is ever called here.

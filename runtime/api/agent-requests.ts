@@ -1,0 +1,48 @@
+// The method `agent-request`: an operator action or a veto of one instance, on any member. Actions and refused switchovers are recorded as events.
+
+import { type AgentExchange, LEVEL_OF_AGENT_REQUESTS } from "../host/agent-exchange.ts";
+import type { NodeHost } from "../host/node-host.ts";
+import type { AgentQuestion } from "../host/schema/agent-requests.ts";
+import type { RequestOutcome } from "../services/messages.ts";
+import { personEvent } from "./people.ts";
+import type { ApiParams } from "./schema.ts";
+
+/** What it needs of a node. */
+export interface AgentRequestParts {
+  readonly host: Pick<NodeHost, "standing" | "tell"> & { readonly exchanges: { agents: Pick<AgentExchange, "ask"> } };
+  readonly config: { readonly nodes: readonly { readonly id: number; readonly name: string }[] };
+}
+
+/** `who` is as it is recorded. */
+export async function requestOfAgent(
+  parts: AgentRequestParts,
+  { node, who, ...question }: ApiParams<"agent-request">,
+): Promise<RequestOutcome> {
+  const { resource, call } = question;
+  const record = (text: string): void => parts.host.tell({ ...personEvent(text), node, resource });
+  if (call.verb === "action") record(`${who} asks for the action "${call.action}" of ${resource} on ${node}`);
+  const outcome = await forward(parts, node, question);
+  if (call.verb === "action") {
+    const result = outcome.outcome === "done" ? `is done: ${outcome.text}` : `is not confirmed: ${outcome.reason}`;
+    record(`The action "${call.action}" of ${resource} on ${node} ${result}`);
+  } else if (outcome.outcome === "refused" && outcome.code === "agent-refused") {
+    record(`${resource} on ${node} vetoes a switchover that ${who} asks for: ${outcome.reason}`);
+  }
+  return outcome;
+}
+
+async function forward(
+  { host, config }: AgentRequestParts,
+  node: string,
+  question: AgentQuestion,
+): Promise<RequestOutcome> {
+  const id = config.nodes.find(({ name }) => name.toLowerCase() === node.toLowerCase())?.id;
+  const member = host.standing?.view.members.find((one) => one.id === id);
+  if (member === undefined) return { outcome: "refused", code: "not-member", reason: `${node} is not online.` };
+  if (member.featureLevel < LEVEL_OF_AGENT_REQUESTS) {
+    const reason = `${node} runs an older release of Systole, which has neither actions nor vetoes. Upgrade it first.`;
+    return { outcome: "refused", code: "node-too-old", reason };
+  }
+  const outcome = await host.exchanges.agents.ask(member.id, question);
+  return outcome ?? { outcome: "refused", code: "timeout", reason: `${node} did not answer in time.` };
+}

@@ -1,0 +1,61 @@
+// Brings an operator action or a veto to the executor of any member, and its outcome back.
+
+import { randomUUID } from "node:crypto";
+import { given } from "../kernel/members.ts";
+import type { NodeId } from "../kernel/membership/view.ts";
+import type { RequestOutcome } from "../services/messages.ts";
+import { PeerQuestions } from "./peer-questions.ts";
+import type { AgentMessage, AgentQuestion } from "./schema/agent-requests.ts";
+
+/** The first feature level that knows these messages. */
+export const LEVEL_OF_AGENT_REQUESTS = 5;
+/** The executor answers within the request's timeout; this is for the way there and back. */
+const TRANSIT_MS = 5_000;
+
+export interface AgentExchangeOptions {
+  readonly self: NodeId;
+  readonly send: (to: NodeId, message: AgentMessage) => void;
+  /** Asks the executor of this node. Never rejects. */
+  readonly askAgent?: (request: {
+    readonly id: string;
+    readonly resource: string;
+    readonly verb: "action" | "veto";
+    readonly meta: Record<string, string>;
+    readonly timeoutMs: number;
+  }) => Promise<RequestOutcome>;
+}
+
+export class AgentExchange {
+  readonly #options: AgentExchangeOptions;
+  readonly #questions = new PeerQuestions<RequestOutcome>();
+
+  constructor(options: AgentExchangeOptions) {
+    this.#options = options;
+  }
+
+  /** Sent once and never repeated: an action need not be idempotent. Undefined if no answer came in time. */
+  ask(node: NodeId, question: AgentQuestion): Promise<RequestOutcome | undefined> {
+    if (node === this.#options.self) return this.#askHere(question);
+    return this.#questions.ask(node, question.timeoutMs + TRANSIT_MS, (request) =>
+      this.#options.send(node, { type: "agent-wanted", request, question }),
+    );
+  }
+
+  /** A message of another node. */
+  async hear(from: NodeId, message: AgentMessage): Promise<void> {
+    const { request } = message;
+    if (message.type === "agent-given") this.#questions.answered(from, request, message.outcome);
+    else this.#options.send(from, { type: "agent-given", request, outcome: await this.#askHere(message.question) });
+  }
+
+  async #askHere({ resource, call, timeoutMs }: AgentQuestion): Promise<RequestOutcome> {
+    const meta = call.verb === "action" ? { action: call.action } : given({ target: call.target });
+    return (
+      (await this.#options.askAgent?.({ id: randomUUID(), resource, verb: call.verb, meta, timeoutMs })) ?? {
+        outcome: "refused",
+        code: "not-here",
+        reason: "This node has no executor.",
+      }
+    );
+  }
+}
