@@ -46,7 +46,11 @@ const ActivitySchema = Type.Object({
   pending: Type.Optional(Type.String({ description: "starting, stopping, promoting, demoting, moving." })),
   failed: Type.Boolean(),
   degraded: Type.Optional(
-    Type.String({ description: "It works, but its agent says that it might soon fail, and why; may be empty." }),
+    Type.String({ description: "It works, but its agent says that it needs attention, and why; may be empty." }),
+  ),
+  detail: Type.Optional(Type.String({ description: "A few words from its latest monitor, such as streaming." })),
+  figures: Type.Optional(
+    Type.Record(Type.String(), Type.Number(), { description: "From its latest monitor; units last, as in lagBytes." }),
   ),
   unclean: Type.Optional(
     Type.Boolean({ description: "True when the node has to be fenced: the role is only the last that was known." }),
