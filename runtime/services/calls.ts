@@ -39,7 +39,8 @@ export type AgentVerb =
   | "notify"
   | "reload"
   | "migrateTo"
-  | "migrateFrom";
+  | "migrateFrom"
+  | RequestVerb;
 
 /**
  * What an operator asks of an agent. Neither is an operation: it is not in the history, and its failure is no failure of the resource.

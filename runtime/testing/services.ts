@@ -192,6 +192,9 @@ async function invoke({ agent }: Service, call: AgentCall, ctx: Invoked): Promis
     }
     case "reload":
       return await spec.reload?.(ctx);
+    case "veto":
+    case "action":
+      return undefined;
     default:
       return await spec[call.verb](ctx);
   }

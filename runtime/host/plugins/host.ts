@@ -18,6 +18,7 @@ import { planDeviceCall } from "./calls/devices.ts";
 import { FenceAgents } from "./calls/fence-agents.ts";
 import type { InstanceSurroundings } from "./calls/instance.ts";
 import { ocfScripts } from "./calls/ocf-scripts.ts";
+import { ReportPublisher } from "./calls/report-publisher.ts";
 import { ScriptAgents, type ScriptKind } from "./calls/script-agents.ts";
 import { StartedResources } from "./calls/started.ts";
 import { systemServices } from "./calls/system-services.ts";
@@ -26,7 +27,6 @@ import { openDaemons } from "./capabilities/daemons.ts";
 import { warmFetch } from "./capabilities/fetch.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { openStateStore } from "./capabilities/state.ts";
-import type { PluginWish } from "./capabilities/wishes.ts";
 import { describePlugin } from "./catalogue/describe.ts";
 import { describeFenceAgent, describeInstalled } from "./catalogue/describe-installed.ts";
 import type { PluginDescription } from "./catalogue/description.ts";
@@ -88,19 +88,27 @@ function lookupIn(plugins: Pick<Residents, "load">): Lookup {
 /** The part of a host's options that its instances need. */
 export type SurroundingsOptions = Pick<
   PluginHostOptions,
-  "nodeName" | "childEnvironment" | "log" | "onEvent" | "onAttribute" | "cluster" | "audit"
+  | "nodeName"
+  | "childEnvironment"
+  | "log"
+  | "onEvent"
+  | "onAttribute"
+  | "cluster"
+  | "audit"
+  | "replaceRecord"
+  | "onRecheck"
 >;
 
 /** What all instances of plugins on a node have around them. */
 export function openSurroundings(options: SurroundingsOptions, folder: string) {
-  const { nodeName, log, onEvent, onAttribute, cluster } = options;
+  const { nodeName, log, onEvent, onAttribute, cluster, replaceRecord, onRecheck } = options;
   const childEnvironment = { ...options.childEnvironment, SYSTOLE_NODE: nodeName };
   const states = openStateStore(join(folder, "state"));
   const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment });
   const { audit } = options;
   const around: InstanceSurroundings = {
     ...{ nodeName, states, daemons, childEnvironment, log, onEvent, onAttribute },
-    ...given({ cluster }),
+    ...given({ cluster, replaceRecord, onRecheck }),
     limits: openLimits(onEvent),
     onNetworkUser: () => warmSoon(log),
     ...(audit === undefined ? {} : { onUse: (use) => audit.write(use) }),
@@ -177,6 +185,16 @@ function residentsOf(options: PluginHostOptions, folder: string): ReturnType<typ
   return openResidents({ plugins, pluginsBase, ...folders, policy, ...given({ apis }), log, onEvent });
 }
 
+/** The surroundings of real calls: their uses of `ctx` can be watched, and their reports are published. */
+function watched(around: InstanceSurroundings, watch: CallWatch, reports: ReportPublisher): InstanceSurroundings {
+  return {
+    ...around,
+    onWish: (wish) => watch.wish(wish),
+    looksOn: () => watch.looksOn,
+    onReport: (resource, report) => reports.publish(resource, report),
+  };
+}
+
 /**
  * Opens the plugin host. Plugins that the configuration names are looked at in the background from now on, so that the log
  * tells what is wrong with them.
@@ -187,7 +205,11 @@ export function createPluginHost(options: PluginHostOptions): PluginHost {
   const { onEvent } = options;
   const { around: quiet, daemons } = openSurroundings(options, folder);
   const watch = new CallWatch();
-  const around = { ...quiet, onWish: (wish: PluginWish) => watch.wish(wish), looksOn: () => watch.looksOn };
+  const reports = new ReportPublisher({
+    get: (name) => options.cluster?.attribute(options.nodeName, name),
+    set: options.onAttribute,
+  });
+  const around = watched(quiet, watch, reports);
   const residents = residentsOf(options, folder);
   const closing = new AbortController();
   const probes = new Probes(quiet, closing.signal);
@@ -238,6 +260,7 @@ export function createPluginHost(options: PluginHostOptions): PluginHost {
     trust: agreed,
     async close({ stopDaemons = false } = {}) {
       await calls.close(CLOSE_GRACE_MS);
+      reports.close();
       closing.abort();
       await agreed.close();
       await residents.close();

@@ -7,9 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type AgentErrorCode, isAgentError, OCF_EXIT_CODES } from "../../../../sdk/mod.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import type { AgentCall, AgentOutcome } from "../../../services/calls.ts";
-import { notificationOf } from "../../../services/notifications.ts";
 import { errorText } from "../../errors.ts";
-import type { Caller } from "../capabilities/context.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters, readUsableParameters } from "../catalogue/parameters.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
@@ -17,6 +15,7 @@ import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Resident } from "../sandbox/resident.ts";
 import { GuestFailure, GuestGone } from "../sandbox/session.ts";
+import { exclusiveRefusal, performVerb, type VerbResult } from "./agent-verbs.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings, promotionAttribute } from "./instance.ts";
 import { type RunsAs, type StartedResource, StartedResources } from "./started.ts";
@@ -59,55 +58,6 @@ function failure(error: unknown): AgentOutcome {
   }
   if (isAgentError(error)) return { outcome: "error", code: error.code, reason: oneLine(error.message) };
   return { outcome: "error", code: "generic", reason: oneLine(errorText(error)) };
-}
-
-/** What a monitor said; what it may not say is no observation. */
-function stateOutcome(manifest: Manifest, state: unknown): AgentOutcome {
-  if (state === "running" || state === "stopped") return { outcome: "state", state };
-  if (state === "promoted" && manifest.functions.includes("promotion.promote")) return { outcome: "state", state };
-  if (typeof state === "object" && state !== null && "failed" in state && typeof state.failed === "string") {
-    return { outcome: "state", state: "failed", reason: oneLine(state.failed) };
-  }
-  const said = oneLine(JSON.stringify(state) ?? String(state), 80);
-  return {
-    outcome: "unknown",
-    reason: `The monitor of agent ${manifest.name} answered ${said}, which is not a state; this is a bug of the agent.`,
-  };
-}
-
-/** The function behind a verb, and what it is told besides its context. */
-function functionOf(call: AgentCall): {
-  readonly path: string;
-  readonly args: readonly unknown[];
-  readonly what: string;
-} {
-  switch (call.verb) {
-    case "promote":
-    case "demote":
-      return { path: `promotion.${call.verb}`, args: [], what: "promoted role" };
-    case "migrateTo":
-      return { path: "migration.to", args: [call.meta["migrate_target"] ?? ""], what: "migration" };
-    case "migrateFrom":
-      return { path: "migration.from", args: [call.meta["migrate_source"] ?? ""], what: "migration" };
-    case "notify":
-      return { path: "notify", args: [notificationOf(call)], what: "notifications" };
-    default:
-      return { path: call.verb, args: [], what: call.verb };
-  }
-}
-
-/** Calls the verb. What is not in the agent is unimplemented, but for notifications, which nobody has to hear. */
-async function performVerb(
-  { manifest, resident }: Awaited<ReturnType<AgentSource["load"]>>,
-  call: AgentCall,
-  caller: Caller,
-): Promise<AgentOutcome> {
-  const { path, args, what } = functionOf(call);
-  const there = manifest.functions.includes(path);
-  if (call.verb === "notify" && (!there || args[0] === undefined)) return { outcome: "done" };
-  if (!there) return { outcome: "error", code: "unimplemented", reason: `Agent ${manifest.name} has no ${what}.` };
-  const said = await resident.call(path, args, 0, caller);
-  return call.verb === "monitor" ? stateOutcome(manifest, said) : { outcome: "done" };
 }
 
 /** Verbs that make something active: they take what is configured now. */
@@ -156,6 +106,8 @@ export class AgentCalls {
   readonly #made = new Map<string, MadeInstance>();
   /** Told to stop or demote, and not yet read as such: what is looked at then is the end of that, not how it fits the configuration. */
   readonly #ending = new Map<string, { readonly verb: "stop" | "demote"; readonly as: RunsAs }>();
+  /** Resources whose flawed report has been an event: the next monitor would repeat it. */
+  readonly #warnedOfReport = new Set<string>();
 
   constructor(
     plugins: AgentSource,
@@ -176,7 +128,10 @@ export class AgentCalls {
       plugin: reference(call),
       perform: (lifetime) => this.#perform(call, lifetime, progress, performance.now() + call.timeoutMs),
       failed: failure,
-      late: (reason) => untried(reason) ?? { outcome: "timeout", reason },
+      late: (reason) => {
+        this.#report(call, undefined);
+        return untried(reason) ?? { outcome: "timeout", reason };
+      },
       givenUp: (reason) => untried(reason) ?? { outcome: "unknown", reason },
     };
   }
@@ -202,11 +157,14 @@ export class AgentCalls {
     const as = this.#runsAs(call, started);
     let instance: Instance | undefined;
     let outcome: AgentOutcome;
+    let result: VerbResult | undefined;
     let reloads = false;
     try {
       const plugin = await this.#plugins.load("resource-agent", as.type, lifetime);
       lifetime.throwIfOver();
       reloads = plugin.manifest.functions.includes("reload");
+      const refusal = exclusiveRefusal(plugin.manifest, call);
+      if (refusal !== undefined) return refusal;
       instance = this.#instance(call, as, plugin.manifest);
       if (STARTING.has(verb)) {
         this.#ending.delete(resource.id);
@@ -214,7 +172,10 @@ export class AgentCalls {
       }
       if (verb === "stop" || verb === "demote") this.#ending.set(resource.id, { verb, as });
       progress.asked = true;
-      outcome = await performVerb(plugin, call, instance.caller(lifetime, endsMs));
+      const caller = instance.caller(lifetime, endsMs, call.intervalMs);
+      const invoke = (path: string, args: readonly unknown[]) => plugin.resident.call(path, args, 0, caller);
+      result = await performVerb({ manifest: plugin.manifest, invoke, redact: instance.redact }, call);
+      outcome = result.outcome;
       if (verb === "monitor" && call.intervalMs === 0 && outcome.outcome === "state") {
         const seen = this.#seen(call, started, { instance, manifest: plugin.manifest, as }, outcome);
         if (seen === undefined) return await this.#perform(call, lifetime, progress, endsMs);
@@ -224,10 +185,21 @@ export class AgentCalls {
     } catch (error) {
       outcome = failure(error);
     }
+    if (!lifetime.isOver) this.#report(call, outcome === result?.outcome ? result : undefined);
     // What could do nothing in the world has started nothing.
     if (STARTING.has(verb) && outcome.outcome !== "done" && !started.mayRun && (instance?.deeds() ?? 0) === 0)
       started.end();
     return withNotes(clean(this.#refused(call, started, outcome), instance), reloads);
+  }
+
+  /** A report lasts until the next monitor or stop, however that ends. */
+  #report({ verb, resource: { id } }: AgentCall, result: VerbResult | undefined): void {
+    if (verb !== "monitor" && verb !== "stop") return;
+    this.#around.onReport?.(id, result?.report);
+    const text = result?.reportProblem;
+    if (text === undefined || this.#warnedOfReport.has(id)) return;
+    this.#warnedOfReport.add(id);
+    this.#around.onEvent({ kind: "plugin", code: "plugin-report", text, severity: "warning", resource: id });
   }
 
   /** As what this call concerns the resource. */

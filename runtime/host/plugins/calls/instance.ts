@@ -1,8 +1,10 @@
 // A plugin at work for one resource or device: parameters read, grants made, log marked, secrets kept out of every text.
 
 import type { Log, PluginKind } from "../../../../sdk/mod.ts";
+import { given } from "../../../kernel/members.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { KINDS, referenceOf } from "../../../model/plugin-kinds.ts";
+import type { Report } from "../../../model/resource-report.ts";
 import { type PluginUse, withPlaceholders } from "../capabilities/audit.ts";
 import { type Caller, type ContextParts, createContext, type HostContext } from "../capabilities/context.ts";
 import type { Daemons } from "../capabilities/daemons.ts";
@@ -16,10 +18,10 @@ import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { PluginError } from "../plugin-error.ts";
-import type { ClusterView, PluginEvent, PluginLogLine } from "../types.ts";
+import type { ClusterView, PluginEvent, PluginHostOptions, PluginLogLine } from "../types.ts";
 
 /** What all instances of a node share. */
-export interface InstanceSurroundings {
+export interface InstanceSurroundings extends Pick<PluginHostOptions, "replaceRecord" | "onRecheck"> {
   readonly nodeName: string;
   readonly states: StateStore;
   readonly daemons: Daemons;
@@ -29,6 +31,8 @@ export interface InstanceSurroundings {
   readonly onEvent: (event: PluginEvent) => void;
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
   readonly cluster?: ClusterView;
+  /** Hears the report of an instance after each monitor; undefined: it has none any more. */
+  readonly onReport?: (resource: string, report: Report | undefined) => void;
   /** Hears of everything that a plugin asks for, and what came of it, where that is wanted. */
   readonly onWish?: (wish: PluginWish) => void;
   /** Whether somebody hears it now; always, if not given. */
@@ -43,8 +47,8 @@ export interface InstanceSurroundings {
 export interface Instance {
   /** The parameters as the plugin gets them. */
   readonly params: Readonly<Record<string, unknown>>;
-  /** For a plugin in a process of its own. `endsMs`: when the call is over, by `performance.now()`. */
-  readonly caller: (lifetime: Lifetime, endsMs?: number) => Caller;
+  /** For a plugin in a process of its own. `endsMs`: when the call is over, by `performance.now()`; `intervalMs`: of a recurring monitor. */
+  readonly caller: (lifetime: Lifetime, endsMs?: number, intervalMs?: number) => Caller;
   /** How often it was allowed to do something in the world. What was allowed nothing has started nothing. */
   readonly deeds: () => number;
   /** Blots this instance's secrets out of a text. */
@@ -123,7 +127,7 @@ function limitedDenials(tell: (text: string, code: PluginError["code"]) => void)
 export function createInstance(
   plugin: Manifest,
   resource: string,
-  given: Readonly<Record<string, unknown>>,
+  parameters: Readonly<Record<string, unknown>>,
   around: InstanceSurroundings,
   more: Readonly<Record<string, unknown>> = {},
   read: typeof readParameters = readParameters,
@@ -133,7 +137,7 @@ export function createInstance(
   const path = pluginPath(plugin.kind, name);
   const who = `${resource} (${referenceOf(plugin.kind, name)})`;
   // Whoever reads what can be used refuses nothing.
-  const resolved = resolveSecrets(given, read === readParameters ? who : undefined);
+  const resolved = resolveSecrets(parameters, read === readParameters ? who : undefined);
   const { values, secrets: marked } = read(plugin.parameters, resolved.given, who);
   const secrets = [...marked, ...resolved.secrets];
   const clean = (text: string): string => redact(text, secrets);
@@ -172,7 +176,7 @@ export function createInstance(
     daemons: around.daemons,
     limits,
     childEnvironment: around.childEnvironment,
-    ...(around.cluster === undefined ? {} : { cluster: around.cluster }),
+    ...given({ cluster: around.cluster, replaceRecord: around.replaceRecord, onRecheck: around.onRecheck }),
     onAttribute: tell,
     onPromotionScore: (score) => tell(promotionAttribute(resource), score === null ? null : `${score}`),
   };
@@ -180,10 +184,10 @@ export function createInstance(
   const tellWish = onWish && wishTeller(resource, clean, onWish);
   return {
     params: values,
-    caller: (lifetime, endsMs) => ({
+    caller: (lifetime, endsMs, intervalMs) => ({
       lifetime,
       contextOf: (attempt) =>
-        createContext(parts, { lifetime: attempt, endsMs, tellWish: looksOn() ? tellWish : undefined }),
+        createContext(parts, { lifetime: attempt, endsMs, intervalMs, tellWish: looksOn() ? tellWish : undefined }),
     }),
     deeds: () => deeds,
     redact: clean,

@@ -99,6 +99,8 @@ export class ScriptAgents {
 
   async #perform(call: AgentCall, signal: AbortSignal): Promise<AgentOutcome> {
     const { resource, verb } = call;
+    if (verb === "veto") return { outcome: "done" };
+    if (verb === "action") throw new AgentError("unimplemented", `${nameOf(resource)} has no operator actions.`);
     const started = this.#started.of(resource.id);
     const as = runsAs(call, started);
     const kind = this.#kindOf(as.type);

@@ -11,7 +11,7 @@ import type { InstanceLimits } from "./limits.ts";
 const ATTRIBUTE_NAME = /^(?!__proto__$)[A-Za-z_][\w.#-]{0,127}$/;
 /** Names by which the cluster itself steers nodes and resources. */
 const STEERING =
-  /^(standby|maintenance|terminate|shutdown|probe_complete|resource-discovery-enabled|(master|promotion|fail-count|last-failure)-.*)$/i;
+  /^(standby|maintenance|terminate|shutdown|probe_complete|resource-discovery-enabled|(master|promotion|fail-count|last-failure|systole-report)-.*)$/i;
 const ATTRIBUTE_VALUE_LIMIT = 4_096;
 
 /** What attributes of one instance need of their surroundings. */

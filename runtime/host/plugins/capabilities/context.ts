@@ -18,6 +18,8 @@ import type {
   ReadFiles,
   Run,
   RunOptions,
+  Schedule,
+  SharedRecord,
   Tcp,
   Udp,
   WriteFiles,
@@ -27,7 +29,7 @@ import { bootId, findProcesses, signalProcess } from "../../processes/find.ts";
 import { runCommand } from "../../programs/run.ts";
 import { steeringVariables } from "../../programs/steering.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { ClusterView } from "../types.ts";
+import type { ClusterView, PluginHostOptions } from "../types.ts";
 import { grantedAttributes } from "./attributes.ts";
 import { hostCrypto } from "./ciphers.ts";
 import { type Guard, grantedCluster } from "./cluster.ts";
@@ -36,6 +38,7 @@ import { fetchWhole } from "./fetch.ts";
 import { checkPath, grantedFiles } from "./files.ts";
 import type { Grants, InstanceGrants } from "./grants.ts";
 import type { InstanceLimits } from "./limits.ts";
+import { grantedRecord } from "./record.ts";
 import { stopSignal } from "./signals.ts";
 import { plainWord } from "./spellings.ts";
 import { HOST_KEYS, type InstanceState } from "./state.ts";
@@ -57,6 +60,8 @@ export interface HostContext extends Omit<BaseContext<Readonly<Record<string, un
   readonly fs?: Partial<ReadFiles & WriteFiles>;
   readonly processes?: Processes;
   readonly cluster?: Cluster;
+  readonly record?: SharedRecord;
+  readonly schedule?: Schedule;
   readonly promotionScore?: (score: number | undefined) => Promise<void>;
   /** Throws PluginError for a kind that is not here: withheld, or not declared, with the line that allows `example`. */
   readonly refuseWithheld: (kind: keyof Permissions, example?: string) => void;
@@ -75,11 +80,13 @@ export interface CallParts {
   readonly lifetime: Lifetime;
   /** When the call is over, by `performance.now()`, where that is known. */
   readonly endsMs?: number | undefined;
+  /** Of a recurring monitor. */
+  readonly intervalMs?: number | undefined;
   readonly tellWish?: TellWish | undefined;
 }
 
 /** What all contexts of an instance are made of. */
-export interface ContextParts {
+export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | "onRecheck"> {
   readonly node: string;
   readonly resource: string;
   readonly params: Readonly<Record<string, unknown>>;
@@ -101,6 +108,7 @@ export interface ContextParts {
 
 /** Pacemaker's INFINITY. */
 const HIGHEST_SCORE = 1_000_000;
+const MIN_RECHECK_MS = 100;
 
 /** Nothing may act after its deadline: neither begin, nor hand a result to a plugin that goes on. */
 function whileWanted(lifetime: Lifetime): Guard {
@@ -144,9 +152,21 @@ export function createContext(parts: ContextParts, call: CallParts): HostContext
   if (permissions.attributes !== undefined)
     context.attributes = grantedAttributes({ node, view, grants, limits, tell: parts.onAttribute }, guard);
   if (permissions.cluster === true) context.cluster = grantedCluster(view, resource, limits, guard);
+  if (permissions.record === true) context.record = grantedRecord(parts, resource, limits, guard);
+  if (permissions.schedule === true) context.schedule = grantedSchedule(parts, call, guard);
   if (permissions.promotionScore === true)
     context.promotionScore = guard(async (score: number | undefined) => parts.onPromotionScore(checkScore(score)));
   return context;
+}
+
+function grantedSchedule({ resource, limits, onRecheck }: ContextParts, call: CallParts, guard: Guard): Schedule {
+  return {
+    intervalMs: guard(async () => call.intervalMs ?? 0),
+    recheck: guard(async (afterMs) => {
+      limits.count("cluster");
+      onRecheck?.(resource, Math.max(MIN_RECHECK_MS, Math.ceil(afterMs)));
+    }),
+  };
 }
 
 function grantedRun(parts: ContextParts, lifetime: Lifetime): Run {

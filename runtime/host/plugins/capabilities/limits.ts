@@ -9,7 +9,9 @@ import type { PluginEvent } from "../types.ts";
 const IN_A_TIME = {
   attributes: { most: 20, what: "changes of node attributes and scores" },
   state: { most: 200, what: "changes of ctx.state" },
-  cluster: { most: 200, what: "looks at the cluster" },
+  record: { most: 50, what: "changes of ctx.record" },
+  // Enough for a monitor that runs ten times a second and reads a few attributes of each node.
+  cluster: { most: 5_000, what: "looks at the cluster" },
 } as const;
 const WINDOW_MS = 10_000;
 

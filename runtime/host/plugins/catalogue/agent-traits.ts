@@ -4,6 +4,7 @@ import type { TObject } from "typebox";
 import type { Exclusive } from "../../../../sdk/mod.ts";
 import { given, isRecord } from "../../../kernel/members.ts";
 import { oneLine } from "../../../model/one-line.ts";
+import { describeParameters } from "./parameters.ts";
 
 /** An operator action without its function. */
 export interface ActionDescription {
@@ -90,4 +91,18 @@ export function readAgentTraits(
     exclusive: readExclusive(spec["exclusive"], parameters),
     actions: readActions(spec["actions"], functions),
   });
+}
+
+/** Why a resource with these parameters, as the CIB has them, may not be a clone of several instances; undefined if it may. */
+export function cloneRefusal(
+  { exclusive, parameters: schema }: AgentTraits & { readonly parameters: TObject },
+  parameters: Readonly<Record<string, string>>,
+): string | undefined {
+  if (exclusive === undefined) return undefined;
+  const defaults = new Map(describeParameters(schema).map((parameter) => [parameter.name, parameter.default]));
+  const isExempt = Object.entries(exclusive.unless ?? {}).some(([name, values]) => {
+    const value = parameters[name] ?? defaults.get(name);
+    return value !== undefined && values.includes(value);
+  });
+  return isExempt ? undefined : exclusive.reason;
 }

@@ -37,12 +37,23 @@ type Capability =
   | "attributes"
   | "processes"
   | "cluster"
+  | "record"
+  | "schedule"
   | "promotionScore";
 
 /** The permission behind a capability of a context. */
 const PERMISSION_OF: Readonly<Record<Capability, keyof Permissions>> = {
-  ...{ run: "run", daemon: "daemon", fetch: "net", udp: "net", tcp: "net" },
-  ...{ attributes: "attributes", processes: "processes", cluster: "cluster", promotionScore: "promotionScore" },
+  run: "run",
+  daemon: "daemon",
+  fetch: "net",
+  udp: "net",
+  tcp: "net",
+  attributes: "attributes",
+  processes: "processes",
+  cluster: "cluster",
+  record: "record",
+  schedule: "schedule",
+  promotionScore: "promotionScore",
 };
 
 function undeclared(name: string): AgentError {
@@ -235,6 +246,14 @@ const METHODS: ReadonlyMap<string, Answer> = new Map([
   ),
   method("cluster.nodes", Form({}), (context) => granted(context, "cluster").nodes()),
   method("cluster.instances", Form({}), (context) => granted(context, "cluster").instances()),
+  method("record.get", Form({}), (context) => granted(context, "record").get()),
+  method("record.replace", Form({ expected: Optional(Text()), value: Text() }), (context, { expected, value }) =>
+    granted(context, "record").replace(expected, value),
+  ),
+  method("schedule.intervalMs", Form({}), (context) => granted(context, "schedule").intervalMs()),
+  method("schedule.recheck", Form({ afterMs: Type.Number() }), (context, { afterMs }) =>
+    granted(context, "schedule").recheck(afterMs),
+  ),
   method("promotionScore", Form({ score: Optional(Type.Number()) }), (context, { score }) =>
     granted(context, "promotionScore")(score),
   ),

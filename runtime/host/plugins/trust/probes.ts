@@ -9,6 +9,7 @@ import { AgentCalls } from "../calls/agents.ts";
 import { planDeviceCall } from "../calls/devices.ts";
 import type { InstanceSurroundings } from "../calls/instance.ts";
 import { openLimits } from "../capabilities/limits.ts";
+import { privateRecords } from "../capabilities/record.ts";
 import type { InstanceState, StateStore } from "../capabilities/state.ts";
 import { Latest } from "../latest.ts";
 import { Lifetime } from "../lifetime.ts";
@@ -151,7 +152,10 @@ function withoutTrace(around: InstanceSurroundings): InstanceSurroundings {
     ...around,
     states,
     limits: openLimits(() => undefined),
+    ...privateRecords(around),
     onAttribute: () => undefined,
+    onReport: () => undefined,
+    onRecheck: () => undefined,
     onEvent: () => undefined,
   };
 }

@@ -150,6 +150,8 @@ export function guestContext(
     cluster: { nodes: ask("cluster.nodes"), instances: ask("cluster.instances") },
     attributes: { get: ask("attributes.get"), set: ask("attributes.set"), remove: ask("attributes.remove") },
     processes: { bootId: ask("processes.bootId"), find: ask("processes.find"), kill: ask("processes.kill") },
+    record: { get: ask("record.get"), replace: ask("record.replace") },
+    schedule: { intervalMs: ask("schedule.intervalMs"), recheck: ask("schedule.recheck") },
     promotionScore: ask("promotionScore"),
   };
 }

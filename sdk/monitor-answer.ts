@@ -1,0 +1,58 @@
+// Reads what a monitor has answered. The node, the conformance kit and `testCluster` all read it here, so they agree on what it means.
+
+import type { ResourceReport } from "./resource-agent.ts";
+
+const MAX_FIGURES = 16;
+const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
+
+/** A report without its state. */
+export type ReportContent = Omit<ResourceReport, "state">;
+
+/** What an answer says. `problems`: the parts of a report that were left out, as clauses; they never change the state. */
+export type MonitorAnswer =
+  | { readonly state: "stopped" }
+  | { readonly state: "failed"; readonly reason: string }
+  | { readonly state: "running" | "promoted"; readonly report?: ReportContent; readonly problems: readonly string[] };
+
+function readFigures(figures: unknown, problems: string[]): Pick<ReportContent, "figures"> {
+  if (figures === undefined) return {};
+  if (typeof figures !== "object" || figures === null || Array.isArray(figures)) {
+    problems.push("figures is not an object");
+    return {};
+  }
+  const entries = Object.entries(figures).filter(([, value]) => value !== undefined);
+  if (entries.length > MAX_FIGURES) problems.push(`there are more than ${MAX_FIGURES} figures`);
+  const kept: Record<string, number> = {};
+  for (const [name, value] of entries.slice(0, MAX_FIGURES)) {
+    if (!FIGURE_NAME.test(name)) problems.push("the name of a figure is not in camelCase");
+    else if (typeof value === "number" && Number.isFinite(value)) kept[name] = value;
+    else problems.push(`figures.${name} is not a finite number`);
+  }
+  return Object.keys(kept).length === 0 ? {} : { figures: kept };
+}
+
+function readReport(answer: object, problems: string[]): ReportContent {
+  const { degraded, detail, figures, state: _, ...unknown }: Record<string, unknown> = { ...answer };
+  if (Object.keys(unknown).length > 0) problems.push("it has members besides state, degraded, detail and figures");
+  const report: { degraded?: string; detail?: string } = {};
+  if (typeof degraded === "string" && degraded.trim() !== "") report.degraded = degraded;
+  else if (degraded !== undefined) {
+    problems.push("degraded is not a reason");
+    // A warning without a reason is better than a green status.
+    if (degraded !== null && degraded !== false && degraded !== "") report.degraded = "The agent gave no reason.";
+  }
+  if (typeof detail === "string" && detail.trim() !== "") report.detail = detail;
+  else if (detail !== undefined && typeof detail !== "string") problems.push("detail is not a text");
+  return { ...report, ...readFigures(figures, problems) };
+}
+
+/** Undefined: the answer is no state. */
+export function readMonitorAnswer(answer: unknown): MonitorAnswer | undefined {
+  if (answer === "stopped") return { state: answer };
+  if (answer === "running" || answer === "promoted") return { state: answer, problems: [] };
+  if (typeof answer !== "object" || answer === null) return undefined;
+  if ("failed" in answer && typeof answer.failed === "string") return { state: "failed", reason: answer.failed };
+  if (!("state" in answer) || (answer.state !== "running" && answer.state !== "promoted")) return undefined;
+  const problems: string[] = [];
+  return { state: answer.state, report: readReport(answer, problems), problems };
+}
