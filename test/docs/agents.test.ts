@@ -25,11 +25,13 @@ for (const [name, manifest] of agents) {
   });
 
   test(`the examples of ${path} can run`, async () => {
-    const blocks = readPage(path).blocks.filter(({ language }) => language === "xml");
+    const all = readPage(path).blocks;
+    const example = new RegExp(`type="${name}"|systole resource create \\S+ ${name}\\b`);
     assert.ok(
-      blocks.some(({ text }) => text.includes(`type="${name}"`)),
+      all.some(({ text }) => example.test(text)),
       "an example with this agent",
     );
+    const blocks = all.filter(({ language }) => language === "xml");
     for (const { text } of blocks) {
       const { children } = parseXml(`<example>${text}</example>`);
       const isConstraint = (one: string) => one.startsWith("rsc_");

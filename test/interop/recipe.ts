@@ -1,0 +1,137 @@
+// Runs the recipe of a manual page unchanged, on a cluster with fencing. A recipe is the `sh` blocks below these comments, in the page's order:
+//
+//   <!-- not run: recipe, on every node -->
+//   <!-- not run: recipe, on one node -->
+//
+// Each node has a network and a mount namespace of its own. Its `eth0` is 192.0.2.N/24 and 2001:db8::N/64, on a switch that leads only to the other
+// nodes and to a client. What it writes below /etc, /var, /srv, /mnt and /run stays private. `apt-get` and `systemctl` do nothing there: the packages
+// are installed already, and no systemd runs.
+
+import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import type { TestContext } from "node:test";
+import { readPage } from "../docs/pages.ts";
+import { allowed, configuration, Field, type FieldNode, PROGRAM, type Said, WAIT_MS } from "../process/field.ts";
+import { networksMissing } from "../process/networks.ts";
+
+const RECIPE_NOTE = /^recipe, on (every|one) node$/;
+
+/** `$1`: an empty directory for the private layers. */
+const PRIVATE_DIRECTORIES = `mount -t tmpfs layers "$1"
+for name in etc var srv mnt; do
+  mkdir "$1/$name" "$1/$name.work"
+  mount -t overlay -o "lowerdir=/$name,upperdir=$1/$name,workdir=$1/$name.work" overlay "/$name"
+done
+mount -t tmpfs -o mode=755 run /run`;
+
+/** Why recipes cannot run here; false if they can. */
+export function recipesMissing(): string | false {
+  const mayMount = () => allowed("unshare", "--mount", "sh", "-ec", PRIVATE_DIRECTORIES, "sh", "/tmp");
+  return networksMissing() ?? (mayMount() ? false : "missing: the right to mount overlay file systems (root)");
+}
+
+/** A running cluster with a fence device and no other resource. */
+export interface RecipeCluster {
+  readonly field: Field;
+  /** Runs the recipe of a page, such as docs/agents/nginx.md. Every command must succeed. */
+  follow(page: string): Promise<void>;
+  /** Runs a shell script as root on a node, or on the client (192.0.2.254). */
+  attempt(where: FieldNode | "client", script: string): Promise<Said>;
+  /** The same, but it must succeed. Resolves with its output. */
+  sh(where: FieldNode | "client", script: string): Promise<string>;
+  /** The words that run a program on a node or on the client. */
+  enter(where: FieldNode | "client"): readonly string[];
+  /** Cuts a node's power: its processes die, and its eth0 answers no more. */
+  powerOff(node: FieldNode): Promise<void>;
+}
+
+/** Starts the cluster; everything goes away with the test. */
+export async function recipeCluster(t: TestContext, nodes = 3): Promise<RecipeCluster> {
+  const entries = new Map<FieldNode | "client", readonly string[]>();
+  const enter: RecipeCluster["enter"] = (where) => entries.get(where) ?? [];
+  const machines = (node: FieldNode, command: readonly string[]) => [...enter(node), ...command];
+  const field = await Field.create(t, { nodes, networks: true, losesNodes: true, machines });
+  entries.set("client", ["ip", "netns", "exec", addServiceNetwork(field)]);
+  for (const node of field.nodes) entries.set(node, await startMachine(t, field, node));
+  const path = `${writePrograms(field)}:${process.env["PATH"]}`;
+
+  const attempt: RecipeCluster["attempt"] = async (where, script) => {
+    const [program = "", ...words] = enter(where);
+    const socket = where === "client" ? {} : { SYSTOLE_SOCKET: where.socketPath };
+    const child = spawn(program, [...words, "bash", "-euo", "pipefail", "-c", script], {
+      stdio: ["ignore", "pipe", "pipe"],
+      env: { PATH: path, HOME: field.directory, NO_COLOR: "1", ...socket },
+      timeout: WAIT_MS,
+    });
+    const [out, err] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
+    return { code: child.exitCode, out, err };
+  };
+  const sh: RecipeCluster["sh"] = async (where, script) => {
+    const { code, out, err } = await attempt(where, script);
+    assert.equal(code, 0, `${script}\n${out}${err}`);
+    return out.trim();
+  };
+  const follow = async (page: string): Promise<void> => {
+    const blocks = readPage(page).blocks.filter(({ note }) => RECIPE_NOTE.test(note?.value ?? ""));
+    assert.ok(blocks.length > 0, `${page} has no recipe`);
+    for (const block of blocks) {
+      const where = block.note?.value.includes("every") ? field.nodes : field.nodes.slice(0, 1);
+      for (const node of where) await sh(node, block.text);
+    }
+  };
+  const powerOff = async (node: FieldNode): Promise<void> => {
+    await sh("client", `ip link set lan${node.id} down`);
+    await field.powerOff(node);
+  };
+
+  for (const node of field.nodes) field.start(node);
+  await field.together(...field.nodes);
+  await field.give(field.node("n1"), configuration(field, { resources: "" }));
+  return { field, follow, attempt, sh, enter, powerOff };
+}
+
+/** Gives each node its eth0. Returns the namespace of the switch, which is also the client. */
+function addServiceNetwork(field: Field): string {
+  const namespaceOf = (id: number): string => field.networks?.enter(id).at(-1) ?? "";
+  const hub = namespaceOf(1).replace(/-n1$/, "-hub");
+  const ip = (namespace: string, ...lines: readonly string[]) =>
+    execFileSync("ip", ["-n", namespace, "-batch", "-"], { input: lines.join("\n") });
+  const configure = (device: string, host: number) => [
+    `address add 192.0.2.${host}/24 dev ${device}`,
+    `address add 2001:db8::${host}/64 dev ${device} nodad`,
+    `link set ${device} up`,
+  ];
+  ip(hub, "link add name lan address 02:00:00:00:00:fe type bridge", ...configure("lan", 254));
+  for (const { id } of field.nodes) {
+    ip(hub, `link add lan${id} type veth peer name eth0 netns ${namespaceOf(id)}`, `link set lan${id} master lan up`);
+    ip(namespaceOf(id), ...configure("eth0", id));
+  }
+  return hub;
+}
+
+/** Starts a process that holds the node's namespaces until the test ends. Returns the words that enter them. */
+async function startMachine(t: TestContext, field: Field, node: FieldNode): Promise<readonly string[]> {
+  const layers = join(node.directory, "layers");
+  mkdirSync(layers);
+  const [program = "", ...enter] = field.networks?.enter(node.id) ?? [];
+  const script = `${PRIVATE_DIRECTORIES}\necho ready\nexec cat`;
+  const holder = spawn(program, [...enter, "unshare", "--mount", "sh", "-ec", script, "sh", layers], {
+    stdio: ["pipe", "pipe", "inherit"],
+  });
+  t.after(() => holder.kill("SIGKILL"));
+  await once(holder.stdout, "data", { signal: AbortSignal.timeout(WAIT_MS) });
+  return ["nsenter", "--target", String(holder.pid), "--mount", "--net", "--wd=/", "--"];
+}
+
+function writePrograms(field: Field): string {
+  const directory = join(field.directory, "bin");
+  mkdirSync(directory);
+  const programs = { systole: `exec "${process.execPath}" "${PROGRAM}" "$@"`, "apt-get": "", systemctl: "" };
+  for (const [name, body] of Object.entries(programs))
+    writeFileSync(join(directory, name), `#!/bin/sh\n${body}\n`, { mode: 0o755 });
+  return directory;
+}

@@ -1,0 +1,58 @@
+// The recipes of ip-address, nginx and haproxy as their pages have them: a client reaches the service, also after its node has lost power.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { test } from "node:test";
+import { eventually } from "../eventually.ts";
+import type { FieldNode } from "../process/field.ts";
+import { missing } from "./agent-at-work.ts";
+import { type RecipeCluster, recipeCluster, recipesMissing } from "./recipe.ts";
+
+const skip =
+  recipesMissing() ||
+  missing({ nginx: "nginx-light", haproxy: "haproxy", curl: "curl", arping: "iputils-arping", ping: "iputils-ping" });
+
+const GET = "curl -fsS --max-time 2 http://192.0.2.10/";
+
+async function clientSucceeds({ sh }: RecipeCluster, script: string): Promise<string> {
+  return await eventually(() => sh("client", script), script);
+}
+
+/** Cuts the power of the node that runs the resource, and waits for the failover. */
+async function failOver({ field, powerOff }: RecipeCluster, resource: string): Promise<FieldNode> {
+  const victim = field.node(await field.runs(field.node("n1"), resource));
+  await powerOff(victim);
+  const witness = field.node(victim.name === "n1" ? "n2" : "n1");
+  return field.node(await field.runs(witness, resource, (on) => on !== victim.name));
+}
+
+test("the recipe of ip-address", { skip }, async (t) => {
+  const cluster = await recipeCluster(t);
+  const ping = "ping -c 1 -W 1 192.0.2.10 && ping -c 1 -W 1 2001:db8::10";
+  await cluster.follow("docs/agents/ip-address.md");
+  await clientSucceeds(cluster, ping);
+  const node = await failOver(cluster, "app-ip");
+  assert.equal(await cluster.field.runs(node, "app"), node.name);
+  await clientSucceeds(cluster, ping);
+});
+
+test("the recipe of nginx", { skip }, async (t) => {
+  const cluster = await recipeCluster(t);
+  await cluster.follow("docs/agents/nginx.md");
+  await cluster.sh("client", GET);
+  await failOver(cluster, "web");
+  await clientSucceeds(cluster, GET);
+});
+
+test("the recipe of haproxy", { skip }, async (t) => {
+  const cluster = await recipeCluster(t);
+  await cluster.sh("client", "ip address add 192.0.2.21/24 dev lan; ip address add 192.0.2.22/24 dev lan");
+  const [program = "", ...words] = cluster.enter("client");
+  const server = 'http.createServer((_, out) => out.end("backend")).listen(8080)';
+  const backend = spawn(program, [...words, process.execPath, "-e", server], { stdio: "ignore" });
+  t.after(() => backend.kill("SIGKILL"));
+  await cluster.follow("docs/agents/haproxy.md");
+  assert.equal(await clientSucceeds(cluster, GET), "backend");
+  await failOver(cluster, "balancer");
+  assert.equal(await clientSucceeds(cluster, GET), "backend");
+});
