@@ -39,6 +39,9 @@ export function planVerb(name: string, description: string, examples: readonly s
     .option("--yes", "do not ask before services stop or move");
 }
 
+/** What --force does behind a command that may demote an instance. */
+export const FORCE_SWITCHOVER = "do not ask the promoted instance whether a switchover is safe";
+
 /** What --wait does behind a change that may concern any resource. */
 export const WAIT_FOR_REST = "return when the cluster has done all that follows";
 

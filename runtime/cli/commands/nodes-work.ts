@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import type { ApiClient } from "../../api/client.ts";
 import { readStatus } from "../../api/read-status.ts";
 import { EXIT } from "../../host/errors.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { parseMilliseconds } from "../../model/duration.ts";
 import {
   maintenanceEdits,
@@ -22,6 +23,7 @@ import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { printOne, printPairs } from "../render/pairs.ts";
 import {
   type ChangeOptions,
+  change,
   queryCib,
   requestAndTell,
   type SessionOptions,
@@ -29,8 +31,9 @@ import {
   whoAsks,
   withClient,
 } from "../session.ts";
-import { changeAndTell } from "../tell-change.ts";
+import { changeAndTell, tellAndWait } from "../tell-change.ts";
 import { leftRunning } from "./left-running.ts";
+import { authorWithVeto, previewWithVeto, refuseIfVetoed, type VetoFlags } from "./veto.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
 /** While something is waited for: a person sees what at least so often. */
@@ -43,8 +46,16 @@ function nodeMeant(client: ApiClient, node: string | undefined): string {
 }
 
 /** Empties a node. */
-export async function standby(io: CliIo, options: ChangeOptions, node: string | undefined): Promise<void> {
-  await changeAndTell(io, options, (cib, client) => standbyEdits(cib, nodeMeant(client, node)));
+export async function standby(io: CliIo, options: ChangeOptions & VetoFlags, node: string | undefined): Promise<void> {
+  await withClient(io, options, async (client) => {
+    const make = (cib: Element) => standbyEdits(cib, nodeMeant(client, node));
+    if (options.plan) return previewWithVeto(io, options, client, make);
+    let changed: Element | undefined;
+    const done = await change(client, authorWithVeto(io, options), make, async (_, next) => {
+      changed = next;
+    });
+    await tellAndWait(io, options, client, { data: done, lines: [done.summary, ...done.notes], changed });
+  });
 }
 
 /** Gives a node back. */
@@ -65,7 +76,7 @@ export async function maintenance(
 }
 
 /** How a node stops. */
-export interface StopNodeFlags extends SessionOptions {
+export interface StopNodeFlags extends SessionOptions, VetoFlags {
   readonly wait: boolean;
   readonly keepServices?: true;
 }
@@ -89,19 +100,16 @@ async function leaveServicesAlone(io: CliIo, client: ApiClient): Promise<void> {
   if (outcome.outcome === "refused") throw refused(outcome.code, `The node runs on as before: ${outcome.reason}`);
 }
 
-/** The services that the node that answers will leave running. A node that cannot say must still be stoppable. */
-async function unmanagedHere(client: ApiClient): Promise<readonly string[]> {
-  const answer = await queryCib(client).catch(() => undefined);
-  const left = answer === undefined ? [] : leftRunning(answer.cib);
-  return left.find(({ node }) => node === client.hello.node)?.resources ?? [];
-}
-
 /** Stops the node that answers. */
 export async function stopNode(io: CliIo, options: StopNodeFlags): Promise<void> {
   await withClient(io, options, async (client) => {
     const { node } = client.hello;
     if (options.keepServices) await leaveServicesAlone(io, client);
-    const kept = await unmanagedHere(client);
+    // A node that cannot even show its CIB must still be stoppable.
+    const cib = (await queryCib(client).catch(() => undefined))?.cib;
+    if (cib !== undefined && !options.keepServices && !options.force)
+      await refuseIfVetoed(io, client, cib, { shutdownOf: node });
+    const kept = (cib && leftRunning(cib))?.find((left) => left.node === node)?.resources ?? [];
     await client.call("shutdown", { who: whoAsks(io) }, { timeoutMs: STATUS_TIMEOUT_MS });
     const keeps = `${kept.join(", ")} ${kept.length === 1 ? "keeps" : "keep"} running, unmanaged`;
     const stopping = `${node} is stopping${kept.length === 0 ? "" : `; ${keeps}`}.`;

@@ -19,7 +19,6 @@ import {
   authorOf,
   type ChangeOptions,
   change,
-  preview,
   queryCib,
   requestAndTell,
   type SessionOptions,
@@ -29,6 +28,7 @@ import {
 import { changeAndTell } from "../tell-change.ts";
 import { awaitMove, type MoveWish, moveMeant } from "./move-wait.ts";
 import { awaitRunning, awaitStopped } from "./run-wait.ts";
+import { authorWithVeto, previewWithVeto, type VetoFlags } from "./veto.ts";
 
 /** Prints the tree of resources. */
 export async function listResources(io: CliIo, options: SessionOptions): Promise<void> {
@@ -80,25 +80,27 @@ async function changeMany(
 /** Moves it, and waits until it is there. */
 export async function moveResource(
   io: CliIo,
-  options: ChangeOptions & {
-    readonly from?: string;
-    readonly promoted?: true;
-    readonly lifetime?: string;
-    readonly wait: boolean;
-  },
+  options: ChangeOptions &
+    VetoFlags & {
+      readonly from?: string;
+      readonly promoted?: true;
+      readonly lifetime?: string;
+      readonly wait: boolean;
+    },
   id: string,
   to: string | undefined,
 ): Promise<void> {
   const until = options.lifetime === undefined ? undefined : endOf(options.lifetime);
   const { from, promoted } = options;
   await withClient(io, options, async (client) => {
-    if (options.plan)
-      return preview(io, options, client, (cib) => moveEdits(cib, id, given({ to, from, promoted, until })));
     let wish: MoveWish | undefined;
-    const done = await change(client, authorOf(io, options), (cib) => {
+    const make = (cib: Element): EditResult => {
       wish = moveMeant(cib, id, given({ to, from, promoted }));
       return moveEdits(cib, id, given({ to, from, promoted, until }));
-    });
+    };
+    const named = () => (wish?.goal === "promoted" ? wish : undefined);
+    if (options.plan) return previewWithVeto(io, options, client, make, named);
+    const done = await change(client, authorWithVeto(io, options, named), make);
     const text = [done.summary, ...done.notes].join("\n");
     if (!options.wait || wish === undefined) return tell(io, options, done, text);
     if (!options.json) io.out(`${text}\n`);
