@@ -124,6 +124,7 @@ const pluginsStatusSchema = Type.Object(
           plugin: Type.String(),
           state: Type.Union([Type.Literal("running"), Type.Literal("starting"), Type.Literal("refused")]),
           problem: Type.Optional(Type.String()),
+          cloneMeta: Type.Optional(Type.Record(Type.String(), Type.String())),
         },
         closed,
       ),

@@ -172,6 +172,7 @@ const PluginsSchema = Type.Object({
       plugin: Type.String({ description: "ocf:systole:NAME, stonith:systole:NAME." }),
       state: Type.Union([Type.Literal("running"), Type.Literal("starting"), Type.Literal("refused")]),
       problem: Type.Optional(Type.String()),
+      cloneMeta: Type.Optional(Type.Record(Type.String(), Type.String())),
     }),
   ),
 });
