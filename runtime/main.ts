@@ -47,6 +47,7 @@ import { foundingCib } from "./kernel/cib/version.ts";
 import { given } from "./kernel/members.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
 import { FEATURE_LEVEL, SYSTOLE_VERSION } from "./kernel/release.ts";
+import { sharedRecord } from "./model/shared-record.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { createJudge, quorumUnder, wantedVoters } from "./services/judgement.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
@@ -127,6 +128,7 @@ function clusterView(machine: NodeMachine): ClusterView {
     nodes: () => clusterNodes(machine.cib, machine.standing, momentNow()),
     instances: (resource) => runningInstances(machine.cib, resource, machine.standing, momentNow()),
     attribute: (node, name) => nodeAttribute(machine.cib, node, name, momentNow()),
+    record: (resource) => sharedRecord(machine.cib, resource),
   };
 }
 
@@ -256,6 +258,8 @@ async function assemble(
     log: ({ level, text, plugin, resource }) => log.write(level, text, { plugin, resource }),
     onEvent: (event) => host.tell(event),
     onAttribute: (name, value, dampeningMs) => host.attribute(name, value, dampeningMs),
+    onRecheck: (resource, afterMs) => host.agents.recheck(resource, afterMs),
+    replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
     cluster: clusterView(machine),
   });
   closers.push(() => plugins.close());

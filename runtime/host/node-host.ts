@@ -20,6 +20,7 @@ import type {
 } from "../services/messages.ts";
 import type { NodeMachine, OperationInFlight } from "../services/node.ts";
 import { NodeDriver } from "../services/node-driver.ts";
+import { AgentLink } from "./agent-link.ts";
 import { epochMs, runClock, SuspendDetector } from "./clock.ts";
 import type { Rejection } from "./codec.ts";
 import { createMessageCodec, isHostMessage } from "./codec-message.ts";
@@ -92,6 +93,7 @@ export class NodeHost {
   readonly #watch: PulseWatch;
   readonly #changes = new Waiters<ChangeOutcome>();
   readonly #requests = new Waiters<RequestOutcome>();
+  readonly agents = new AgentLink((input) => this.#driver.input(input), this.#requests);
   readonly #unreadable = new Map<NodeId, number>();
   readonly #suspends = new SuspendDetector();
   #stopping = false;
@@ -117,6 +119,7 @@ export class NodeHost {
       isTooOld: (peer) => this.standing?.view.members.find(({ id }) => id === peer)?.featureLevel === 1,
       cib: () => this.cib,
       plans: () => this.#causes.latest,
+      askAgent: (request) => this.agents.ask(request),
     });
     this.#powerWatch = new PowerWatch({
       self: this.#told.nameOf(parts.self),

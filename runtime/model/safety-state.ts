@@ -27,6 +27,9 @@ export interface SafetyKind {
 /** The plugins that the cluster has agreed on (plugin-lock.ts). */
 export const PLUGIN_LOCK: SafetyKind = { of: "cluster", name: LOCK_PREFIX, fromBackup: true };
 
+/** Of the shared records of resources (shared-record.ts). */
+export const RECORD_PREFIX = "systole-record-";
+
 export const SAFETY_STATE: readonly SafetyKind[] = [
   {
     of: "node",
@@ -43,6 +46,8 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   { of: "cluster", name: "systole-arbiter", fromBackup: true },
   { of: "cluster", name: ROSTER_PROPERTY, instead: 'Use "systole member add" or "systole member remove".' },
   { of: "cluster", name: KEY_PROPERTY, instead: 'Use "systole key change" or "systole cluster invite".' },
+  // An old copy would name replicas as in sync that have fallen behind since.
+  { of: "cluster", name: RECORD_PREFIX },
   // An old copy would let `cluster start` take an unclean node for one that has stopped cleanly.
   { of: "cluster", name: NOTES.ending, mayVanish: true },
   { of: "cluster", name: NOTES.empty, mayVanish: true },

@@ -6,7 +6,15 @@ import type { Tick } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, KernelMessage, Standing, StoreRecord } from "../kernel/messages.ts";
 import type { SlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/terms.ts";
-import type { DeviceCall, DeviceOutcome, PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "./calls.ts";
+import type {
+  DeviceCall,
+  DeviceOutcome,
+  PluginAbort,
+  PluginCall,
+  PluginOutcome,
+  RequestVerb,
+  ResourceIdentity,
+} from "./calls.ts";
 import type { DevicesInUse, FencerMessage } from "./fencer/terms.ts";
 import type { RosterHostEffect, RosterHostInput, RosterMessage, RosterRequest } from "./roster/contract.ts";
 import type { Schedule } from "./scheduler/result.ts";
@@ -126,6 +134,34 @@ export type RequestOutcome =
   | { readonly outcome: "done"; readonly text: string }
   | { readonly outcome: "refused"; readonly code: string; readonly reason: string };
 
+/** An operator's request for the agent of a resource on this node. Its `request-answer` comes within `timeoutMs`. */
+export interface AgentRequest {
+  readonly id: string;
+  /** The id of a primitive. */
+  readonly resource: string;
+  readonly verb: RequestVerb;
+  readonly meta: Readonly<Record<string, string>>;
+  /** Includes the wait for other calls of the resource. */
+  readonly timeoutMs: number;
+}
+
+/** An agent on this node compares and swaps its shared record. A `request-answer` follows (shared-records.ts). */
+export interface RecordReplacement {
+  readonly type: "record-replace";
+  /** Unique in the cluster. */
+  readonly id: string;
+  readonly resource: string;
+  readonly expected: string | undefined;
+  readonly value: string;
+}
+
+/** An agent on this node wants its next recurring monitor after this time at the latest. */
+export interface Recheck {
+  readonly type: "recheck";
+  readonly resource: string;
+  readonly afterMs: number;
+}
+
 /** Something that happened, for the log, `status` and the live view. */
 export interface ClusterEvent {
   readonly epochMs: number;
@@ -173,6 +209,9 @@ export type NodeInput =
   | { readonly type: "persist-failed"; readonly id: number; readonly code: string; readonly text: string }
   | { readonly type: "change"; readonly request: ChangeRequest }
   | { readonly type: "request"; readonly request: CoordinatorRequest }
+  | { readonly type: "agent-request"; readonly request: AgentRequest }
+  | RecordReplacement
+  | Recheck
   | PluginOutcome
   /** The answer to `watch`: that life is silent; or, instead or later, it lives. */
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }

@@ -12,6 +12,8 @@ import { given } from "../kernel/members.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { LogSnapshot, Standing } from "../kernel/messages.ts";
 import { faultPlanted } from "../kernel/planted-fault.ts";
+import { momentAt } from "../model/cib/moment.ts";
+import { configuredRequest } from "./agent-requests.ts";
 import type { ArbiterStatus } from "./arbiter/arbiter-watch.ts";
 import type { PluginOutcome } from "./calls.ts";
 import { notRebootedWords } from "./controller/cut-off.ts";
@@ -19,12 +21,13 @@ import type { TransitionStatus } from "./controller/moves.ts";
 import { stepOutCause } from "./fencer/causes.ts";
 import { FENCING_LEVEL, type FenceRecord } from "./fencer/terms.ts";
 import { type Departure, Leaving, STOPPED_TOGETHER_MS } from "./leaving.ts";
-import type { Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
+import type { AgentRequest, Message, NodeEffect, NodeInput, ServiceMessage } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { failingEvent, standingEvent, type UntimedEvent, viewEvents } from "./node-events.ts";
 import { NodeRequests } from "./node-requests.ts";
 import { Parts } from "./parts.ts";
 import { RemoteCalls } from "./remote-calls.ts";
+import { SharedRecords } from "./shared-records.ts";
 import { Survivor } from "./survivor.ts";
 import { askedOfWatchdogs } from "./watchdog/watchdogs.ts";
 
@@ -83,6 +86,7 @@ class ClusterNode implements NodeMachine {
   #previousView: View | undefined;
   readonly #remoteCalls: RemoteCalls;
   readonly #requests: NodeRequests;
+  readonly #records: SharedRecords;
   readonly #leaving: Leaving;
   readonly #survivor: Survivor;
   #isStopped = false;
@@ -112,6 +116,12 @@ class ClusterNode implements NodeMachine {
     this.#requests = new NodeRequests(config, this.#parts, {
       emit: (effect) => this.#emit(effect),
       send: (to, message) => this.#send(to, message),
+    });
+    this.#records = new SharedRecords({
+      nodeName: this.#name,
+      kernel: this.#parts.kernel,
+      change: (request) => this.#parts.hand({ part: "kernel", input: { type: "change", request } }),
+      answer: (requestId, outcome) => this.#emit({ type: "request-answer", requestId, outcome }),
     });
     this.#remoteCalls = new RemoteCalls({
       name: this.#name,
@@ -189,9 +199,9 @@ class ClusterNode implements NodeMachine {
   }
 
   deadlineMs(): number | undefined {
-    return this.#isStopped
-      ? undefined
-      : earliest(this.#parts.deadlineMs(), this.#leaving.deadlineMs(this.#nowMs), this.#survivor.deadlineMs());
+    if (this.#isStopped) return undefined;
+    const endingMs = earliest(this.#leaving.deadlineMs(this.#nowMs), this.#survivor.deadlineMs());
+    return earliest(this.#parts.deadlineMs(), this.#records.deadlineMs(), endingMs);
   }
 
   step(input: NodeInput, nowMs: number): NodeEffect[] {
@@ -216,6 +226,7 @@ class ClusterNode implements NodeMachine {
     switch (input.type) {
       case "tick":
         this.#parts.tick(this.#nowMs);
+        this.#records.tick(this.#nowMs);
         break;
       case "view":
         this.#takeView(input.view, input.detectedAfterMs);
@@ -231,6 +242,15 @@ class ClusterNode implements NodeMachine {
         break;
       case "request":
         this.#requests.ask(input.request);
+        break;
+      case "agent-request":
+        this.#askAgent(input.request);
+        break;
+      case "record-replace":
+        this.#records.replace(input, this.#nowMs);
+        break;
+      case "recheck":
+        this.#parts.hand({ part: "executor", input });
         break;
       case "plugin-outcome":
         this.#pluginOutcome(input);
@@ -284,6 +304,14 @@ class ClusterNode implements NodeMachine {
     // What a program says is written down as well as it can be.
     const said = value === null ? null : readable(value);
     this.#parts.hand({ part: "attributes", input: { type: "own", name: readable(name), value: said, dampeningMs } });
+  }
+
+  #askAgent(asked: AgentRequest): void {
+    const moment = momentAt(this.#nowMs + (this.#epochOffsetMs ?? 0), this.#config.timeZoneOffsetMinutes);
+    this.#parts.hand({
+      part: "executor",
+      input: { type: "agent-request", request: configuredRequest(asked, this.cib, moment, this.#name) },
+    });
   }
 
   /** To whoever has asked. */
@@ -436,6 +464,8 @@ class ClusterNode implements NodeMachine {
   /** Nothing follows the exit. */
   #emit(effect: NodeEffect): void {
     if (this.#isStopped) return;
+    if (effect.type === "change-answer" && this.#records.answered(effect.requestId, effect.outcome)) return;
+    if (effect.type === "cib" || effect.type === "standing") this.#records.clusterChanged();
     const asked = askedOfWatchdogs(effect);
     if (asked === undefined) this.#effects.push(effect);
     else this.#parts.hand({ part: "watchdogs", input: asked });

@@ -1,7 +1,7 @@
 // The resources with an operation that runs, waits or was aborted. Only they have something due. When they are hundreds, the end of one monitor must
 // not be a reason to look at all the others.
 
-import type { Managed } from "./managed.ts";
+import { isIdle, type Managed } from "./managed.ts";
 
 /** Up to so many are all looked at in each step. */
 export const FEW_BUSY = 32;
@@ -34,10 +34,10 @@ export class Busy {
     let dueMs = isAll ? Number.POSITIVE_INFINITY : this.#dueMs;
     for (const managed of isAll ? this.#all : this.#stirred) {
       attend(managed);
-      const { running, aborted, queue } = managed;
+      const { running, awaited } = managed;
       if (running !== undefined) dueMs = Math.min(dueMs, running.run.deadlineMs, running.pauseUntilMs ?? dueMs);
-      if (aborted !== undefined) dueMs = Math.min(dueMs, aborted.untilMs);
-      if (running === undefined && aborted === undefined && queue.length === 0) this.#all.delete(managed);
+      if (awaited !== undefined) dueMs = Math.min(dueMs, awaited.untilMs);
+      if (isIdle(managed)) this.#all.delete(managed);
     }
     if (this.#stirred.size > 0) this.#stirred.clear();
     this.#dueMs = dueMs;

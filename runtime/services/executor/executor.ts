@@ -6,11 +6,10 @@
 
 import { assert } from "../../kernel/assert.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
-import type { Machine, Tick } from "../../kernel/machine.ts";
-import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import type { Machine } from "../../kernel/machine.ts";
+import { faultPlanted } from "../../kernel/planted-fault.ts";
 import { compareText } from "../../model/text.ts";
-import type { AgentOutcome, PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
+import type { AgentOutcome } from "../calls.ts";
 import { ownParameters } from "../fencer/devices.ts";
 import type { Operation, OperationResult } from "../messages.ts";
 import { Busy } from "./busy.ts";
@@ -23,17 +22,19 @@ import {
   nothingToDo,
   promotedAfter,
 } from "./conclusions.ts";
+import type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
+import { endsRecurring, expectedRc, forgetOperation, recordPending, recordResult, withNotes } from "./history.ts";
 import {
-  endsRecurring,
-  expectedRc,
-  forgetOperation,
-  type OperationDigest,
-  recordPending,
-  recordResult,
-  withNotes,
-} from "./history.ts";
-import { dropQueuedRecurring, type Managed, newManaged, type Recurring, withoutResult } from "./managed.ts";
+  ABORT_GRACE_MS,
+  dropQueuedRecurring,
+  isIdle,
+  type Managed,
+  newManaged,
+  type Recurring,
+  withoutResult,
+} from "./managed.ts";
 import { type Ending, OCF_GENERIC_ERROR } from "./ocf.ts";
+import { Requests } from "./requests.ts";
 import { agentCall, type Next, Run, seenAfter } from "./run.ts";
 import { Timetable } from "./timetable.ts";
 
@@ -41,45 +42,9 @@ import { Timetable } from "./timetable.ts";
 export const MAX_QUEUED = 64;
 /** Results kept until the coordinator has noted them; the oldest are given up first. */
 export const MAX_UNNOTED_RESULTS = 8192;
-/** How long the next operation of a resource waits for a call that was aborted to come back. */
-export const ABORT_GRACE_MS = 5000;
 const MANY_BUSY = 8;
 
-export interface ExecutorConfig extends Plantable {
-  readonly self: NodeId;
-  readonly name: string;
-  readonly incarnation: Incarnation;
-  readonly digest: OperationDigest;
-  /** Numbers for calls, unique on this node. */
-  readonly nextCallId: () => number;
-  /** Whether recurring monitors that are due at nearly the same time start together (timetable.ts). */
-  readonly gatherMonitors?: boolean;
-}
-
-/** Operations of a stonith resource look whether its device answers. */
-type ExecutedKind = "resource-agent" | "fence-device";
-
-export type ExecutorInput =
-  | Tick
-  | { readonly type: "operation"; readonly operation: Operation }
-  | { readonly type: "operation-cancel"; readonly resource: string; readonly operationKey: string }
-  | { readonly type: "history-clear"; readonly resource: string }
-  | { readonly type: "operation-noted"; readonly callId: number }
-  | PluginOutcome<ExecutedKind>
-  /**
-   * Whether anything may be made active here: yes in a primary view, no in another, undefined while a view forms and nobody knows.
-   */
-  | { readonly type: "activation"; readonly allowed: boolean | undefined }
-  /** There is a coordinator (perhaps another one): everything that is not noted is reported to it. */
-  | { readonly type: "report-again" }
-  | { readonly type: "wall-clock"; readonly epochMs: number };
-
-export type ExecutorEffect =
-  | PluginCall<ExecutedKind>
-  | PluginAbort<ExecutedKind>
-  | { readonly type: "operation-result"; readonly result: OperationResult }
-  /** After all results that are reported again: what has no result yet. */
-  | { readonly type: "operations-under-way"; readonly operations: readonly Operation[] };
+export type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
 
 /** Runs this node's operations. */
 export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
@@ -94,14 +59,27 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #epochOffsetMs = 0;
   #effects: ExecutorEffect[] = [];
   readonly #timetable: Timetable;
+  readonly #requests: Requests;
 
   constructor(config: ExecutorConfig) {
     this.#config = config;
     this.#timetable = new Timetable(config.gatherMonitors === true);
+    this.#requests = new Requests({
+      nodeName: config.name,
+      resources: this.#resources,
+      occupy: (managed, untilMs) => {
+        const id = config.nextCallId();
+        this.#calls.set(id, managed);
+        managed.awaited = { id, untilMs };
+        return id;
+      },
+      stir: (managed) => this.#busy.stir(managed),
+      emit: (effect) => this.#effects.push(effect),
+    });
   }
 
   deadlineMs(): number | undefined {
-    const first = Math.min(this.#timetable.startMs, this.#busy.dueMs);
+    const first = Math.min(this.#timetable.startMs, this.#busy.dueMs, this.#requests.deadlineMs ?? Infinity);
     return Number.isFinite(first) ? first : undefined;
   }
 
@@ -125,6 +103,12 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       case "operation-noted":
         this.#unnoted.delete(input.callId);
         break;
+      case "agent-request":
+        this.#requests.add(input.request, nowMs);
+        break;
+      case "recheck":
+        this.#recheck(this.#resources.get(input.resource), input.afterMs, nowMs);
+        break;
       case "plugin-outcome":
         this.#outcome(input.id, input.kind === "fence-device" ? checkOutcome(input.outcome) : input.outcome, nowMs);
         break;
@@ -138,6 +122,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         break;
     }
     this.#wake(nowMs);
+    this.#requests.advance(this.#allowed, nowMs);
     return this.#effects;
   }
 
@@ -184,8 +169,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   /** Nothing runs here, and nothing is being done to anything. */
   get isQuiet(): boolean {
-    for (const { active, running, aborted } of this.#resources.values())
-      if (active || running !== undefined || aborted !== undefined) return false;
+    for (const { active, running, awaited } of this.#resources.values())
+      if (active || running !== undefined || awaited !== undefined) return false;
     return true;
   }
 
@@ -251,8 +236,16 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       return;
     if (seen.rc !== expectedRc(operation)) return;
     this.#timetable.enter(recurring, seen.atMs + operation.intervalMs);
+    this.#timetable.recheck(managed, nowMs);
     recurring.last = { rc: seen.rc, status: "done", reason: "" };
     this.#report(managed, operation, recurring.last, nowMs, 0, 0);
+  }
+
+  /** It also holds for a monitor that is running now, or that the coordinator has yet to ask for. */
+  #recheck(managed: Managed | undefined, afterMs: number, nowMs: number): void {
+    if (managed === undefined) return;
+    managed.recheckAtMs = Math.min(managed.recheckAtMs ?? Infinity, nowMs + afterMs);
+    this.#timetable.recheck(managed, nowMs);
   }
 
   #cancel(resource: string, operationKey: string, nowMs: number): void {
@@ -283,10 +276,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#endRecurring(managed, nowMs);
     managed.seen = undefined;
     managed.history = undefined;
-    const isIdle = managed.running === undefined && managed.queue.length === 0 && managed.aborted === undefined;
-    if (isIdle && !managed.active) {
-      this.#resources.delete(resource);
-    }
+    if (isIdle(managed) && !managed.active) this.#resources.delete(resource);
   }
 
   #outcome(id: number, outcome: AgentOutcome, nowMs: number): void {
@@ -295,8 +285,10 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#calls.delete(id);
     this.#busy.stir(managed);
     managed.notes = outcome.notes ?? managed.notes;
-    if (managed.aborted?.id === id) {
-      managed.aborted = undefined;
+    if (managed.awaited?.id === id) {
+      managed.awaited = undefined;
+      // The status is to show soon what the action has done.
+      if (this.#requests.outcome(id, outcome) === "action") this.#recheck(managed, 0, nowMs);
       return;
     }
     const { running } = managed;
@@ -310,7 +302,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     for (const recurring of this.#timetable.take(nowMs)) this.#queueRecurring(recurring, nowMs);
     this.#busy.look(nowMs, (managed) => {
       const { running } = managed;
-      if (managed.aborted !== undefined && managed.aborted.untilMs <= nowMs) managed.aborted = undefined;
+      if (managed.awaited !== undefined && managed.awaited.untilMs <= nowMs) managed.awaited = undefined;
       if (running !== undefined && running.run.deadlineMs <= nowMs) this.#expire(managed, nowMs);
       else if (running?.pauseUntilMs !== undefined && running.pauseUntilMs <= nowMs) {
         running.pauseUntilMs = undefined;
@@ -334,12 +326,14 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #startNext(managed: Managed, nowMs: number): void {
     // Each round ends an operation or starts a call; the queue is bounded, and so is this.
     for (let round = 0; round <= MAX_QUEUED; round++) {
-      const waits = managed.aborted !== undefined && !faultPlanted(this.#config, "aborted-call-not-awaited");
+      const waits = managed.awaited !== undefined && !faultPlanted(this.#config, "aborted-call-not-awaited");
       if (managed.running !== undefined || waits) return;
       const waiting = managed.queue.shift();
       if (waiting === undefined) return;
       const run = new Run(waiting.operation, managed.promoted, nowMs);
       managed.running = { run, waiting, callId: undefined, pauseUntilMs: undefined, held: undefined };
+      managed.latest = waiting.operation;
+      if (waiting.recurring) managed.recheckAtMs = undefined;
       const { seen } = managed;
       // From here on the world may change under what was seen.
       if (waiting.operation.action !== "monitor" && waiting.operation.action !== "notify") managed.seen = undefined;
@@ -403,7 +397,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const ending = running.run.expire(nowMs);
     if (running.callId !== undefined) {
       const id = running.callId;
-      managed.aborted = { id, untilMs: nowMs + ABORT_GRACE_MS };
+      managed.awaited = { id, untilMs: nowMs + ABORT_GRACE_MS };
       const kind = running.run.operation.resource.class === "stonith" ? "fence-device" : "resource-agent";
       this.#effects.push({ type: "plugin-abort", kind, id, why: ending.reason });
     }
@@ -426,6 +420,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       // Cancelled, or replaced by a newer request, while it ran.
       if (recurring?.operation.transitionKey !== operation.transitionKey) return;
       this.#timetable.enter(recurring, nowMs + operation.intervalMs);
+      this.#timetable.recheck(managed, nowMs);
       const { last } = recurring;
       recurring.last = ending;
       if (last !== undefined && last.rc === ending.rc && last.status === ending.status) return;

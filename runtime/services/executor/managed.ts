@@ -7,6 +7,9 @@ import type { Operation } from "../messages.ts";
 import type { Ending } from "./ocf.ts";
 import type { Next, Run, Seen } from "./run.ts";
 
+/** How long the next operation of a resource waits for a call that was aborted to come back. */
+export const ABORT_GRACE_MS = 5000;
+
 interface Waiting {
   readonly operation: Operation;
   readonly arrivedMs: number;
@@ -18,6 +21,8 @@ export interface Recurring {
   /** Set by the timetable. */
   dueMs: number;
   last: Ending | undefined;
+  /** Set by the timetable: the agent has asked for this time. */
+  isRecheck?: boolean;
 }
 
 /** An operation that is being carried out: a call is out, a pause is on, or it may not go on yet. */
@@ -34,9 +39,13 @@ export interface Managed {
   readonly id: string;
   readonly queue: Waiting[];
   running: Running | undefined;
-  /** A call that was aborted at its deadline and has not come back. */
-  aborted: { readonly id: number; readonly untilMs: number } | undefined;
+  /** A call that is no step of a running operation and has not come back: one that was aborted, or an operator's request. */
+  awaited: { readonly id: number; readonly untilMs: number } | undefined;
   readonly recurring: Map<string, Recurring>;
+  /** The agent wants its next recurring monitor by then. */
+  recheckAtMs: number | undefined;
+  /** The operation that began last. */
+  latest: Operation | undefined;
   seen: Seen | undefined;
   promoted: boolean;
   /** It runs here, or may. */
@@ -52,14 +61,21 @@ export function newManaged(id: string): Managed {
     id,
     queue: [],
     running: undefined,
-    aborted: undefined,
+    awaited: undefined,
     recurring: new Map(),
+    recheckAtMs: undefined,
+    latest: undefined,
     seen: undefined,
     promoted: false,
     active: false,
     history: undefined,
     notes: undefined,
   };
+}
+
+/** No call is out, and no operation waits. */
+export function isIdle({ running, queue, awaited }: Managed): boolean {
+  return running === undefined && queue.length === 0 && awaited === undefined;
 }
 
 /** The operations that have no result yet; of a recurring one the first counts: later ones nobody waits for. */

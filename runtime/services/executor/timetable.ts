@@ -4,7 +4,7 @@
 // A monitor may start a little before or after it is due. The first one that can wait no longer takes the others along, and since
 // they end together, they are due together from then on.
 
-import type { Recurring } from "./managed.ts";
+import type { Managed, Recurring } from "./managed.ts";
 import { isNative } from "./ocf.ts";
 
 /** By how much of its interval a monitor may start earlier or later than it is due. */
@@ -17,9 +17,12 @@ export const MOST_TOGETHER = 24;
 /** After a long pause, thousands may be due. So many start in one step, and other work gets its turn before the next. */
 export const MOST_AT_ONCE = 100;
 
+/** However soon an agent asks for its next monitor, there is this pause before it. */
+export const MIN_RECHECK_PAUSE_MS = 100;
+
 /** By how much this one may be early or late. The first result is waited for; and what is no plugin's call is a program each time. */
-function slackMs({ operation, last }: Recurring): number {
-  if (last === undefined || !isNative(operation.resource)) return 0;
+function slackMs({ operation, last, isRecheck }: Recurring): number {
+  if (last === undefined || isRecheck === true || !isNative(operation.resource)) return 0;
   return Math.min(operation.intervalMs * SLACK_SHARE, SLACK_MOST_MS);
 }
 
@@ -41,7 +44,18 @@ export class Timetable {
   enter(recurring: Recurring, dueMs: number): void {
     this.remove(recurring);
     recurring.dueMs = dueMs;
+    recurring.isRecheck = false;
     this.#waiting.splice(this.#dueBy(dueMs), 0, recurring);
+  }
+
+  /** Brings the resource's most frequent monitor forward to the time that its agent has asked for, if that monitor is waiting here. */
+  recheck({ recheckAtMs, recurring }: Managed, nowMs: number): void {
+    if (recheckAtMs === undefined) return;
+    const [first] = [...recurring.values()].sort((a, b) => a.operation.intervalMs - b.operation.intervalMs);
+    const dueMs = Math.max(recheckAtMs, nowMs + MIN_RECHECK_PAUSE_MS);
+    if (first === undefined || first.dueMs <= dueMs || !this.#waiting.includes(first)) return;
+    this.enter(first, dueMs);
+    first.isRecheck = true;
   }
 
   remove(recurring: Recurring): void {

@@ -56,7 +56,7 @@ function after(previous: Element, edits: readonly CibEdit[], { id = "id", why = 
 describe("a configuration that replaces the running one", () => {
   for (const kind of SAFETY_STATE) {
     it(`does not change ${kind.name}, bring it back or remove it`, () => {
-      const name = kind.name.endsWith("-") ? LOCK : kind.name;
+      const name = kind.name.endsWith("-") ? `${kind.name}fence-device-pdu` : kind.name;
       const having = (value: string) =>
         kind.of === "node" ? cibOf("", pair(name, value)) : cibOf(pair(name, value), "");
       const [none, old, now] = [cibOf("", ""), having("old"), having("new")];

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
 import {
-  ABORT_GRACE_MS,
   Executor,
   type ExecutorEffect,
   type ExecutorInput,
   MAX_QUEUED,
 } from "../../../../runtime/services/executor/executor.ts";
+import { ABORT_GRACE_MS } from "../../../../runtime/services/executor/managed.ts";
 import { READ_BACK_FIRST_MS } from "../../../../runtime/services/executor/run.ts";
 import type { Operation, OperationResult } from "../../../../runtime/services/messages.ts";
 

@@ -1,0 +1,48 @@
+// What goes into the executor and what comes out.
+
+import type { Tick } from "../../kernel/machine.ts";
+import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import type { Plantable } from "../../kernel/planted-fault.ts";
+import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
+import type { Operation, OperationResult, Recheck } from "../messages.ts";
+import type { OperationDigest } from "./history.ts";
+import type { ConfiguredRequest, RequestEffect } from "./requests.ts";
+
+export interface ExecutorConfig extends Plantable {
+  readonly self: NodeId;
+  readonly name: string;
+  readonly incarnation: Incarnation;
+  readonly digest: OperationDigest;
+  /** Numbers for calls, unique on this node. */
+  readonly nextCallId: () => number;
+  /** Whether recurring monitors that are due at nearly the same time start together (timetable.ts). */
+  readonly gatherMonitors?: boolean;
+}
+
+/** Operations of a stonith resource look whether its device answers. */
+type ExecutedKind = "resource-agent" | "fence-device";
+
+export type ExecutorInput =
+  | Tick
+  | { readonly type: "operation"; readonly operation: Operation }
+  | { readonly type: "operation-cancel"; readonly resource: string; readonly operationKey: string }
+  | { readonly type: "history-clear"; readonly resource: string }
+  | { readonly type: "operation-noted"; readonly callId: number }
+  | { readonly type: "agent-request"; readonly request: ConfiguredRequest }
+  | Recheck
+  | PluginOutcome<ExecutedKind>
+  /**
+   * Whether anything may be made active here: yes in a primary view, no in another, undefined while a view forms and nobody knows.
+   */
+  | { readonly type: "activation"; readonly allowed: boolean | undefined }
+  /** There is a coordinator (perhaps another one): everything that is not noted is reported to it. */
+  | { readonly type: "report-again" }
+  | { readonly type: "wall-clock"; readonly epochMs: number };
+
+export type ExecutorEffect =
+  | PluginCall<ExecutedKind>
+  | PluginAbort<ExecutedKind>
+  | RequestEffect
+  | { readonly type: "operation-result"; readonly result: OperationResult }
+  /** After all results that are reported again: what has no result yet. */
+  | { readonly type: "operations-under-way"; readonly operations: readonly Operation[] };

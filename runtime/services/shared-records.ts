@@ -1,0 +1,143 @@
+// Compare and swap of a resource's shared record, on the node that asks.
+//
+// The comparison is made with this node's CIB, and the change names that CIB's version as its base. So the coordinator, of whatever release, commits it
+// only if nothing was written in between. Otherwise this node waits for the newer CIB and compares again. A mismatch is confirmed in the same way, by a
+// change that changes nothing.
+
+import type { Element } from "../kernel/cib/element.ts";
+import { versionOf } from "../kernel/cib/version.ts";
+import { earliest } from "../kernel/machine.ts";
+import type { ChangeOutcome, ChangeRequest, CibVersion, Standing } from "../kernel/messages.ts";
+import { baseId } from "../model/cib/resources.ts";
+import { sharedRecord, sharedRecordEdit } from "../model/shared-record.ts";
+import type { RecordReplacement, RequestOutcome } from "./messages.ts";
+
+/** The SDK promises an answer within 5 s. */
+export const REPLACE_TIMEOUT_MS = 4500;
+/** The code of the refusal that means "the record was not as expected". */
+export const RECORD_DIFFERS = "record-differs";
+
+export interface SharedRecordsParts {
+  /** For the history. */
+  readonly nodeName: string;
+  readonly kernel: { readonly cib: Element; readonly standing: Standing | undefined };
+  readonly change: (request: ChangeRequest) => void;
+  readonly answer: (requestId: string, outcome: RequestOutcome) => void;
+}
+
+interface Attempt {
+  readonly request: ChangeRequest & { readonly base: CibVersion };
+  readonly matches: boolean;
+  /** Undefined while the answer is awaited. */
+  outcome: ChangeOutcome | undefined;
+}
+
+interface Pending {
+  readonly wanted: RecordReplacement;
+  readonly deadlineMs: number;
+  attempts: number;
+  attempt: Attempt | undefined;
+}
+
+export class SharedRecords {
+  readonly #parts: SharedRecordsParts;
+  readonly #pending = new Set<Pending>();
+
+  constructor(parts: SharedRecordsParts) {
+    this.#parts = parts;
+  }
+
+  deadlineMs(): number | undefined {
+    return earliest(...[...this.#pending].map(({ deadlineMs }) => deadlineMs));
+  }
+
+  replace(wanted: RecordReplacement, nowMs: number): void {
+    const pending: Pending = { wanted, deadlineMs: nowMs + REPLACE_TIMEOUT_MS, attempts: 0, attempt: undefined };
+    this.#pending.add(pending);
+    this.#proceed(pending);
+  }
+
+  /** False if that change was not asked for here, or is not awaited any more. */
+  answered(requestId: string, outcome: ChangeOutcome): boolean {
+    const pending = [...this.#pending].find(({ attempt }) => attempt?.request.id === requestId);
+    if (pending?.attempt === undefined) return false;
+    pending.attempt.outcome = outcome;
+    // An unknown outcome is asked for again when the cluster has moved on, not in a loop.
+    if (outcome.outcome !== "unknown") this.#proceed(pending);
+    return true;
+  }
+
+  /** The CIB or the standing has changed. */
+  clusterChanged(): void {
+    for (const pending of this.#pending) this.#proceed(pending);
+  }
+
+  tick(nowMs: number): void {
+    for (const pending of this.#pending) {
+      if (pending.deadlineMs > nowMs) continue;
+      this.#fail(pending, "timeout", `The cluster has not answered within ${REPLACE_TIMEOUT_MS} ms.`);
+    }
+  }
+
+  #proceed(pending: Pending): void {
+    const { cib, standing } = this.#parts.kernel;
+    const { attempt } = pending;
+    const outcome = attempt?.outcome;
+    if (attempt !== undefined && outcome?.outcome === "done") {
+      if (!isNewer(outcome.version, versionOf(cib))) this.#succeed(pending, attempt);
+    } else if (outcome?.outcome === "refused" && outcome.code !== "stale") {
+      this.#fail(pending, outcome.code, outcome.reason);
+    } else if (standing === undefined || (standing.established && !standing.primary)) {
+      this.#fail(pending, "no-quorum", `${this.#parts.nodeName} has no quorum.`);
+    } else if (!standing.established) {
+      return;
+    } else if (attempt !== undefined && outcome?.outcome === "unknown") {
+      attempt.outcome = undefined;
+      this.#parts.change(attempt.request);
+    } else if (attempt === undefined || (outcome !== undefined && isNewer(versionOf(cib), attempt.request.base))) {
+      this.#attempt(pending, cib);
+    }
+  }
+
+  #attempt(pending: Pending, cib: Element): void {
+    const { id, resource, expected, value } = pending.wanted;
+    const present = sharedRecord(cib, resource);
+    const matches = present === expected;
+    pending.attempts += 1;
+    const request = {
+      id: `${id}:${pending.attempts}`,
+      edits: [sharedRecordEdit(cib, resource, matches ? value : present)],
+      base: versionOf(cib),
+      who: `agent on ${this.#parts.nodeName}`,
+      why: `${baseId(resource)} updates its shared record`,
+    };
+    pending.attempt = { request, matches, outcome: undefined };
+    this.#parts.change(request);
+  }
+
+  #succeed(pending: Pending, { matches }: Attempt): void {
+    const record = `The shared record of ${baseId(pending.wanted.resource)}`;
+    this.#end(
+      pending,
+      matches
+        ? { outcome: "done", text: `${record} is written.` }
+        : { outcome: "refused", code: RECORD_DIFFERS, reason: `${record} is not as expected.` },
+    );
+  }
+
+  #fail(pending: Pending, code: string, why: string): void {
+    const result = pending.attempt?.matches === true ? "may not have been written" : "was not written";
+    const reason = `The shared record of ${baseId(pending.wanted.resource)} ${result}. ${why}`;
+    this.#end(pending, { outcome: "refused", code, reason });
+  }
+
+  #end(pending: Pending, outcome: RequestOutcome): void {
+    this.#pending.delete(pending);
+    this.#parts.answer(pending.wanted.id, outcome);
+  }
+}
+
+/** Of the configuration; changes of the status do not count. */
+function isNewer(one: CibVersion, other: CibVersion): boolean {
+  return one.adminEpoch === other.adminEpoch ? one.epoch > other.epoch : one.adminEpoch > other.adminEpoch;
+}
