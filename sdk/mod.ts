@@ -82,6 +82,7 @@ export type { PermissionFlag, PermissionKind, Permissions } from "./permissions.
 export { API_VERSION, type Plugin } from "./plugin.ts";
 export {
   type AgentTimeouts,
+  type AnyResourceAgentSpec,
   defineResourceAgent,
   type Exclusive,
   type Notification,

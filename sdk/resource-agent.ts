@@ -76,7 +76,11 @@ export interface Notification {
  * What an author writes. Every function obeys `ctx.signal` (the capabilities do so by themselves), and may be called again
  * when its work is already done: starting what runs and stopping what is stopped are successes.
  */
-export interface ResourceAgentSpec<Schema extends TObject = TObject, P extends Permissions = Permissions> {
+export interface ResourceAgentSpec<
+  Schema extends TObject = TObject,
+  P extends Permissions = Permissions,
+  Answer extends ResourceState | ResourceReport = ResourceState,
+> {
   /** Also the name of the file; lower case, digits and hyphens. The resource's type in the CIB: `ocf:systole:NAME`. */
   readonly name: string;
   /** One line. */
@@ -93,7 +97,7 @@ export interface ResourceAgentSpec<Schema extends TObject = TObject, P extends P
   /** With it, a clone of more than one instance is refused. */
   readonly exclusive?: Exclusive;
   /** Observes, and changes nothing. Called on every node, also where the software is missing: `stopped` there. */
-  monitor(ctx: Context<Static<Schema>, P>): Promise<ResourceState | ResourceReport>;
+  monitor(ctx: Context<Static<Schema>, P>): Promise<Answer>;
   /** Resolves when the service works. A promotable service ends unpromoted. */
   start(ctx: Context<Static<Schema>, P>): Promise<void>;
   /** Resolves when nothing of it is left, by force if need be. If this rejects or is late, the node is fenced. */
@@ -111,7 +115,10 @@ export interface ResourceAgentSpec<Schema extends TObject = TObject, P extends P
     to(ctx: Context<Static<Schema>, P>, target: string): Promise<void>;
     from(ctx: Context<Static<Schema>, P>, source: string): Promise<void>;
   };
-  /** Takes changed parameters without a restart. */
+  /**
+   * Takes changed parameters without a restart. If it fails and `monitor`, with the previous parameters, still reads running, the service is left
+   * running and `status` shows the error; otherwise it is recovered like any failure. So check the new configuration before you touch the service.
+   */
   reload?(ctx: Context<Static<Schema>, P>): Promise<void>;
   /** Operator actions by name: lower case and hyphens. */
   readonly actions?: Readonly<Record<string, OperatorAction<Context<Static<Schema>, P>>>>;
@@ -119,9 +126,18 @@ export interface ResourceAgentSpec<Schema extends TObject = TObject, P extends P
   notify?(ctx: Context<Static<Schema>, P>, notification: Notification): Promise<void>;
 }
 
+/** Any resource agent, whether its monitor reports or not. */
+export type AnyResourceAgentSpec = ResourceAgentSpec<TObject, Permissions, ResourceState | ResourceReport>;
+
+/** What callers of a monitor must expect: a report only if it can give one. */
+type Widened<Answer> = [Answer] extends [ResourceState] ? ResourceState : ResourceState | ResourceReport;
+
 /** Defines a resource agent: checks nothing, runs nothing, returns data. Export it by default from a file of the same name. */
-export function defineResourceAgent<Schema extends TObject, const P extends Permissions = Record<never, never>>(
-  spec: ResourceAgentSpec<Schema, P>,
-): Plugin<"resource-agent", ResourceAgentSpec<Schema, P>> {
+export function defineResourceAgent<
+  Schema extends TObject,
+  const P extends Permissions = Record<never, never>,
+  Answer extends ResourceState | ResourceReport = ResourceState,
+>(spec: ResourceAgentSpec<Schema, P, Answer>): Plugin<"resource-agent", ResourceAgentSpec<Schema, P, Widened<Answer>>>;
+export function defineResourceAgent(spec: AnyResourceAgentSpec): Plugin<"resource-agent", AnyResourceAgentSpec> {
   return brand("resource-agent", spec);
 }

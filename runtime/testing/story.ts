@@ -1,12 +1,12 @@
 // The words of a story: what a cluster has, and what can happen to it. Services and fence devices are described as for the kits that check them alone.
 
 import type { Configuration } from "systole/config";
-import type { AlertSinkSpec, ArbiterSpec, FenceDeviceSpec, Plugin, ResourceAgentSpec } from "../../sdk/mod.ts";
+import type { AlertSinkSpec, AnyResourceAgentSpec, ArbiterSpec, FenceDeviceSpec, Plugin } from "../../sdk/mod.ts";
 import type { FakeWorld, TruthfulService, TruthfulWorld } from "../../sdk/testing/mod.ts";
 
 /** A service of the cluster. */
 export interface Service {
-  readonly agent: Plugin<"resource-agent", ResourceAgentSpec>;
+  readonly agent: Plugin<"resource-agent", AnyResourceAgentSpec>;
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** The machine under the service: a new one for each node, and after each loss of power. As for `testResourceAgent`. */

@@ -16,13 +16,14 @@ import type {
   RunningInstance,
   RunOptions,
   RunResult,
-  SharedRecord,
+  Schedule,
   State,
   Tcp,
   Udp,
 } from "../context.ts";
 import { AgentError } from "../errors.ts";
 import type { Permissions } from "../permissions.ts";
+import { type FakeRecord, fakeRecord } from "./fake-record.ts";
 
 /** What a scripted command answers; what is left out is success and empty. */
 export type ScriptedRun = (args: readonly string[], options: RunOptions) => Partial<RunResult>;
@@ -56,6 +57,8 @@ export interface FakeWorldOptions {
   readonly others?: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** Where instances of the clone run. */
   readonly instances?: readonly RunningInstance[];
+  /** What `ctx.record` holds. It is not copied: worlds that get the same object share it. */
+  readonly record?: FakeRecord;
   /** Programs that can be started as daemons; all, if not given. */
   readonly programs?: readonly string[];
   /** Virtual time until the deadline of each call. Default one minute. */
@@ -69,8 +72,11 @@ export type FakeContext<Parameters> = BaseContext<Parameters> & Capabilities<Req
 
 /** The scripted world and what happened in it. */
 export interface FakeWorld {
-  /** The context of one call, with every capability there is. */
-  context<Parameters>(params: Parameters, options?: { readonly aborted?: boolean }): FakeContext<Parameters>;
+  /** The context of one call, with every capability there is. `intervalMs`: it is a recurring monitor. */
+  context<Parameters>(
+    params: Parameters,
+    options?: { readonly aborted?: boolean; readonly intervalMs?: number },
+  ): FakeContext<Parameters>;
   /** Virtual milliseconds since the beginning. */
   nowMs(): number;
   /** Commands that were run, as one line each. */
@@ -86,6 +92,9 @@ export interface FakeWorld {
   readonly instances: RunningInstance[];
   /** Promotion scores that were set, in order. */
   readonly promotionScores: (number | undefined)[];
+  readonly record: FakeRecord;
+  /** What `ctx.schedule.recheck` was called with, in order. */
+  readonly rechecks: number[];
   /** The daemon that lives, with what it was started with. */
   daemon(): { readonly program: string; readonly args: readonly string[] } | undefined;
   /** Signals that the daemon got by `daemon.signal`. */
@@ -321,15 +330,10 @@ function fakeState({ record, guard }: Surroundings): State {
   };
 }
 
-function fakeRecord(shared: { value?: string }, guard: Surroundings["guard"]): SharedRecord {
+function fakeSchedule({ world, guard }: Surroundings, intervalMs: number): Schedule {
   return {
-    get: () => guard().then(() => shared.value),
-    async replace(expected, value) {
-      await guard();
-      if (shared.value !== expected) return false;
-      shared.value = value;
-      return true;
-    },
+    intervalMs: () => guard().then(() => intervalMs),
+    recheck: (afterMs) => guard().then(() => void world.rechecks.push(afterMs)),
   };
 }
 
@@ -347,9 +351,11 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
   };
   const record = new Map<string, string>();
   const processes = [...(options.processes ?? [])];
-  const shared: { value?: string } = {};
   let clockMs = 0;
-  const context = <Parameters>(params: Parameters, { aborted = false } = {}): FakeContext<Parameters> => {
+  const context = <Parameters>(
+    params: Parameters,
+    { aborted = false, intervalMs = 0 } = {},
+  ): FakeContext<Parameters> => {
     const controller = new AbortController();
     const deadlineMs = clockMs + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     if (aborted) controller.abort(new Error("The call was aborted."));
@@ -369,8 +375,8 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
       tcp: fakeTcp(around),
       attributes: fakeAttributes(around),
       cluster: fakeCluster(around),
-      record: fakeRecord(shared, guard),
-      schedule: { intervalMs: () => guard().then(() => 0), recheck: guard },
+      record: fakeRecord(world.record, guard),
+      schedule: fakeSchedule(around, intervalMs),
       promotionScore: (score: number | undefined) => guard().then(() => void world.promotionScores.push(score)),
     };
     return {
@@ -401,7 +407,10 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
     attributes: new Map(),
     others: new Map(Object.entries(options.others ?? {}).map(([name, set]) => [name, new Map(Object.entries(set))])),
     instances: [...(options.instances ?? [])],
-    ...{ promotionScores: [], signals: [] },
+    promotionScores: [],
+    signals: [],
+    record: options.record ?? {},
+    rechecks: [],
     daemon: () => daemon.living,
     endDaemon(how, leftBehind = []) {
       Object.assign(daemon, { living: undefined, ended: how, leftBehind });

@@ -13,6 +13,7 @@ export type { FenceDeviceSetup, TruthfulWorld } from "./conformance/device-bench
 export type { Finding, Rule } from "./conformance/finding.ts";
 export { type ConformanceReport, findingsIn, type Verdict } from "./conformance/report.ts";
 export { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";
+export type { FakeRecord } from "./fake-record.ts";
 export {
   createFakeWorld,
   type FakeContext,

@@ -1,9 +1,10 @@
 // The rules of a resource agent, each as a test. One line runs them all: `testResourceAgent(agent, { ... })`.
 
 import { API_VERSION, type Plugin } from "../plugin.ts";
-import type { Notification, ResourceAgentSpec } from "../resource-agent.ts";
+import type { AnyResourceAgentSpec, Notification } from "../resource-agent.ts";
 import { MIGRATION_SCENARIOS, PARAMETER_SCENARIOS, RELOAD_SCENARIOS } from "./conformance/agent-abilities.ts";
 import { AgentBench, type ResourceAgentSetup } from "./conformance/agent-bench.ts";
+import { ACTION_SCENARIOS, VETO_SCENARIOS } from "./conformance/agent-requests.ts";
 import { AGENT_SCENARIOS, PROMOTION_SCENARIOS, type Scenario, type Stage } from "./conformance/agent-scenarios.ts";
 import { loadAnew, moduleOf } from "./conformance/anew.ts";
 import { checkDefinition, checkPromotion } from "./conformance/definition.ts";
@@ -13,7 +14,7 @@ import { type ConformanceReport, judge } from "./conformance/report.ts";
 import { AGENT_RULES } from "./conformance/rules.ts";
 import { filledParameters } from "./parameters.ts";
 
-type Agent = Plugin<"resource-agent", ResourceAgentSpec>;
+type Agent = Plugin<"resource-agent", AnyResourceAgentSpec>;
 
 /** A notification to test `notify` with; lists that are not given are empty. */
 export function exampleNotification(
@@ -37,10 +38,18 @@ function notifications(): Notification[] {
   );
 }
 
-function scenariosOf({ promotion, migration, reload, notify }: ResourceAgentSpec): Readonly<Record<string, Scenario>> {
+function scenariosOf({
+  promotion,
+  migration,
+  reload,
+  notify,
+  actions,
+}: AnyResourceAgentSpec): Readonly<Record<string, Scenario>> {
   return {
     ...AGENT_SCENARIOS,
     ...(promotion === undefined ? {} : PROMOTION_SCENARIOS),
+    ...(promotion?.veto === undefined ? {} : VETO_SCENARIOS),
+    ...(actions === undefined ? {} : ACTION_SCENARIOS),
     ...(reload === undefined && notify === undefined ? {} : RELOAD_SCENARIOS),
     ...(migration === undefined ? {} : MIGRATION_SCENARIOS),
     ...PARAMETER_SCENARIOS,
@@ -48,9 +57,15 @@ function scenariosOf({ promotion, migration, reload, notify }: ResourceAgentSpec
 }
 
 /** Rules that an agent without these abilities cannot break are left out. */
-function rulesOf(spec: ResourceAgentSpec): Readonly<Record<string, Rule>> {
+function rulesOf(spec: AnyResourceAgentSpec): Readonly<Record<string, Rule>> {
   const scenarios = scenariosOf(spec);
-  const optional = [PROMOTION_SCENARIOS, RELOAD_SCENARIOS, MIGRATION_SCENARIOS].flatMap((some) => Object.keys(some));
+  const optional = [
+    PROMOTION_SCENARIOS,
+    VETO_SCENARIOS,
+    ACTION_SCENARIOS,
+    RELOAD_SCENARIOS,
+    MIGRATION_SCENARIOS,
+  ].flatMap((some) => Object.keys(some));
   return Object.fromEntries(
     Object.entries(AGENT_RULES).filter(([rule]) => !optional.includes(rule) || rule in scenarios),
   );
@@ -69,7 +84,7 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const { monitor, start, stop } = spec;
   const url = moduleOf(spec.name, monitor);
-  const load = async (): Promise<ResourceAgentSpec> => {
+  const load = async (): Promise<AnyResourceAgentSpec> => {
     const loaded = url === undefined ? agent : await loadAnew(url);
     return isAgent(loaded, spec.name) ? loaded.spec : spec;
   };

@@ -130,6 +130,8 @@ export interface UsedPlugin {
   readonly state: "running" | "starting" | "refused";
   /** Why it is refused, in sentences. */
   readonly problem?: string;
+  /** Of a resource agent: the meta attributes that its clones need. */
+  readonly cloneMeta?: Readonly<Record<string, string>>;
 }
 
 /** A call under way; or one that was aborted and answered while the plugin has still not come back. */

@@ -1,6 +1,7 @@
 // A resource agent at work in a scenario, in the words of its contract: it starts, shows that it runs, dies, is asked again.
 
-import type { ResourceAgentSpec, ResourceState } from "../../resource-agent.ts";
+import { readMonitorAnswer } from "../../monitor-answer.ts";
+import type { AnyResourceAgentSpec, ResourceState } from "../../resource-agent.ts";
 import { createFakeWorld, type FakeWorld } from "../fakes.ts";
 import { Bench, type CallOptions, type Given, type KitContext, saidBy } from "./bench.ts";
 import type { Ended } from "./caller.ts";
@@ -25,16 +26,9 @@ export interface ResourceAgentSetup {
 /** Functions of an agent that need nothing but a context. */
 export type Verb = "monitor" | "start" | "stop" | "promote" | "demote" | "reload";
 
-function functionOf(spec: ResourceAgentSpec, verb: Verb): ((ctx: KitContext) => Promise<unknown>) | undefined {
+function functionOf(spec: AnyResourceAgentSpec, verb: Verb): ((ctx: KitContext) => Promise<unknown>) | undefined {
   if (verb === "promote" || verb === "demote") return spec.promotion?.[verb];
   return verb === "reload" ? spec.reload?.bind(spec) : spec[verb];
-}
-
-function isState(answer: unknown): answer is ResourceState {
-  if (answer === "running" || answer === "promoted" || answer === "stopped") return true;
-  if (typeof answer !== "object" || answer === null) return false;
-  const failed: unknown = Reflect.get(answer, "failed");
-  return typeof failed === "string" && failed.trim() !== "";
 }
 
 /** An answer as it stands in the rules. */
@@ -44,9 +38,9 @@ export function spellState(state: ResourceState): string {
 
 /** Who enters a world. */
 export interface Entrance {
-  readonly spec: ResourceAgentSpec;
+  readonly spec: AnyResourceAgentSpec;
   /** The same as it was loaded first: places in the author's file are looked up there. */
-  readonly written: ResourceAgentSpec;
+  readonly written: AnyResourceAgentSpec;
   readonly setup: ResourceAgentSetup;
   readonly params: Given;
   /** What `ctx.state` holds. */
@@ -55,10 +49,10 @@ export interface Entrance {
 
 /** An agent in a world of its own. */
 export class AgentBench {
-  readonly spec: ResourceAgentSpec;
+  readonly spec: AnyResourceAgentSpec;
   readonly bench: Bench;
   readonly truth: TruthfulService | undefined;
-  readonly #written: ResourceAgentSpec;
+  readonly #written: AnyResourceAgentSpec;
 
   constructor({ spec, written, setup, params, state }: Entrance) {
     const made = setup.world?.() ?? createFakeWorld();
@@ -84,13 +78,19 @@ export class AgentBench {
     await this.bench.succeeds(rule, when, verb, this.work(verb), (ctx) => functionOf(this.spec, verb)?.(ctx));
   }
 
-  /** What `monitor` sees; what it rejects with counts as a failure. */
+  /** What `monitor` sees, without a report; what it rejects with counts as a failure. */
   async sees(options?: CallOptions): Promise<ResourceState> {
     const { outcome } = await this.call("monitor", options);
     if ("error" in outcome) return { failed: saidBy(outcome.error) };
-    if (isState(outcome.answer)) return outcome.answer;
-    const answer = JSON.stringify(outcome.answer) ?? "nothing";
-    throw new Broken("monitor-answers", `\`monitor\` answered ${answer}`, { work: this.spec.monitor });
+    const where = { work: this.spec.monitor };
+    const said = `\`monitor\` answered ${JSON.stringify(outcome.answer) ?? "nothing"}`;
+    const read = readMonitorAnswer(outcome.answer);
+    if (read === undefined || (read.state === "failed" && read.reason.trim() === ""))
+      throw new Broken("monitor-answers", said, where);
+    if (read.state === "failed") return { failed: read.reason };
+    if (read.state !== "stopped" && read.problems.length > 0)
+      throw new Broken("monitor-answers", `${said}: ${read.problems.join("; ")}`, where);
+    return read.state;
   }
 
   /** `monitor` must see that, and so it must be. `when`: "after a second `start`". */

@@ -166,9 +166,10 @@ export class WatchedCall {
     }
     if (deed.name === "run" || deed.name === "daemon.start") this.#lookForSecrets(deed, "arguments");
     if (deed.name === "attributes.set") this.#lookForSecrets(deed, "attributes");
+    if (deed.name === "record.replace") this.#lookForSecrets(deed, "value");
   }
 
-  #lookForSecrets(deed: Deed, where: "log" | "arguments" | "attributes"): void {
+  #lookForSecrets(deed: Deed, where: "log" | "arguments" | "attributes" | "value"): void {
     const shown = deed.args.slice(0, 2).flat().join(" ");
     if (this.#watch.secrets.some((secret) => shown.includes(secret)))
       this.#breaks("keeps-secrets", `\`${deed.name}\` has the value of a secret parameter in its ${where}`, deed);

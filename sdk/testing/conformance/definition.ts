@@ -1,7 +1,8 @@
 // What can be seen in the definition of a plugin before it does anything.
 
+import { readAgentTraits } from "../../agent-traits.ts";
 import { API_VERSION, type Plugin } from "../../plugin.ts";
-import type { AnySpec } from "./bench.ts";
+import { type AnySpec, saidBy } from "./bench.ts";
 import { Broken, type Work } from "./finding.ts";
 
 const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
@@ -21,6 +22,17 @@ function deviceProblems(spec: AnySpec): string[] {
   const bmcs: unknown = Reflect.get(spec, "bmcParameter");
   const isKnown = bmcs === undefined || Object.keys(spec.parameters.properties).some((name) => name === bmcs);
   return isKnown ? times : [...times, `\`bmcParameter\` is ${JSON.stringify(bmcs)}, which is no parameter`];
+}
+
+function agentProblems(spec: AnySpec): string[] {
+  const memberAt = (path: string): unknown =>
+    path.split(".").reduce<unknown>((owner, name) => Reflect.get(Object(owner), name), spec);
+  try {
+    readAgentTraits({ ...spec }, spec.parameters, (path) => isWork(memberAt(path)));
+    return [];
+  } catch (error) {
+    return [saidBy(error)];
+  }
 }
 
 /** Sentences about what is wrong. */
@@ -54,6 +66,7 @@ function problemsOf(
         : [`\`timeouts.${name}\` is ${JSON.stringify(value)}, not a duration such as "20s"`],
     ),
     ...(kind === "fence-device" ? deviceProblems(spec) : []),
+    ...(kind === "resource-agent" ? agentProblems(spec) : []),
     ...strangers
       .filter((name) => !known.includes(name))
       .map((name) => `\`permissions\` has {${name}}, which is no parameter`),

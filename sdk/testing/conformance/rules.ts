@@ -46,7 +46,7 @@ export const AGENT_RULES = {
     why: "The cluster demotes before it stops or moves the promoted instance. Without `demote` there would be two promoted instances, or none.",
   },
   "monitor-answers": {
-    law: '`monitor` must answer "running", "promoted", "stopped" or { failed: "why" }.',
+    law: '`monitor` must answer "running", "promoted", "stopped", { failed: "why" } or a well-formed report.',
     why: "The cluster takes any other answer for a failure.",
   },
   "stopped-at-first": {
@@ -132,6 +132,14 @@ export const AGENT_RULES = {
   "starts-unpromoted": {
     law: "`start` must never promote.",
     why: "The cluster decides who is promoted, and there may be another one.",
+  },
+  "veto-changes-nothing": {
+    law: "`veto` must only answer, with a reason or with undefined.",
+    why: "It is asked before anything is decided, also for a plan that is never carried out.",
+  },
+  "actions-answer": {
+    law: "An action must answer with a sentence or fail, and `stop` must work after it.",
+    why: "The sentence is all that the operator sees. The cluster does not know what the action has begun, and may stop the service next.",
   },
   "reload-keeps-it-running": {
     law: "`reload` and `notify` must not disturb the service.",

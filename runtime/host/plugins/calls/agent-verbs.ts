@@ -1,12 +1,13 @@
 // Which function of an agent is behind a verb, and what its answer means to the executor. A node and `testCluster` both call agents through this.
 
+import { actionPath } from "../../../../sdk/agent-traits.ts";
 import { type ReportContent, readMonitorAnswer } from "../../../../sdk/monitor-answer.ts";
 import { given } from "../../../kernel/members.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import type { AgentCall, AgentOutcome } from "../../../services/calls.ts";
 import { notificationOf } from "../../../services/notifications.ts";
-import { actionPath, cloneRefusal } from "../catalogue/agent-traits.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
+import { describeParameters } from "../catalogue/parameters.ts";
 
 const MAX_DEGRADED_LENGTH = 600;
 const MAX_DETAIL_LENGTH = 100;
@@ -93,6 +94,20 @@ function vetoOutcome(agent: CallableAgent, answer: unknown): AgentOutcome {
   if (answer === undefined || answer === null) return { outcome: "done" };
   if (typeof answer !== "string" || answer.trim() === "") return nonsense(agent, "veto", answer, "a reason");
   return { outcome: "error", code: "generic", reason: line(agent, answer) };
+}
+
+/** Why a resource with these parameters, as the CIB has them, may not be a clone of several instances; undefined if it may. */
+function cloneRefusal(
+  { exclusive, parameters: schema }: Manifest,
+  parameters: Readonly<Record<string, string>>,
+): string | undefined {
+  if (exclusive === undefined) return undefined;
+  const defaults = new Map(describeParameters(schema).map((parameter) => [parameter.name, parameter.default]));
+  const isExempt = Object.entries(exclusive.unless ?? {}).some(([name, values]) => {
+    const value = parameters[name] ?? defaults.get(name);
+    return value !== undefined && values.includes(value);
+  });
+  return isExempt ? undefined : exclusive.reason;
 }
 
 /** The refusal to make an exclusive resource active as one of several instances; undefined for any other call. */

@@ -25,6 +25,7 @@ export class ReportPublisher {
   readonly #attributes: OwnAttributes;
   readonly #nowMs: () => number;
   readonly #slots = new Map<string, Slot>();
+  readonly #checked = new Set<string>();
 
   constructor(attributes: OwnAttributes, nowMs = (): number => performance.now()) {
     this.#attributes = attributes;
@@ -34,13 +35,19 @@ export class ReportPublisher {
   /** Undefined withdraws the instance's report. The last report is always written, at the latest after the gap. */
   publish(instance: string, report: Report | undefined): void {
     const name = reportAttribute(instance);
-    // An attribute may be there without a slot: it survives a restart that keeps the services.
-    if (report === undefined && !this.#slots.has(name) && this.#attributes.get(name) === undefined) return;
+    if (report === undefined && !this.#slots.has(name) && !this.#isLeftOver(name)) return;
     const slot = this.#slots.get(name) ?? { reports: new Map() };
     this.#slots.set(name, slot);
     if (report === undefined) slot.reports.delete(instance);
     else slot.reports.set(instance, report);
     this.#flush(name, slot);
+  }
+
+  /** An attribute survives a restart that keeps the services. Asked once only: most monitors never report, and must not pay for a lookup. */
+  #isLeftOver(name: string): boolean {
+    if (this.#checked.has(name)) return false;
+    this.#checked.add(name);
+    return this.#attributes.get(name) !== undefined;
   }
 
   #flush(name: string, slot: Slot): void {

@@ -1,7 +1,7 @@
 // What people are told of a plugin.
 
+import type { AgentTraits } from "../../../../sdk/agent-traits.ts";
 import type { PluginKind } from "../../../../sdk/mod.ts";
-import type { AgentTraits } from "./agent-traits.ts";
 
 /** One parameter of a plugin, for people. */
 export interface ParameterDescription {

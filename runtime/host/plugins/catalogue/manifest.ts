@@ -2,6 +2,7 @@
 // somebody wrote, and mostly it was written down by a process that nobody trusts.
 
 import { type TObject, Object as TypeObject } from "typebox";
+import { type AgentTraits, readAgentTraits } from "../../../../sdk/agent-traits.ts";
 import type { Permissions, Plugin, PluginKind, TransportSpec } from "../../../../sdk/mod.ts";
 import { given, isRecord } from "../../../kernel/members.ts";
 import { didYouMean } from "../../../model/nearest.ts";
@@ -10,7 +11,6 @@ import { isPluginKind, KINDS, PLUGIN_KINDS } from "../../../model/plugin-kinds.t
 import { permissionProblem } from "../capabilities/grants.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Summary } from "../sandbox/wire.ts";
-import { type AgentTraits, readAgentTraits } from "./agent-traits.ts";
 import { API_VERSIONS, apiProblem, isRunnableApi } from "./api-version.ts";
 import { rebuildParameters } from "./parameter-schema.ts";
 import { readDuration, readParameters } from "./parameters.ts";
@@ -241,7 +241,7 @@ export function checkManifest(summary: Summary, file: string, apis: readonly num
       memoryLimitMiB: typeof limitMiB === "number" ? limitMiB : DEFAULT_MEMORY_LIMIT_MIB,
       functions: [...functions].sort(),
       ...(kind === "fence-device" ? { device: readDeviceTraits(spec, contract.parameters) } : {}),
-      ...(kind === "resource-agent" ? readAgentTraits(spec, contract.parameters, functions) : {}),
+      ...(kind === "resource-agent" ? readAgentTraits(spec, contract.parameters, (path) => functions.has(path)) : {}),
     };
   } catch (error) {
     throw refuse(error instanceof Error ? error.message : String(error));

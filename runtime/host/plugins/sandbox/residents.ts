@@ -169,7 +169,8 @@ export function openResidents(options: ResidentsOptions): Residents {
     if (!wanted.has(key)) wanted.set(key, { plugin, state: "starting" });
     try {
       const running = await loadFound(kind, name, key);
-      wanted.set(key, { plugin, state: "running", resident: running.resident });
+      const { resident, manifest } = running;
+      wanted.set(key, { plugin, state: "running", resident, ...given({ cloneMeta: manifest.cloneMeta }) });
       return running;
     } catch (error) {
       // What only somebody who asked for a plan has named is no problem of this node.

@@ -192,7 +192,7 @@ export class AgreedPlugins implements PluginTrust {
       return {
         plugin,
         state: runs ? "running" : refused ? "refused" : "starting",
-        ...(problem === undefined ? {} : { problem: problem.message }),
+        ...given({ problem: problem?.message, cloneMeta: present?.manifest.cloneMeta }),
       };
     });
   }

@@ -1,10 +1,8 @@
 // What a resource agent declares besides its functions: the meta attributes of its clones, whether it may be cloned, and its operator actions.
+// A node and the conformance kit both check it here.
 
 import type { TObject } from "typebox";
-import type { Exclusive } from "../../../../sdk/mod.ts";
-import { given, isRecord } from "../../../kernel/members.ts";
-import { oneLine } from "../../../model/one-line.ts";
-import { describeParameters } from "./parameters.ts";
+import type { Exclusive } from "./resource-agent.ts";
 
 /** An operator action without its function. */
 export interface ActionDescription {
@@ -22,18 +20,26 @@ export interface AgentTraits {
   readonly actions?: readonly ActionDescription[];
 }
 
+/** Whether the agent has a function at this path. A node gets the specification without its functions. */
+type IsFunction = (path: string) => boolean;
+
 const ACTION_NAME = /^(?=.{1,64}$)[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 const META_NAME = /^[a-z][a-z0-9_-]{0,63}$/;
-const MAX_TEXT_LENGTH = 500;
+const MAX_TEXT_LENGTH = 1_000;
 
 /** The path of an action's function in the agent. */
 export function actionPath(name: string): string {
   return `actions.${name}.run`;
 }
 
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
 function readText(text: unknown, where: string): string {
-  if (typeof text !== "string" || text.trim() === "") throw new Error(`${where} must be one line of text`);
-  return oneLine(text, MAX_TEXT_LENGTH);
+  if (typeof text !== "string" || text.trim() === "" || /[\r\n]/.test(text) || text.length > MAX_TEXT_LENGTH)
+    throw new Error(`${where} must be one line of text, of at most ${MAX_TEXT_LENGTH} characters`);
+  return text;
 }
 
 function readEntries(members: unknown, where: string): [string, unknown][] {
@@ -65,12 +71,11 @@ function readExclusive(exclusive: unknown, parameters: TObject): Exclusive | und
   return unless.length === 0 ? { reason } : { reason, unless: Object.fromEntries(unless) };
 }
 
-function readActions(actions: unknown, functions: ReadonlySet<string>): AgentTraits["actions"] {
+function readActions(actions: unknown, isFunction: IsFunction): AgentTraits["actions"] {
   const read = readEntries(actions, "actions").map(([name, action]): ActionDescription => {
     if (!ACTION_NAME.test(name))
       throw new Error(`actions.${name} must be named in lower-case letters, digits and single hyphens`);
-    if (!isRecord(action) || !functions.has(actionPath(name)))
-      throw new Error(`${actionPath(name)} must be a function`);
+    if (!isRecord(action) || !isFunction(actionPath(name))) throw new Error(`${actionPath(name)} must be a function`);
     const summary = readText(action["summary"], `actions.${name}.summary`);
     if (action["warning"] === undefined) return { name, summary };
     return { name, summary, warning: readText(action["warning"], `actions.${name}.warning`) };
@@ -82,27 +87,13 @@ function readActions(actions: unknown, functions: ReadonlySet<string>): AgentTra
 export function readAgentTraits(
   spec: Readonly<Record<string, unknown>>,
   parameters: TObject,
-  functions: ReadonlySet<string>,
+  isFunction: IsFunction,
 ): AgentTraits {
   const { promotion } = spec;
-  if (isRecord(promotion) && promotion["veto"] !== undefined) throw new Error("promotion.veto must be a function");
-  return given({
-    cloneMeta: readCloneMeta(spec["cloneMeta"]),
-    exclusive: readExclusive(spec["exclusive"], parameters),
-    actions: readActions(spec["actions"], functions),
-  });
-}
-
-/** Why a resource with these parameters, as the CIB has them, may not be a clone of several instances; undefined if it may. */
-export function cloneRefusal(
-  { exclusive, parameters: schema }: AgentTraits & { readonly parameters: TObject },
-  parameters: Readonly<Record<string, string>>,
-): string | undefined {
-  if (exclusive === undefined) return undefined;
-  const defaults = new Map(describeParameters(schema).map((parameter) => [parameter.name, parameter.default]));
-  const isExempt = Object.entries(exclusive.unless ?? {}).some(([name, values]) => {
-    const value = parameters[name] ?? defaults.get(name);
-    return value !== undefined && values.includes(value);
-  });
-  return isExempt ? undefined : exclusive.reason;
+  if (isRecord(promotion) && promotion["veto"] !== undefined && !isFunction("promotion.veto"))
+    throw new Error("promotion.veto must be a function");
+  const cloneMeta = readCloneMeta(spec["cloneMeta"]);
+  const exclusive = readExclusive(spec["exclusive"], parameters);
+  const actions = readActions(spec["actions"], isFunction);
+  return { ...(cloneMeta && { cloneMeta }), ...(exclusive && { exclusive }), ...(actions && { actions }) };
 }
