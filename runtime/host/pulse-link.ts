@@ -58,7 +58,7 @@ export interface PulseLink {
   confirm(id: number): void;
   report(): Promise<TransportReport>;
   announce(order: AnnounceOrder): void;
-  notifyRemoved(node: NodeId): void;
+  notifyRemoved(node: NodeId, version?: number): void;
   /** Resolves when these settings hold, or with the reason why those of before do. One at a time. */
   configure(settings: PulseSettings): Promise<string | undefined>;
   /** Whether its thread turns. */
@@ -211,8 +211,8 @@ class Link implements PulseLink {
     this.#tell({ type: "announce", announcement, to, toOlder });
   }
 
-  notifyRemoved(node: NodeId): void {
-    this.#tell({ type: "notify-removed", node });
+  notifyRemoved(node: NodeId, version?: number): void {
+    this.#tell({ type: "notify-removed", node, version });
   }
 
   configure(settings: PulseSettings): Promise<string | undefined> {

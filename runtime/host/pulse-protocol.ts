@@ -52,7 +52,7 @@ export type ToPulse =
   | { readonly type: "confirm"; readonly id: number }
   | { readonly type: "report"; readonly id: number }
   | ({ readonly type: "announce" } & Omit<AnnounceOrder, "order">)
-  | { readonly type: "notify-removed"; readonly node: NodeId }
+  | { readonly type: "notify-removed"; readonly node: NodeId; readonly version: number | undefined }
   /** Answered by `settings`. */
   | { readonly type: "settings"; readonly settings: PulseSettings }
   /** Close the transport and end. */

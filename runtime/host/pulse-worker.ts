@@ -216,7 +216,7 @@ class Pulse {
         this.#outsiders.announce(message);
         break;
       case "notify-removed":
-        this.#outsiders.notifyRemoved(message.node);
+        this.#outsiders.notifyRemoved(message.node, message.version);
         break;
       case "settings":
         this.#takeSettings(message.settings).then(

@@ -143,7 +143,7 @@ export class Settings {
         for (const id of order.to) this.#send(id, { report: "announcement", announcement: order.announcement });
         return;
       case "notify-removed":
-        this.#send(order.node, { report: "removed", by: this.#computer.id });
+        this.#send(order.node, { report: "removed", by: this.#computer.id, ...given({ version: order.version }) });
         return;
     }
   }

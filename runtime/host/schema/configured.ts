@@ -21,8 +21,11 @@ export const configuredSchema = Type.Object(
   closed,
 );
 
-/** The incarnation `of` of the receiver runs although the node was removed. Since feature level 5. */
-export const removedSchema = Type.Object({ type: Type.Literal("removed"), incarnation, of: incarnation }, closed);
+/** The incarnation `of` of the receiver runs although the node was removed. `version`: of the roster of a sender without quorum. Since feature level 5. */
+export const removedSchema = Type.Object(
+  { type: Type.Literal("removed"), incarnation, of: incarnation, version: Type.Optional(count) },
+  closed,
+);
 
 export type Configured = Static<typeof configuredSchema>;
 export type RosterDatagram = Configured | Static<typeof removedSchema>;

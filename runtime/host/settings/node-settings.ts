@@ -67,7 +67,7 @@ export class NodeSettings {
         pulse.announce(order);
         break;
       case "notify-removed":
-        pulse.notifyRemoved(order.node);
+        pulse.notifyRemoved(order.node, order.version);
         break;
     }
   }

@@ -1,5 +1,6 @@
 // In the pulse's thread: what a node says about the roster to peers outside of its view, and what it receives from such peers.
 
+import { given } from "../../kernel/members.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { LEVEL_OF_ROSTER } from "../../services/roster/contract.ts";
 import type { AnnounceOrder, FromPulse } from "../pulse-protocol.ts";
@@ -49,15 +50,17 @@ export class Outsiders {
     this.#deps.report({ type: "roster", report: "removed-node-runs", node });
   }
 
-  notifyRemoved(node: NodeId): void {
+  notifyRemoved(node: NodeId, version?: number): void {
     const of = this.#removed.get(node)?.incarnation;
-    if (of !== undefined) this.#deps.send(node, { type: "removed", incarnation: this.#deps.incarnation, of });
+    if (of !== undefined)
+      this.#deps.send(node, { type: "removed", incarnation: this.#deps.incarnation, of, ...given({ version }) });
   }
 
   receive(from: NodeId, datagram: RosterDatagram): void {
     const { incarnation, report } = this.#deps;
     if (datagram.type === "removed") {
-      if (datagram.of === incarnation) report({ type: "roster", report: "removed", by: from });
+      const { of, version } = datagram;
+      if (of === incarnation) report({ type: "roster", report: "removed", by: from, ...given({ version }) });
       return;
     }
     const assembler = this.#assemblers.get(from) ?? new AnnouncementAssembler();

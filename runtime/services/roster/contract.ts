@@ -85,8 +85,8 @@ export type RosterReport =
   | { readonly report: "announcement"; readonly announcement: Announcement }
   /** A datagram has come from a node that was removed. */
   | { readonly report: "removed-node-runs"; readonly node: NodeId }
-  /** A member of a primary view says that this node was removed. */
-  | { readonly report: "removed"; readonly by: NodeId };
+  /** Another node says that this one was removed. Outside of a primary view it adds the version of its roster, which may be outdated. */
+  | { readonly report: "removed"; readonly by: NodeId; readonly version?: number };
 
 /** To the host. `use-nodes`, `write-nodes` and `key` are answered by the report `files`. */
 export type RosterOrder =
@@ -95,7 +95,7 @@ export type RosterOrder =
   /** Rewrites these entries in the configuration file; those that `nodes` lacks are deleted. */
   | { readonly order: "write-nodes"; readonly entries: readonly NodeId[]; readonly nodes: NodeList }
   | { readonly order: "key"; readonly step: "use" | "forget" | "drop"; readonly fingerprint: string }
-  | { readonly order: "notify-removed"; readonly node: NodeId }
+  | { readonly order: "notify-removed"; readonly node: NodeId; readonly version?: number }
   /** For these nodes, if they are reachable. `toOlder`: also for nodes of earlier releases, which write it to their file unchecked. */
   | {
       readonly order: "announce";

@@ -167,16 +167,28 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       this.#isWriting = false;
       this.#host = input;
     } else if (input.report === "removed-node-runs") {
-      // Outside of a primary view, this node may not know that the other was added again.
-      const isRemoved = entryOf(this.#roster?.removed ?? [], input.node) !== undefined;
-      if (this.#isPrimary && isRemoved) this.#order({ order: "notify-removed", node: input.node });
+      this.#notifyRemoved(input.node);
     } else if (this.#isPrimary) {
       // A member of a primary view has the log itself.
     } else if (input.report === "removed") {
-      this.#stepOut(`${this.#nameOf(input.by)} says that this node was removed from the cluster`);
+      if (input.version === undefined || !this.#mayBeAddedSince(input.version))
+        this.#stepOut(`${this.#nameOf(input.by)} says that this node was removed from the cluster`);
     } else if (input.announcement.version >= Math.max(this.#roster?.version ?? 0, this.#announced?.version ?? 0)) {
       this.#announced = input.announcement;
     }
+  }
+
+  /** Also without quorum: the removed node may hold the nodes that are needed for it in its own view, which this node cannot join. */
+  #notifyRemoved(node: NodeId): void {
+    const roster = this.#roster;
+    if (roster === undefined || entryOf(this.#used?.removed ?? [], node) === undefined) return;
+    this.#order({ order: "notify-removed", node, ...(this.#isPrimary ? {} : { version: roster.version }) });
+  }
+
+  /** Whether this node may have been added again after that version of the roster. Without a roster, it is newly installed. */
+  #mayBeAddedSince(version: number): boolean {
+    const roster = this.#roster;
+    return roster === undefined || Math.max(roster.version, this.#announced?.version ?? 0) > version;
   }
 
   // --- on every node ----------------------------------------------------------------------------------------------------------

@@ -1,0 +1,54 @@
+// A removed node that starts with its old files can hold nodes that missed the removal in its view, and so keep the cluster from its quorum.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
+import { undecided } from "../../../../runtime/kernel/cib/formation.ts";
+import { foundingCib } from "../../../../runtime/kernel/cib/version.ts";
+import { type Roster, rosterEdit } from "../../../../runtime/model/roster.ts";
+import type { RosterReport } from "../../../../runtime/services/roster/contract.ts";
+import { RosterService } from "../../../../runtime/services/roster/roster.ts";
+
+const list = (...ids: number[]) =>
+  ids.map((id) => ({ id, name: `n${id}`, links: [{ address: `192.0.2.${id}`, port: 7405 }] }));
+const BEFORE: Roster = { version: 1, lastId: 4, nodes: list(1, 2, 3, 4), removed: [], unstarted: [], outdated: [] };
+const REMOVED: Roster = { ...BEFORE, version: 2, nodes: list(1, 2, 3), removed: list(4) };
+
+/** A node that is alone in its view. Returns what it does on a report of its host. */
+function withoutQuorum(self: number, file: number[], roster: Roster | undefined) {
+  const edited = applyEdits(foundingCib(), roster === undefined ? [] : [rosterEdit(roster)]);
+  assert.ok(edited.ok);
+  const nodes = list(...file);
+  const quorum = () => assert.fail("only a coordinator with quorum asks for that");
+  const service = new RosterService({ self, nodes, runId: "r", quorum, workingCib: () => undefined }, edited.cib);
+  const members = [{ id: self, incarnation: 1, featureLevel: 5, primaryNumber: 1, seniority: 1 }];
+  const view = { id: { number: 1, proposer: self }, members, departures: [] };
+  const report = (input: RosterReport) => service.step({ type: "roster", ...input }, 0);
+  report({ report: "files", files: { nodes, key: "000000000000" }, takesPeers: true });
+  service.step({ type: "standing", standing: { ...undecided(view, self), established: true } }, 0);
+  return report;
+}
+
+const NOTICE = { report: "removed", by: 1, version: REMOVED.version } as const;
+const ends = (effects: readonly { type: string }[]) => effects.some(({ type }) => type === "step-out");
+
+test("a node without quorum notifies a removed node, with the version of its roster", () => {
+  const effects = withoutQuorum(1, [1, 2, 3], REMOVED)({ report: "removed-node-runs", node: 4 });
+  assert.deepEqual(effects, [{ type: "roster", order: "notify-removed", node: 4, version: 2 }]);
+});
+
+test("it does not while its file lists the node, because the removal may never have been committed", () => {
+  assert.deepEqual(withoutQuorum(1, [1, 2, 3, 4], REMOVED)({ report: "removed-node-runs", node: 4 }), []);
+});
+
+test("the removed node ends on that notice", () => {
+  for (const roster of [BEFORE, REMOVED]) assert.ok(ends(withoutQuorum(4, [1, 2, 3, 4], roster)(NOTICE)));
+});
+
+test("a node that may have been added again ignores it", () => {
+  assert.ok(!ends(withoutQuorum(4, [1, 2, 3, 4], { ...BEFORE, version: 3 })(NOTICE)), "its roster is newer");
+  assert.ok(!ends(withoutQuorum(4, [1, 2, 3, 4], undefined)(NOTICE)), "it is newly installed");
+  const report = withoutQuorum(4, [1, 2, 3, 4], BEFORE);
+  report({ report: "announcement", announcement: { version: 3, nodes: BEFORE.nodes } });
+  assert.ok(!ends(report(NOTICE)), "a newer roster was announced");
+});
