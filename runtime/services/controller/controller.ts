@@ -3,7 +3,7 @@
 //
 // It decides from the state, not from the event that woke it: after each input it compares the status with the view, makes a plan if
 // one is needed, and starts what can be started, all in the same step. It works on what it knows (see StatusWriter), so nothing on the
-// way from a lost node to the start of its resources elsewhere waits for a commit.
+// way from a lost node to the start of its resources elsewhere waits for a commit. Storage fencing is the exception (see cut-off.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
@@ -20,7 +20,7 @@ import type { FenceRecord } from "../fencer/fencer.ts";
 import type { RequestOutcome, ServiceRequest } from "../messages.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { Conductor } from "./conductor.ts";
-import { cutOffBefore, hasStaleBoot, lastBootEdits, notRebootedWords } from "./cut-off.ts";
+import { cutOffBefore, hasStaleBoot, hasUncommittedMark, lastBootEdits, notRebootedWords } from "./cut-off.ts";
 import { type ControllerConfig, type ControllerEffect, type Desk, nodeName } from "./effects.ts";
 import { Fences, lastLife } from "./fences.ts";
 import { activeResources } from "./history.ts";
@@ -118,7 +118,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   deadlineMs(): number | undefined {
     if (!this.#isActing()) return undefined;
     return earliest(
-      this.#awaitsBootRecord ? undefined : this.#planning.deadlineMs(this.#nowMs),
+      this.#awaitsStorageRecord ? undefined : this.#planning.deadlineMs(this.#nowMs),
       this.#writer?.deadlineMs,
     );
   }
@@ -174,10 +174,11 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return propertiesIn(this.#configuration);
   }
 
-  /** The one commit that plans wait for. It follows only the return of a rebooted node, with storage fencing. */
-  get #awaitsBootRecord(): boolean {
+  /** The only commits that plans wait for, both with storage fencing: a cut-off, and the boot of a node that has returned. */
+  get #awaitsStorageRecord(): boolean {
     if (this.#writer === undefined || this.#standing?.primary !== true) return false;
-    return hasStaleBoot(this.#cib, this.#writer.working, this.#config.nodes);
+    const { working } = this.#writer;
+    return hasUncommittedMark(this.#cib, working) || hasStaleBoot(this.#cib, working, this.#config.nodes);
   }
 
   #isActing(): boolean {
@@ -365,7 +366,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#newPlugins.welcome(desk);
       this.#fences.spareNewcomers(desk.lifeOf);
       this.#conductor.dropLost(desk);
-      if (!this.#awaitsBootRecord) this.#planning.advance(desk, isTick);
+      if (!this.#awaitsStorageRecord) this.#planning.advance(desk, isTick);
       // After the plan: a node that it lets go must be listed in the same change.
       recordKeptServices(desk);
     });
@@ -394,6 +395,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       const believed = faultPlanted(this.#config, "missing-incarnation-check");
       const edits = believed ? update.edits.filter((edit) => edit.edit !== "delete") : update.edits;
       if (edits.length === 0) continue;
+      if (update.fencedIncarnation !== undefined) this.#fences.inherit(node, update.fencedIncarnation, desk);
       desk.writer.write(edits);
       this.#planning.atOnce(`${node.name} is ${became ?? "different"}`);
       if (became !== undefined) this.#tellNode(node.name, node.id, became, standing, desk);

@@ -81,6 +81,12 @@ export function markEdits(
   return nodeRecordEdits(cib, `${id}`, CUT_OFF, boot === undefined ? `${life}` : `${life}.${boot}`);
 }
 
+/** Whether a mark is written and not committed. Nothing may be recovered until it is: the next coordinator would let that node unfence itself. */
+export function hasUncommittedMark(committed: Element, working: Element): boolean {
+  const known = marksIn(committed);
+  return [...marksIn(working)].some(([id, mark]) => known.get(id) !== mark);
+}
+
 /** Who is here again and has rebooted needs no mark any more. */
 export function outdatedMarks(cib: Element): readonly CibEdit[] {
   const outdated = [...marksIn(cib)].filter(([id, mark]) => hasRebooted(cib, id, mark));

@@ -7,14 +7,14 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { Standing } from "../../kernel/messages.ts";
 import { momentAt } from "../../model/cib/moment.ts";
-import { namesOnlyCutting } from "../fencer/cutting.ts";
+import { lettingIn, namesOnlyCutting } from "../fencer/cutting.ts";
 import type { FenceAction, FenceRecord } from "../fencer/fencer.ts";
 import type { RequestOutcome } from "../messages.ts";
 import { unfencedEdits } from "./cluster-actions.ts";
 import { markEdits, outdatedMarks } from "./cut-off.ts";
 import { type ControllerConfig, type ControllerEffect, type Desk, nodeNamed } from "./effects.ts";
 import type { Lives } from "./lives.ts";
-import { downEdits, INCARNATION, listedNode } from "./node-states.ts";
+import { type ConfiguredNode, downEdits, INCARNATION, listedNode } from "./node-states.ts";
 
 /** For a fence that a person asks for before there was any plan. */
 export const DEFAULT_STONITH_TIMEOUT_MS = 60_000;
@@ -36,6 +36,8 @@ export class Fences {
   readonly #letInWith = new Map<string, Readonly<Record<string, string>>>();
   /** Fences that are not written into the configuration yet: which device ended which life. */
   readonly #unmarked = new Map<NodeId, { readonly life: Incarnation; readonly device: string | undefined }>();
+  /** The last incarnation of each node whose fence has ended during this term as coordinator. */
+  readonly #witnessed = new Map<NodeId, Incarnation>();
   readonly #waiting: { readonly target: string; readonly requestId: string; readonly from: NodeId }[] = [];
 
   constructor(config: ControllerConfig, lives: Lives, emit: (effect: ControllerEffect) => void) {
@@ -95,9 +97,19 @@ export class Fences {
       this.#lives.close(node.id, incarnation);
       this.#off.set(node.id, Math.max(incarnation, this.#off.get(node.id) ?? 0));
       this.#unmarked.set(node.id, { life: incarnation, device: record.device });
+      this.#witnessed.set(node.id, incarnation);
       this.#emit({ type: "fenced", node: node.id, incarnation });
     }
     this.#answerWaiting(record.target, fenceAnswer(record, ok));
+  }
+
+  /** A node counts as off by a fence that an earlier coordinator has not recorded. Its device is unknown, so it may have been a cut-off. */
+  inherit(node: ConfiguredNode, life: Incarnation, desk: Desk): void {
+    if ((this.#witnessed.get(node.id) ?? -1) >= life) return;
+    const device = lettingIn(desk.writer.working, node.name)[0]?.device.id;
+    if (device === undefined) return;
+    this.#unmarked.set(node.id, { life, device });
+    this.markCutOff(desk);
   }
 
   /** Writes down who has to reboot before it runs services, as soon as that can be written. */
@@ -175,6 +187,7 @@ export class Fences {
 
   /** Another node is the coordinator: it does not know who asked here. */
   giveUpRequests(): void {
+    this.#witnessed.clear();
     this.#unmarked.clear();
     for (const { requestId, from } of this.#waiting.splice(0)) {
       const reason =

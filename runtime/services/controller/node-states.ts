@@ -15,6 +15,7 @@ import { sameText } from "../../model/text.ts";
 import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../attributes/edits.ts";
 import type { TransitionGraph } from "../transition.ts";
 import { activeResources } from "./history.ts";
+import { metaOf } from "./operations.ts";
 
 /** The attribute of <node_state> that names the life of the node it speaks of. */
 export const INCARNATION = "systole-incarnation";
@@ -32,6 +33,8 @@ export interface NodeStateUpdate {
   readonly edits: readonly CibEdit[];
   /** What has changed for people; undefined when nothing has. */
   readonly became?: "online" | "restarted" | "unclean" | "down";
+  /** The incarnation whose fence makes it down. */
+  readonly fencedIncarnation?: Incarnation;
 }
 
 /**
@@ -55,7 +58,7 @@ export function nodeStateUpdate(
   const incarnation = haunting ?? Number(state.attributes[INCARNATION] ?? 0);
   if (isDown(state)) return { edits: [] };
   if (isOff(standing, node.id, incarnation) || (fenced !== undefined && fenced >= incarnation)) {
-    return { edits: downEdits(cib, node), became: "down" };
+    return { edits: downEdits(cib, node), became: "down", fencedIncarnation: incarnation };
   }
   if (hasLeft(standing, node.id, incarnation)) return { edits: leftEdits(cib, node), became: "down" };
   return uncleanUpdate(cib, state, node, haunting);
@@ -98,10 +101,12 @@ export function isLeaving(state: Element | undefined): boolean {
 /** What a node has to do before it goes. */
 const BEFORE_LEAVING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to"]);
 
-/** Ids of the nodes on which a plan ends something. */
+/** Ids of the nodes on which a plan ends something. A fence ends everything, and the plan has no stops of its own for that. */
 export function busyNodes(graph: TransitionGraph): ReadonlySet<string | undefined> {
-  const ending = graph.synapses.filter(
-    ({ action: { kind, operation } }) => kind === "resource" && BEFORE_LEAVING.has(operation),
+  const ending = graph.synapses.filter(({ action }) =>
+    action.kind === "resource"
+      ? BEFORE_LEAVING.has(action.operation)
+      : action.operation === "stonith" && metaOf(action, "stonith_action") !== "on",
   );
   return new Set(ending.map(({ action }) => action.nodeId));
 }

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
+import { CUT_OFF, nodeRecord } from "../../../runtime/model/node-records.ts";
 import { Cluster, HEARD_MS } from "./cluster.ts";
 
 const SETTLE_MS = 3_000;
@@ -14,12 +15,12 @@ function configuration(parameters = "", more = ""): string {
   return `<crm_config><cluster_property_set id="o"><nvpair id="o1" name="stonith-enabled" value="true"/></cluster_property_set></crm_config><nodes/><resources>${scsi}${more}${web}</resources><constraints><rsc_location id="l" rsc="web" node="n2" score="50"/></constraints>`;
 }
 
-/** Three nodes that run `web` on n2, settled. */
-function running(more = ""): Cluster {
-  const cluster = new Cluster(3, configuration("", more));
+/** Nodes that run `web` on n2, settled. */
+function running(more = "", ids = [1, 2, 3]): Cluster {
+  const cluster = new Cluster(ids.length, configuration("", more));
   cluster.devices.set("scsi", "cuts");
-  cluster.start(1, 2, 3);
-  cluster.view([1, 2, 3]);
+  cluster.start(...ids);
+  cluster.view(ids);
   cluster.run(SETTLE_MS);
   assert.deepEqual(cluster.where("web"), ["n2"]);
   return cluster;
@@ -153,3 +154,34 @@ test("a restarted node that takes over in the middle of its own fence does not l
   assert.ok(cluster.whenEvent({ code: "primary", node: "n2" }, sinceMs), "n2 coordinates");
   assert.equal(cluster.whenDone({ action: "let-in", node: "n2" }, sinceMs), undefined);
 });
+
+for (const victim of ["lost", "a member"] as const) {
+  test(`the coordinator is lost before the cut-off of a node that is ${victim} is committed: no recovery without the record`, () => {
+    const cluster = running("", [1, 2, 3, 4, 5]);
+    // From the cut on, the record does not reach the other nodes.
+    const deliver = cluster.input.bind(cluster);
+    cluster.input = (id, input) => {
+      const isCut = !cluster.letIn.has("n2") && cluster.node(1).up;
+      if (isCut && input.type === "message" && JSON.stringify(input.message).includes("systole-cut-off")) return;
+      deliver(id, input);
+    };
+    if (victim === "lost") {
+      cluster.silence(2);
+      cluster.view([1, 3, 4, 5]);
+    } else {
+      const request = { id: "f", request: "fence", node: "n2", action: "reboot", who: "root" } as const;
+      cluster.input(3, { type: "request", request });
+    }
+    const sinceMs = cluster.nowMs;
+    cluster.run(2 * SETTLE_MS, () => cluster.whenEvent({ code: "fenced", node: "n2" }) !== undefined);
+    cluster.run(200);
+    assert.ok(!cluster.letIn.has("n2"));
+    assert.doesNotMatch(cluster.xml(3), /systole-cut-off/);
+    assert.equal(cluster.whenDone({ action: "start", resource: "web" }, sinceMs), undefined);
+    cluster.kill(1);
+    cluster.view([3, 4, 5]);
+    cluster.run(3 * SETTLE_MS);
+    assert.ok(cluster.whenDone({ action: "start", resource: "web" }, sinceMs) !== undefined);
+    assert.ok(nodeRecord(cluster.node(3).machine.cib, "2", CUT_OFF) !== undefined);
+  });
+}

@@ -147,6 +147,25 @@ test("who is managed again before it has gone stops its services first", () => {
   assert.deepEqual(cluster.doubles, []);
 });
 
+test("a node that is to be fenced once maintenance has ended does not leave cleanly with its services", () => {
+  const alerts = `<alerts><alert id="ops" path="systole:webhook"><select><select_attributes/></select></alert></alerts>`;
+  const cluster = started(true, "", "n1", alerts);
+  cluster.onAlertCall = () => "hang";
+  // The stop fails only when maintenance has begun, so nobody is fenced for it yet.
+  cluster.onAgentCall = (_, { verb }) =>
+    verb === "stop" ? { outcome: "error", code: "generic", reason: "busy" } : undefined;
+  cluster.agentMs.set("stop web", 1500);
+  cluster.devices.set("power", "hangs");
+  cluster.input(1, { type: "shutdown" });
+  cluster.run(3000, () => cluster.whenEvent({ code: "stop", node: "n1" }) !== undefined);
+  property(cluster, "maintenance-mode", "true");
+  cluster.run(3000, () => cluster.whenEvent({ code: "may-leave", node: "n1" }) !== undefined);
+  assert.ok(cluster.whenEvent({ code: "may-leave", node: "n1" }) !== undefined);
+  property(cluster, "maintenance-mode", "false");
+  cluster.run(5000);
+  assert.equal(cluster.whenDone({ action: "leave", node: "n1" }), undefined);
+});
+
 test("a node that was let go in maintenance, and sees that it has ended, stays until its services are stopped", () => {
   const cluster = started(true);
   property(cluster, "maintenance-mode", "true");
