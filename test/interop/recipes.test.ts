@@ -44,6 +44,32 @@ test("the recipe of nginx", { skip }, async (t) => {
   await clientSucceeds(cluster, GET);
 });
 
+test("a typo in nginx.conf leaves the site up, and is reported until a reload succeeds", { skip }, async (t) => {
+  const { field, follow, sh, attempt } = await recipeCluster(t, 1);
+  const node = field.node("n1");
+  const count = (code: RegExp) =>
+    field.watch.events.filter((one) => one.resource === "web" && code.test(one.code)).length;
+  await follow("docs/agents/nginx.md");
+  const pid = await sh(node, "cat /run/nginx.pid");
+
+  await sh(node, "echo 'oops;' > /etc/nginx/conf.d/typo.conf");
+  const refused = await attempt(node, "systole resource update web --param revision=2 --wait");
+  assert.equal(refused.code, 1);
+  assert.match(refused.err, /unknown directive "oops"/);
+  await eventually(async () => (await sh(node, "systole status")).includes("oops"), "status shows the error");
+
+  // A probe finds the service with parameters that it has not taken; an unrelated change is not blamed.
+  await sh(node, "systole resource cleanup web; systole resource update web --meta priority=1 --wait");
+  await field.runs(node, "web");
+  await sh("client", GET);
+  await eventually(async () => (await sh(node, "systole status")).includes("oops"), "status still shows it");
+
+  await sh(node, "rm /etc/nginx/conf.d/typo.conf; systole resource update web --param revision=3 --wait");
+  await eventually(async () => !(await sh(node, "systole status")).includes("oops"), "the error is gone");
+  assert.equal(await sh(node, "cat /run/nginx.pid"), pid);
+  assert.equal(count(/^reload-agent-(done|failed)$/), 2);
+});
+
 test("the recipe of haproxy", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
   await cluster.sh("client", "ip address add 192.0.2.21/24 dev lan; ip address add 192.0.2.22/24 dev lan");

@@ -4,6 +4,7 @@ import type { ApiClient } from "../../api/client.ts";
 import { EXIT } from "../../host/errors.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
+import { failedReloads } from "../../model/failed-reload.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { byPrimitive } from "../../services/scheduler/explain/goal.ts";
 import type { Schedule } from "../../services/scheduler/result.ts";
@@ -19,7 +20,7 @@ const WORK = [...MOVING, "reload", "reload-agent"];
 
 /**
  * Waits until nothing starts, stops or moves any more. `changed` is the CIB as the change has left it.
- * @throws CliFailure when something that was to start does not run, or something that was to stop cannot
+ * @throws CliFailure when something that was to start does not run, something that was to stop cannot, or a reload has failed
  */
 export function awaitRest(io: CliIo, options: SessionOptions, client: ApiClient, changed: Element): Promise<string> {
   const plan = scheduleNow(changed);
@@ -29,12 +30,23 @@ export function awaitRest(io: CliIo, options: SessionOptions, client: ApiClient,
       ...starting.filter((id) => found.get(id)?.some(isRunning) === false),
       ...stopping.filter((id) => found.get(id)?.some(({ blocked }) => blocked)),
     ]);
+  const earlier = new Set(failedReloads(changed).map(({ transitionKey }) => transitionKey));
+  const reloadErrors = ({ cib }: Look): readonly string[] =>
+    failedReloads(cib)
+      .filter(({ transitionKey }) => !earlier.has(transitionKey))
+      .map(({ resource, node, reason }) => `Reload of ${resource} failed on ${node}, and it keeps running: ${reason}`);
   return awaitDone(io, options, client, {
     resources: [...resourcePlaces(changed).keys()],
-    done: (look) => (isAtWork(look) || failed(look).size > 0 ? undefined : "The cluster has done all that follows."),
+    done: (look) =>
+      isAtWork(look) || failed(look).size > 0 || reloadErrors(look).length > 0
+        ? undefined
+        : "The cluster has done all that follows.",
     isPlanned: isAtWork,
     held(look) {
-      const reasons = [...failed(look)].flatMap((id) => whyLines(look.cib, look.status, id));
+      const reasons = [
+        ...reloadErrors(look),
+        ...[...failed(look)].flatMap((id) => whyLines(look.cib, look.status, id)),
+      ];
       throw new CliFailure("held", EXIT.failed, "The change is made, but not all that follows has worked:", reasons);
     },
     unfinished: {

@@ -1,6 +1,7 @@
 // What the controller does, in sentences: what happens, to what, because of what.
 
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
+import { isSurvivedReload } from "../executor/run.ts";
 import type { OperationResult } from "../messages.ts";
 import type { GraphAction } from "../transition.ts";
 
@@ -46,6 +47,7 @@ export function resultWords(result: OperationResult, node: string, failed: boole
   const { operation } = result;
   const subject = operation.resource.id;
   const tookMs = Math.round(result.execTimeMs);
+  if (isSurvivedReload(result)) return `reload of ${subject} on ${node} failed, and it keeps running${detail(result)}`;
   if (!failed) {
     const done = DONE[operation.action];
     return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;

@@ -4,10 +4,12 @@
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/members.ts";
+import { isReload } from "../../model/failed-reload.ts";
 import type { ParameterNotes } from "../calls.ts";
 import type { Operation, OperationResult, OperationStatus } from "../messages.ts";
 import { operationKey, parseTransitionKey } from "../scheduler/state/operation-key.ts";
 import { withoutDegradation } from "./ocf.ts";
+import { isSurvivedReload } from "./run.ts";
 
 /** The feature set of Pacemaker 2.1.5, whose form the history has. */
 export const CRM_FEATURE_SET = "3.16.2";
@@ -177,7 +179,7 @@ export function entryIds(result: OperationResult): string[] {
 function historyName(result: OperationResult): { readonly task: string; readonly key: string } {
   const { operation } = result;
   let task = operation.action;
-  if (task === "reload" || task === "reload-agent") task = result.status === "done" ? "start" : "monitor";
+  if (isReload(task)) task = result.status === "done" ? "start" : "monitor";
   return { task, key: operationKey(operation.resource.id, task, operation.intervalMs) };
 }
 
@@ -186,6 +188,7 @@ function entryOf(id: string, result: OperationResult, nodeName: string, digest: 
   const { task, key } = historyName(result);
   const status = statusNumber(result.status);
   const migration = task === "migrate_to" || task === "migrate_from";
+  const isAsExpected = result.status === "done" && result.rc === expectedRc(operation) && !isSurvivedReload(result);
   // As a literal, so that all share one shape in memory. Most of a large CIB is these.
   const attributes = {
     id,
@@ -195,7 +198,7 @@ function entryOf(id: string, result: OperationResult, nodeName: string, digest: 
     crm_feature_set: CRM_FEATURE_SET,
     "transition-key": operation.transitionKey,
     "transition-magic": `${status}:${result.rc};${operation.transitionKey}`,
-    "exit-reason": result.status !== "done" || result.rc !== expectedRc(operation) ? result.reason : "",
+    "exit-reason": isAsExpected ? "" : result.reason,
     on_node: nodeName,
     "call-id": `${result.callId}`,
     "rc-code": `${result.rc}`,

@@ -10,9 +10,13 @@
 //
 // A stop that fails costs the node its power. So what a stop says is not believed either way: nothing runs where nothing is read as running. And an
 // agent that gave no answer (its process died, or was late on a busy machine) has said nothing: it is asked again while there is time.
+//
+// After a failed reload the service is read, too. If it still runs, recovery would only stop it and then fail to start it with the same bad
+// configuration. So the operation counts as done, and keeps the error as its reason (model/failed-reload.ts).
 
+import { isReload } from "../../model/failed-reload.ts";
 import type { AgentCall, AgentOutcome, AgentVerb } from "../calls.ts";
-import type { Operation } from "../messages.ts";
+import type { Operation, OperationResult } from "../messages.ts";
 import {
   type Ending,
   endingOf,
@@ -33,6 +37,8 @@ export const DEFAULT_OPERATION_TIMEOUT_MS = 20_000;
 export const READ_BACK_FIRST_MS = 20;
 /** The longest pause between two readings back. */
 export const READ_BACK_MAX_MS = 1000;
+/** Added to the timeout of a reload: the service is read even if the reload has used all of it. */
+export const RELOAD_READ_BACK_MS = 10_000;
 
 /** What was last read of a resource in this life of the node, as long as it holds: any action unsettles it. */
 export interface Seen {
@@ -55,6 +61,8 @@ export class Run {
   readonly deadlineMs: number;
   readonly #wasPromoted: boolean;
   readonly #native: boolean;
+  /** The end of the time until the deadline that is kept for reading. */
+  readonly #reserveMs: number;
   #phase: "look" | "act" | "read" = "act";
   #pauseMs = READ_BACK_FIRST_MS;
   #lastRead = "";
@@ -62,6 +70,8 @@ export class Run {
   #rcBefore: number | undefined;
   /** How the stop said that it failed, until it is read whether that matters. */
   #failedStop: Ending | undefined;
+  /** The same for a reload. */
+  #failedReload: Ending | undefined;
   /** Nobody answered the last act: it is done again when the reading does not show it done. */
   #isUnanswered = false;
   #unansweredActs = 0;
@@ -72,7 +82,8 @@ export class Run {
     this.#native = isNative(operation.resource);
     this.startedMs = nowMs;
     const timeoutMs = operation.timeoutMs > 0 ? operation.timeoutMs : DEFAULT_OPERATION_TIMEOUT_MS;
-    this.deadlineMs = nowMs + timeoutMs;
+    this.#reserveMs = this.#native && isReload(operation.action) ? RELOAD_READ_BACK_MS : 0;
+    this.deadlineMs = nowMs + timeoutMs + this.#reserveMs;
   }
 
   /** The first step. */
@@ -92,6 +103,7 @@ export class Run {
   outcome(outcome: AgentOutcome, nowMs: number): Next {
     if (this.#phase === "act") return this.#acted(outcome, nowMs);
     if (this.#phase === "look") return this.#looked(outcome, nowMs);
+    if (this.#failedReload !== undefined) return this.#readAfterReload(this.#failedReload, outcome, nowMs);
     return this.#wasRead(outcome, nowMs);
   }
 
@@ -119,7 +131,7 @@ export class Run {
       return { next: "end", ending: { rc: 3, status: "error", reason } };
     }
     this.#phase = "act";
-    return this.#call(verb, nowMs);
+    return this.#call(verb, nowMs + this.#reserveMs);
   }
 
   #call(verb: AgentVerb, nowMs: number): Next {
@@ -145,6 +157,7 @@ export class Run {
     // The host, which knows better than an agent that was never called: nothing was ever started.
     if (outcome.outcome === "state" && action === "stop" && outcome.state === "stopped")
       return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
+    if (this.#native && isReload(action)) return this.#reloaded(outcome, nowMs);
     if (!this.#native || (stateAfter(action) === undefined && action !== "monitor"))
       return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
     if (outcome.outcome === "unknown") return this.#unanswered(outcome.reason, nowMs);
@@ -154,6 +167,22 @@ export class Run {
     this.#failedStop = succeeded ? undefined : endingOf(outcome, this.#wasPromoted);
     this.#isUnanswered = false;
     return this.#read(nowMs);
+  }
+
+  #reloaded(outcome: AgentOutcome, nowMs: number): Next {
+    if (outcome.outcome === "done") return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
+    const ending = endingOf(outcome, this.#wasPromoted);
+    // An agent that cannot reload takes the change by a restart.
+    if (outcome.outcome === "error" && outcome.code === "unimplemented") return { next: "end", ending };
+    this.#failedReload = ending;
+    return this.#read(nowMs);
+  }
+
+  #readAfterReload(failure: Ending, outcome: AgentOutcome, nowMs: number): Next {
+    if (outcome.outcome === "unknown") return this.#pause(nowMs);
+    const runs = outcome.outcome === "state" && (outcome.state === "running" || outcome.state === "promoted");
+    if (!runs) return { next: "end", ending: failure };
+    return { next: "end", ending: { rc: OCF_OK, status: "done", reason: failure.reason || "no reason given" } };
   }
 
   #unanswered(reason: string, nowMs: number): Next {
@@ -235,6 +264,13 @@ export function seenAfter(operation: Operation, ending: Ending, nowMs: number): 
     case undefined:
       return undefined;
   }
+}
+
+/** Whether this is the result of a reload that failed and left the service running. */
+export function isSurvivedReload({ operation, rc, status, reason }: OperationResult): boolean {
+  return (
+    isReload(operation.action) && isNative(operation.resource) && status === "done" && rc === OCF_OK && reason !== ""
+  );
 }
 
 /** The call that carries out one step of an operation. */

@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type AgentErrorCode, isAgentError, OCF_EXIT_CODES } from "../../../../sdk/mod.ts";
+import { withFailedReload } from "../../../model/failed-reload.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import type { AgentCall, AgentOutcome } from "../../../services/calls.ts";
 import { errorText } from "../../errors.ts";
@@ -130,6 +131,7 @@ export class AgentCalls {
       failed: failure,
       late: (reason) => {
         this.#report(call, undefined);
+        this.#rememberFailedReload(call, reason);
         return untried(reason) ?? { outcome: "timeout", reason };
       },
       givenUp: (reason) => untried(reason) ?? { outcome: "unknown", reason },
@@ -189,13 +191,26 @@ export class AgentCalls {
     // What could do nothing in the world has started nothing.
     if (STARTING.has(verb) && outcome.outcome !== "done" && !started.mayRun && (instance?.deeds() ?? 0) === 0)
       started.end();
-    return withNotes(clean(this.#refused(call, started, outcome), instance), reloads);
+    const answer = clean(this.#refused(call, started, outcome), instance);
+    if (answer.outcome !== "done" && !lifetime.isOver) this.#rememberFailedReload(call, answer.reason ?? "");
+    return withNotes(answer, reloads);
+  }
+
+  /** The service may run on with its previous parameters. It is monitored with those, until a reload or start replaces the record. */
+  #rememberFailedReload({ verb, resource, parameters }: AgentCall, reason: string): void {
+    if (verb !== "reload") return;
+    const started = this.#started.of(resource.id);
+    const as = started.as ?? { type: resource.type, parameters, permissions: {} };
+    started.found({ ...as, by: "start", failedReload: { parameters: { ...parameters }, reason } });
   }
 
   /** A report lasts until the next monitor or stop, however that ends. */
   #report({ verb, resource: { id } }: AgentCall, result: VerbResult | undefined): void {
     if (verb !== "monitor" && verb !== "stop") return;
-    this.#around.onReport?.(id, result?.report);
+    const { failedReload } = this.#started.of(id).as ?? {};
+    const state = result?.outcome.outcome === "state" ? result.outcome.state : undefined;
+    const hasSurvived = failedReload !== undefined && (state === "running" || state === "promoted");
+    this.#around.onReport?.(id, hasSurvived ? withFailedReload(result?.report, failedReload.reason) : result?.report);
     const text = result?.reportProblem;
     if (text === undefined || this.#warnedOfReport.has(id)) return;
     this.#warnedOfReport.add(id);
@@ -258,7 +273,12 @@ export class AgentCalls {
 
   /** After a verb that has done what it should. */
   #done({ verb, resource }: AgentCall, as: RunsAs, manifest: Manifest): void {
-    if (verb === "reload") this.#started.of(resource.id).begin({ ...as, permissions: manifest.permissions });
+    if (verb === "reload") {
+      const started = this.#started.of(resource.id);
+      // A resource may have no recurring monitor that would withdraw the error.
+      if (started.as?.failedReload !== undefined) this.#around.onReport?.(resource.id, undefined);
+      started.begin({ ...as, permissions: manifest.permissions });
+    }
     if (verb === "stop" && manifest.permissions.promotionScore === true)
       this.#around.onAttribute(promotionAttribute(resource.id), null);
   }
@@ -291,6 +311,8 @@ function changeSince(
   parameters: AgentCall["parameters"],
 ): string | undefined {
   if (as.type !== type) return `its agent is now ${type}, no longer ${as.type}`;
+  // That change is reported already, and a restart would fail as the reload did.
+  if (isDeepStrictEqual(as.failedReload?.parameters, { ...parameters })) return undefined;
   try {
     const { values } = readParameters(manifest.parameters, resolveSecrets(parameters).given, "");
     const names = Object.keys(manifest.parameters.properties);

@@ -19,6 +19,10 @@ const recordSchema = Type.Object({
   permissions: Type.Record(Type.String(), Type.Union([Type.Array(Type.String()), Type.Literal(true)])),
   /** By this node's Systole; or it ran already when it was first looked at. */
   by: Type.Enum(["start", "found"]),
+  /** The last reload, if it failed: the parameters that it was to take, and the error. */
+  failedReload: Type.Optional(
+    Type.Object({ parameters: Type.Record(Type.String(), Type.String()), reason: Type.String() }),
+  ),
 });
 const record = Compile(recordSchema);
 
@@ -28,6 +32,7 @@ export interface RunsAs {
   readonly parameters: Readonly<Record<string, string>>;
   readonly permissions: Permissions;
   readonly by: Static<typeof recordSchema>["by"];
+  readonly failedReload?: NonNullable<Static<typeof recordSchema>["failedReload"]>;
 }
 
 /** What may run here of one resource. */

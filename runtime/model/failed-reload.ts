@@ -1,0 +1,40 @@
+// A reload that failed while the service kept running. The history has it as done, so that the scheduler neither recovers the service nor reloads
+// it again. The error is the entry's exit reason, and a part of the instance's report until a later reload or start succeeds.
+
+import { childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { oneLine } from "./one-line.ts";
+import type { Report } from "./resource-report.ts";
+
+const MAX_REASON_CHARACTERS = 400;
+
+export function isReload(action: string): boolean {
+  return action === "reload" || action === "reload-agent";
+}
+
+/** The report of a running instance whose last reload failed with `reason`. */
+export function withFailedReload(report: Report | undefined, reason: string): Report {
+  const cause = oneLine(reason, MAX_REASON_CHARACTERS).replace(/\.$/, "");
+  const failure = `Reload failed, and the service keeps running: ${cause}. Correct it, then reload or restart.`;
+  return { ...report, degraded: report?.degraded === undefined ? failure : `${failure} ${report.degraded}` };
+}
+
+export interface FailedReload {
+  readonly resource: string;
+  readonly node: string;
+  readonly reason: string;
+  /** Tells one attempt from the next. */
+  readonly transitionKey: string;
+}
+
+/** The instances whose last operation was such a reload. No other successful entry has an exit reason. */
+export function failedReloads(cib: Element): FailedReload[] {
+  const path = ["status", "node_state", "lrm", "lrm_resources", "lrm_resource"];
+  const histories = path.reduce((parents, name) => parents.flatMap((one) => childrenNamed(one, name)), [cib]);
+  return histories.flatMap(({ attributes: { id: resource = "" }, children }) =>
+    children.flatMap(({ attributes }) => {
+      const { on_node: node = "", "exit-reason": reason = "", "transition-key": transitionKey = "" } = attributes;
+      const isDone = attributes["operation"] === "start" && attributes["transition-magic"]?.startsWith("0:0;");
+      return isDone && reason !== "" ? [{ resource, node, reason, transitionKey }] : [];
+    }),
+  );
+}

@@ -1,0 +1,95 @@
+// What becomes of a reload that fails: the service is read, and recovered only if it no longer runs.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { element } from "../../../../runtime/kernel/cib/element.ts";
+import { failedReloads } from "../../../../runtime/model/failed-reload.ts";
+import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
+import { recordResult } from "../../../../runtime/services/executor/history.ts";
+import type { Ending } from "../../../../runtime/services/executor/ocf.ts";
+import { RELOAD_READ_BACK_MS, Run } from "../../../../runtime/services/executor/run.ts";
+import type { Operation } from "../../../../runtime/services/messages.ts";
+
+const TIMEOUT_MS = 20_000;
+const TYPO: AgentOutcome = { outcome: "error", code: "arguments", reason: "typo" };
+const RUNNING: AgentOutcome = { outcome: "state", state: "running" };
+
+function reload(provider = "systole"): Operation {
+  return {
+    transitionKey: "1:2:0:coordinator",
+    operationKey: "web_reload-agent_0",
+    resource: { id: "web", class: "ocf", provider, type: "nginx" },
+    action: "reload-agent",
+    intervalMs: 0,
+    startDelayMs: 0,
+    timeoutMs: TIMEOUT_MS,
+    parameters: {},
+    meta: {},
+  };
+}
+
+/** The ending after exactly these answers of the agent. */
+function endingAfter(operation: Operation, ...outcomes: readonly AgentOutcome[]): Ending {
+  const run = new Run(operation, false, 0);
+  let next = run.begin(undefined, 0);
+  for (const outcome of outcomes) {
+    assert.equal(next.next, "call");
+    next = run.outcome(outcome, 0);
+    if (next.next === "pause") next = run.resume(next.untilMs);
+  }
+  assert.ok(next.next === "end");
+  return next.ending;
+}
+
+function recorded(operation: Operation, ending: Ending): readonly string[] {
+  const result = {
+    operation,
+    ...ending,
+    node: 1,
+    incarnation: 1,
+    callId: 1,
+    startedEpochMs: 0,
+    execTimeMs: 0,
+    queueTimeMs: 0,
+  };
+  const history = recordResult(undefined, result, "n1", () => "digest");
+  const parents = ["lrm_resources", "lrm", "node_state", "status", "cib"];
+  const cib = parents.reduce((child, name) => element(name, {}, [child]), history);
+  return failedReloads(cib).map(({ resource, node, reason }) => `${resource} ${node} ${reason}`);
+}
+
+test("a service that still runs is not recovered, and the history keeps the error", () => {
+  const gone: AgentOutcome = { outcome: "unknown", reason: "typo" };
+  for (const outcomes of [
+    [TYPO, RUNNING],
+    [TYPO, { outcome: "state", state: "promoted" } as const],
+    [gone, gone, RUNNING],
+  ]) {
+    const ending = endingAfter(reload(), ...outcomes);
+    assert.deepEqual(ending, { rc: 0, status: "done", reason: "typo" });
+    assert.deepEqual(recorded(reload(), ending), ["web n1 typo"]);
+  }
+  assert.deepEqual(recorded(reload(), endingAfter(reload(), { outcome: "done" })), []);
+});
+
+test("a service that the reload has broken fails with the reload's error", () => {
+  for (const state of ["stopped", "failed"] as const) {
+    const ending = endingAfter(reload(), TYPO, { outcome: "state", state });
+    assert.deepEqual(ending, { rc: 2, status: "done", reason: "typo" });
+    assert.deepEqual(recorded(reload(), ending), []);
+  }
+});
+
+test("a reload has its whole timeout, and the service is read even after that", () => {
+  const run = new Run(reload(), false, 0);
+  assert.deepEqual(run.begin(undefined, 0), { next: "call", verb: "reload", timeoutMs: TIMEOUT_MS });
+  const next = run.outcome({ outcome: "timeout", reason: "late" }, TIMEOUT_MS);
+  assert.deepEqual(next, { next: "call", verb: "monitor", timeoutMs: RELOAD_READ_BACK_MS });
+});
+
+test("scripts, and agents that cannot reload, fail as under Pacemaker", () => {
+  const script = reload("heartbeat");
+  assert.equal(endingAfter(script, { outcome: "exit", code: 1, reason: "" }).rc, 1);
+  assert.deepEqual(recorded(script, endingAfter(script, { outcome: "exit", code: 0, reason: "chatter" })), []);
+  assert.equal(endingAfter(reload(), { outcome: "error", code: "unimplemented", reason: "" }).rc, 3);
+});
