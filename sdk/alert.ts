@@ -65,7 +65,10 @@ export interface FencingAlert extends AlertFacts {
   readonly reason: string;
 }
 
-/** An operation of a resource has ended; of a recurring one, its result has changed. Sent by the node that ran it. Probes that found what was expected are not told. */
+/**
+ * An operation of a resource has ended; of a recurring one, its result has changed. Sent by the node that ran it. Probes that found what was
+ * expected are not told.
+ */
 export interface ResourceAlert extends AlertFacts {
   readonly kind: "resource";
   /** Where it ran. (CRM_alert_node) */
@@ -87,6 +90,11 @@ export interface ResourceAlert extends AlertFacts {
   readonly execTimeMs: number;
   /** What the agent said; may be empty. */
   readonly reason: string;
+  /**
+   * Only when the report of a monitor has changed. True: the instance runs, but has become degraded; `ok` is false, and `rc` is 190, or 191 if it is
+   * promoted. False: it has recovered.
+   */
+  readonly degraded?: boolean;
 }
 
 /** An attribute of a node has another value. Sent by the coordinator. */

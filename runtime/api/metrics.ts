@@ -1,6 +1,7 @@
 // A node in the text format of Prometheus. Names are a promise: people's alarms are made of them. Units stand last.
 
 import { inTurns } from "../host/turns.ts";
+import { isDegraded, isReporting } from "../model/status/reports.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import type { StatusReport } from "./schema.ts";
 import { stepsOfReport } from "./status-of-report.ts";
@@ -21,7 +22,9 @@ interface Metric {
 /** All metrics of a node, as the node sees the cluster. */
 export async function metricsText(report: StatusReport): Promise<string> {
   const status = await inTurns(stepsOfReport(report));
-  return [...nodeMetrics(report), ...clusterMetrics(status), ...linkMetrics(report)].map(textOf).join("");
+  return [...nodeMetrics(report), ...clusterMetrics(status), ...reportMetrics(status), ...linkMetrics(report)]
+    .map(textOf)
+    .join("");
 }
 
 function gauge(name: string, help: string, ...samples: readonly Sample[]): Metric {
@@ -81,6 +84,41 @@ function counts(resources: readonly ResourceStatus[], isCounted: (activity: Acti
   return resources.flatMap(({ id, kind, activities, members }) => {
     const own = kind === "primitive" ? [{ labels: { resource: id }, value: activities.filter(isCounted).length }] : [];
     return [...own, ...counts(members, isCounted)];
+  });
+}
+
+function reportMetrics({ resources }: ClusterStatus): Metric[] {
+  const running = runningOnNodes(resources);
+  return [
+    gauge(
+      "systole_resource_degraded",
+      "1 when the resource runs on the node, but needs attention.",
+      ...running.map(({ labels, activities }) => ({ labels, value: activities.some(isDegraded) })),
+    ),
+    gauge(
+      "systole_resource_figure",
+      "A figure from the latest monitor of the resource on the node; its name ends with the unit.",
+      ...running.flatMap(({ labels, activities: [first] }) =>
+        Object.entries(first?.figures ?? {}).map(([name, value]) => ({ labels: { ...labels, name }, value })),
+      ),
+    ),
+  ];
+}
+
+interface Running {
+  readonly labels: { readonly resource: string; readonly node: string };
+  /** Several for a unique clone; they share one report, and Prometheus rejects a series that comes twice. */
+  readonly activities: readonly Activity[];
+}
+
+function runningOnNodes(resources: readonly ResourceStatus[]): Running[] {
+  return resources.flatMap(({ id: resource, kind, activities, members }) => {
+    const running = kind === "primitive" ? activities.filter(isReporting) : [];
+    const own = [...new Set(running.map(({ node }) => node))].map((node) => ({
+      labels: { resource, node },
+      activities: running.filter((activity) => activity.node === node),
+    }));
+    return [...own, ...runningOnNodes(members)];
   });
 }
 

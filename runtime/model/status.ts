@@ -8,6 +8,7 @@ import { configurationAt } from "./cib/configuration.ts";
 import { lastWritten, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { baseId } from "./cib/resources.ts";
+import { type CloneMeta, cloneMetaProblems } from "./clone-needs.ts";
 import type { ZoneOffset } from "./iso8601.ts";
 import { pendingRosterChanges } from "./roster.ts";
 import { INFINITY, parseScore } from "./score.ts";
@@ -16,6 +17,7 @@ import { diskFreeBelowMiB } from "./status/disk.ts";
 import { historiesOf, type ResourceOnNode } from "./status/history.ts";
 import { leftBehind } from "./status/left-behind.ts";
 import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
+import { withReports } from "./status/reports.ts";
 import { resourceTree } from "./status/resources.ts";
 import { nodeRisks } from "./status/risks.ts";
 import type {
@@ -80,7 +82,7 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
   const { devices } = configured;
   const { localNode, unfenceable } = extras;
   const statuses = nodeStatuses(nodes, histories, configured, { coordinator, localNode, fencing, unfenceable });
-  const tree = yield* resourceTree(configured.tree, withUncleanMarks(histories, statuses));
+  const tree = yield* resourceTree(configured.tree, withReports(withUncleanMarks(histories, statuses), nodes));
   const risks = nodeRisks(statuses, devices > 0).map(({ text }) => text);
   return {
     cluster: properties.clusterName ?? extras.cluster ?? "",
@@ -110,8 +112,18 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
       ...one,
       ...given({ sinceEpochMs: extras.changedAt?.[one.element ?? ""] }),
     })),
-    problems: [...inVain, ...risks, ...pendingRosterChanges(cib), ...(extras.problems ?? [])],
+    problems: [
+      ...inVain,
+      ...cloneMetaProblems(configuration, cloneNeeds(extras.plugins)),
+      ...risks,
+      ...pendingRosterChanges(cib),
+      ...(extras.problems ?? []),
+    ],
   };
+}
+
+function cloneNeeds(plugins: PluginsStatus | undefined): ReadonlyMap<string, CloneMeta> {
+  return new Map(plugins?.used.flatMap(({ plugin, cloneMeta }) => (cloneMeta ? [[plugin, cloneMeta]] : [])));
 }
 
 function count(text: string | undefined): number {

@@ -8,6 +8,7 @@ import { examine } from "../../host/examination.ts";
 import { readKeyFile } from "../../host/key.ts";
 import type { Finding } from "../../host/schema/checkup.ts";
 import { element } from "../../kernel/cib/element.ts";
+import { degradations, degradationText } from "../../model/status/reports.ts";
 import { nodeRisks } from "../../model/status/risks.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { CliFailure } from "../failure.ts";
@@ -73,7 +74,14 @@ export function findingsOf(status: StatusReport, checkups: Checkups): readonly L
   const told = others.map(
     (text): Located => ({ node: status.node.name, topic: "cluster", text, command: "systole status" }),
   );
-  return [...absent(status), ...uncleanServices(cluster), ...examined, ...located, ...told];
+  return [
+    ...absent(status),
+    ...uncleanServices(cluster),
+    ...degradedServices(cluster),
+    ...examined,
+    ...located,
+    ...told,
+  ];
 }
 
 function withoutDevices({ fencing, nodes }: ClusterStatus): string[] {
@@ -98,6 +106,15 @@ function uncleanServices({ nodes, resources }: ClusterStatus): Located[] {
     const text = `These services are UNCLEAN, and are not recovered until ${node} is fenced: ${named}.`;
     return ids.length === 0 ? [] : [{ node, topic: "cluster", text, command: "systole status" }];
   });
+}
+
+function degradedServices({ resources }: ClusterStatus): Located[] {
+  return degradations(resources).map((one) => ({
+    node: one.node,
+    topic: "cluster",
+    text: degradationText(one),
+    command: "systole status",
+  }));
 }
 
 function absent({ nodes, standing, transport }: StatusReport): Located[] {

@@ -4,6 +4,7 @@ import { clusterProperties, propertyEdits } from "../../model/edits/cluster.ts";
 import { type DefaultsOf, defaultEdits, defaultsThatAreSet } from "../../model/edits/meta.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "../../model/roster.ts";
+import { RECORD_PREFIX } from "../../model/safety-state.ts";
 import {
   OPERATION_META_WORDS,
   type OptionWords,
@@ -39,9 +40,9 @@ export async function getProperties(io: CliIo, options: SessionOptions, name: st
   else printPairs(io, options, withoutRecords(pairs), "No property is set: all have their defaults.");
 }
 
-/** The cluster's records of its nodes and its key are no options. */
+/** The cluster's records of its nodes and its key, and the shared records of resources, are no options. */
 function withoutRecords({ [ROSTER_PROPERTY]: _roster, [KEY_PROPERTY]: _key, ...options }: Record<string, string>) {
-  return options;
+  return Object.fromEntries(Object.entries(options).filter(([name]) => !name.startsWith(RECORD_PREFIX)));
 }
 
 /** Sets (or, with undefined, deletes) a cluster property. */

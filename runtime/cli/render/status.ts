@@ -1,6 +1,7 @@
 // The cluster on a screen: who is in, quorum, what runs where, what failed, what just happened. Lines of text from data;
 // `status`, `status --watch` and the live view of the demo draw the same ones. The words are those of runtime/model/status/words.ts.
 
+import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import {
   clockTime,
@@ -105,18 +106,37 @@ function renderNodes(status: ClusterStatus, options: RenderOptions): string[] {
   return [heading("Nodes", options), ...columns(rows, "   ", options)];
 }
 
-/** The tree of resources. */
+/** The tree of resources with the reports of their monitors, and why instances are degraded. */
 export function renderResources(status: ClusterStatus, options: RenderOptions): string[] {
   const rows = status.resources.flatMap((resource) => resourceRows(resource, 1, options));
-  if (rows.length === 0) rows.push([span("  none configured", "dim")]);
-  return [heading("Resources", options), ...columns(rows, "   ", options)];
+  if (rows.length === 0) rows.push({ cells: [span("  none configured", "dim")], reports: [] });
+  const lines = columns(
+    rows.map(({ cells }) => cells),
+    "   ",
+    options,
+  );
+  const reasons = degradations(status.resources).flatMap((one) => wrap(degradationText(one), "  ", options, "warn"));
+  return [
+    heading("Resources", options),
+    ...lines.flatMap((text, at) => [text, ...(rows[at]?.reports ?? [])]),
+    ...section("Degraded", options, reasons),
+  ];
 }
 
-function resourceRows(resource: ResourceStatus, depth: number, options: RenderOptions): Span[][] {
+interface ResourceRow {
+  readonly cells: readonly Span[];
+  /** Finished lines below the row, outside of its columns. */
+  readonly reports: readonly string[];
+}
+
+function resourceRows(resource: ResourceStatus, depth: number, options: RenderOptions): ResourceRow[] {
   const { sign, text, tone, nameTone } = resourceLook(resource);
   const name = `${"  ".repeat(depth)}${glyph(sign, options)} ${resource.id}`;
+  const reports = resource.activities
+    .flatMap((activity) => instanceText(activity) ?? [])
+    .flatMap((report) => wrap(report, "  ".repeat(depth + 2), options));
   return [
-    [span(name, nameTone), span(resourceKind(resource), "dim"), span(text, tone)],
+    { cells: [span(name, nameTone), span(resourceKind(resource), "dim"), span(text, tone)], reports },
     ...resource.members.flatMap((member) => resourceRows(member, depth + 1, options)),
   ];
 }

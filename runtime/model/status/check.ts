@@ -1,5 +1,6 @@
 // `systole status --check`: the state of the cluster as one word, for monitoring systems, and what led to it.
 
+import { degradations, degradationText } from "./reports.ts";
 import type { ClusterStatus, ResourceStatus } from "./schema.ts";
 import { clusterRemarks, failureText } from "./words.ts";
 
@@ -27,6 +28,7 @@ export function findingsOf(status: ClusterStatus): Finding[] {
     if (maintenance && !status.maintenance) found.push({ level: 1, text: `node ${name} is in maintenance` });
   }
   found.push(...resources.flatMap((resource) => ofResource(resource, false)));
+  for (const one of degradations(resources)) found.push({ level: 1, text: degradationText(one) });
   for (const { text, tone } of clusterRemarks(status)) {
     if (tone === "warn" || tone === "bad") found.push({ level: tone === "bad" ? 2 : 1, text });
   }

@@ -4,6 +4,7 @@
 import { inWords } from "../duration.ts";
 import { formatInstant } from "../iso8601.ts";
 import { INFINITY } from "../score.ts";
+import { isDegraded } from "./reports.ts";
 import type {
   Activity,
   ClusterStatus,
@@ -111,8 +112,7 @@ export function resourceLook(resource: ResourceStatus): Look {
   const isUnclean = activities.some(({ unclean }) => unclean);
   if (failed || isUnclean) return { sign: "bad", nameTone: "bad", text, tone: "bad" };
   const running = activities.some((activity) => activity.role !== "Stopped");
-  const isDegraded = activities.some((activity) => activity.degraded !== undefined);
-  if (running) return { sign: "good", nameTone: "good", text, tone: isDegraded ? "warn" : "plain" };
+  if (running) return { sign: "good", nameTone: "good", text, tone: activities.some(isDegraded) ? "warn" : "plain" };
   const tone = disabled ? "dim" : "warn";
   return { sign: "idle", nameTone: tone, text, tone };
 }
@@ -123,18 +123,14 @@ export function resourceKind({ kind, agent = "" }: ResourceStatus): string {
   return kind === "promotable" ? "promotable clone" : kind;
 }
 
-function degradedText({ node, degraded }: Activity): string {
-  if (degraded === undefined) return "";
-  return `degraded on ${node}${degraded === "" ? "" : `: ${degraded}`}`;
-}
-
 function resourceFlags(resource: ResourceStatus): string {
+  const degraded = resource.activities.filter(isDegraded).map(({ node }) => node);
   const flags = [
     resource.disabled ? "disabled" : "",
     resource.maintenance ? "maintenance" : resource.managed ? "" : "unmanaged",
     resource.orphan ? "orphan: no longer configured" : "",
     resource.activities.some((activity) => activity.blocked) ? "blocked" : "",
-    ...resource.activities.map(degradedText),
+    degraded.length === 0 ? "" : `degraded on ${degraded.join(" ")}`,
   ].filter((flag) => flag !== "");
   return flags.length === 0 ? "" : ` (${flags.join(", ")})`;
 }

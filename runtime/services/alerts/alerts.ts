@@ -16,12 +16,23 @@ import { makeResolver } from "../../model/cib/attribute-sets.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import type { ZoneOffset } from "../../model/iso8601.ts";
+import { isBookkeeping } from "../../model/resource-report.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/terms.ts";
 import type { OperationResult } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import { attributeChanges } from "./attribute-changes.ts";
-import { type AlertEvent, attributeChanged, fenced, joined, lost, type NamedNode, operationEnded } from "./facts.ts";
+import { Degradations } from "./degradations.ts";
+import {
+  type AlertEvent,
+  attributeChanged,
+  fenced,
+  healthChanged,
+  joined,
+  lost,
+  type NamedNode,
+  operationEnded,
+} from "./facts.ts";
 import { Recipient } from "./recipient.ts";
 import { alertsSection, hasRules, isWanted, readSinks, type Sink } from "./sinks.ts";
 import { formatTimestamp } from "./timestamp.ts";
@@ -63,6 +74,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   readonly #sender: string;
   /** By the sink's id. */
   readonly #recipients = new Map<string, Recipient>();
+  readonly #degradations = new Degradations();
   #cib: Element | undefined;
   #section: Element | undefined;
   /** Those of the section; read anew at each event when a rule says who is told. */
@@ -92,7 +104,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   }
 
   deadlineMs(): number | undefined {
-    let first: number | undefined;
+    let first = this.#degradations.deadlineMs();
     for (const recipient of this.#recipients.values()) first = earliest(first, recipient.deadlineMs());
     return first;
   }
@@ -123,6 +135,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         }
         break;
     }
+    if (input.type === "cib" || input.type === "tick") this.#announceHealth(nowMs);
     for (const recipient of this.#recipients.values()) recipient.proceed(nowMs);
     return this.#effects;
   }
@@ -167,8 +180,27 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     // With a node that is gone its attributes go too, which its being gone says.
     for (const id of [...this.#announced.keys()].sort((a, b) => a - b)) {
       for (const { name, value } of attributeChanges(before, cib, `${id}`, this.#momentAt(nowMs))) {
-        this.#tell(attributeChanged(this.#nodeOf(id), name, value), nowMs);
+        if (!isBookkeeping(name)) this.#tell(attributeChanged(this.#nodeOf(id), name, value), nowMs);
       }
+    }
+  }
+
+  #announceHealth(nowMs: number): void {
+    if (this.#cib === undefined) return;
+    for (const change of this.#degradations.changes(this.#cib, `${this.#config.self}`, this.#momentAt(nowMs), nowMs)) {
+      const alert = healthChanged(change, this.#sender);
+      const [code, severity] =
+        change.degraded === undefined ? (["recovered", "info"] as const) : (["degraded", "warning"] as const);
+      const event = {
+        kind: "operation",
+        code,
+        text: alert.text,
+        severity,
+        node: this.#sender,
+        resource: change.resource,
+      };
+      this.#effects.push({ type: "event", event });
+      this.#tell(alert, nowMs);
     }
   }
 

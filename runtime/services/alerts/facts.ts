@@ -3,10 +3,12 @@
 import type { AttributeAlert, FencingAlert, NodeAlert, ResourceAlert } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/members.ts";
 import type { DepartureCause } from "../../kernel/membership/view.ts";
+import { degradationText } from "../../model/status/reports.ts";
 import { resultWords } from "../controller/words.ts";
 import { expectedRc, isFailure } from "../executor/history.ts";
 import type { FenceRecord } from "../fencer/terms.ts";
 import type { OperationResult } from "../messages.ts";
+import type { HealthChange } from "./degradations.ts";
 
 /** What is the same for every recipient; the rest is put on when it is queued. */
 type Told = "text" | "kind" | "node";
@@ -18,7 +20,16 @@ export type AlertEvent =
   | Facts<FencingAlert, "action" | "ok" | "device" | "by" | "durationMs" | "reason">
   | Facts<
       ResourceAlert,
-      "resource" | "operation" | "intervalMs" | "rc" | "targetRc" | "status" | "ok" | "execTimeMs" | "reason"
+      | "resource"
+      | "operation"
+      | "intervalMs"
+      | "rc"
+      | "targetRc"
+      | "status"
+      | "ok"
+      | "execTimeMs"
+      | "reason"
+      | "degraded"
     >
   | Facts<AttributeAlert, "nodeId" | "name" | "value">;
 
@@ -94,6 +105,30 @@ export function operationEnded(result: OperationResult, node: string): AlertEven
     execTimeMs,
     reason,
     text: words ?? `${action} of ${operation.resource.id} on ${node} found what was expected`,
+  };
+}
+
+/** OCF exit codes of a monitor. */
+const MONITOR_CODES = { running: { healthy: 0, degraded: 190 }, promoted: { healthy: 8, degraded: 191 } } as const;
+
+/** An instance has become degraded or has recovered. It is the result of a monitor, so sinks and programs need no new kind of alert. */
+export function healthChanged({ resource, promoted, intervalMs, degraded }: HealthChange, node: string): AlertEvent {
+  const codes = MONITOR_CODES[promoted ? "promoted" : "running"];
+  const ok = degraded === undefined;
+  return {
+    kind: "resource",
+    node,
+    resource,
+    operation: "monitor",
+    intervalMs,
+    rc: ok ? codes.healthy : codes.degraded,
+    targetRc: codes.healthy,
+    status: "done",
+    ok,
+    execTimeMs: 0,
+    reason: degraded ?? "",
+    degraded: !ok,
+    text: ok ? `${resource} is no longer degraded on ${node}` : degradationText({ resource, node, reason: degraded }),
   };
 }
 

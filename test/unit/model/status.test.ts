@@ -7,6 +7,7 @@ import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../runtime/kernel/membership/view.ts";
 import type { Standing } from "../../../runtime/kernel/messages.ts";
+import { degradations } from "../../../runtime/model/status/reports.ts";
 import type { ResourceStatus } from "../../../runtime/model/status/schema.ts";
 import { resourceLook } from "../../../runtime/model/status/words.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
@@ -193,7 +194,8 @@ test("a degraded service runs, and its reason is shown", () => {
   const web = status.resources.flatMap(({ members }) => members).find(({ id }) => id === "web");
   assert.ok(web);
   assert.deepEqual(status.failedOperations, []);
-  assert.equal(resourceLook(web).text, "Started n1 (degraded on n1: half full)");
+  assert.equal(resourceLook(web).text, "Started n1 (degraded on n1)");
+  assert.deepEqual(degradations([web]), [{ resource: "web", node: "n1", reason: "half full" }]);
 });
 
 test("what is remembered of the resources does not outlive their defaults", () => {

@@ -1,0 +1,77 @@
+// The reports of monitors (model/resource-report.ts) in the status: which of them count, and their text.
+
+import { readReport, reportAttribute } from "../resource-report.ts";
+import type { ResourceOnNode } from "./history.ts";
+import type { NodeFacts } from "./nodes.ts";
+import type { Activity, ResourceStatus } from "./schema.ts";
+
+/** Whether the instance is known to run. The report of any other is stale: the attribute and the history are not written together. */
+export function isReporting({ role, failed, unclean, pending }: Activity): boolean {
+  return role !== "Stopped" && !failed && unclean !== true && pending !== "stopping";
+}
+
+/** Whether it runs and needs attention. */
+export function isDegraded(activity: Activity): boolean {
+  return activity.degraded !== undefined && isReporting(activity);
+}
+
+/** Adds the latest report to each instance that runs. */
+export function withReports(histories: readonly ResourceOnNode[], nodes: readonly NodeFacts[]): ResourceOnNode[] {
+  const attributes = new Map(nodes.map((node) => [node.name, node.attributes]));
+  return histories.map((history) => {
+    const { node, base, activity } = history;
+    const text = attributes.get(node)?.get(reportAttribute(base));
+    if (text === undefined || !isReporting(activity)) return history;
+    return { ...history, activity: { ...activity, ...readReport(text) } };
+  });
+}
+
+/** An instance that works but needs attention. */
+export interface Degradation {
+  readonly resource: string;
+  readonly node: string;
+  /** May be empty. */
+  readonly reason: string;
+}
+
+/** All degraded instances, whether a report or an OCF exit code says so. */
+export function degradations(resources: readonly ResourceStatus[]): Degradation[] {
+  return resources.flatMap(({ id, activities, members }) => [
+    ...activities
+      .filter(isDegraded)
+      .map(({ instance = id, node, degraded = "" }) => ({ resource: instance, node, reason: degraded })),
+    ...degradations(members),
+  ]);
+}
+
+/** "db is degraded on n2: it does not stream from n1" */
+export function degradationText({ resource, node, reason }: Degradation): string {
+  return `${resource} is degraded on ${node}${reason === "" ? "" : `: ${reason}`}`;
+}
+
+/** "n2: streaming, lag 1.5 MiB, lag 40 ms"; undefined if its monitor reported neither detail nor figures. */
+export function instanceText({ node, instance, detail, figures = {} }: Activity): string | undefined {
+  const parts = [...(detail === undefined ? [] : [detail]), ...Object.entries(figures).map(figureText)];
+  if (parts.length === 0) return undefined;
+  return `${instance === undefined ? node : `${node} [${instance}]`}: ${parts.join(", ")}`;
+}
+
+/** Ascending: each unit with its size in the first. */
+type Scale = readonly (readonly [unit: string, size: number])[];
+
+/** By the last word of a figure's name. */
+const SCALES: ReadonlyMap<string, Scale> = new Map([
+  ["bytes", ["B", "KiB", "MiB", "GiB", "TiB"].map((unit, power) => [unit, 1024 ** power] as const)],
+  ["ms", Object.entries({ ms: 1, s: 1_000, min: 60_000, h: 3_600_000 })],
+  ["seconds", Object.entries({ s: 1, min: 60, h: 3_600 })],
+  ["percent", Object.entries({ "%": 1 })],
+]);
+
+function figureText([name, value]: readonly [string, number]): string {
+  const words = name.split(/(?=[A-Z])/).map((word) => word.toLowerCase());
+  const scale = SCALES.get(words.at(-1) ?? "") ?? [];
+  const step = scale.findLast(([, size], at) => at === 0 || size <= Math.abs(value));
+  if (step === undefined) return `${words.join(" ")} ${Number(value.toFixed(3))}`;
+  const [unit, size] = step;
+  return [...words.slice(0, -1), Number((value / size).toFixed(1)), unit].join(" ");
+}

@@ -1,0 +1,83 @@
+// Transitions of this node's instances into and out of the degraded state, as the reports of their monitors say it.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { earliest } from "../../kernel/machine.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import { nodeAttributes } from "../../model/cib/node-attributes.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { REPORT_PREFIX, readReport } from "../../model/resource-report.ts";
+import { historiesOf, readHistory } from "../../model/status/history.ts";
+import { isReporting } from "../../model/status/reports.ts";
+import { nodeState } from "../attributes/edits.ts";
+
+/**
+ * A report is also removed when its instance fails or stops, and that reaches the CIB a moment before the result of the operation. So an
+ * instance has recovered only if it still runs after this time.
+ */
+export const RECOVERY_DELAY_MS = 2_000;
+
+/** An instance has become degraded, or has recovered. */
+export interface HealthChange {
+  readonly resource: string;
+  readonly promoted: boolean;
+  /** Of its recurring monitor; 0 without one. */
+  readonly intervalMs: number;
+  /** Why it is degraded; undefined: it has recovered. */
+  readonly degraded: string | undefined;
+}
+
+const HISTORY = { promotable: false, failureTimeoutMs: 0, epochMs: 0, fencing: true };
+
+/** Follows the reports in the <node_state> of one node. */
+export class Degradations {
+  #nodeState: Element | undefined;
+  /** Instances that were announced as degraded, each with the time at which it counts as recovered. */
+  #announced = new Map<string, number | undefined>();
+
+  deadlineMs(): number | undefined {
+    let first: number | undefined;
+    for (const atMs of this.#announced.values()) first = earliest(first, atMs);
+    return first;
+  }
+
+  /** What has changed since the last call. An instance that stops or fails is dropped silently: that has an alert of its own. */
+  changes(cib: Element, nodeId: string, moment: Moment, nowMs: number): HealthChange[] {
+    const state = nodeState(cib, nodeId);
+    if (state === this.#nodeState && nowMs < (this.deadlineMs() ?? Number.POSITIVE_INFINITY)) return [];
+    this.#nodeState = state;
+    const reasons = degradedReasons(nodeAttributes(configurationAt(cib, moment), nodeId, state));
+    const before = this.#announced;
+    this.#announced = new Map();
+    if (state === undefined || reasons.size + before.size === 0) return [];
+    const changes: HealthChange[] = [];
+    for (const history of historiesOf(state)) {
+      const resource = history.attributes["id"] ?? "";
+      const degraded = reasons.get(baseId(resource));
+      if (degraded === undefined && !before.has(resource)) continue;
+      const { activity } = readHistory(history, "", HISTORY);
+      if (!isReporting(activity)) continue;
+      const recoveredAtMs = degraded === undefined ? (before.get(resource) ?? nowMs + RECOVERY_DELAY_MS) : undefined;
+      const hasRecovered = recoveredAtMs !== undefined && recoveredAtMs <= nowMs;
+      if (!hasRecovered) this.#announced.set(resource, recoveredAtMs);
+      if (hasRecovered || !before.has(resource))
+        changes.push({ resource, promoted: activity.role === "Promoted", intervalMs: intervalOf(history), degraded });
+    }
+    return changes;
+  }
+}
+
+/** By the id of the resource. */
+function degradedReasons(attributes: ReadonlyMap<string, string>): Map<string, string> {
+  const reasons = new Map<string, string>();
+  for (const [name, value] of attributes) {
+    const degraded = name.startsWith(REPORT_PREFIX) ? readReport(value).degraded : undefined;
+    if (degraded !== undefined) reasons.set(name.slice(REPORT_PREFIX.length), degraded);
+  }
+  return reasons;
+}
+
+function intervalOf(history: Element): number {
+  const monitors = history.children.filter(({ attributes }) => attributes["operation"] === "monitor");
+  return monitors.map(({ attributes }) => Number(attributes["interval"])).findLast((intervalMs) => intervalMs > 0) ?? 0;
+}
