@@ -114,6 +114,7 @@ export default defineResourceAgent({
   summary: "Redis with one primary and replicas",
   parameters,
   permissions,
+  cloneMeta: { notify: "true" },
   timeouts: { monitor: "20s", start: "120s", stop: "60s", promote: "30s", demote: "30s", notify: "20s" },
   async monitor(ctx) {
     const { identity, leftBehind, ended } = await ctx.daemon.adopt();

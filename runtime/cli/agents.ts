@@ -5,6 +5,7 @@ import { EXIT } from "../host/errors.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/members.ts";
 import { agentNamed, deviceNamed } from "../model/agent-names.ts";
+import type { CloneMeta } from "../model/clone-needs.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
 import { findPlugin, type Plugin } from "./commands/plugin-work.ts";
@@ -24,6 +25,7 @@ export interface Agent {
   /** What it takes, and what it can do; absent where nobody can ask. */
   readonly parameters?: Plugin["parameters"];
   readonly verbs?: Plugin["verbs"];
+  readonly cloneMeta?: CloneMeta;
 }
 
 /** Finds the agent of a resource; with `force`, also one that is not there yet. */
@@ -34,10 +36,10 @@ export async function findAgent(client: ApiClient, word: string, force = false):
   const isForeign = provider !== "systole";
   const reference = `ocf:${provider}:${type}`;
   try {
-    const { timeouts, parameters, verbs } = isForeign
+    const { timeouts, parameters, verbs, cloneMeta } = isForeign
       ? await findPlugin(client, word, undefined)
       : await pluginNamed(client, type, word);
-    return { reference, attributes, timeouts, parameters, verbs };
+    return { reference, attributes, timeouts, parameters, verbs, ...given({ cloneMeta }) };
   } catch (error) {
     if (!force || !(error instanceof CliFailure)) throw error;
     return { reference, attributes, timeouts: {} };

@@ -6,22 +6,27 @@ import type { EditResult } from "../model/edits/plan.ts";
 import type { CliIo } from "./io.ts";
 import { authorOf, type ChangeOptions, type Check, change, preview, queryCib, tell, withClient } from "./session.ts";
 
-/** Changes, and prints what came of it. */
+/** Changes, and prints what came of it. `check` may add to the warnings. */
 export async function changeAndTell(
   io: CliIo,
   options: ChangeOptions,
   make: (cib: Element, client: ApiClient) => EditResult,
-  check?: (client: ApiClient) => Check,
+  check?: (client: ApiClient, warnings: string[]) => Check,
 ): Promise<void> {
   await withClient(io, options, async (client) => {
     const makeHere = (cib: Element): EditResult => make(cib, client);
-    if (options.plan) return preview(io, options, client, makeHere, check?.(client));
+    const warnings: string[] = [];
+    if (options.plan) return preview(io, options, client, makeHere, check?.(client, warnings), warnings);
     let changed: Element | undefined;
     const done = await change(client, authorOf(io, options), makeHere, async (now, next) => {
       changed = next;
-      await check?.(client)(now, next);
+      await check?.(client, warnings)(now, next);
     });
-    await tellAndWait(io, options, client, { data: done, lines: [done.summary, ...done.notes], changed });
+    await tellAndWait(io, options, client, {
+      data: warnings.length === 0 ? done : { ...done, warnings },
+      lines: [...warnings, done.summary, ...done.notes],
+      changed,
+    });
   });
 }
 

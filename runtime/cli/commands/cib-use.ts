@@ -19,6 +19,8 @@ const MAY_COME: ReadonlySet<string> = new Set(["plugin-missing", "agent-unsuppor
 /** What a person who types a new resource has mistyped; in a configuration that has worked with such an agent, it may be meant. */
 const MISTYPED: ReadonlySet<string> = new Set([...MAY_COME, "unknown-parameter", "missing-parameter"]);
 
+const OF_CLONES: ReadonlySet<string> = new Set(["clone-meta", "exclusive-cloned"]);
+
 /** How strictly to look, and how to say what is found. */
 interface UseOptions {
   /** All is let through. */
@@ -71,6 +73,23 @@ export function checkTyped(client: ApiClient, force: boolean, warnings: string[]
       warnings.length,
       ...(await refuseUnusable(client, configuration, running, { force, typed: true })),
     );
+  };
+}
+
+/** For commands that only rearrange resources: the paths of their other problems change, and those are not new. */
+export function checkClones(client: ApiClient, warnings: string[]): Check {
+  return async (now, next) => {
+    const ofClones = async (cib: Element): Promise<readonly Problem[]> => {
+      const configuration = childNamed(cib, "configuration");
+      const found = configuration === undefined ? [] : await problemsOf(client, configuration);
+      return found.filter(({ code }) => OF_CLONES.has(code));
+    };
+    const found = await ofClones(next);
+    const before = new Set(found.length === 0 ? [] : (await ofClones(now)).map(({ text }) => text));
+    const added = found.filter(({ text }) => !before.has(text));
+    const error = added.find(({ severity }) => severity === "error");
+    if (error !== undefined) throw new CliFailure(error.code, EXIT.data, `${error.text} Nothing was changed.`);
+    warnings.splice(0, warnings.length, ...added.map(({ text }) => text));
   };
 }
 

@@ -67,7 +67,13 @@ async function create(io: CliIo, options: CreateFlags, id: string, agentName: st
   const flags = readFlags(options, kind.monitor);
   await withClient(io, options, async (client) => {
     const agent = await kind.find(client, agentName, options.force === true);
-    const wish: NewResource = { ...flags, id, agent: agent.attributes, timeouts: agent.timeouts };
+    const wish: NewResource = {
+      ...flags,
+      id,
+      agent: agent.attributes,
+      timeouts: agent.timeouts,
+      cloneMeta: agent.cloneMeta ?? {},
+    };
     if (!options.force) refuseMissing(agent, new Set(wish.params.map(([name]) => name)));
     if (!options.force && wish.clone === "promotable") refusePromotion(agent);
     const warnings: string[] = [];

@@ -4,9 +4,10 @@ import type { ApiClient } from "../../api/client.ts";
 import { EXIT } from "../../host/errors.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/members.ts";
+import type { CloneMeta } from "../../model/clone-needs.ts";
 import { metaEdits } from "../../model/edits/meta.ts";
 import { findStatus } from "../../model/edits/move.ts";
-import { type EditResult, plan } from "../../model/edits/plan.ts";
+import { type EditResult, findResource, plan } from "../../model/edits/plan.ts";
 import { manageEdits } from "../../model/edits/resource.ts";
 import { isRestartDue, restartEdits } from "../../model/edits/restart.ts";
 import { editEach } from "../../model/edits/selection.ts";
@@ -14,13 +15,14 @@ import { cloneAround, cloneEdits, groupEdits, uncloneEdits, ungroupEdits } from 
 import { primitiveOf, type Update, updateEdits } from "../../model/edits/update.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { type Agent, agentOf, findAgent, refusePromotion } from "../agents.ts";
+import { agentsBelow, knownAgents } from "../config/known-agents.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { readInterval, readPairs } from "../pairs.ts";
 import { chosenNow, type SelectionFlags, selectionOf } from "../selection.ts";
 import { authorOf, type ChangeOptions, change, preview, queryCib, tell, withClient } from "../session.ts";
 import { changeAndTell } from "../tell-change.ts";
-import { checkTyped } from "./cib-use.ts";
+import { checkClones, checkTyped } from "./cib-use.ts";
 import { isActive, isManaged } from "./resource-create.ts";
 import { awaitRunning } from "./run-wait.ts";
 
@@ -46,12 +48,12 @@ export async function updateResource(io: CliIo, options: UpdateFlags, id: string
   const agent = monitor ? await withClient(io, options, (client) => agentHere(client, id)) : undefined;
   const monitorTimeout = agent?.timeouts["monitor"];
   const update: Update = { params, meta, ...given({ monitor, monitorTimeout }), anyName: force };
-  const needsCheck = params.length > 0;
+  const needsCheck = params.length > 0 || meta.some(([name]) => name === "clone-max");
   await changeAndTell(
     io,
     options,
     (cib) => updateEdits(cib, id, update),
-    needsCheck ? (client) => checkTyped(client, force) : undefined,
+    needsCheck ? (client, warnings) => checkTyped(client, force, warnings) : undefined,
   );
 }
 
@@ -130,7 +132,12 @@ export async function groupResources(
   if (before !== undefined && after !== undefined) {
     throw new CliFailure("usage", EXIT.usage, "Give --before or --after, not both. Nothing was changed.");
   }
-  await changeAndTell(io, options, (cib) => groupEdits(cib, { id: group, ...given({ before, after }) }, ids));
+  await changeAndTell(
+    io,
+    options,
+    (cib) => groupEdits(cib, { id: group, ...given({ before, after }) }, ids),
+    checkClones,
+  );
 }
 
 /** Takes a member out of its group, or dissolves one. */
@@ -142,7 +149,16 @@ export async function ungroupResource(io: CliIo, options: ChangeOptions, id: str
 export async function cloneResource(io: CliIo, options: ChangeOptions, id: string, promotable: boolean): Promise<void> {
   const agent = promotable ? await withClient(io, options, (client) => agentHere(client, id)) : undefined;
   if (agent !== undefined) refusePromotion(agent);
-  await changeAndTell(io, options, (cib) => cloneEdits(cib, id, promotable));
+  const needed = await withClient(io, options, (client) => cloneMetaOf(client, id));
+  await changeAndTell(io, options, (cib) => cloneEdits(cib, id, promotable, needed), checkClones);
+}
+
+/** What the agents of a resource or a group need of a clone. */
+async function cloneMetaOf(client: ApiClient, id: string): Promise<CloneMeta> {
+  const place = findResource((await queryCib(client)).cib, id);
+  const used = "refused" in place ? [] : agentsBelow(place.element);
+  const agents = await knownAgents(client, used);
+  return Object.fromEntries(used.flatMap((agent) => Object.entries(agents(agent).cloneMeta ?? {})));
 }
 
 /** Runs it on one node again: the others stop first, so that the one that stays has no interruption. */

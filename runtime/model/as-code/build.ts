@@ -3,6 +3,7 @@
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { type AgentAttributes, agentNamed, deviceNamed } from "../agent-names.ts";
+import type { CloneMeta } from "../clone-needs.ts";
 import { constraintOf } from "../edits/constraint-add.ts";
 import { calledTimeouts, operationsOf, pairSet } from "../edits/create.ts";
 import { findNode } from "../edits/plan.ts";
@@ -26,6 +27,7 @@ export interface KnownAgent {
   /** How long operations may take. */
   readonly timeouts: Readonly<Record<string, string>>;
   readonly parameters?: readonly { readonly name: string; readonly type: string }[];
+  readonly cloneMeta?: CloneMeta;
 }
 export type Agents = (agent: AgentAttributes) => KnownAgent;
 
@@ -68,12 +70,21 @@ function operation(owner: string, said: Values): Element {
 function collection(part: Collection, agents: Agents): Element {
   const { id, description, kind, at } = part;
   if (kind !== "group" && part.members.length !== 1) throw new FileFault(`${kind} "${id}" must have one member`, at);
-  const meta = { ...(kind === "promotable" && { promotable: true }), ...part.meta };
+  const said = { ...(kind === "promotable" && { promotable: true }), ...part.meta };
+  const needed = kind === "group" ? [] : neededMeta(part, agents).filter(([name]) => !Object.hasOwn(said, name));
+  const meta = { ...said, ...Object.fromEntries(needed) };
   return element(kind === "group" ? "group" : "clone", { id, description }, [
     ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(meta), madeId),
     ...part.members.map((member) => elementOf(member, agents, kind)),
     ...part.more.map((one) => inner(one, agents, id)),
   ]);
+}
+
+/** The meta attributes that the agents within a clone need. Raw elements say exactly what is to be in the CIB, and add nothing. */
+function neededMeta(part: Part, agents: Agents): Pairs {
+  if (part.kind === "element") return [];
+  if ("members" in part) return part.members.flatMap((member) => neededMeta(member, agents));
+  return part.kind === "resource" ? Object.entries(agents(agentNamed(part.agent)).cloneMeta ?? {}) : [];
 }
 
 /** What stands in something that has an id. */

@@ -2,6 +2,7 @@
 
 import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import type { CloneMeta } from "../clone-needs.ts";
 import { parseIntervalMs } from "../duration.ts";
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_META } from "../validate/options.ts";
@@ -24,6 +25,8 @@ export interface NewResource {
   /** How long each operation may take, as the agent says. */
   readonly timeouts: Readonly<Record<string, string>>;
   readonly clone?: "clone" | "promotable";
+  /** What the agent needs of a clone; `meta` overrides it. */
+  readonly cloneMeta?: CloneMeta;
   readonly group?: GroupPlace;
   readonly disabled?: boolean;
   /** The only nodes where it may run, the preferred one first; empty for all. */
@@ -85,9 +88,13 @@ function refusedPairs({ params, meta, anyName = false }: NewResource): Refused |
   return undefined;
 }
 
+function isOfClone(name: string, { cloneMeta = {} }: NewResource): boolean {
+  return OF_CLONES.test(name) || Object.hasOwn(cloneMeta, name);
+}
+
 function primitiveOf(wish: NewResource, fresh: (wanted: string) => string): Element {
   const { id, agent, params, clone, disabled } = wish;
-  const own = wish.meta.filter(([name]) => clone === undefined || !OF_CLONES.test(name));
+  const own = wish.meta.filter(([name]) => clone === undefined || !isOfClone(name, wish));
   const meta = disabled
     ? [...own.filter(([name]) => name !== "target-role"), ["target-role", "Stopped"] as const]
     : own;
@@ -166,8 +173,9 @@ function place(
 ): Placed | Refused {
   const { id, clone, group, meta } = wish;
   if (clone !== undefined) {
-    const own: Pair[] = meta.filter(([name]) => OF_CLONES.test(name) && name !== "promotable");
+    const own: Pair[] = meta.filter(([name]) => isOfClone(name, wish) && name !== "promotable");
     if (clone === "promotable") own.push(["promotable", "true"]);
+    own.push(...Object.entries(wish.cloneMeta ?? {}).filter(([name]) => own.every(([set]) => set !== name)));
     const whole = fresh(`${id}-clone`);
     const made = element("clone", { id: whole }, [
       ...pairSet("meta_attributes", `${whole}-meta_attributes`, own, fresh),

@@ -2,8 +2,9 @@
 
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import type { CloneMeta } from "../clone-needs.ts";
 import { isTrue } from "../text.ts";
-import { type GroupPlace, joinGroup, refusedId } from "./create.ts";
+import { type GroupPlace, joinGroup, pairSet, refusedId } from "./create.ts";
 import { metaHome } from "./meta.ts";
 import { watchedPlainly, watchedPromoted } from "./monitor-roles.ts";
 import { deleteOption, readOption, setOption } from "./options.ts";
@@ -89,7 +90,7 @@ export function ungroupEdits(cib: Element, id: string): EditResult {
 }
 
 /** Has a resource run on every node; with `promotable`, one instance is promoted. */
-export function cloneEdits(cib: Element, id: string, promotable: boolean): EditResult {
+export function cloneEdits(cib: Element, id: string, promotable: boolean, needed: CloneMeta = {}): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
   const clone = [place.element, ...place.parents].find(({ name }) => name === "clone");
@@ -104,10 +105,9 @@ export function cloneEdits(cib: Element, id: string, promotable: boolean): EditR
   }
   const fresh = idMaker(cib);
   const whole = fresh(`${id}-clone`);
-  const set = fresh(`${whole}-meta_attributes`);
-  const pair = element("nvpair", { id: fresh(`${set}-promotable`), name: "promotable", value: "true" });
+  const pairs = Object.entries({ ...needed, ...(promotable && { promotable: "true" }) });
+  const meta = pairSet("meta_attributes", `${whole}-meta_attributes`, pairs, fresh);
   const own = promotable ? watchedPromoted(place.element, fresh) : place.element;
-  const meta = promotable ? [element("meta_attributes", { id: set }, [pair])] : [];
   const made = element("clone", { id: whole }, [...meta, own]);
   const edits: CibEdit[] = [
     { edit: "delete", path: place.path },

@@ -5,7 +5,9 @@ import type { AgentMetadata } from "../../../compat/agent-metadata.ts";
 import { childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { serviceNameProblem } from "../../../model/agent-names.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
-import { agentOf, readResource } from "../../../model/cib/resources.ts";
+import { parametersByNode } from "../../../model/cib/node-attributes.ts";
+import { agentOf, readParameters, readResource } from "../../../model/cib/resources.ts";
+import { clonedIn, cloneMetaProblem, exclusiveProblem } from "../../../model/clone-needs.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { isFenceAgent, KINDS, referenceOf, SANDBOXED_KINDS, type SandboxedKind } from "../../../model/plugin-kinds.ts";
 import { type Place, type Problem, Problems } from "../../../model/validate/problem.ts";
@@ -154,7 +156,33 @@ async function checkPrimitive(
     return;
   }
   await checkParameters(found, owners, usedPlugin(kind, manifest), checking);
-  if (kind === "resource-agent") for (const owner of owners) await checkOperations(owner, agent, checking);
+  if (kind !== "resource-agent") return;
+  for (const owner of owners) await checkOperations(owner, agent, checking);
+  checkClone(found, cib, manifest, problems);
+}
+
+/** Missing meta attributes are a warning, because configurations from before the agent declared them must still apply. */
+function checkClone({ element, place }: Found, cib: Element, manifest: Manifest, problems: Problems): void {
+  const { cloneMeta, exclusive } = manifest;
+  if (cloneMeta === undefined && exclusive === undefined) return;
+  const moment = momentNow();
+  const configuration = configurationAt(cib, moment);
+  const cloned = clonedIn(configuration).get(element.attributes["id"] ?? "");
+  if (cloned === undefined) return;
+  const lacking = cloneMetaProblem(cloned, cloneMeta);
+  if (lacking !== undefined) problems.add("warning", "clone-meta", place, lacking);
+  if (exclusive === undefined) return;
+  const defaults = Object.entries(manifest.parameters.properties).flatMap(([name, schema]) =>
+    "default" in schema ? [[name, String(schema.default)] as const] : [],
+  );
+  const byNode = [...(parametersByNode(cib, moment, cloned.primitive)?.values() ?? [])];
+  const written = byNode.length > 0 ? byNode : [readParameters(cloned.primitive, configuration.input)];
+  const refusal = exclusiveProblem(
+    cloned,
+    exclusive,
+    written.map((values) => new Map([...defaults, ...values])),
+  );
+  if (refusal !== undefined) problems.add("error", "exclusive-cloned", place, refusal);
 }
 
 /**
