@@ -1,0 +1,159 @@
+// A replica while there is no primary: it publishes its position, finds out whether it may be promoted, and claims the role in the record.
+
+import { AgentError } from "systole/sdk";
+import { type Instance, mayFollow, type Peer, publish, publishGeneration, readPeers, resourceId } from "./peers.ts";
+import { nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
+import { firstRefusalOf, newerThan, type Positions, type Refusal, reachOf, refusalOf } from "./rules.ts";
+
+/** `never` is -INFINITY, which also outweighs a constraint of INFINITY such as that of `resource move`. */
+export const SCORES = { primary: 1_000, lastPrimary: 101, replica: 100, older: 10, never: -1_000_000 } as const;
+
+const POLL_MS = 20;
+const PEERS_TIMEOUT_MS = 1_000;
+/** The state key in which release 5ee2072 counted promotions. It is only read. */
+const LEGACY_GENERATION = "generation";
+/** The state key for an operator's choice before the first promotion, when there is no record to hold it. */
+const ACCEPTED = "accepted";
+
+export interface Verdict {
+  readonly refusal: Refusal | undefined;
+  /** A node with newer data. */
+  readonly newer: string | undefined;
+}
+
+export async function termOf(ctx: Instance, record: ReplicationRecord | undefined): Promise<number> {
+  return record?.term ?? Number((await ctx.state.get(LEGACY_GENERATION)) ?? 0);
+}
+
+/** `base`: a position in the history that `term` stands for. */
+function positionOf({ notice, legacy }: Peer, term: number, base: Position, hasRecord: boolean): Position | undefined {
+  if (notice !== undefined) return !hasRecord || notice.term === term ? notice.position : undefined;
+  if (legacy === undefined) return undefined;
+  return { database: base.database, history: legacy.generation === term ? base.history : "", offset: legacy.offset };
+}
+
+async function positionsOf(
+  ctx: Instance,
+  record: ReplicationRecord | undefined,
+  own: Position,
+  peers: readonly Peer[],
+): Promise<Positions> {
+  const term = await termOf(ctx, record);
+  const base = record === undefined ? own : { ...record, offset: 0 };
+  const all = new Map([[ctx.node, own]]);
+  for (const peer of peers) {
+    const position = positionOf(peer, term, base, record !== undefined);
+    if (position !== undefined) all.set(peer.node, position);
+  }
+  return all;
+}
+
+/** Whether an operator has chosen the data of this node. */
+export async function isAccepted(ctx: Instance, record: ReplicationRecord | undefined): Promise<boolean> {
+  if (ctx.params.takeDataOf === ctx.node && record?.taken !== ctx.node) return true;
+  return record === undefined ? (await ctx.state.get(ACCEPTED)) !== undefined : record.accepted === ctx.node;
+}
+
+async function verdictOf(ctx: Instance, record: ReplicationRecord | undefined, own: Position): Promise<Verdict> {
+  const peers = await readPeers(ctx);
+  const all = await positionsOf(ctx, record, own, peers);
+  const newer = newerThan(record, own, all);
+  if (await isAccepted(ctx, record)) return { refusal: undefined, newer };
+  const term = await termOf(ctx, record);
+  const ahead = peers.find(({ legacy }) => (legacy?.generation ?? 0) > term);
+  if (ahead !== undefined)
+    return { refusal: { code: "old-history", reason: `the data on ${ahead.node} is newer` }, newer: undefined };
+  if (record !== undefined) return { refusal: refusalOf(record, ctx.node, all), newer };
+  const offline = (await ctx.cluster.nodes()).filter(({ online }) => !online).map(({ name }) => name);
+  const silent = peers.filter(({ node, notice }) => notice?.role === "replica" && !all.has(node));
+  return { refusal: firstRefusalOf(own, all, nodeSet([...offline, ...silent.map(({ node }) => node)])), newer };
+}
+
+/** Waits a moment for the positions of the others, which get the same notification. */
+async function untilPeersPublished(ctx: Instance, term: number): Promise<void> {
+  for (let waitedMs = 0; waitedMs < PEERS_TIMEOUT_MS; waitedMs += POLL_MS) {
+    const peers = await readPeers(ctx);
+    // Nothing shows whether the position of an instance of 5ee2072 is fresh, so it gets the whole time.
+    if (peers.every(({ notice }) => notice?.role === "empty" || notice?.term === term)) return;
+    await ctx.sleep(POLL_MS);
+  }
+}
+
+/** Publishes the final position of this copy, undefined if it is not known yet. */
+export async function publishPosition(ctx: Instance, own: Position | undefined): Promise<void> {
+  const record = await readRecord(ctx.record);
+  const term = await termOf(ctx, record);
+  await publish(ctx, { role: "replica", term, ...(own === undefined ? {} : { position: own }) });
+  if (own === undefined || (record !== undefined && reachOf(record, own) < 0)) return;
+  await publishGeneration(ctx, record === undefined || own.history === record.history ? term : term - 1, own.offset);
+}
+
+/** Publishes the position, judges it and sets the score. `isImminent`: a promotion is about to begin. `isAble`: the server could be promoted. */
+export async function standForElection(
+  ctx: Instance,
+  own: Position,
+  { isImminent, isAble }: { readonly isImminent: boolean; readonly isAble: boolean },
+): Promise<Verdict> {
+  await publishPosition(ctx, own);
+  const record = await readRecord(ctx.record);
+  const term = await termOf(ctx, record);
+  if (isImminent) await untilPeersPublished(ctx, term);
+  const verdict = await verdictOf(ctx, record, own);
+  const best = record?.primary === ctx.node ? SCORES.lastPrimary : SCORES.replica;
+  const score =
+    verdict.refusal !== undefined || !isAble ? SCORES.never : verdict.newer === undefined ? best : SCORES.older;
+  await ctx.promotionScore(score);
+  if (isImminent && score !== best) await publish(ctx, { role: "replica", term, position: own, score });
+  return verdict;
+}
+
+/** For `status`: why this copy is not promoted, and what to do. */
+export function refusalText(ctx: Instance, { reason }: Refusal): string {
+  const command = `systole resource action ${resourceId(ctx)} accept-loss --node ${ctx.node}`;
+  return `There is no primary, and this copy is not promoted: ${reason}. Start a node that has the data. To accept the loss instead: ${command}`;
+}
+
+/** What a promotion begins. */
+export interface Office {
+  /** The name of the new history, given the last one. */
+  readonly nextHistory: (last: string | undefined) => string;
+  readonly acks: number;
+}
+
+/** Records this node as the primary, before it takes a write. Rejects if it may not be promoted. */
+export async function claimPrimary(ctx: Instance, own: Position, office: Office): Promise<ReplicationRecord> {
+  const claimed = await updateRecord(ctx.record, async (record) => {
+    const { refusal } = await verdictOf(ctx, record, own);
+    if (refusal !== undefined) throw new AgentError("generic", refusalText(ctx, refusal));
+    const peers = await readPeers(ctx);
+    const followers = nodeSet(peers.filter(mayFollow).map(({ node }) => node));
+    return {
+      term: Math.max(await termOf(ctx, record), ...peers.map(({ legacy }) => legacy?.generation ?? 0)) + 1,
+      primary: ctx.node,
+      database: own.database,
+      history: office.nextHistory(record?.database === own.database ? record.history : undefined),
+      parent: { history: own.history, offset: own.offset },
+      floor: own.offset,
+      isClosed: false,
+      inSync: followers.filter((node) => record?.inSync.includes(node)),
+      acks: office.acks,
+      followers,
+      joins: 0,
+      ...(ctx.params.takeDataOf === undefined ? {} : { taken: ctx.params.takeDataOf }),
+    };
+  });
+  if (claimed === undefined) throw new Error("A claim always writes a record.");
+  await ctx.state.remove(ACCEPTED);
+  return claimed;
+}
+
+/** The operator action by which this copy may be promoted, whatever it lacks. */
+export async function acceptLoss(ctx: Instance): Promise<string> {
+  const primary = (await ctx.cluster.instances()).find(({ role }) => role === "promoted");
+  if (primary !== undefined)
+    throw new AgentError("generic", `There is no loss to accept: ${primary.node} is the primary.`);
+  const record = await updateRecord(ctx.record, (last) => last && { ...last, accepted: ctx.node });
+  if (record === undefined) await ctx.state.set(ACCEPTED, "yes");
+  await ctx.schedule.recheck(100);
+  return `The data on ${ctx.node} may be promoted now.`;
+}

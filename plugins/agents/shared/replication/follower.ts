@@ -1,0 +1,69 @@
+// A replica while there is a primary: its place in the record, its promotion score and its report.
+
+import { AgentError, type ResourceReport } from "systole/sdk";
+import { SCORES } from "./election.ts";
+import { type Instance, type Peer, publish, readPeers } from "./peers.ts";
+import { nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
+
+/** The state key for a position that the data has had. */
+const HIGH_WATER = "high-water";
+
+/** Must precede each connection to a primary: from then on, this replica may hold the only copy of an acknowledged commit. */
+export async function registerFollower(ctx: Instance): Promise<void> {
+  if (!(await publish(ctx, { role: "replica" })))
+    throw new AgentError("generic", "The cluster did not record this replica in time.");
+  await updateRecord(
+    ctx.record,
+    (record) => record && { ...record, followers: nodeSet([...record.followers, ctx.node]), joins: record.joins + 1 },
+  );
+}
+
+/** Whether data may be rewound or replaced by that of this primary. One of release 5ee2072 has passed the rules of that release. */
+export function isAdmitted(record: ReplicationRecord | undefined, primary: Peer): boolean {
+  if (record === undefined || record.primary === primary.node) return true;
+  return (primary.legacy?.generation ?? 0) > record.term;
+}
+
+/** Notes a position that the data can never lose by a crash; undefined before the data is replaced. */
+export async function noteHighWater({ state }: Instance, position: Position | undefined): Promise<void> {
+  const text = position === undefined ? undefined : `${position.history} ${position.offset}`;
+  if (text === (await state.get(HIGH_WATER))) return;
+  await (text === undefined ? state.remove(HIGH_WATER) : state.set(HIGH_WATER, text));
+}
+
+/** Whether the data is older than it has been, as after a restore from a backup: the record does not speak of it then. */
+export async function hasRegressed({ state }: Instance, own: Position): Promise<boolean> {
+  const [history, offset] = (await state.get(HIGH_WATER))?.split(" ") ?? [];
+  return history !== undefined && (history === own.history ? own.offset < Number(offset) : own.history < history);
+}
+
+/** A primary of release 5ee2072 keeps no record, so its replicas do. `own`: undefined unless it streams. */
+export async function recordForLegacy(ctx: Instance, primary: Peer, own: Position | undefined, acks: number) {
+  const followers = nodeSet([ctx.node, ...(await readPeers(ctx)).map(({ node }) => node)]).filter(
+    (node) => node !== primary.node,
+  );
+  await updateRecord(ctx.record, (record) => {
+    if (own === undefined) return record && { ...record, inSync: record.inSync.filter((node) => node !== ctx.node) };
+    if (record?.primary === primary.node && record.history === own.history)
+      return { ...record, inSync: nodeSet([...record.inSync, ctx.node]) };
+    const { database, history } = own;
+    const term = primary.legacy?.generation ?? (record?.term ?? 0) + 1;
+    const office = { term, primary: primary.node, database, history, floor: 0, isClosed: false };
+    return { ...office, inSync: [ctx.node], acks, followers, joins: 0 };
+  });
+}
+
+/** Sets the score, and reports. `problem`: why it does not stream. */
+export async function reportFollower(ctx: Instance, primary: Peer, problem?: string): Promise<ResourceReport> {
+  const isInSync = (await readRecord(ctx.record))?.inSync.includes(ctx.node) === true;
+  await publish(ctx, { role: "replica" });
+  await ctx.promotionScore(isInSync ? SCORES.replica : SCORES.never);
+  if (!isInSync || problem !== undefined) await ctx.schedule.recheck(1_000);
+  const lag = primary.notice?.lags?.find(({ node }) => node === ctx.node);
+  const { bytes: lagBytes = 0, ms: lagMs = 0 } = lag ?? {};
+  const isMeasured = lag !== undefined || (isInSync && problem === undefined);
+  const report = { state: "running", ...(isMeasured ? { figures: { lagBytes, lagMs } } : {}) } as const;
+  if (problem !== undefined) return { ...report, detail: "not replicating", degraded: problem };
+  if (isInSync) return { ...report, detail: "streaming" };
+  return { ...report, detail: "catching up", degraded: `It is behind ${primary.node}, and cannot take over yet.` };
+}

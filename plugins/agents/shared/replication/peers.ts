@@ -1,0 +1,101 @@
+// What the instances of a replicated service publish about themselves, in a transient attribute each.
+
+import { type Context, type Static, Type } from "systole/sdk";
+import { Check } from "typebox/value";
+import { Position, parseJson } from "./record.ts";
+
+export const REPLICATION_PERMISSIONS = {
+  attributes: ["replication-{resource}", "data-of-{resource}"],
+  cluster: true,
+  promotionScore: true,
+  record: true,
+  schedule: true,
+} as const;
+
+export interface ReplicationParameters {
+  readonly maxLag: number;
+  readonly maxLagBytes: number;
+  readonly takeDataOf?: string;
+}
+
+export type Instance = Context<ReplicationParameters, typeof REPLICATION_PERMISSIONS>;
+
+const Notice = Type.Object({
+  /** `empty`: it has no usable data and is connected to nobody. `replica` without a position: it follows, or is still reading its log. */
+  role: Type.Union([Type.Literal("primary"), Type.Literal("replica"), Type.Literal("empty")]),
+  /** Read after the primary of `term` had ended, so it is final. */
+  position: Type.Optional(Position),
+  term: Type.Optional(Type.Integer()),
+  /** Of a primary: bytes and milliseconds by which replicas lag, if they do. */
+  lags: Type.Optional(Type.Array(Type.Object({ node: Type.String(), bytes: Type.Number(), ms: Type.Number() }))),
+  /** Attributes are committed in order, so this shows when the cluster has the promotion score. */
+  score: Type.Optional(Type.Integer()),
+});
+export type Notice = Static<typeof Notice>;
+
+/** Another instance. One of release 5ee2072 has no notice, only a generation and an offset. */
+export interface Peer {
+  readonly node: string;
+  readonly isPromoted: boolean;
+  readonly notice: Notice | undefined;
+  readonly legacy: { readonly generation: number; readonly offset: number } | undefined;
+}
+
+const POLL_MS = 10;
+const COMMIT_TIMEOUT_MS = 2_000;
+
+/** The resource's id without the number of an instance. */
+export function resourceId({ resource }: Instance): string {
+  return resource.replace(/:\d+$/, "");
+}
+
+/** Sets an attribute, or removes it. Resolves with whether the cluster has committed that in time. */
+async function commit({ attributes, sleep }: Instance, name: string, value: string | undefined): Promise<boolean> {
+  await (value === undefined ? attributes.remove(name) : attributes.set(name, value));
+  for (let waitedMs = 0; waitedMs < COMMIT_TIMEOUT_MS; waitedMs += POLL_MS) {
+    if ((await attributes.get(name)) === value) return true;
+    await sleep(POLL_MS);
+  }
+  return false;
+}
+
+export async function publish(ctx: Instance, notice: Notice): Promise<boolean> {
+  return await commit(ctx, `replication-${resourceId(ctx)}`, JSON.stringify(notice));
+}
+
+/** Instances of release 5ee2072 compare these generations. The term continues their count. */
+export async function publishGeneration(ctx: Instance, generation: number, offset: number): Promise<void> {
+  await ctx.attributes.set(`data-of-${resourceId(ctx)}`, `${generation}:${offset}`);
+}
+
+/** After the server has ended. Does not wait for the cluster, because a stop must work without quorum. */
+export async function withdraw(ctx: Instance): Promise<void> {
+  await ctx.attributes.remove(`replication-${resourceId(ctx)}`);
+  await ctx.attributes.remove(`data-of-${resourceId(ctx)}`);
+}
+
+/** The instances on other nodes, those that are being started included. */
+export async function readPeers(ctx: Instance): Promise<readonly Peer[]> {
+  const roles = new Map((await ctx.cluster.instances()).map(({ node, role }) => [node, role]));
+  const others = (await ctx.cluster.nodes()).filter(({ name }) => name !== ctx.node);
+  const peers = others.map(async ({ name: node, online }): Promise<Peer[]> => {
+    const value = parseJson(await ctx.attributes.get(`replication-${resourceId(ctx)}`, node));
+    const notice = Check(Notice, value) ? value : undefined;
+    if (!roles.has(node) && (notice === undefined || !online)) return [];
+    const text = notice === undefined ? await ctx.attributes.get(`data-of-${resourceId(ctx)}`, node) : undefined;
+    const [, generation, offset] = /^(\d+):(\d+)$/.exec(text ?? "") ?? [];
+    const legacy = generation === undefined ? undefined : { generation: Number(generation), offset: Number(offset) };
+    return [{ node, isPromoted: roles.get(node) === "promoted", notice, legacy }];
+  });
+  return (await Promise.all(peers)).flat();
+}
+
+/** The notice covers the moments in which the cluster has no history of the primary, as after a cleanup. */
+export function primaryOf(peers: readonly Peer[]): Peer | undefined {
+  return peers.find(({ isPromoted }) => isPromoted) ?? peers.find(({ notice }) => notice?.role === "primary");
+}
+
+/** Whether it may be connected to a primary, or connect at any moment. */
+export function mayFollow({ notice }: Peer): boolean {
+  return notice?.role !== "empty";
+}

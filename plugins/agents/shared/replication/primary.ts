@@ -1,0 +1,156 @@
+// The primary keeps the record true: it measures its replicas, admits those that have caught up, and removes those that may exceed the lag limits.
+
+import type { ResourceReport } from "systole/sdk";
+import { SCORES, termOf } from "./election.ts";
+import { type Instance, mayFollow, type Peer, publish, publishGeneration, readPeers } from "./peers.ts";
+import { nodeSet, type Position, type ReplicationRecord, updateRecord } from "./record.ts";
+
+/** A connected replica, as the primary sees it. */
+export interface Link {
+  readonly node: string;
+  /** What it has on its disk. */
+  readonly offset: number;
+  /** Commits may wait for it. */
+  readonly isAcknowledging: boolean;
+}
+
+/** One reading of the primary. */
+export interface Sample {
+  readonly position: Position;
+  readonly links: readonly Link[];
+  /** For how many replicas a commit waits. */
+  readonly acks: number;
+}
+
+export interface Measurement {
+  readonly first: Sample;
+  readonly last: Sample;
+  /** The replicas that have confirmed everything of the first sample. */
+  readonly caughtUp: readonly string[];
+}
+
+const FIRST_POLL_MS = 10;
+const MEASURE_TIMEOUT_MS = 2_000;
+const RECHECK_MS = 1_000;
+/** So many lags fit into an attribute. */
+const MAX_LAGS = 32;
+/** The state key for when each replica had last caught up: `NODE=MILLISECONDS`. */
+const CAUGHT_UP = "caught-up";
+
+/** Lets the connected replicas confirm what the primary has now. A connection alone proves nothing: it outlives a cut cable. */
+export async function measure(ctx: Instance, first: Sample, sample: () => Promise<Sample>): Promise<Measurement> {
+  const hasAll = ({ offset }: Link): boolean => offset >= first.position.offset;
+  let last = first;
+  for (let pauseMs = FIRST_POLL_MS; !last.links.every(hasAll) && pauseMs < MEASURE_TIMEOUT_MS; pauseMs *= 2) {
+    await ctx.sleep(pauseMs);
+    last = await sample();
+  }
+  return { first, last, caughtUp: last.links.filter(hasAll).map(({ node }) => node) };
+}
+
+/** The time since each replica had last caught up, after noting these. */
+export async function noteCaughtUp(ctx: Instance, nodes: readonly string[]): Promise<ReadonlyMap<string, number>> {
+  const nowMs = Date.now();
+  const words = (await ctx.state.get(CAUGHT_UP))?.split(" ") ?? [];
+  const times = new Map(words.map((word) => [word.split("=")[0] ?? "", Number(word.split("=")[1])]));
+  for (const node of nodes) times.set(node, nowMs);
+  if (nodes.length > 0) await ctx.state.set(CAUGHT_UP, [...times].map((pair) => pair.join("=")).join(" "));
+  // A clock that was set back must not keep a replica in sync.
+  return new Map([...times].filter(([, timeMs]) => timeMs <= nowMs).map(([node, timeMs]) => [node, nowMs - timeMs]));
+}
+
+/** The followers and the floor after a measurement, with `acks` as the server has it. */
+export function withFollowers(
+  record: ReplicationRecord,
+  { first, last, caughtUp }: Measurement,
+  mayConnect: readonly string[],
+): ReplicationRecord {
+  const links = [...first.links, ...last.links];
+  const acknowledging = links.filter((link) => link.isAcknowledging).map(({ node }) => node);
+  const acks = Math.min(first.acks, last.acks);
+  const isExempt = (node: string): boolean => caughtUp.includes(node) && !acknowledging.includes(node);
+  const followers = nodeSet([...acknowledging, ...mayConnect.filter((node) => acks === 0 || !isExempt(node))]);
+  const all = nodeSet([...record.followers, ...followers]);
+  if (acks === 0) return { ...record, acks, followers };
+  const isNarrower = acks > record.acks || followers.length < all.length;
+  // Whatever was acknowledged under the old terms lies before the new floor. Unless it is on enough followers, the old terms say more.
+  if (isNarrower && caughtUp.filter((node) => acknowledging.includes(node)).length >= acks)
+    return { ...record, acks, followers, floor: first.position.offset };
+  return { ...record, acks: Math.min(acks, record.acks), followers: all };
+}
+
+/** A primary that the record does not name: it was promoted by release 5ee2072, or by hand during maintenance. */
+async function adopted(ctx: Instance, record: ReplicationRecord | undefined, { database, history, offset }: Position) {
+  const promoted = (await ctx.cluster.instances()).filter(({ role }) => role === "promoted");
+  if (promoted.length !== 1 || promoted[0]?.node !== ctx.node) return undefined;
+  const term = (await termOf(ctx, record)) + (record === undefined ? 0 : 1);
+  await publishGeneration(ctx, term, offset);
+  const office = { term, primary: ctx.node, database, history, floor: offset, isClosed: false };
+  return { ...office, inSync: [], acks: 0, followers: [], joins: 0 };
+}
+
+/** Brings the record up to date, and reports. `mayWait`: false if commits are about to stop waiting once no replica is in sync. */
+export async function supervise(
+  ctx: Instance,
+  measurement: Measurement,
+  mayWait: (inSync: readonly string[]) => boolean,
+): Promise<{ readonly report: ResourceReport; readonly record: ReplicationRecord | undefined }> {
+  const { first, last, caughtUp } = measurement;
+  const agesMs = await noteCaughtUp(ctx, caughtUp);
+  const horizonMs = (await ctx.schedule.intervalMs()) + MEASURE_TIMEOUT_MS;
+  const lagBytes = (node: string) =>
+    Math.max(0, last.position.offset - (last.links.find((link) => link.node === node)?.offset ?? last.position.offset));
+  // It has to stay within the limit until the next measurement.
+  const isRecent = (node: string) => (agesMs.get(node) ?? Number.POSITIVE_INFINITY) + horizonMs <= ctx.params.maxLag;
+  let peers: readonly Peer[] = [];
+  const record = await updateRecord(ctx.record, async (stored) => {
+    // Read after the record: a follower publishes first, and registers then.
+    peers = await readPeers(ctx);
+    const isOwn = stored?.primary === ctx.node && stored.history === first.position.history;
+    const current: ReplicationRecord | undefined = isOwn ? stored : await adopted(ctx, stored, first.position);
+    if (current === undefined) return undefined;
+    const running = peers.filter(mayFollow).map(({ node }) => node);
+    const inSync = nodeSet([...caughtUp, ...current.inSync.filter(isRecent)]).filter(
+      (node) => running.includes(node) && lagBytes(node) <= ctx.params.maxLagBytes,
+    );
+    const { accepted: _, taken, ...next } = withFollowers(current, measurement, running);
+    const isTaken = taken !== undefined && taken === ctx.params.takeDataOf;
+    return { ...next, isClosed: false, inSync, ...(mayWait(inSync) ? {} : { acks: 0 }), ...(isTaken ? { taken } : {}) };
+  });
+  const behind = peers
+    .map(({ node }) => node)
+    .filter((node) => !caughtUp.includes(node) || !record?.inSync.includes(node));
+  const known = behind.filter((node) => agesMs.has(node) || lagBytes(node) > 0).slice(0, MAX_LAGS);
+  const lags = known.map((node) => ({ node, bytes: lagBytes(node), ms: agesMs.get(node) ?? 0 }));
+  await publish(ctx, { role: "primary", lags });
+  await ctx.promotionScore(SCORES.primary);
+  const isBlocked =
+    last.links.filter((link) => link.isAcknowledging && caughtUp.includes(link.node)).length < last.acks;
+  if (behind.length > 0 || isBlocked || record?.primary !== ctx.node) await ctx.schedule.recheck(RECHECK_MS);
+  const degraded = isBlocked
+    ? "Commits are waiting, because too few synchronous replicas confirm them. Bring a replica back."
+    : behind.length > 0
+      ? `Replication to ${behind.join(", ")} is broken or behind.`
+      : undefined;
+  const detail = last.acks > 0 ? "synchronous" : "asynchronous";
+  const figures = { replicasInSync: record?.inSync.length ?? 0 };
+  return { record, report: { state: "promoted", detail, figures, ...(degraded === undefined ? {} : { degraded }) } };
+}
+
+/** After a clean stop of the primary: only a copy that reaches `offset` may succeed it. Without quorum, the rules for a crash hold. */
+export async function closeRecord(ctx: Instance, history: string, offset: number): Promise<void> {
+  await updateRecord(ctx.record, (record) =>
+    record?.primary === ctx.node && record.history === history
+      ? { ...record, floor: offset, isClosed: true }
+      : undefined,
+  ).catch((error: unknown) => ctx.log.warn(`The end of the primary's log was not recorded: ${String(error)}`));
+}
+
+/** Why a planned switchover would lose data or leave no primary. */
+export function switchoverProblem({ last, caughtUp }: Measurement, target: string | undefined): string | undefined {
+  if (target === undefined) return "No replica can take over. `systole status` shows the state of each.";
+  if (caughtUp.includes(target)) return undefined;
+  const link = last.links.find(({ node }) => node === target);
+  if (link === undefined) return `${target} is not replicating, so it lacks the latest writes.`;
+  return `${target} is ${last.position.offset - link.offset} bytes behind, and has not caught up within 2 s.`;
+}

@@ -1,0 +1,69 @@
+// Which copy of the data may be promoted. Pure functions of the record and of the positions that the instances publish.
+
+import type { Position, ReplicationRecord } from "./record.ts";
+
+/** The final positions of the instances while there is no primary, by node. */
+export type Positions = ReadonlyMap<string, Position>;
+
+export interface Refusal {
+  readonly code: "foreign" | "old-history" | "behind" | "followers-absent" | "out-of-sync" | "undecided";
+  /** Why, with what a promotion would lose. */
+  readonly reason: string;
+}
+
+/** How much of the last primary's data a copy has; -1 if it is of another database or history. */
+export function reachOf(record: ReplicationRecord, position: Position | undefined): number {
+  if (position?.database !== record.database) return -1;
+  if (position.history === record.history) return position.offset;
+  return position.history === record.parent?.history ? Math.min(position.offset, record.parent.offset) : -1;
+}
+
+function compare(record: ReplicationRecord | undefined, one: Position, other: Position): number {
+  if (record !== undefined) return reachOf(record, one) - reachOf(record, other);
+  if (one.database !== other.database) return 0;
+  return one.history === other.history ? one.offset - other.offset : one.history < other.history ? -1 : 1;
+}
+
+/** The node with the newest data, if that is newer than `own`. */
+export function newerThan(record: ReplicationRecord | undefined, own: Position, all: Positions): string | undefined {
+  const [newest] = [...all].sort(([, one], [, other]) => compare(record, other, one));
+  return newest !== undefined && compare(record, newest[1], own) > 0 ? newest[0] : undefined;
+}
+
+/** Why the copy on `node` may not follow the last primary in office; undefined if it may. `all` includes its own position. */
+export function refusalOf(record: ReplicationRecord, node: string, all: Positions): Refusal | undefined {
+  const { primary, floor, acks, followers } = record;
+  const reachOn = (name: string): number => reachOf(record, all.get(name));
+  const reach = reachOn(node);
+  const lacks = (offset: number): Refusal => ({
+    code: "behind",
+    reason: `it lacks ${record.isClosed ? "" : "at least "}${offset - reach} bytes that ${primary} wrote`,
+  });
+  if (record.accepted === node) return undefined;
+  if (all.get(node)?.database !== record.database)
+    return { code: "foreign", reason: `it is not the database that ${primary} served` };
+  if (reach < 0) return { code: "old-history", reason: `it lacks everything that ${primary} wrote as the primary` };
+  if (reach < floor) return lacks(Math.max(floor, reachOn(primary)));
+  if (record.isClosed || (reachOn(primary) >= floor && reach >= reachOn(primary))) return undefined;
+  if (acks === 0 && record.inSync.includes(node)) return undefined;
+  if (reachOn(primary) > reach) return lacks(reachOn(primary));
+  if (acks === 0)
+    return { code: "out-of-sync", reason: `it had fallen behind ${primary}, and lacks all that was written since` };
+  const absent = followers.filter((name) => !all.has(name));
+  if (absent.length >= acks)
+    return {
+      code: "followers-absent",
+      reason: `acknowledged commits may be only on ${[primary, ...absent].join(", ")}`,
+    };
+  const newest = Math.max(...followers.map(reachOn));
+  return newest > reach ? lacks(newest) : undefined;
+}
+
+/** The same before the first promotion. `unknown`: the nodes that may have data, and have not published a position. */
+export function firstRefusalOf(own: Position, all: Positions, unknown: readonly string[]): Refusal | undefined {
+  const others = [...all].filter(([, { database }]) => database !== own.database).map(([name]) => name);
+  if (others.length > 0) return { code: "foreign", reason: `there is another database on ${others.join(", ")}` };
+  if (unknown.length > 0) return { code: "undecided", reason: `newer data may be on ${unknown.join(", ")}` };
+  const newer = newerThan(undefined, own, all);
+  return newer === undefined ? undefined : { code: "behind", reason: `the data on ${newer} is newer` };
+}
