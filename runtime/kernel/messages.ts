@@ -59,7 +59,10 @@ export type CibEdit =
   /** Replaces the whole configuration section. */
   | { readonly edit: "replace-configuration"; readonly element: Element };
 
-/** A request to change the CIB. The same id asked again is answered again, never applied twice. */
+/**
+ * A request to change the CIB. The same id asked again is answered again, never applied twice. A request that changed nothing has no log entry,
+ * so it is judged again.
+ */
 export interface ChangeRequest {
   readonly id: string;
   readonly edits: readonly CibEdit[];

@@ -1,6 +1,8 @@
 // May never happen: a change was answered "done" and a later configuration, anywhere, is without it; or what was done is
-// later said to have been refused.
+// later said to have been refused. A request that changed nothing has nothing to lose: asked again later, it may be stale.
 
+import { isStatusEdit } from "../../../runtime/kernel/cib/edits.ts";
+import type { ChangeRequest } from "../../../runtime/kernel/messages.ts";
 import { REGISTERS } from "../configuration.ts";
 import type { Checker, Observation, RegisterWrite } from "../observations.ts";
 import { committedOf, versionNumber } from "./registers.ts";
@@ -13,6 +15,8 @@ export class AcknowledgedChangeLost implements Checker {
   readonly sees = ["change-asked", "change-answered", "committed"] as const;
   readonly #writes = new Map<string, RegisterWrite>();
   readonly #done = new Set<string>();
+  /** Changes of the configuration that name a base version. One that is done in that very version has changed nothing. */
+  readonly #bases = new Map<string, ChangeRequest["base"]>();
   /** By value: the version in which it was acknowledged, or first seen. */
   readonly #firstVersion = new Map<number, number>();
   /** By register: acknowledged writes, in the order of their versions. */
@@ -25,6 +29,7 @@ export class AcknowledgedChangeLost implements Checker {
     switch (seen.seen) {
       case "change-asked":
         if (seen.register !== undefined) this.#writes.set(seen.request.id, seen.register);
+        if (!seen.request.edits.some(isStatusEdit)) this.#bases.set(seen.request.id, seen.request.base);
         return undefined;
       case "change-answered":
         return this.#answered(seen);
@@ -41,11 +46,15 @@ export class AcknowledgedChangeLost implements Checker {
       return `${requestId} was done, and then refused: ${outcome.reason}`;
     }
     if (outcome.outcome !== "done") return undefined;
+    const version = versionNumber(outcome.version.adminEpoch, outcome.version.epoch);
+    const base = this.#bases.get(requestId);
+    const write = this.#writes.get(requestId);
+    // A write to a register always changes it.
+    if (write === undefined && base !== undefined && versionNumber(base.adminEpoch, base.epoch) === version)
+      return undefined;
     const before = this.#done.has(requestId);
     this.#done.add(requestId);
-    const write = this.#writes.get(requestId);
     if (write === undefined || before) return undefined;
-    const version = versionNumber(outcome.version.adminEpoch, outcome.version.epoch);
     const list = this.#acknowledged[write.register] ?? [];
     list.push({ version, value: write.value });
     list.sort((a, b) => a.version - b.version);
