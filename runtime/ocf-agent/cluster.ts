@@ -4,6 +4,7 @@
 import { spawnSync } from "node:child_process";
 import type { RunningInstance } from "../../sdk/mod.ts";
 import type { ClusterView } from "../host/plugins/types.ts";
+import { given } from "../kernel/members.ts";
 import { baseId } from "../model/cib/resources.ts";
 
 const TOOL_MS = 10_000;
@@ -13,9 +14,25 @@ export interface PacemakerCluster extends ClusterView {
   readonly setAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
 }
 
-function ask(tool: string, ...words: readonly string[]): string {
+/** The whole CIB of a large cluster. */
+const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
+
+/** Runs a tool of Pacemaker. `stderr` also says why it could not be run. */
+export function runTool(tool: string, words: readonly string[], input?: string) {
   const env = { ...process.env, PATH: `${process.env["HA_SBIN_DIR"] ?? "/usr/sbin"}:${process.env["PATH"] ?? ""}` };
-  const { stdout, status } = spawnSync(tool, words, { encoding: "utf8", env, timeout: TOOL_MS });
+  const options = {
+    encoding: "utf8",
+    env,
+    ...given({ input }),
+    timeout: TOOL_MS,
+    maxBuffer: MAX_OUTPUT_BYTES,
+  } as const;
+  const { stdout, stderr, status, error } = spawnSync(tool, words, options);
+  return { status, stdout, stderr: stderr?.trim() || error?.message || "" };
+}
+
+function ask(tool: string, ...words: readonly string[]): string {
+  const { stdout, status } = runTool(tool, words);
   return status === 0 ? stdout : "";
 }
 

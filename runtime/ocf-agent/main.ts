@@ -22,6 +22,7 @@ import type { Operation } from "../services/messages.ts";
 import { type LoadedAgent, loadAgent } from "./agent.ts";
 import { clusterOfPacemaker } from "./cluster.ts";
 import { metadataText } from "./metadata.ts";
+import { readRecord, replaceRecord } from "./record.ts";
 
 /** What the exported file says of itself. */
 export interface Exported {
@@ -122,13 +123,16 @@ function surroundings(name: string, nodeName: string) {
   const states = openStateStore(join(folder, "state"));
   const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
   const say = (text: string): void => void process.stderr.write(`${text}\n`);
-  const cluster = clusterOfPacemaker();
+  const cluster = { ...clusterOfPacemaker(), record: readRecord };
   const around: InstanceSurroundings = {
     ...{ nodeName, states, daemons, cluster, childEnvironment: {} },
     limits: openLimits(() => undefined),
     log: ({ level, text }) => (level === "debug" ? undefined : say(text)),
     onEvent: ({ text }) => say(text),
     onAttribute: cluster.setAttribute,
+    replaceRecord,
+    // Pacemaker has no place for a report, and takes no request for an earlier monitor.
+    onReport: (_, report) => (report?.degraded === undefined ? undefined : say(`degraded: ${report.degraded}`)),
   };
   return { around, daemons };
 }

@@ -6,7 +6,18 @@ import { family, verb } from "../options.ts";
 import type { RunFlags } from "./run.ts";
 
 /** What can be asked of an agent. `validate` only looks at the parameters. */
-const VERBS = ["monitor", "start", "stop", "promote", "demote", "notify", "reload", "validate"] as const;
+const VERBS = [
+  "monitor",
+  "start",
+  "stop",
+  "promote",
+  "demote",
+  "notify",
+  "reload",
+  "veto",
+  "action",
+  "validate",
+] as const;
 
 /** The commands. */
 export function agentCommand(io: CliIo): Command {
@@ -16,6 +27,7 @@ export function agentCommand(io: CliIo): Command {
       "systole agent run monitor ./my-agent",
       "systole agent run monitor ./my-agent --inspect",
       "systole agent run notify ./my-agent --event pre-promote --on n2",
+      "systole agent run action ./my-agent --name reinit",
     ])
       .addArgument(new Argument("<verb>", "what to ask of it").choices(VERBS))
       .argument("<agent>", "a file or folder, or the name of an agent of the release")
@@ -32,7 +44,11 @@ export function agentCommand(io: CliIo): Command {
           ["pre", "post"].flatMap((type) => ["start", "stop", "promote", "demote"].map((one) => `${type}-${one}`)),
         ),
       )
-      .option("--on <node>", "for notify: the node where it happens; without it, that of --node")
+      .option(
+        "--on <node>",
+        "for notify: the node where it happens, by default that of --node; for veto: the node that would be promoted",
+      )
+      .option("--name <action>", "for action: its name")
       .option("--inspect", "wait for a debugger (Chrome, VS Code) and let no call run out of time")
       .addHelpText(
         "after",

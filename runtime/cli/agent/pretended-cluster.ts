@@ -56,6 +56,23 @@ export class PretendedCluster implements ClusterView {
     });
   }
 
+  record(resource: string): string | undefined {
+    const file = this.#recordFile(resource);
+    return existsSync(file) ? readFileSync(file, "utf8") : undefined;
+  }
+
+  /** Compare and swap, for one command at a time. */
+  replaceRecord(resource: string, expected: string | undefined, value: string): boolean {
+    if (this.record(resource) !== expected) return false;
+    writeFileSync(this.#recordFile(resource), value, { mode: 0o600 });
+    return true;
+  }
+
+  /** No node has such a name. */
+  #recordFile(resource: string): string {
+    return join(this.#folder, `_record-${encodeURIComponent(baseId(resource))}`);
+  }
+
   /** The role of a resource on the own node. */
   roleOf(resource: string): RunningInstance["role"] | undefined {
     return this.#read(this.#own).roles[resource];

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type PluginWish, written } from "../../host/plugins/capabilities/wishes.ts";
 import type { PluginEvent, PluginLogLine } from "../../host/plugins/types.ts";
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
+import type { Report as MonitorReport } from "../../model/resource-report.ts";
 import type { AgentOutcome } from "../../services/calls.ts";
 import type { Ending } from "../../services/executor/ocf.ts";
 import { type CliIo, renderOptions } from "../io.ts";
@@ -26,6 +27,8 @@ const LEVEL_TONES = { debug: "dim", info: "dim", warn: "warn", error: "bad" } as
 interface Call {
   readonly verb: string;
   outcome?: AgentOutcome;
+  /** Of a monitor. */
+  report?: MonitorReport;
   readonly wishes: PluginWish[];
   /** So many calls after it saw the same. */
   repeated?: number;
@@ -90,11 +93,19 @@ export class Report {
     if (kind !== "denied") this.log({ level: severity === "warning" ? "warn" : severity, text, resource: "" });
   }
 
+  monitorReport(report: MonitorReport | undefined): void {
+    const call = this.#calls.at(-1);
+    if (call === undefined || report === undefined) return;
+    call.report = report;
+    this.#say([span(`  reports ${written(report)}`, report.degraded === undefined ? "dim" : "warn")]);
+  }
+
   outcome(outcome: AgentOutcome): void {
     const call = this.#calls.at(-1);
     const before = this.#calls.at(-2);
     const held = this.#held ?? [];
-    const isRepeated = this.#held !== undefined && isDeepStrictEqual(before?.outcome, outcome);
+    const isRepeated =
+      this.#held !== undefined && isDeepStrictEqual([before?.outcome, before?.report], [outcome, call?.report]);
     this.#held = undefined;
     if (isRepeated && before !== undefined) {
       this.#calls.pop();

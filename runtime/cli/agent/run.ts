@@ -18,9 +18,9 @@ import { describeInSandbox } from "../../host/plugins/sandbox/describe.ts";
 import { takeStateDirectory } from "../../host/state-directory.ts";
 import { given } from "../../kernel/members.ts";
 import { parseMilliseconds } from "../../model/duration.ts";
-import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
-import { type Ending, OCF_NOT_RUNNING, OCF_OK, OCF_RUNNING_PROMOTED } from "../../services/executor/ocf.ts";
-import { DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor/run.ts";
+import type { AgentCall, AgentOutcome, RequestVerb } from "../../services/calls.ts";
+import { type Ending, endingOf, OCF_NOT_RUNNING, OCF_OK, OCF_RUNNING_PROMOTED } from "../../services/executor/ocf.ts";
+import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor/run.ts";
 import type { Operation } from "../../services/messages.ts";
 import { orPluginFailure, sourceForDebugger, sourceOfPlugin } from "../commands/plugin-file.ts";
 import { CliFailure } from "../failure.ts";
@@ -39,6 +39,7 @@ export interface RunFlags {
   readonly state?: string;
   readonly event?: string;
   readonly on?: string;
+  readonly name?: string;
   readonly inspect?: true;
   readonly json?: true;
 }
@@ -82,6 +83,10 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
         return outcome;
       };
       const paced = flags.inspect ? withoutLimits(perform) : { perform, nowMs };
+      if (verb === "veto" || verb === "action") {
+        const call = { ...agentCall(1, operation, verb, operation.timeoutMs), meta: requestMeta(agent, verb, flags) };
+        return report.end(verb, endingOf(await paced.perform(call), false));
+      }
       const wasPromoted = cluster.roleOf(resource) === "promoted";
       const ending = await carryOut(operation, wasPromoted, paced.perform, paced.nowMs);
       return report.end(verb, remember(cluster, operation, ending));
@@ -132,7 +137,9 @@ async function start(source: PluginSource, { report, cluster, ...where }: Surrou
     log: (line) => report.log(line),
     onEvent: (event) => report.event(event),
     onAttribute: (name, value) => cluster.setAttribute(name, value),
+    replaceRecord: async (resource, expected, value) => cluster.replaceRecord(resource, expected, value),
     onWish: (wish) => report.wish(wish),
+    onReport: (_, reported) => report.monitorReport(reported),
   });
   const agent = await orPluginFailure(opening);
   try {
@@ -194,6 +201,14 @@ function operationOf(
     ...{ intervalMs, timeoutMs: timeoutOf(agent, verb, flags), startDelayMs: 0, parameters },
     meta: verb === "notify" ? notificationMeta(resource, flags, cluster) : {},
   };
+}
+
+function requestMeta({ manifest }: LoneAgent, verb: RequestVerb, { name, on }: RunFlags): AgentCall["meta"] {
+  if (verb === "veto") return given({ target: on });
+  const names = (manifest.actions ?? []).map((action) => action.name);
+  if (name !== undefined && names.includes(name)) return { action: name };
+  const text = names.length === 0 ? "has no actions" : `has these actions: ${names.join(", ")}. Name one with --name`;
+  throw new SystoleError("request-invalid", `${manifest.name} ${text}.`);
 }
 
 /** Tells the other instances what was seen. */

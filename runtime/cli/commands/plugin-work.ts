@@ -100,7 +100,27 @@ export function describeText(
     ...parameterLines(plugin.parameters, options),
     ...pairLines("Permissions", permissions, options),
     ...pairLines("Timeouts", Object.entries(plugin.timeouts), options),
+    ...pairLines("Meta attributes that its clones need", Object.entries(plugin.cloneMeta ?? {}), options),
+    ...exclusiveLines(plugin.exclusive, options),
+    ...actionLines(plugin.actions ?? [], options),
   ];
+}
+
+function exclusiveLines(exclusive: Plugin["exclusive"], options: RenderOptions): string[] {
+  if (exclusive === undefined) return [];
+  const exceptions = Object.entries(exclusive.unless ?? {}).map(([name, values]) => `${name} is ${values.join(", ")}`);
+  const unless = exceptions.length === 0 ? "" : `, unless ${exceptions.join(", or ")}`;
+  return ["", ...wrap(`It cannot be cloned${unless}: ${exclusive.reason}`, "", options)];
+}
+
+function actionLines(actions: NonNullable<Plugin["actions"]>, options: RenderOptions): string[] {
+  if (actions.length === 0) return [];
+  const lines = actions.flatMap(({ name, summary, warning }) => [
+    `  ${name}`,
+    ...wrap(summary, "    ", options),
+    ...(warning === undefined ? [] : wrap(warning, "    ", options, "warn")),
+  ]);
+  return ["", line([span("Actions", "bold")], options), ...lines];
 }
 
 /** What it takes and may do is not known: only what is wrong with it, and the remedy that the text ends with. */

@@ -26,8 +26,8 @@ export async function carryOut(
     }
     calls += 1;
     const outcome = await perform(agentCall(calls, operation, next.verb, next.timeoutMs));
-    // The cluster goes on whatever comes of a notification. Who calls an agent alone wants to know.
-    if (next.verb === "notify") return endingOf(outcome, false);
+    // The cluster goes on after a failed notification or reload. Who calls an agent alone wants to know.
+    if (next.verb === "notify" || next.verb === "reload") return endingOf(outcome, false);
     next = run.outcome(outcome, nowMs());
   }
   return next.ending;

@@ -6,6 +6,7 @@ import { given } from "../../kernel/members.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 import { AgentCalls } from "./calls/agents.ts";
 import { createCalls } from "./calls/calls.ts";
+import type { InstanceSurroundings } from "./calls/instance.ts";
 import type { PluginWish } from "./capabilities/wishes.ts";
 import type { PluginSource } from "./catalogue/loader.ts";
 import type { Manifest } from "./catalogue/manifest.ts";
@@ -21,6 +22,7 @@ export interface LoneAgentOptions extends Omit<SurroundingsOptions, "audit" | "c
   /** A folder of its own, where it is remembered what was started. */
   readonly stateDirectory: string;
   readonly onWish: (wish: PluginWish) => void;
+  readonly onReport: NonNullable<InstanceSurroundings["onReport"]>;
   /** The process of the agent waits for a debugger. Its source must have `debugComments`. */
   readonly debugging?: Debugging;
 }
@@ -50,7 +52,10 @@ export async function openLoneAgent(source: PluginSource, options: LoneAgentOpti
     daemons.close();
     throw error;
   });
-  const agents = new AgentCalls({ load: async () => running }, { ...around, onWish: options.onWish });
+  const agents = new AgentCalls(
+    { load: async () => running },
+    { ...around, onWish: options.onWish, onReport: options.onReport },
+  );
   const calls = createCalls((_, text) =>
     options.onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning" }),
   );

@@ -7,7 +7,7 @@ import type { PluginEvent } from "../types.ts";
 
 /** Counted in a time. An honest monitor says a few things each time it runs. */
 const IN_A_TIME = {
-  attributes: { most: 20, what: "changes of node attributes and scores" },
+  attributes: { most: 100, what: "changes of node attributes and scores" },
   state: { most: 200, what: "changes of ctx.state" },
   record: { most: 50, what: "changes of ctx.record" },
   // Enough for a monitor that runs ten times a second and reads a few attributes of each node.

@@ -11,7 +11,7 @@ import type { InstanceLimits } from "./limits.ts";
 export type RecordStore = Pick<PluginHostOptions, "cluster" | "replaceRecord">;
 
 function noRecordHere(): AgentError {
-  return new AgentError("unimplemented", "This agent needs ctx.record, which only a cluster of Systole keeps.");
+  return new AgentError("unimplemented", "No shared record is kept here.");
 }
 
 /** `ctx.record` of one instance. */

@@ -31,15 +31,15 @@ test("changes of attributes are counted in a time, refused beyond, and told once
   const { events, clock, limits } = bench();
   const one = limits.of("agents/x", "r1");
   assert.equal(
-    allowed(100, () => one.count("attributes")),
-    20,
+    allowed(500, () => one.count("attributes")),
+    100,
   );
   assert.deepEqual(
     events.map(({ code, text, resource }) => [code, text, resource]),
     [
       [
         "plugin-excess",
-        "agents/x (for r1) has made 20 changes of node attributes and scores within 10 s, so no more are made. Do this less often in the plugin: do not repeat a value that has not changed, and await each step before the next.",
+        "agents/x (for r1) has made 100 changes of node attributes and scores within 10 s, so no more are made. Do this less often in the plugin: do not repeat a value that has not changed, and await each step before the next.",
         "r1",
       ],
     ],
@@ -48,12 +48,12 @@ test("changes of attributes are counted in a time, refused beyond, and told once
   one.count("state");
   clock.nowMs = 10_000;
   assert.equal(
-    allowed(100, () => limits.of("agents/x", "r1").count("attributes")),
-    20,
+    allowed(500, () => limits.of("agents/x", "r1").count("attributes")),
+    100,
   );
   assert.equal(events.length, 1, "told again only after a while");
   clock.nowMs = 700_000;
-  allowed(21, () => one.count("attributes"));
+  allowed(101, () => one.count("attributes"));
   assert.equal(events.length, 2);
 });
 
