@@ -342,6 +342,24 @@ function fakeLog(lines: string[]): Log {
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }
 
+function fakeCapabilities(around: Surroundings, intervalMs: number): Capabilities<Required<Permissions>> {
+  const { world, guard } = around;
+  return {
+    run: fakeRun(around),
+    fetch: fakeFetch(around),
+    daemon: fakeDaemon(around),
+    fs: fakeFiles(around),
+    processes: fakeProcesses(around),
+    udp: fakeUdp(around),
+    tcp: fakeTcp(around),
+    attributes: fakeAttributes(around),
+    cluster: fakeCluster(around),
+    record: fakeRecord(world.record, guard),
+    schedule: fakeSchedule(around, intervalMs),
+    promotionScore: (score: number | undefined) => guard().then(() => void world.promotionScores.push(score)),
+  };
+}
+
 /** Makes a world. One world is one node's instance: what its calls do adds up. */
 export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
   worlds += 1;
@@ -365,20 +383,6 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
       if (options.dead === true) deadWorld();
     };
     const around: Surroundings = { options, world, daemon, processes, record, guard };
-    const capabilities = {
-      run: fakeRun(around),
-      fetch: fakeFetch(around),
-      daemon: fakeDaemon(around),
-      fs: fakeFiles(around),
-      processes: fakeProcesses(around),
-      udp: fakeUdp(around),
-      tcp: fakeTcp(around),
-      attributes: fakeAttributes(around),
-      cluster: fakeCluster(around),
-      record: fakeRecord(world.record, guard),
-      schedule: fakeSchedule(around, intervalMs),
-      promotionScore: (score: number | undefined) => guard().then(() => void world.promotionScores.push(score)),
-    };
     return {
       params,
       node: options.node ?? OWN_NODE,
@@ -395,7 +399,7 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
         if (clockMs >= deadlineMs) controller.abort(new Error("The deadline has passed."));
         controller.signal.throwIfAborted();
       },
-      ...capabilities,
+      ...fakeCapabilities(around, intervalMs),
     };
   };
   const world: FakeWorld = {

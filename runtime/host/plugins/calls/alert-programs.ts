@@ -34,6 +34,8 @@ const EXIT_WORDS: Readonly<Record<number, string>> = {
   7: "not running",
   8: "promoted",
   9: "failed in promoted role",
+  190: "degraded",
+  191: "degraded while promoted",
 };
 
 const STATUS_WORDS = { timeout: "Timed Out", error: "Error", "not-installed": "Not installed" } as const;
@@ -59,7 +61,8 @@ function factsOf(alert: Alert): Record<string, string> {
         target_rc: `${alert.targetRc}`,
         status: `${statusNumber(status)}`,
         exec_time: `${Math.round(alert.execTimeMs)}`,
-        desc: status === "done" ? (EXIT_WORDS[rc] ?? `${rc}`) : STATUS_WORDS[status],
+        desc:
+          alert.degraded === true ? alert.text : status === "done" ? (EXIT_WORDS[rc] ?? `${rc}`) : STATUS_WORDS[status],
       };
     }
     case "attribute":

@@ -168,10 +168,9 @@ export function openResidents(options: ResidentsOptions): Residents {
     const plugin = referenceOf(kind, name);
     if (!wanted.has(key)) wanted.set(key, { plugin, state: "starting" });
     try {
-      const running = await loadFound(kind, name, key);
-      const { resident, manifest } = running;
+      const { resident, manifest } = await loadFound(kind, name, key);
       wanted.set(key, { plugin, state: "running", resident, ...given({ cloneMeta: manifest.cloneMeta }) });
-      return running;
+      return { resident, manifest };
     } catch (error) {
       // What only somebody who asked for a plan has named is no problem of this node.
       if (inUse.has(key)) wanted.set(key, { plugin, state: "refused", problem: errorText(error) });
