@@ -9,7 +9,12 @@ import type { ApiParams } from "./schema.ts";
 
 /** What it needs of a node. */
 export interface AgentRequestParts {
-  readonly host: Pick<NodeHost, "standing" | "tell"> & { readonly exchanges: { agents: Pick<AgentExchange, "ask"> } };
+  readonly host: Pick<NodeHost, "tell"> & {
+    readonly standing:
+      | { readonly view: { readonly members: readonly { readonly id: number; readonly featureLevel: number }[] } }
+      | undefined;
+    readonly exchanges: { readonly agents: Pick<AgentExchange, "ask"> };
+  };
   readonly config: { readonly nodes: readonly { readonly id: number; readonly name: string }[] };
 }
 

@@ -1,0 +1,24 @@
+// Which members get an action or a veto.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ROLES } from "../../../runtime/api/access.ts";
+import { type AgentRequestParts, requestOfAgent } from "../../../runtime/api/agent-requests.ts";
+
+test("only a member of this release is asked, and a silent one has not agreed", async () => {
+  const asked: number[] = [];
+  const members = [5, 4].map((featureLevel, at) => ({ id: at + 1, featureLevel }));
+  const ask = async (node: number) => void asked.push(node);
+  const parts: AgentRequestParts = {
+    host: { standing: { view: { members } }, tell: () => {}, exchanges: { agents: { ask } } },
+    config: { nodes: [1, 2, 3].map((id) => ({ id, name: `n${id}` })) },
+  };
+  const codes = [];
+  for (const node of ["n1", "n2", "n3"]) {
+    const request = { node, who: "ann", resource: "db", call: { verb: "veto" }, timeoutMs: 1 } as const;
+    const outcome = await requestOfAgent(parts, request);
+    codes.push(outcome.outcome === "refused" && outcome.code);
+  }
+  assert.deepEqual([codes, asked], [["timeout", "node-too-old", "not-member"], [1]]);
+  assert.equal(ROLES["agent-request"], "change");
+});

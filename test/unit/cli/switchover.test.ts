@@ -1,0 +1,165 @@
+// Which commands ask the promoted instance for its veto, with which target, and what follows from the answer; and operator actions.
+
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type { ApiParams, ApiResult } from "../../../runtime/api/schema.ts";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { CIB_TEXT, FakeNode } from "./fake-node.ts";
+
+const AGENT = 'class="ocf" provider="systole" type="pair"';
+const ONLINE = 'in_ccm="true" crmd="online" join="member" expected="member"';
+const RESOURCES = `<clone id="dbs"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes><primitive id="db" ${AGENT}/></clone>
+<primitive id="address" class="ocf" provider="systole" type="dummy"/>`;
+const WITH_PRIMARY = `<constraints><rsc_colocation id="c" rsc="address" with-rsc="dbs" with-rsc-role="Promoted" score="INFINITY"/></constraints>`;
+const VETO = { outcome: "refused", code: "agent-refused", reason: "it lags" } as const;
+
+interface Setup {
+  /** Promotion scores of n1, which is promoted, n2 and n3. Without one, the node is down. */
+  readonly scores?: readonly (string | undefined)[];
+  readonly verbs?: readonly string[];
+  readonly hasFailed?: true;
+  readonly answer?: ApiResult<"agent-request">;
+}
+
+function nodeState(id: number, score: string | undefined, hasFailed: boolean): string {
+  if (score === undefined)
+    return `<node_state id="${id}" uname="n${id}" in_ccm="false" crmd="offline" join="down" expected="down"/>`;
+  const operation = (name: string, rc = 0) =>
+    `<lrm_rsc_op id="db_${name}" operation="${name}" interval="${rc === 0 ? 0 : 1000}" call-id="${4 + rc}" rc-code="${rc}" op-status="0" transition-key="3:1:${rc === 0 ? 0 : 8}:x"/>`;
+  const history = id === 1 ? operation("promote") + (hasFailed ? operation("monitor", 9) : "") : operation("start");
+  return `<node_state id="${id}" uname="n${id}" ${ONLINE}>
+<transient_attributes id="${id}"><instance_attributes id="s${id}"><nvpair id="s${id}-m" name="master-db" value="${score}"/></instance_attributes></transient_attributes>
+<lrm id="${id}"><lrm_resources><lrm_resource id="db" ${AGENT}>${history}</lrm_resource></lrm_resources></lrm></node_state>`;
+}
+
+async function cluster(t: TestContext, setup: Setup = {}) {
+  const { scores = ["100", "10", "20"], verbs = ["veto"], answer = VETO } = setup;
+  const node = await FakeNode.start();
+  t.after(() => node.stop());
+  const status = scores.map((score, at) => nodeState(at + 1, score, setup.hasFailed === true)).join("");
+  const text = CIB_TEXT.replace(/<primitive id="web".*(?=<\/resources>)/s, RESOURCES)
+    .replace("<constraints/>", WITH_PRIMARY)
+    .replace(/<status>.*<\/status>/s, `<status>${status}</status>`);
+  node.cib = parseXml(text);
+  const [other] = node.described;
+  assert.ok(other);
+  const actions = [
+    { name: "reinit", summary: "Copies again", warning: "It takes long." },
+    { name: "check", summary: "Checks" },
+  ];
+  node.described = [{ ...other, name: "pair", reference: "ocf:systole:pair", verbs, actions }];
+  const asked: ApiParams<"agent-request">[] = [];
+  node.askAgent = (request) => {
+    asked.push(request);
+    return answer;
+  };
+  return { node, asked };
+}
+
+const STALE = { scores: ["100", "-INFINITY", "-INFINITY"] };
+const ASKED: readonly (readonly [command: string, setup: Setup, target: string | undefined])[] = [
+  ["standby n1", {}, "n3"],
+  ["stop", {}, "n3"],
+  ["resource move dbs n2 --promoted", {}, "n2"],
+  ["resource move db n2 --promoted", STALE, "n2"],
+  ["resource move dbs n2 --promoted", STALE, "n2"],
+  ["resource move dbs --promoted", {}, "n3"],
+  ["resource move dbs --from n1", {}, "n3"],
+  ["resource move address n2", {}, "n2"],
+  ["standby n1", STALE, undefined],
+  ["stop", STALE, undefined],
+];
+
+for (const [command, setup, target] of ASKED) {
+  test(`"${command}" with ${JSON.stringify(setup)} asks for the target ${target}, and a veto changes nothing`, async (t) => {
+    const { node, asked } = await cluster(t, setup);
+    const { code, out } = await node.run(`${command} --json`);
+    assert.deepEqual([code, JSON.parse(out).error.code], [1, "vetoed"]);
+    assert.match(out, /it lags.*--force/);
+    const call = target === undefined ? { verb: "veto" } : { verb: "veto", target };
+    assert.deepEqual(
+      asked.map((one) => [one.resource, one.node, one.call]),
+      [["db", "n1", call]],
+    );
+    assert.deepEqual(node.requests, []);
+    assert.equal((await node.run("resource list")).code, 0);
+  });
+}
+
+const NOT_ASKED: readonly (readonly [command: string, setup: Setup])[] = [
+  ["standby n1 --force", {}],
+  ["stop --force", {}],
+  ["resource move dbs n2 --promoted --force --no-wait", {}],
+  ["standby n2", {}],
+  ["resource move dbs n1 --promoted --no-wait", {}],
+  ["resource stop dbs", {}],
+  ["standby n1", { verbs: ["promote"] }],
+  ["standby n1", { hasFailed: true }],
+  ["stop", { scores: ["100", undefined, undefined] }],
+];
+
+for (const [command, setup] of NOT_ASKED) {
+  test(`"${command}" with ${JSON.stringify(setup)} does not ask`, async (t) => {
+    const { node, asked } = await cluster(t, setup);
+    const { code, err } = await node.run(command);
+    assert.deepEqual([code, asked], [0, []], err);
+  });
+}
+
+const ANSWERS = [
+  ["timeout", 69, 0],
+  ["agent-unknown", 69, 0],
+  ["not-member", 69, 0],
+  ["node-too-old", 0, 1],
+] as const;
+
+for (const [code, exitCode, changes] of ANSWERS) {
+  test(`a veto that ends with ${code} leads to exit code ${exitCode}`, async (t) => {
+    const { node } = await cluster(t, { answer: { ...VETO, code } });
+    assert.deepEqual([(await node.run("standby n1")).code, node.requests.length], [exitCode, changes]);
+  });
+}
+
+test("--plan shows the veto and the plan", async (t) => {
+  const { node } = await cluster(t);
+  const { code, out, err } = await node.run("standby n1 --plan");
+  assert.deepEqual([code, node.requests], [0, []]);
+  assert.match(err, /it lags/);
+  assert.match(out, /Promote/);
+});
+
+test("an action with a warning runs only after confirmation", async (t) => {
+  const { node, asked } = await cluster(t, { answer: { outcome: "done", text: "Copying." } });
+  assert.equal((await node.run("resource reinit dbs --node n2")).code, 64);
+  assert.equal((await node.run("resource reinit dbs --node n2", { answer: "n3" })).code, 1);
+  assert.equal(asked.length, 0);
+  const confirmed = await node.run("resource reinit dbs --node n2", { answer: "n2" });
+  assert.deepEqual([confirmed.code, confirmed.out], [0, "Copying.\n"]);
+  assert.match(confirmed.err, /It takes long/);
+  assert.equal((await node.run("resource action db reinit --node n3 --yes")).code, 0);
+  assert.equal((await node.run("resource action db check --node n1")).code, 0);
+  assert.deepEqual(
+    asked.map(({ resource, node, call }) => [resource, node, call.verb === "action" && call.action]),
+    [
+      ["db", "n2", "reinit"],
+      ["db", "n3", "reinit"],
+      ["db", "n1", "check"],
+    ],
+  );
+});
+
+test("actions are listed, and bad input reaches no agent", async (t) => {
+  const { node, asked } = await cluster(t);
+  const { actions } = JSON.parse((await node.run("resource action dbs --json")).out);
+  assert.deepEqual(actions[1], { resource: "db", name: "check", summary: "Checks" });
+  for (const [words, code] of [
+    ["db check", "usage"],
+    ["db chek --node n1", "not-found"],
+    ["db check --node n9", "not-found"],
+    ["none check --node n1", "not-found"],
+    ["power check --node n1", "not-found"],
+    ["db check --node n1 --timeout 2h", "invalid-duration"],
+  ])
+    assert.equal(JSON.parse((await node.run(`resource action ${words} --json`)).out).error.code, code, words);
+  assert.deepEqual(asked, []);
+});
