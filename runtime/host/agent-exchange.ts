@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { given } from "../kernel/members.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
-import type { RequestOutcome } from "../services/messages.ts";
+import type { AgentRequest, RequestOutcome } from "../services/messages.ts";
 import { PeerQuestions } from "./peer-questions.ts";
 import type { AgentMessage, AgentQuestion } from "./schema/agent-requests.ts";
 
@@ -16,13 +16,7 @@ export interface AgentExchangeOptions {
   readonly self: NodeId;
   readonly send: (to: NodeId, message: AgentMessage) => void;
   /** Asks the executor of this node. Never rejects. */
-  readonly askAgent?: (request: {
-    readonly id: string;
-    readonly resource: string;
-    readonly verb: "action" | "veto";
-    readonly meta: Record<string, string>;
-    readonly timeoutMs: number;
-  }) => Promise<RequestOutcome>;
+  readonly askAgent: (request: AgentRequest) => Promise<RequestOutcome>;
 }
 
 export class AgentExchange {
@@ -48,14 +42,8 @@ export class AgentExchange {
     else this.#options.send(from, { type: "agent-given", request, outcome: await this.#askHere(message.question) });
   }
 
-  async #askHere({ resource, call, timeoutMs }: AgentQuestion): Promise<RequestOutcome> {
+  #askHere({ resource, call, timeoutMs }: AgentQuestion): Promise<RequestOutcome> {
     const meta = call.verb === "action" ? { action: call.action } : given({ target: call.target });
-    return (
-      (await this.#options.askAgent?.({ id: randomUUID(), resource, verb: call.verb, meta, timeoutMs })) ?? {
-        outcome: "refused",
-        code: "not-here",
-        reason: "This node has no executor.",
-      }
-    );
+    return this.#options.askAgent({ id: randomUUID(), resource, verb: call.verb, meta, timeoutMs });
   }
 }

@@ -25,7 +25,7 @@ export default defineResourceAgent({
     promote: ({ state }) => state.set("role", "promoted"),
     demote: ({ state }) => state.set("role", "running"),
     async veto({ fs, node, params }, { target }) {
-      return (await fs.exists(params.directory + "/lag")) ? target + " lags behind " + node : undefined;
+      return (await fs.readText(params.directory + "/lag")) !== undefined ? target + " lags behind " + node : undefined;
     },
   },
   actions: {

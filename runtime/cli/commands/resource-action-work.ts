@@ -33,7 +33,7 @@ interface Offered {
 }
 
 /** After these, the action may have been carried out in whole or in part. */
-const UNKNOWN_OUTCOMES: ReadonlySet<string> = new Set(["timeout", "agent-unknown"]);
+const UNKNOWN_OUTCOMES: ReadonlySet<string> = new Set(["timeout", "agent-unknown", "interrupted"]);
 
 export async function listActions(io: CliIo, options: SessionOptions, id: string): Promise<void> {
   const actions = await withClient(io, options, async (client) => offeredBy(client, (await queryCib(client)).cib, id));
