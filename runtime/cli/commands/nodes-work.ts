@@ -33,7 +33,7 @@ import {
 } from "../session.ts";
 import { changeAndTell, tellAndWait } from "../tell-change.ts";
 import { leftRunning } from "./left-running.ts";
-import { authorWithVeto, previewWithVeto, refuseIfVetoed, type VetoFlags } from "./veto.ts";
+import { authorWithVeto, previewWithVeto, refuseIfStopIsVetoed, type VetoFlags } from "./veto.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
 /** While something is waited for: a person sees what at least so often. */
@@ -107,8 +107,7 @@ export async function stopNode(io: CliIo, options: StopNodeFlags): Promise<void>
     if (options.keepServices) await leaveServicesAlone(io, client);
     // A node that cannot even show its CIB must still be stoppable.
     const cib = (await queryCib(client).catch(() => undefined))?.cib;
-    if (cib !== undefined && !options.keepServices && !options.force)
-      await refuseIfVetoed(io, client, cib, { shutdownOf: node });
+    if (cib !== undefined && !options.keepServices && !options.force) await refuseIfStopIsVetoed(io, client, cib);
     const kept = (cib && leftRunning(cib))?.find((left) => left.node === node)?.resources ?? [];
     await client.call("shutdown", { who: whoAsks(io) }, { timeoutMs: STATUS_TIMEOUT_MS });
     const keeps = `${kept.join(", ")} ${kept.length === 1 ? "keeps" : "keep"} running, unmanaged`;

@@ -7,11 +7,12 @@ import { given } from "../../kernel/members.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
+import { type NamedTarget, type Promoted, type Switchover, switchoversOf } from "../../services/switchovers.ts";
 import { askAgent, describeAgent } from "../agent-requests.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { type Author, authorOf, type ChangeOptions, preview, queryCib } from "../session.ts";
-import type { PlannedChange, Promoted, Switchover } from "./switchover.ts";
+import { editNodeState, withTransientAttribute } from "../simulate/status-edit.ts";
 
 /** Includes the wait for a monitor that is running. */
 const VETO_TIMEOUT_MS = 30_000;
@@ -21,10 +22,12 @@ export interface VetoFlags {
   readonly force?: true;
 }
 
-type Named = Extract<PlannedChange, { configuration: Element }>["named"];
-
 /** The author of a change that agents may veto. They are asked after the person, who may take minutes to answer. */
-export function authorWithVeto(io: CliIo, options: ChangeOptions & VetoFlags, named?: () => Named): Author {
+export function authorWithVeto(
+  io: CliIo,
+  options: ChangeOptions & VetoFlags,
+  named?: () => NamedTarget | undefined,
+): Author {
   const author = authorOf(io, options);
   if (options.force) return author;
   return {
@@ -32,7 +35,7 @@ export function authorWithVeto(io: CliIo, options: ChangeOptions & VetoFlags, na
     async agree(client, now, next) {
       await author.agree?.(client, now, next);
       const cib = author.agree === undefined ? now : (await queryCib(client)).cib;
-      await refuseIfVetoed(io, client, cib, changeTo(next, named?.()));
+      await refuseIfVetoed(io, client, cib, withConfigurationOf(next, cib), named?.());
     },
   };
 }
@@ -43,11 +46,11 @@ export async function previewWithVeto(
   options: ChangeOptions & VetoFlags,
   client: ApiClient,
   make: (cib: Element) => EditResult,
-  named?: () => Named,
+  named?: () => NamedTarget | undefined,
 ): Promise<undefined> {
   const check = async (now: Element, next: Element): Promise<void> => {
     try {
-      await refuseIfVetoed(io, client, now, changeTo(next, named?.()));
+      await refuseIfVetoed(io, client, now, next, named?.());
     } catch (error) {
       if (error instanceof CliFailure) io.err(`Without --plan, this would be refused: ${error.message}\n`);
       else if (error instanceof SystoleError && error.code === "not-allowed")
@@ -58,17 +61,34 @@ export async function previewWithVeto(
   return await preview(io, options, client, make, options.force ? undefined : check);
 }
 
-function changeTo(next: Element, named: Named): PlannedChange {
-  return { configuration: childNamed(next, "configuration") ?? next, ...given({ named }) };
+function withConfigurationOf(next: Element, cib: Element): Element {
+  const configuration = childNamed(next, "configuration");
+  return {
+    ...cib,
+    children: cib.children.map((child) => (child.name === configuration?.name ? configuration : child)),
+  };
+}
+
+/** Before the node that answers is told to stop. @throws CliFailure as `refuseIfVetoed` */
+export async function refuseIfStopIsVetoed(io: CliIo, client: ApiClient, cib: Element): Promise<void> {
+  const since = `${Math.floor(Date.now() / 1000)}`;
+  const next = editNodeState(cib, client.hello.node, (state) => withTransientAttribute(state, "shutdown", since));
+  await refuseIfVetoed(io, client, cib, next);
 }
 
 /** @throws CliFailure `vetoed`, or `veto-unknown` if an agent that has a veto could not be asked */
-export async function refuseIfVetoed(io: CliIo, client: ApiClient, cib: Element, change: PlannedChange): Promise<void> {
+async function refuseIfVetoed(
+  io: CliIo,
+  client: ApiClient,
+  cib: Element,
+  next: Element,
+  named?: NamedTarget,
+): Promise<void> {
   const promoted = await promotedWithVeto(client, clusterStatus(cib).resources);
   if (promoted.length === 0) return;
   // The scheduler is large.
-  const { switchoversOf } = await import("./switchover.ts");
-  for (const switchover of switchoversOf(cib, promoted, change)) await ask(io, client, switchover);
+  const { scheduleNow } = await import("./cib-plan.ts");
+  for (const switchover of switchoversOf(cib, next, promoted, scheduleNow, named)) await ask(io, client, switchover);
 }
 
 /** Agents without a veto are not asked, so that one that is busy holds nothing up. */

@@ -1,11 +1,9 @@
 // Which promoted instances a change would demote, and in favour of whom. The scheduler says so, so constraints on other resources count too.
 
-import type { Element } from "../../kernel/cib/element.ts";
-import { baseId } from "../../model/cib/resources.ts";
-import { findResource } from "../../model/edits/plan.ts";
-import type { Placement } from "../../services/scheduler/result.ts";
-import { editNodeState, withTransientAttribute } from "../simulate/status-edit.ts";
-import { scheduleNow } from "./cib-plan.ts";
+import type { Element } from "../kernel/cib/element.ts";
+import { baseId } from "../model/cib/resources.ts";
+import { findResource } from "../model/edits/plan.ts";
+import type { Placement, Schedule } from "./scheduler/result.ts";
 
 /** A healthy promoted instance of a primitive. */
 export interface Promoted {
@@ -18,26 +16,29 @@ export interface Switchover extends Promoted {
   readonly target: string | undefined;
 }
 
-/** What an operator is about to do. */
-export type PlannedChange =
-  | { readonly shutdownOf: string }
-  | {
-      readonly configuration: Element;
-      /** The operator has said where this resource shall be promoted. */
-      readonly named?: { readonly resource: string; readonly node: string };
-    };
+/** The operator has said where this resource shall be promoted. */
+export interface NamedTarget {
+  readonly resource: string;
+  readonly node: string;
+}
 
-/** The switchovers of these instances that follow from the change. One that is planned anyway does not. */
-export function switchoversOf(cib: Element, promoted: readonly Promoted[], change: PlannedChange): Switchover[] {
-  const before = scheduleNow(cib).placements;
-  const after = scheduleNow(withChange(cib, change)).placements;
+/** The switchovers of these instances that follow if `next` replaces `cib`. One that is planned anyway does not. */
+export function switchoversOf(
+  cib: Element,
+  next: Element,
+  promoted: readonly Promoted[],
+  plan: (cib: Element) => Schedule,
+  namedTarget?: NamedTarget,
+): Switchover[] {
+  const before = plan(cib).placements;
+  const after = plan(next).placements;
   return promoted.flatMap(({ resource, node }) => {
     const instancesIn = (all: readonly Placement[]) => all.filter((one) => baseId(one.resource) === resource);
     const promotedBefore = promotedNodes(instancesIn(before));
     if (!promotedBefore.includes(node)) return [];
     const instances = instancesIn(after);
     const promotedAfter = promotedNodes(instances);
-    const named = namedFor(cib, resource, change);
+    const named = namedTarget && namedFor(cib, resource, namedTarget);
     // The constraint outlives the command: it would start the switchover later, unchecked, once the named node can be promoted.
     const postponed = named === undefined || named === node || promotedAfter.includes(named) ? undefined : named;
     if (promotedAfter.includes(node)) return postponed === undefined ? [] : [{ resource, node, target: postponed }];
@@ -53,20 +54,10 @@ function promotedNodes(instances: readonly Placement[]): string[] {
   return instances.flatMap(({ role, node }) => (role === "Promoted" && node !== undefined ? [node] : []));
 }
 
-function withChange(cib: Element, change: PlannedChange): Element {
-  if ("shutdownOf" in change) {
-    const since = `${Math.floor(Date.now() / 1000)}`;
-    return editNodeState(cib, change.shutdownOf, (state) => withTransientAttribute(state, "shutdown", since));
-  }
-  const children = cib.children.map((child) => (child.name === "configuration" ? change.configuration : child));
-  return { ...cib, children };
-}
-
 /** The node that the operator named for this primitive, or for the group or clone that it is in. */
-function namedFor(cib: Element, resource: string, change: PlannedChange): string | undefined {
-  if ("shutdownOf" in change || change.named === undefined) return undefined;
+function namedFor(cib: Element, resource: string, named: NamedTarget): string | undefined {
   const place = findResource(cib, resource);
   const lineage = "refused" in place ? [] : [...place.parents, place.element];
-  const meant = baseId(change.named.resource);
-  return lineage.some(({ attributes }) => attributes["id"] === meant) ? change.named.node : undefined;
+  const meant = baseId(named.resource);
+  return lineage.some(({ attributes }) => attributes["id"] === meant) ? named.node : undefined;
 }
