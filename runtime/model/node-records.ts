@@ -11,6 +11,8 @@ export const LAST_BOOT = "systole-last-boot";
 export const WATCHDOG_PROMISE = "systole-watchdog";
 /** The services that the node may have left running (services/controller/kept-services.ts). */
 export const KEPT_SERVICES = "systole-kept-services";
+/** What the node had when it left services running (kept-state.ts). */
+export const KEPT_STATE = "systole-kept-state";
 
 function nodeOf(cib: Element, id: string): Element | undefined {
   return childNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node", id);

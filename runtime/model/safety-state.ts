@@ -5,7 +5,7 @@ import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { stepOf } from "../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../kernel/messages.ts";
-import { CUT_OFF, KEPT_SERVICES, LAST_BOOT, WATCHDOG_PROMISE } from "./node-records.ts";
+import { CUT_OFF, KEPT_SERVICES, KEPT_STATE, LAST_BOOT, WATCHDOG_PROMISE } from "./node-records.ts";
 import { LOCK_PREFIX } from "./plugin-lock.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "./roster.ts";
 import { NOTES } from "./standstill.ts";
@@ -38,6 +38,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
     instead: 'It is removed when the machine has rebooted, or by "systole fence confirm".',
   },
   { of: "node", name: KEPT_SERVICES, fromBackup: true, instead: "It is removed when the services have been probed." },
+  { of: "node", name: KEPT_STATE, instead: "It is removed when the node is back and has been probed." },
   { of: "node", name: LAST_BOOT, instead: "It follows the boots of the machine." },
   { of: "node", name: WATCHDOG_PROMISE, instead: "Each node sets it while its watchdog is armed." },
   PLUGIN_LOCK,

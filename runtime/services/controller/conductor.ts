@@ -9,6 +9,7 @@ import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeLife } from "../../kernel/messages.ts";
 import { faultPlanted } from "../../kernel/planted-fault.ts";
 import { isFailure } from "../executor/history.ts";
+import { isSurvivedReload } from "../executor/run.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import type { Operation, OperationResult } from "../messages.ts";
 import { operationKey as keyOf, parseTransitionKey } from "../scheduler/state/operation-key.ts";
@@ -119,7 +120,7 @@ export class Conductor {
   }
 
   /** Starts everything that may start now, as far as it is wanted. */
-  advance(desk: Desk, isWanted: Wanted = () => true): void {
+  advance(desk: Desk, isWanted: Wanted): void {
     const { walk } = this;
     if (walk === undefined) return;
     if (this.#rollCall.isOver) this.#finishOld(desk);
@@ -154,6 +155,13 @@ export class Conductor {
   /** Whether the plan is carried out, as far as it can be. */
   get isOver(): boolean {
     return this.walk?.isOver ?? true;
+  }
+
+  /** Whether a probe of the node is under way, or can be expected to begin. */
+  isProbing(node: NodeId): boolean {
+    const isItsProbe = ({ node: on, operation: { action, intervalMs } }: Flight) =>
+      on === node && action === "monitor" && intervalMs === 0;
+    return this.#probes?.areOwedBy(`${node}`) === true || this.flights.all.some(isItsProbe);
   }
 
   #tryStart(walk: Walk, action: GraphAction, members: number, desk: Desk): boolean {
@@ -409,8 +417,9 @@ export class Conductor {
     writer.report([...history, ...failure], receipt);
     const text = resultWords(result, node.name, failed);
     const { action, resource } = result.operation;
-    const code = failed ? `${action}-failed` : `${action}-done`;
-    const severity = failed && !isProbed ? "warning" : "info";
+    const isBad = failed || isSurvivedReload(result);
+    const code = isBad ? `${action}-failed` : `${action}-done`;
+    const severity = isBad && !isProbed ? "warning" : "info";
     const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
     if (text !== undefined) desk.tell({ kind: "operation", code, text, severity, ...about });
     return failed;

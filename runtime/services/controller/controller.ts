@@ -33,6 +33,7 @@ import { INCARNATION, isLeaving, nodeStateUpdate } from "./node-states.ts";
 import type { Report } from "./plan-aside.ts";
 import { Planning } from "./planning.ts";
 import { cleanUp } from "./requests.ts";
+import { recordKeptStates, restoreAttributes } from "./returning.ts";
 import { startWhenAllAreBack } from "./standstill.ts";
 import { MANY_RESULTS, StatusWriter } from "./status-writer.ts";
 import { keepVoters } from "./voters.ts";
@@ -362,13 +363,17 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   #advance(isTick: boolean): void {
     this.#withDesk((desk) => {
+      // A coordinator of an earlier release has not recorded its own leave, and its attributes go when it is marked as down.
+      recordKeptStates(desk);
       this.#syncNodeStates(desk);
+      restoreAttributes(desk);
       this.#newPlugins.welcome(desk);
       this.#fences.spareNewcomers(desk.lifeOf);
       this.#conductor.dropLost(desk);
       if (!this.#awaitsStorageRecord) this.#planning.advance(desk, isTick);
       // After the plan: a node that it lets go must be listed in the same change.
       recordKeptServices(desk);
+      recordKeptStates(desk);
     });
     this.#fences.noteTargets(this.#effects, (id) => this.#lastLifeOf(id));
     const request = this.#isActing() ? this.#writer?.flush(this.#nowMs, this.#conductor.flights.size) : undefined;

@@ -23,6 +23,11 @@ export const INCARNATION = "systole-incarnation";
 /** The attribute of <node_state> in which a life says where it runs: INCARNATION.MACHINE.BOOT. It may be that of a later life than the element speaks of. */
 export const BOOT = "systole-boot";
 
+/** MACHINE.BOOT of a node by the status; empty where it is not known. */
+export function statusBoot(cib: Element, id: string): string {
+  return nodeState(cib, id)?.attributes[BOOT]?.split(".").slice(1).join(".") ?? "";
+}
+
 export interface ConfiguredNode {
   readonly id: NodeId;
   readonly name: string;

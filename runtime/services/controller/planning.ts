@@ -5,7 +5,7 @@ import { earliest } from "../../kernel/machine.ts";
 import type { Properties } from "../../model/cib/properties.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { Plan } from "../messages.ts";
-import type { Synapse, TransitionGraph } from "../transition.ts";
+import type { GraphAction, Synapse, TransitionGraph } from "../transition.ts";
 import type { Conductor } from "./conductor.ts";
 import type { Desk } from "./effects.ts";
 import { withKeptServicesProbed, withOnlyKeptProbes } from "./kept-services.ts";
@@ -14,6 +14,7 @@ import { isLeaving, stayEdits } from "./node-states.ts";
 import { isProbe } from "./operations.ts";
 import { type Awaited, PlanAside, type Report } from "./plan-aside.ts";
 import { PlanPace } from "./plan-pace.ts";
+import { despiteReturning } from "./returning.ts";
 import { forgetOldPlaces } from "./standstill.ts";
 
 /** Plans made in one step; more are left to the next, so that a plan that fails at once cannot hold the node up. */
@@ -135,7 +136,7 @@ export class Planning {
     const isStale = this.#pace.reason !== undefined;
     if (plan !== undefined && desk !== undefined && !isStale) {
       this.#begin(plan, awaited, desk);
-      conductor.advance(desk);
+      this.#carryOut(desk);
     } else if (plan?.graph.synapses.length === 0 && conductor.walk === undefined) {
       this.#pace.inVain(awaited.sinceMs, plan.tookMs ?? 0);
     } else {
@@ -159,16 +160,23 @@ export class Planning {
     for (let plans = 0; plans < MAX_PLANS_PER_STEP; plans++) {
       if (this.#pace.pausesUntilMs !== undefined && (!isTick || this.#pace.pausesUntilMs > desk.nowMs)) {
         this.#againMs = this.#pace.pausesUntilMs;
-        if (this.#pace.gathers) conductor.advance(desk, isProbe);
+        if (this.#pace.gathers) this.#carryOut(desk, isProbe);
         return;
       }
       if (this.#pace.reason !== undefined) this.#plan(this.#pace.reason, desk);
       if (this.#aside.awaited !== undefined) return;
-      conductor.advance(desk);
+      this.#carryOut(desk);
       if (conductor.isOver) this.#finish(desk);
       if (this.#pace.reason === undefined || this.#waitsForNodes) return;
     }
     this.#againMs = desk.nowMs + PLAN_AGAIN_MS;
+  }
+
+  #carryOut(desk: Desk, isWanted: (action: GraphAction) => boolean = () => true): void {
+    const { conductor } = this.#parts;
+    // A plan that is due may have further probes.
+    const mayStart = despiteReturning(desk, ({ id }) => this.#pace.reason !== undefined || conductor.isProbing(id));
+    conductor.advance(desk, (action) => isWanted(action) && mayStart(action));
   }
 
   /** Nodes that were never seen may run something: they get some time to appear before anything is decided about them. */

@@ -5,6 +5,12 @@ import { isProbe } from "./operations.ts";
 import type { Related } from "./related.ts";
 import type { Walk } from "./walk.ts";
 
+function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
+  const ids = lists.get(key);
+  if (ids === undefined) lists.set(key, [id]);
+  else ids.push(id);
+}
+
 /** See the head of the file. */
 export class Probes {
   readonly #walk: Walk;
@@ -13,6 +19,7 @@ export class Probes {
   readonly #ids = new Map<string, number[]>();
   /** Probes that wait for the unfencing of their node. Others that wait may do so for a related start, which must not wait for them in turn. */
   readonly #afterUnfencing = new Set<number>();
+  readonly #byNode = new Map<string | undefined, number[]>();
 
   constructor(walk: Walk, related: Related) {
     this.#walk = walk;
@@ -20,17 +27,22 @@ export class Probes {
     for (const { action, inputs } of walk.graph.synapses) {
       if (!isProbe(action)) continue;
       if (inputs.some((id) => walk.action(id)?.operation === "stonith")) this.#afterUnfencing.add(action.id);
-      const set = related.setOf(action.primitive?.id ?? "");
-      const ids = this.#ids.get(set);
-      if (ids === undefined) this.#ids.set(set, [action.id]);
-      else ids.push(action.id);
+      addTo(this.#ids, related.setOf(action.primitive?.id ?? ""), action.id);
+      addTo(this.#byNode, action.nodeId, action.id);
     }
   }
 
   /** Whether the resource, or something related to it, is being looked for somewhere. */
   lookFor(resource: string): boolean {
-    const isOwed = (id: number): boolean =>
-      this.#walk.isOpen(id) || (this.#afterUnfencing.has(id) && this.#walk.stateOf(id) === "waiting");
-    return this.#ids.get(this.#related.setOf(resource))?.some(isOwed) === true;
+    return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isOwed(id)) === true;
+  }
+
+  /** Whether the node has yet to look for something. */
+  areOwedBy(nodeId: string): boolean {
+    return this.#byNode.get(nodeId)?.some((id) => this.#isOwed(id)) === true;
+  }
+
+  #isOwed(id: number): boolean {
+    return this.#walk.isOpen(id) || (this.#afterUnfencing.has(id) && this.#walk.stateOf(id) === "waiting");
   }
 }

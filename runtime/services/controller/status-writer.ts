@@ -67,6 +67,10 @@ export class StatusWriter {
     return this.#workingTree;
   }
 
+  get lastCommitted(): Element {
+    return this.#committedTree;
+  }
+
   /** Everything that was edited here is committed. */
   get isSettled(): boolean {
     return this.#batch === undefined && this.#waiting.length === 0;

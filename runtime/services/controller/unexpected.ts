@@ -3,6 +3,7 @@
 // Trees share what did not change, so only what differs from the tree before is looked at.
 
 import { type Element, sameKey } from "../../kernel/cib/element.ts";
+import { hasPassiveAttributes, withoutPassiveAttributes } from "./passive-attributes.ts";
 
 /** Attributes of <cib> that count changes and say who did them. */
 const BOOKKEEPING = new Set([
@@ -25,16 +26,21 @@ const PROPERTIES = "cluster_property_set";
  * nowhere. `expected` is `before` with one's own edits; what of those is not in `after` yet counts as no difference.
  */
 export function unexpectedChange(before: Element, after: Element, expected: Element): string | undefined {
-  return differenceIn(before, after, expected, true);
+  return differenceIn(before, after, expected, after);
 }
 
-/** A path from `after` on, itself included. */
-function differenceIn(before: Element, after: Element, expected: Element, isRoot: boolean): string | undefined {
+/** A path from `after` on, itself included. `cib` is the root that `after` belongs to. */
+function differenceIn(before: Element, after: Element, expected: Element, cib: Element): string | undefined {
   if (before === after || after === expected) return undefined;
-  if (hasOtherAttributes(before, after, expected, isRoot)) return `/${labelOf(after)}`;
+  if (hasOtherAttributes(before, after, expected, after === cib)) return `/${labelOf(after)}`;
   if (before.children === after.children) return undefined;
+  if (after.name === "node_state" && [before, after].some((state) => hasPassiveAttributes(state, cib))) {
+    const without = (state: Element) => withoutPassiveAttributes(state, cib);
+    return differenceIn(without(before), without(after), without(expected), cib);
+  }
   const count = alignedCount(before, after, expected);
-  const below = differenceInPlace(before, after, expected, count) ?? differenceFrom(before, after, expected, count);
+  const below =
+    differenceInPlace(before, after, expected, count, cib) ?? differenceFrom(before, after, expected, count, cib);
   return below === undefined ? undefined : `/${labelOf(after)}${below}`;
 }
 
@@ -58,7 +64,13 @@ function alignedCount(before: Element, after: Element, expected: Element): numbe
   return other < 0 ? after.children.length : other;
 }
 
-function differenceInPlace(before: Element, after: Element, expected: Element, count: number): string | undefined {
+function differenceInPlace(
+  before: Element,
+  after: Element,
+  expected: Element,
+  count: number,
+  cib: Element,
+): string | undefined {
   // After each change, among many siblings of which one has changed: nothing is made for those that have not.
   for (let at = 0; at < count; at += 1) {
     const child = after.children[at];
@@ -66,13 +78,19 @@ function differenceInPlace(before: Element, after: Element, expected: Element, c
     const wanted = expected.children[at];
     if (child === undefined || old === undefined || wanted === undefined || old === child || wanted === child) continue;
     if (after.name === PROPERTIES && isOwnProperty(old) && isOwnProperty(child)) continue;
-    const difference = differenceIn(old, child, wanted, false);
+    const difference = differenceIn(old, child, wanted, cib);
     if (difference !== undefined) return difference;
   }
   return undefined;
 }
 
-function differenceFrom(before: Element, after: Element, expected: Element, from: number): string | undefined {
+function differenceFrom(
+  before: Element,
+  after: Element,
+  expected: Element,
+  from: number,
+  cib: Element,
+): string | undefined {
   if (before.children.length === from && after.children.length === from) return undefined;
   const beforeChildren = indexed(before, from);
   const afterChildren = indexed(after, from);
@@ -83,7 +101,7 @@ function differenceFrom(before: Element, after: Element, expected: Element, from
     if (old === child || wanted === child) continue;
     if (after.name === PROPERTIES && isOwnProperty(old ?? child) && isOwnProperty(child)) continue;
     if (old !== undefined) {
-      const difference = differenceIn(old, child, wanted ?? old, false);
+      const difference = differenceIn(old, child, wanted ?? old, cib);
       if (difference !== undefined) return difference;
     } else if (wanted === undefined || !sameTree(child, wanted)) {
       return `/${labelOf(child)}`;

@@ -93,12 +93,10 @@ test("the last node to stop in maintenance has no quorum, and its services are p
   assert.deepEqual([cluster.doubles, cluster.where("web")], [[], ["n3"]]);
 });
 
-test("where all probes run anyway, the configuration is not changed", () => {
+test("where all probes run anyway, no services are listed", () => {
   const { cluster } = started("");
-  const { epoch } = cluster.node(1).machine.cib.attributes;
   stopKeepingServices(cluster, 3);
-  returns(cluster, 3);
-  assert.equal(cluster.node(1).machine.cib.attributes["epoch"], epoch);
+  assert.equal(nodeRecord(cluster.node(1).machine.cib, "3", KEPT_SERVICES), undefined);
 });
 
 test("without quorum nothing can be listed, so the maintenance of a node is refused", () => {

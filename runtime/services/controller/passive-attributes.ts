@@ -1,0 +1,52 @@
+// Transient attributes in which agents report and talk to one another. They change all the time, and no plan depends on them unless a rule or a
+// colocation names them.
+
+import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import { REPORT_PREFIX } from "../../model/resource-report.ts";
+
+const PREFIXES = [REPORT_PREFIX, "replication-"];
+
+/** The XML attributes by which a configuration names a node attribute. */
+const REFERENCES = ["attribute", "score-attribute", "node-attribute"];
+
+const references = new WeakMap<Element, readonly string[]>();
+
+/** In lower case. */
+function referencesIn(part: Element): readonly string[] {
+  const own = REFERENCES.flatMap((name) => part.attributes[name]?.toLowerCase() ?? []);
+  return [...own, ...part.children.flatMap(referencesIn)];
+}
+
+function isReferredTo(name: string, cib: Element): boolean {
+  const configuration = childNamed(cib, "configuration") ?? cib;
+  const known = references.get(configuration) ?? [...new Set(referencesIn(configuration))];
+  references.set(configuration, known);
+  // With rsc-pattern, "%1" stands for a part of a resource's id.
+  return known.some((reference) => {
+    const at = reference.indexOf("%");
+    return at < 0 ? name === reference : name.startsWith(reference.slice(0, at));
+  });
+}
+
+function isPassive({ attributes: { name = "" } }: Element, cib: Element): boolean {
+  return PREFIXES.some((prefix) => name.startsWith(prefix)) && !isReferredTo(name.toLowerCase(), cib);
+}
+
+/** Whether a <node_state> has such an attribute that the configuration of `cib` does not name. */
+export function hasPassiveAttributes(state: Element, cib: Element): boolean {
+  const sets = childNamed(state, "transient_attributes")?.children ?? [];
+  return sets.some((set) => set.children.some((pair) => isPassive(pair, cib)));
+}
+
+/** The <node_state> without them, and without the sets that are empty then. */
+export function withoutPassiveAttributes(state: Element, cib: Element): Element {
+  const pruned = (part: Element): Element[] => {
+    if (part.name === "nvpair") return isPassive(part, cib) ? [] : [part];
+    const children = part.children.flatMap(pruned);
+    return children.length === 0 ? [] : [withChildren(part, children)];
+  };
+  return withChildren(
+    state,
+    state.children.flatMap((child) => (child.name === "transient_attributes" ? pruned(child) : [child])),
+  );
+}

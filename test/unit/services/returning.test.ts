@@ -1,0 +1,122 @@
+// `stop --keep-services` and a start disturb nothing.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { keptStateOf } from "../../../runtime/model/kept-state.ts";
+import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
+import { Cluster } from "./cluster.ts";
+
+const primitive = (id: string) =>
+  `<primitive id="${id}" class="ocf" provider="systole" type="dummy"><operations><op id="${id}-m" name="monitor" interval="10s"/></operations></primitive>`;
+
+const CONFIGURATION = `<crm_config><cluster_property_set id="o"><nvpair id="f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes/>
+<resources><clone id="c"><meta_attributes id="m"><nvpair id="m1" name="promotable" value="true"/><nvpair id="m2" name="notify" value="true"/></meta_attributes>${primitive("db")}</clone>
+${primitive("vip")}${primitive("web")}${primitive("other")}</resources>
+<constraints><rsc_colocation id="with" rsc="vip" with-rsc="c" with-rsc-role="Promoted" score="INFINITY"/>
+<rsc_location id="l" rsc="web"><rule id="r" score="-INFINITY"><expression id="e" attribute="pingd" operation="not_defined"/></rule></rsc_location>
+<rsc_location id="l2" rsc="other"><rule id="r2" score="-INFINITY"><expression id="e2" attribute="other" operation="not_defined"/></rule></rsc_location></constraints>`;
+
+class Rig extends Cluster {
+  readonly ids: number[];
+  readonly home: number;
+
+  /** The promoted `db`, `vip` and `web` run on the node `home`. */
+  constructor(count: number, home: number) {
+    super(count, CONFIGURATION);
+    this.ids = this.nodes.map(({ id }) => id);
+    this.home = home;
+    this.start(...this.ids);
+    this.view(this.ids);
+    this.run(1000);
+    this.set(home, "master-db", "10");
+    this.set(home, "pingd", "1");
+    this.run(1000);
+    assert.deepEqual([this.where("vip"), this.where("web")], [[`n${home}`], [`n${home}`]]);
+  }
+
+  set(node: number, name: string, value: string | null): void {
+    this.input(node, { type: "attribute", name, value });
+  }
+
+  attribute(name: string): string | undefined {
+    return transientAttribute(this.node(this.home).machine.cib, `${this.home}`, name);
+  }
+
+  stopKeepingServices(): void {
+    this.set(this.home, "maintenance", "true");
+    this.run(100);
+    this.input(this.home, { type: "shutdown" });
+    this.run(5000);
+    assert.equal(this.node(this.home).exit?.code, 0);
+    const others = this.ids.filter((id) => id !== this.home);
+    if (others.length > 0) this.view(others, "left");
+    this.run(1000);
+    this.actions.length = 0;
+  }
+
+  comeBack(): void {
+    this.start(this.home);
+    this.view(this.ids);
+  }
+}
+
+describe("a node that has left its services running", () => {
+  for (const [count, home] of [
+    [3, 1],
+    [3, 2],
+    [1, 1],
+  ] as const) {
+    for (const slow of ["db", "vip", "web"]) {
+      it(`returns as n${home} of ${count} with its attributes, and nothing is done while the probe of ${slow} is slow`, () => {
+        const rig = new Rig(count, home);
+        rig.stopKeepingServices();
+        rig.agentMs.set(`monitor ${slow}`, 3000);
+        rig.comeBack();
+        rig.run(20_000);
+        assert.deepEqual(rig.actions, []);
+        assert.deepEqual(
+          ["pingd", "master-db", "maintenance", "shutdown"].map((name) => rig.attribute(name)),
+          ["1", "10", undefined, undefined],
+        );
+        assert.equal(keptStateOf(rig.node(home).machine.cib, `${rig.home}`), undefined);
+        rig.set(home, "pingd", null);
+        rig.run(10_000);
+        assert.deepEqual(rig.where("web"), []);
+      });
+    }
+  }
+
+  it("is not promoted by a score that its probe takes back", () => {
+    const rig = new Rig(3, 2);
+    rig.stopKeepingServices();
+    rig.node(2).services.set("db", "running");
+    rig.onAgentCall = (node, { resource }) => {
+      if (node === "n2" && resource.id === "db") rig.after(0, () => rig.set(2, "master-db", null));
+      return undefined;
+    };
+    rig.comeBack();
+    rig.run(5000);
+    assert.deepEqual([rig.attribute("master-db"), rig.whenDone({ action: "promote" })], [undefined, undefined]);
+  });
+
+  it("holds up nothing unrelated on other nodes", () => {
+    const rig = new Rig(3, 2);
+    rig.stopKeepingServices();
+    rig.agentMs.set("monitor db", 10_000);
+    rig.comeBack();
+    rig.set(3, "other", "1");
+    rig.run(1000);
+    assert.deepEqual(rig.where("other"), ["n3"]);
+  });
+
+  it("has no attributes after a reboot", () => {
+    const rig = new Rig(3, 2);
+    rig.stopKeepingServices();
+    rig.kill(2);
+    rig.boot(2);
+    rig.view(rig.ids);
+    rig.run(5000);
+    assert.deepEqual([rig.attribute("master-db"), rig.where("db")], [undefined, ["n1", "n2", "n3"]]);
+    assert.equal(keptStateOf(rig.node(1).machine.cib, `${rig.home}`), undefined);
+  });
+});
