@@ -12,10 +12,9 @@ import { type Configuration, configurationAt } from "../../model/cib/configurati
 import { lastWritten, type Moment } from "../../model/cib/moment.ts";
 import { CUT_OFF, LAST_BOOT, nodeRecord, nodeRecordEdits } from "../../model/node-records.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
-import { nodeState } from "../attributes/edits.ts";
 import { namesOnlyCutting } from "../fencer/cutting.ts";
 import { readDevices } from "../fencer/devices.ts";
-import { BOOT, type ConfiguredNode } from "./node-states.ts";
+import { type ConfiguredNode, statusBoot } from "./node-states.ts";
 
 /** A coordinator of a lower level does not record boots, so the records would be out of date after its term. */
 const LEVEL_OF_BOOT_RECORDS = 5;
@@ -41,10 +40,6 @@ function marksIn(cib: Element): ReadonlyMap<string, string> {
 /** Which boot of which machine this is; "" if that is not known. */
 function bootIn(text: string | undefined): string {
   return text?.split(".").slice(1).join(".") ?? "";
-}
-
-function statusBoot(cib: Element, id: string): string {
-  return bootIn(nodeState(cib, id)?.attributes[BOOT]);
 }
 
 function hasRebooted(cib: Element, id: string, mark: string): boolean {
