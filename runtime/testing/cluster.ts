@@ -2,17 +2,23 @@
 
 import type { FakeWorld } from "../../sdk/testing/mod.ts";
 import { filledParameters } from "../../sdk/testing/parameters.ts";
+import { applyEdits } from "../kernel/cib/edits.ts";
 import type { Element } from "../kernel/cib/element.ts";
+import { given } from "../kernel/members.ts";
 import { onlineEdits, standbyEdits } from "../model/edits/cluster.ts";
 import { moveEdits } from "../model/edits/move.ts";
 import type { EditResult } from "../model/edits/plan.ts";
 import { startEdits, stopEdits } from "../model/edits/resource.ts";
+import { sharedRecord } from "../model/shared-record.ts";
 import type { Activity, ResourceStatus } from "../model/status/schema.ts";
 import { clusterStatus } from "../model/status.ts";
+import type { NodeMachine } from "../services/node.ts";
+import type { Promoted } from "../services/switchovers.ts";
 import type { Machine } from "./machine.ts";
+import { refuseIfVetoed, runAction } from "./operator.ts";
 import { type Play, playOf } from "./play.ts";
 import { Stage } from "./stage.ts";
-import type { ClusterSetup, ConfiguredCluster, Role, Service, TestCluster, Verb } from "./story.ts";
+import type { ClusterSetup, ConfiguredCluster, Role, Service, SwitchoverOptions, TestCluster, Verb } from "./story.ts";
 
 /** Nothing has happened for so long: then nothing follows any more from what went wrong. */
 const QUIET_MS = 3_000;
@@ -105,15 +111,18 @@ class StagedCluster implements TestCluster {
     this.#stage.mishaps.set(`${resource} ${verb}`, "fail");
   }
 
-  async move(resource: string, node: string): Promise<void> {
+  async move(resource: string, node: string, options: SwitchoverOptions = {}): Promise<void> {
     const whole = this.#whole(resource);
-    await this.#change(`move ${resource} to ${node}`, (cib) => moveEdits(cib, whole, { to: node }));
+    await this.#change(`move ${resource} to ${node}`, (cib) => moveEdits(cib, whole, { to: node }), {
+      ...options,
+      named: { resource, node },
+    });
   }
 
-  async promote(resource: string, node: string): Promise<void> {
+  async promote(resource: string, node: string, options: SwitchoverOptions = {}): Promise<void> {
     const whole = this.#whole(resource);
-    const options = { to: node, promoted: true };
-    await this.#change(`promote ${resource} on ${node}`, (cib) => moveEdits(cib, whole, options));
+    const edits = (cib: Element): EditResult => moveEdits(cib, whole, { to: node, promoted: true });
+    await this.#change(`promote ${resource} on ${node}`, edits, { ...options, named: { resource, node } });
   }
 
   async stop(resource: string): Promise<void> {
@@ -126,12 +135,17 @@ class StagedCluster implements TestCluster {
     await this.#change(`start ${resource}`, (cib) => startEdits(cib, whole));
   }
 
-  async standby(node: string): Promise<void> {
-    await this.#change(`standby ${node}`, (cib) => standbyEdits(cib, node));
+  async standby(node: string, options: SwitchoverOptions = {}): Promise<void> {
+    await this.#change(`standby ${node}`, (cib) => standbyEdits(cib, node), options);
   }
 
   async online(node: string): Promise<void> {
     await this.#change(`online ${node}`, (cib) => onlineEdits(cib, node));
+  }
+
+  async action(resource: string, name: string, node: string): Promise<string> {
+    this.#service(resource);
+    return await runAction(this.#stage, resource, name, this.#node(node).name);
   }
 
   async pass(ms: number): Promise<void> {
@@ -156,15 +170,22 @@ class StagedCluster implements TestCluster {
   }
 
   roles(resource: string): Readonly<Record<string, Role>> {
-    this.#service(resource);
-    const speaker = this.#speaker();
-    const brain = speaker && this.#stage.brainOf(speaker);
-    if (brain === undefined) return {};
-    const found = activitiesOf(clusterStatus(brain.cib, brain.standing).resources, resource);
-    const active = found.filter(({ role, failed }) => role !== "Stopped" || failed);
+    const active = this.#activities(resource).filter(({ role, failed }) => role !== "Stopped" || failed);
     return Object.fromEntries(
       active.map(({ node, role, failed }) => [node, failed ? "failed" : role === "Promoted" ? "promoted" : "running"]),
     );
+  }
+
+  report(resource: string, node: string): ReturnType<TestCluster["report"]> {
+    const { name } = this.#node(node);
+    const activity = this.#activities(resource).find((one) => one.node === name);
+    return given({ degraded: activity?.degraded, detail: activity?.detail, figures: activity?.figures });
+  }
+
+  record(resource: string): string | undefined {
+    this.#service(resource);
+    const brain = this.#brain();
+    return brain && sharedRecord(brain.cib, resource);
   }
 
   isOn(node: string): boolean {
@@ -199,6 +220,26 @@ class StagedCluster implements TestCluster {
     return able.find((node) => node.life?.runningSinceMs !== undefined) ?? able[0];
   }
 
+  #brain(): NodeMachine | undefined {
+    const speaker = this.#speaker();
+    return speaker && this.#stage.brainOf(speaker);
+  }
+
+  #activities(resource: string): readonly Activity[] {
+    this.#service(resource);
+    const brain = this.#brain();
+    return brain === undefined ? [] : activitiesOf(clusterStatus(brain.cib, brain.standing).resources, resource);
+  }
+
+  #promotedWithVeto(): Promoted[] {
+    return Object.entries(this.#play.resources)
+      .filter(([, { agent }]) => agent.spec.promotion?.veto !== undefined)
+      .flatMap(([resource]) => {
+        const node = this.where(resource);
+        return node !== undefined && this.roles(resource)[node] === "promoted" ? [{ resource, node }] : [];
+      });
+  }
+
   #isCalm(): boolean {
     const { queue, lastNewsMs, nodes } = this.#stage;
     if (queue.nowMs - lastNewsMs < QUIET_MS) return false;
@@ -225,7 +266,12 @@ class StagedCluster implements TestCluster {
     return undefined;
   }
 
-  async #change(why: string, edits: (cib: Element) => EditResult): Promise<void> {
+  /** `vetoable`: of a command that agents may veto. */
+  async #change(
+    why: string,
+    edits: (cib: Element) => EditResult,
+    vetoable?: SwitchoverOptions & { readonly named?: Promoted },
+  ): Promise<void> {
     this.#changes += 1;
     const id = `change-${this.#changes}`;
     const speaker = this.#speaker();
@@ -234,6 +280,11 @@ class StagedCluster implements TestCluster {
     const result = edits(brain.cib);
     if ("refused" in result) throw new Error(result.refused);
     this.#stage.tell(`Somebody asks: ${why}`);
+    const edited = applyEdits(brain.cib, result.edits);
+    if (edited.ok && vetoable !== undefined && vetoable.force !== true) {
+      const change = { at: speaker, cib: brain.cib, next: edited.cib, named: vetoable.named };
+      await refuseIfVetoed(this.#stage, this.#promotedWithVeto(), change);
+    }
     speaker.life?.input({ type: "change", request: { id, edits: result.edits, who: "story", why } });
     while (!this.#stage.answers.has(id)) await this.pass(LOOK_MS);
     const answer = this.#stage.answers.get(id);

@@ -44,7 +44,7 @@ function resource(id: string, service: Service): Element {
   if (promotable !== true) return primitive;
   const clone = wholeOf(id, service);
   return element("clone", { id: clone }, [
-    pairs("meta_attributes", `${clone}-meta`, { promotable: "true", interleave: "true" }),
+    pairs("meta_attributes", `${clone}-meta`, { promotable: "true", interleave: "true", ...agent.spec.cloneMeta }),
     primitive,
   ]);
 }

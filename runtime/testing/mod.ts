@@ -21,6 +21,7 @@ export type {
   Recipient,
   Role,
   Service,
+  SwitchoverOptions,
   TestCluster,
   ThirdVote,
   Verb,

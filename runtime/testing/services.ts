@@ -1,20 +1,23 @@
 // The services of one computer: it runs the author's agents on the machines that the author's worlds are, and knows how each service really is.
 
-import { isAgentError } from "../../sdk/mod.ts";
+import { AgentError, isAgentError } from "../../sdk/mod.ts";
+import { readMonitorAnswer } from "../../sdk/monitor-answer.ts";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "../../sdk/testing/mod.ts";
+import { reportAttribute, reportText } from "../model/resource-report.ts";
 import type { AgentCall, AgentOutcome, AgentVerb } from "../services/calls.ts";
 import { notificationOf } from "../services/notifications.ts";
 import type { ResourceState } from "../sim/observations.ts";
 import { type AgentHost, baseName } from "../sim/surroundings.ts";
+import { inCluster, type OwnNode } from "./cluster-context.ts";
 import type { Service } from "./story.ts";
-import type { VirtualCalls } from "./virtual-call.ts";
+import type { CallEnd, VirtualCalls } from "./virtual-call.ts";
 
 /** What goes wrong with the next call of a kind. */
 export type Mishap = "hang" | "fail";
 
 /** What the services have around them. */
 export interface ServicesSetup {
-  readonly node: string;
+  readonly node: OwnNode;
   readonly resources: Readonly<Record<string, Service>>;
   /** Checked, with defaults. */
   readonly parameters: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
@@ -54,6 +57,8 @@ export class Services implements AgentHost {
   /** `ctx.state` of each resource: it outlives Systole and the power. */
   readonly #states = new Map<string, Map<string, string>>();
   readonly #calls = new Map<number, Running>();
+  /** Resources that have a report. */
+  readonly #reporting = new Set<string>();
 
   constructor(setup: ServicesSetup) {
     this.#setup = setup;
@@ -82,7 +87,7 @@ export class Services implements AgentHost {
     const { truth, world } = this.#install(resource);
     if (truth?.kill !== undefined) truth.kill();
     else if (world.daemon() !== undefined) world.endDaemon("It was killed");
-    else throw new Error(`Nothing of ${resource} can die on ${this.#setup.node}: give its world a \`kill\`.`);
+    else throw new Error(`Nothing of ${resource} can die on ${this.#setup.node.name}: give its world a \`kill\`.`);
   }
 
   /** The power is gone, and all that ran with it. What stands on disks stays. */
@@ -114,10 +119,9 @@ export class Services implements AgentHost {
     if (service === undefined || parameters === undefined) throw new Error(`there is no service ${resource}`);
     const mishap = this.#setup.mishap(resource, call.verb);
     const installed = this.#install(resource);
-    const context = installed.world.context(parameters);
-    const named = { ...context, node: this.#setup.node, resource: call.resource.id };
+    const context = installed.world.context(parameters, { intervalMs: call.intervalMs });
     const running = this.#setup.calls.begin({
-      context: named,
+      context: inCluster(context, this.#setup.node, call.resource.id),
       invoke: async (ctx) => {
         if (mishap === "hang") await new Promise(() => undefined);
         if (mishap === "fail") throw new Error(`The ${call.verb} fails, as the story says.`);
@@ -130,10 +134,20 @@ export class Services implements AgentHost {
         this.#calls.delete(call.id);
         const outcome = outcomeOf(call, how);
         this.#learn(resource, installed, call.verb, outcome);
+        if (call.verb === "monitor" || call.verb === "stop") this.#report(resource, call.verb, how);
         answer(outcome);
       },
     });
     this.#calls.set(call.id, running);
+  }
+
+  /** As on a node, a report lasts until the next monitor or stop. */
+  #report(resource: string, verb: "monitor" | "stop", how: CallEnd): void {
+    const read = verb === "monitor" && "answer" in how ? readMonitorAnswer(how.answer) : undefined;
+    const text = reportText((read !== undefined && "report" in read && read.report) || {});
+    if (text !== null) this.#reporting.add(resource);
+    else if (!this.#reporting.delete(resource)) return;
+    this.#setup.onAttribute(reportAttribute(resource), text);
   }
 
   #install(resource: string): Installed {
@@ -193,27 +207,30 @@ async function invoke({ agent }: Service, call: AgentCall, ctx: Invoked): Promis
     case "reload":
       return await spec.reload?.(ctx);
     case "veto":
-    case "action":
-      return undefined;
+      return await spec.promotion?.veto?.(ctx, { target: call.meta["target"] });
+    case "action": {
+      const name = call.meta["action"] ?? "";
+      const action = new Map(Object.entries(spec.actions ?? {})).get(name);
+      if (action === undefined) throw new AgentError("unimplemented", `Agent ${spec.name} has no action "${name}".`);
+      return await action.run(ctx);
+    }
     default:
       return await spec[call.verb](ctx);
   }
 }
 
 /** In the cluster's words. */
-function outcomeOf(
-  { verb, timeoutMs }: AgentCall,
-  how: { readonly answer: unknown } | { readonly error: unknown; readonly late: boolean },
-): AgentOutcome {
+function outcomeOf({ verb, timeoutMs }: AgentCall, how: CallEnd): AgentOutcome {
   if ("error" in how) {
     const reason = how.error instanceof Error ? how.error.message : String(how.error);
     if (how.late) return { outcome: "timeout", reason: `${verb} had no end within ${timeoutMs} ms` };
     return { outcome: "error", code: isAgentError(how.error) ? how.error.code : "generic", reason };
   }
-  if (verb !== "monitor") return { outcome: "done" };
   const { answer } = how;
-  if (answer === "running" || answer === "promoted" || answer === "stopped") return { outcome: "state", state: answer };
-  const failed: unknown = typeof answer === "object" && answer !== null ? Reflect.get(answer, "failed") : undefined;
-  if (typeof failed === "string") return { outcome: "state", state: "failed", reason: failed };
-  return { outcome: "unknown", reason: `monitor answered ${JSON.stringify(answer)}` };
+  if (verb === "veto" && answer !== undefined) return { outcome: "error", code: "generic", reason: String(answer) };
+  if (verb === "action") return { outcome: "done", reason: String(answer) };
+  if (verb !== "monitor") return { outcome: "done" };
+  const read = readMonitorAnswer(answer);
+  if (read === undefined) return { outcome: "unknown", reason: `monitor answered ${JSON.stringify(answer)}` };
+  return read.state === "failed" ? { outcome: "state", ...read } : { outcome: "state", state: read.state };
 }

@@ -1,6 +1,7 @@
 // The world of a story: computers, network and power switch in virtual time. Everything takes as long as the seed says, and nothing goes wrong but what
 // the story lets go wrong.
 
+import assert from "node:assert/strict";
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
 import type { ChangeOutcome } from "../kernel/messages.ts";
@@ -19,6 +20,7 @@ import type { NamedNode, Play } from "./play.ts";
 import { authorsDevice, type PowerHost, workingSwitch } from "./power.ts";
 import { Recipients, type RecipientsSetup } from "./recipients.ts";
 import { authorsArbiter } from "./register.ts";
+import { Requests } from "./requests.ts";
 import { type Mishap, Services } from "./services.ts";
 import { VirtualCalls } from "./virtual-call.ts";
 
@@ -50,7 +52,11 @@ export class Stage implements Surroundings {
   readonly names: readonly NamedNode[];
   readonly nodes: readonly Machine[];
   readonly calls: VirtualCalls;
-  readonly operators = { answered: (id: string, outcome: ChangeOutcome) => void this.answers.set(id, outcome) };
+  readonly requests = new Requests(this.queue);
+  readonly operators: Surroundings["operators"] = {
+    answered: (id, outcome) => void this.answers.set(id, outcome),
+    requestAnswered: (id, outcome) => this.requests.answered(id, outcome),
+  };
   /** Of changes that were asked for. */
   readonly answers = new Map<string, ChangeOutcome>();
   /** What people would tell of it, a line each. */
@@ -106,7 +112,12 @@ export class Stage implements Surroundings {
 
   #services(home: Machine, given: GivenParameters): Services {
     return new Services({
-      node: home.name,
+      node: {
+        name: home.name,
+        brain: () => this.#brains.get(home) ?? assert.fail(`Systole has never run on ${home.name}`),
+        input: (input) => home.life?.input(input),
+        ask: (input) => this.requests.ask(home, input),
+      },
       resources: this.#play.resources,
       parameters: given.resources,
       calls: this.calls,

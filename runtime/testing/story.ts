@@ -1,7 +1,14 @@
 // The words of a story: what a cluster has, and what can happen to it. Services and fence devices are described as for the kits that check them alone.
 
 import type { Configuration } from "systole/config";
-import type { AlertSinkSpec, AnyResourceAgentSpec, ArbiterSpec, FenceDeviceSpec, Plugin } from "../../sdk/mod.ts";
+import type {
+  AlertSinkSpec,
+  AnyResourceAgentSpec,
+  ArbiterSpec,
+  FenceDeviceSpec,
+  Plugin,
+  ResourceReport,
+} from "../../sdk/mod.ts";
 import type { FakeWorld, TruthfulService, TruthfulWorld } from "../../sdk/testing/mod.ts";
 
 /** A service of the cluster. */
@@ -11,7 +18,7 @@ export interface Service {
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** The machine under the service: a new one for each node, and after each loss of power. As for `testResourceAgent`. */
   readonly world?: () => FakeWorld | TruthfulService;
-  /** It runs on every node, and is promoted on one. */
+  /** It runs on every node, and is promoted on one. The clone gets the `cloneMeta` of its agent. */
   readonly promotable?: boolean;
   /** Runs where that service runs (or is promoted), and starts after it. */
   readonly with?: string;
@@ -76,6 +83,12 @@ export type Role = "running" | "promoted" | "failed";
 /** A function of a resource agent. */
 export type Verb = "monitor" | "start" | "stop" | "promote" | "demote" | "notify" | "reload";
 
+/** Of a command that may demote an instance. If its agent vetoes that, nothing changes, and the command rejects with the `code` "vetoed". */
+export interface SwitchoverOptions {
+  /** As `--force`: the agent is not asked. */
+  readonly force?: boolean;
+}
+
 /** A cluster in virtual time. What happens to it begins at once; `calm()` waits for what follows from it. */
 export interface TestCluster {
   /** Names of the nodes. */
@@ -103,17 +116,19 @@ export interface TestCluster {
   fail(resource: string, verb: Verb): void;
 
   /** As `systole resource move`. */
-  move(resource: string, node: string): Promise<void>;
+  move(resource: string, node: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole resource move --promoted`: the promoted instance goes to that node. */
-  promote(resource: string, node: string): Promise<void>;
+  promote(resource: string, node: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole resource stop`. */
   stop(resource: string): Promise<void>;
   /** As `systole resource start`. */
   start(resource: string): Promise<void>;
   /** As `systole standby`: all services leave the node. */
-  standby(node: string): Promise<void>;
+  standby(node: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole online`. */
   online(node: string): Promise<void>;
+  /** As `systole resource action`. Resolves with the agent's sentence, and rejects if the action fails. */
+  action(resource: string, name: string, node: string): Promise<string>;
 
   /** Lets time pass until the cluster has nothing left to do. Throws when it does not come to rest, and when a service was active twice. */
   calm(): Promise<void>;
@@ -124,6 +139,10 @@ export interface TestCluster {
   where(resource: string): string | undefined;
   /** What the service is on each node where it is something, as `systole status` shows it. */
   roles(resource: string): Readonly<Record<string, Role>>;
+  /** What the latest monitor on that node has reported, as `systole status` shows it; empty if nothing. */
+  report(resource: string, node: string): Omit<ResourceReport, "state">;
+  /** What `ctx.record` of the service holds. */
+  record(resource: string): string | undefined;
   /** Whether the node has power: a node that was fenced has none. */
   isOn(node: string): boolean;
   /** The machine under the service on that node: its files, the commands that it ran. */

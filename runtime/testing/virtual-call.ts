@@ -15,6 +15,9 @@ const AT_ONCE = /^(log\.|remainingMs$)/;
 /** Hears of what a plugin has done. */
 export type OnDeed = (name: string, args: readonly unknown[]) => void;
 
+/** How a call has ended. `late`: its deadline passed. */
+export type CallEnd = { readonly answer: unknown } | { readonly error: unknown; readonly late: boolean };
+
 /** How a call is made. */
 export interface CallPlan<Context extends object> {
   readonly context: Context;
@@ -22,8 +25,8 @@ export interface CallPlan<Context extends object> {
   readonly timeoutMs: number;
   readonly state: Map<string, string>;
   readonly onDeed: OnDeed;
-  /** Comes once, unless the call is dropped before. `late`: its deadline passed. */
-  readonly ended: (how: { readonly answer: unknown } | { readonly error: unknown; readonly late: boolean }) => void;
+  /** Comes once, unless the call is dropped before. */
+  readonly ended: (how: CallEnd) => void;
 }
 
 /** All calls that are under way in a cluster. */
@@ -83,7 +86,7 @@ class VirtualCall<Context extends object> {
 
   begin(): void {
     const { invoke, context, ended, timeoutMs } = this.#plan;
-    const finish = (how: Parameters<typeof ended>[0]): void => {
+    const finish = (how: CallEnd): void => {
       this.#over();
       if (this.#dropped) return;
       this.#dropped = true;

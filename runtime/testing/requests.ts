@@ -1,0 +1,33 @@
+// Requests to the machine of a node that are answered later: a replacement of a record, a veto, an operator action.
+
+import type { NodeInput, RequestOutcome } from "../services/messages.ts";
+import type { EventQueue } from "../sim/queue.ts";
+import type { Machine } from "./machine.ts";
+
+export class Requests {
+  readonly #queue: EventQueue;
+  readonly #waiting = new Map<string, (outcome: RequestOutcome) => void>();
+  #count = 0;
+
+  constructor(queue: EventQueue) {
+    this.#queue = queue;
+  }
+
+  /** Never resolves if the node dies first. */
+  ask(node: Machine, input: (id: string) => NodeInput): Promise<RequestOutcome> {
+    this.#count += 1;
+    const id = `request-${this.#count}`;
+    return new Promise((resolve) => {
+      this.#waiting.set(id, resolve);
+      node.life?.input(input(id));
+    });
+  }
+
+  answered(id: string, outcome: RequestOutcome): void {
+    const resolve = this.#waiting.get(id);
+    if (resolve === undefined) return;
+    this.#waiting.delete(id);
+    this.#queue.yield();
+    resolve(outcome);
+  }
+}
