@@ -30,7 +30,9 @@ export function switchoversOf(
   plan: (cib: Element) => Schedule,
   namedTarget?: NamedTarget,
 ): Switchover[] {
-  const before = plan(cib).placements;
+  const { placements: before, quorate } = plan(cib);
+  // Nothing is promoted without quorum, and such a node must remain stoppable.
+  if (!quorate) return [];
   const after = plan(next).placements;
   return promoted.flatMap(({ resource, node }) => {
     const instancesIn = (all: readonly Placement[]) => all.filter((one) => baseId(one.resource) === resource);

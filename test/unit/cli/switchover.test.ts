@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { ApiParams, ApiResult } from "../../../runtime/api/schema.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
+import { SystoleError } from "../../../runtime/host/errors.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 
 const AGENT = 'class="ocf" provider="systole" type="pair"';
@@ -18,6 +19,7 @@ interface Setup {
   readonly scores?: readonly (string | undefined)[];
   readonly verbs?: readonly string[];
   readonly hasFailed?: true;
+  readonly hasQuorum?: false;
   readonly answer?: ApiResult<"agent-request">;
 }
 
@@ -38,6 +40,7 @@ async function cluster(t: TestContext, setup: Setup = {}) {
   t.after(() => node.stop());
   const status = scores.map((score, at) => nodeState(at + 1, score, setup.hasFailed === true)).join("");
   const text = CIB_TEXT.replace(/<primitive id="web".*(?=<\/resources>)/s, RESOURCES)
+    .replace('have-quorum="1"', `have-quorum="${setup.hasQuorum === false ? 0 : 1}"`)
     .replace("<constraints/>", WITH_PRIMARY)
     .replace(/<status>.*<\/status>/s, `<status>${status}</status>`);
   node.cib = parseXml(text);
@@ -89,6 +92,8 @@ for (const [command, setup, target] of ASKED) {
 const NOT_ASKED: readonly (readonly [command: string, setup: Setup])[] = [
   ["standby n1 --force", {}],
   ["stop --force", {}],
+  ["stop", { hasQuorum: false }],
+  ["stop --keep-services", {}],
   ["resource move dbs n2 --promoted --force --no-wait", {}],
   ["standby n2", {}],
   ["resource move dbs n1 --promoted --no-wait", {}],
@@ -126,6 +131,15 @@ test("--plan shows the veto and the plan", async (t) => {
   assert.deepEqual([code, node.requests], [0, []]);
   assert.match(err, /it lags/);
   assert.match(out, /Promote/);
+});
+
+test("--plan works for a read-only user, who may not ask the agent", async (t) => {
+  const { node } = await cluster(t);
+  node.askAgent = () => {
+    throw new SystoleError("not-allowed", "ann may only look.");
+  };
+  assert.equal((await node.run("standby n1 --plan")).code, 0);
+  assert.deepEqual([(await node.run("standby n1")).code, node.requests], [77, []]);
 });
 
 test("an action with a warning runs only after confirmation", async (t) => {
