@@ -30,7 +30,7 @@ test("filesystem says in time what keeps it busy, and never unmounts lazily", as
   assert.equal(await filesystem.spec.monitor(world.context(params)), "running");
   assert.deepEqual(
     [...new Set(world.commands.filter((line) => /^(kill|umount)/.test(line)))],
-    ["umount /srv/data", "kill -TERM 100 200", "kill -KILL 200"],
+    ["umount --no-canonicalize /srv/data", "kill -TERM 100 200", "kill -KILL 200"],
   );
 });
 

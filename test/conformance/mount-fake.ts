@@ -12,20 +12,24 @@ export function mountWorld(users: Readonly<Record<string, "SIGTERM" | "never">> 
     files: { [MOUNTINFO]: ROOT },
     commands: {
       realpath: (args) => ({ stdout: `${args.at(-1)}\n` }),
+      stat: (args) => ({ stdout: args.at(-1) === "/dev/sdb1" ? "block special file 8 11\n" : "" }),
+      blockdev: () => ({}),
+      ss: () => ({}),
       mount(args) {
         const [device = "", directory = ""] = args.slice(-2);
         const line = `31 20 8:17 / ${directory} rw,noatime shared:7 - ext4 ${device} rw\n`;
         world.files.set(MOUNTINFO, `${world.files.get(MOUNTINFO)}${line}`);
         return {};
       },
-      umount([directory = ""]) {
+      umount(args) {
+        const directory = args.at(-1);
         if (left.size > 0) return { code: 32, stderr: `umount: ${directory}: target is busy.\n` };
         const lines = (world.files.get(MOUNTINFO) ?? "").split("\n").filter((line) => !line.includes(` ${directory} `));
         world.files.set(MOUNTINFO, lines.join("\n"));
         return {};
       },
       find: (args) => ({
-        stdout: args.includes("mountinfo") ? "" : [...left.keys()].map((pid) => `/proc/${pid}/fd\n`).join(""),
+        stdout: args.includes("-mindepth") ? [...left.keys()].map((pid) => `/proc/${pid}/cwd\n`).join("") : "",
       }),
       ps: () => ({ stdout: [...left.keys()].map((pid) => `  ${pid} worker\n`).join("") }),
       kill([, ...pids]) {

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -166,9 +166,6 @@ inOwnMounts("filesystem, in a mount namespace of its own", import.meta.url, () =
         return outcome.outcome === "error" ? `${outcome.code}: ${outcome.reason}` : outcome.outcome;
       };
       assert.match(await start({}), /^arguments: .*no-disk cannot be mounted on .*does not exist/);
-      symlinkSync(folder, join(folder, "link"));
-      const linked = await start({ directory: join(folder, "link/x") });
-      assert.match(linked, /^not-configured: The directory .*\/link\/x leads to .*\/x\. Write directory=/);
       assert.match(
         await start({ directory: "srv/data" }),
         /^not-configured: .*parameter directory must be an absolute path/,

@@ -1,43 +1,169 @@
-// Processes that use a filesystem: by an open file, a mapped one, their program or their folder; or because they still see it mounted.
+// Processes that keep a mount busy: by an open or mapped file, their program, their directory or a bound socket; or because their mount namespace
+// has the disk. A path alone proves nothing: in a container, or underneath the mount, the same path is another file.
 
-import type { Run } from "systole/sdk";
+import { isAgentError } from "systole/sdk";
+import { realPath } from "./identity.ts";
+import { type Ctx, TOLERANT } from "./manifest.ts";
+import { isViewOf, isWithin, type Mount, majorMinor, parseMounts } from "./mounts.ts";
 
-/** As `find` reads it: its wildcards are plain characters here. */
-function literally(path: string): string {
-  return path.replace(/[\\*?[]/g, "\\$&");
+/** Paths in one command line. */
+const BATCH = 500;
+/** Of a process with more open files on the path, the device is not checked. */
+const MAXIMUM_CHECKED_LINKS = 32;
+
+/** The output of a command over any number of paths. Processes end while they are examined, so errors are expected. */
+async function overPaths(
+  ctx: Ctx,
+  program: string,
+  args: readonly string[],
+  paths: readonly string[],
+): Promise<string> {
+  let output = "";
+  for (let start = 0; start < paths.length; start += BATCH)
+    output += (await ctx.run(program, [...args, ...paths.slice(start, start + BATCH)], TOLERANT)).stdout;
+  return output;
 }
 
-/** Without the first process of the machine, which nothing may end. */
-function pidsIn(paths: string): readonly string[] {
-  const pids = [...paths.matchAll(/^\/proc\/(\d+)(\/|$)/gm)].map(([, pid = ""]) => pid);
+/** Processes outside this node's own namespace of a kind, with the namespace of each. */
+async function inOtherNamespaces({ run }: Ctx, kind: "mnt" | "net"): Promise<ReadonlyMap<string, string>> {
+  const search = ["/proc/self/ns", "/proc", "-maxdepth", "3", "-lname", `${kind}:*`, "-printf", "%h %l\\n"];
+  const { stdout } = await run("find", search, TOLERANT);
+  const own = /^\/proc\/self\/ns (\S+)$/m.exec(stdout)?.[1];
+  const all = [...stdout.matchAll(/^\/proc\/(\d+)\/ns (\S+)$/gm)];
+  return new Map(all.flatMap(([, pid = "", namespace = ""]) => (namespace === own ? [] : [[pid, namespace] as const])));
+}
+
+interface View {
+  readonly pid: string;
+  readonly directory: string;
+}
+
+/** Where these processes see the files of the mount. */
+async function viewsOf(ctx: Ctx, mount: Mount, pids: Iterable<string>): Promise<readonly View[]> {
+  const tables = [...pids].map((pid) => `/proc/${pid}/mountinfo`);
+  const lines = await overPaths(ctx, "grep", ["-HsF", ` ${mount.device} `], tables);
+  return [...lines.matchAll(/^\/proc\/(\d+)\/mountinfo:(.*)$/gm)].flatMap(([, pid = "", line = ""]) =>
+    parseMounts(line)
+      .filter((one) => isViewOf(one, mount))
+      .map(({ directory }) => ({ pid, directory })),
+  );
+}
+
+/** Without duplicates, and without init, which must never be signalled. */
+function signallable(pids: readonly string[]): readonly string[] {
   return [...new Set(pids)].filter((pid) => pid !== "1");
 }
 
-/** Who uses something at or below the directory. */
-export async function usersOf(run: Run, directory: string): Promise<readonly string[]> {
-  const path = literally(directory);
-  const links = ["(", "-lname", path, "-o", "-lname", `${path}/*`, ")"];
-  const { stdout } = await run(
-    "find",
-    ["/proc", "-mindepth", "2", "-maxdepth", "3", ...links, "-printf", "%h\\n"],
-    // Processes end while they are looked at.
-    { allowFailure: true },
-  );
-  return pidsIn(stdout);
+/** Processes whose mount namespace (that of a container, for example) still has the disk. */
+export async function namespaceHolders(ctx: Ctx, mount: Mount): Promise<readonly string[]> {
+  const views = await viewsOf(ctx, mount, (await inOtherNamespaces(ctx, "mnt")).keys());
+  return signallable(views.map(({ pid }) => pid));
 }
 
-/** Whose mount namespace (that of a container, for example) still has the device mounted. */
-export async function namespacesWith(run: Run, device: string): Promise<readonly string[]> {
-  const search = ["-exec", "grep", "-lsF", ` ${device} `, "{}", "+"];
-  const { stdout } = await run("find", ["/proc", "-mindepth", "2", "-maxdepth", "2", "-name", "mountinfo", ...search], {
-    allowFailure: true,
-  });
-  return pidsIn(stdout);
+/** Processes with a link below /proc/PID that leads to this directory of the mount. Neither command waits for a server. */
+async function linkUsers(ctx: Ctx, mount: Mount, directory: string): Promise<readonly string[]> {
+  const path = directory.replace(/[\\*?[]/g, "\\$&");
+  const below = path === "/" ? "/*" : `${path}/*`;
+  const search = [
+    "/proc",
+    "-mindepth",
+    "2",
+    "-maxdepth",
+    "3",
+    "(",
+    "-lname",
+    path,
+    "-o",
+    "-lname",
+    below,
+    ")",
+    "-print",
+  ];
+  const links = new Map<string, string[]>();
+  for (const [link, pid = ""] of (await ctx.run("find", search, TOLERANT)).stdout.matchAll(/^\/proc\/(\d+)\/.*$/gm)) {
+    const own = links.get(pid) ?? [];
+    if (own.length <= MAXIMUM_CHECKED_LINKS) links.set(pid, [...own, link]);
+  }
+  const checked = [...links.values()].flatMap((own) => own.slice(0, MAXIMUM_CHECKED_LINKS));
+  const devices = await overPaths(ctx, "stat", ["-L", "--cached=always", "-c", "%d %n"], checked);
+  const elsewhere = new Set<string>();
+  for (const [, number, link = ""] of devices.matchAll(/^(\d+) (.*)$/gm)) {
+    const device = majorMinor(Number(number));
+    // Files on these have anonymous device numbers of their own, or those of a lower layer.
+    const isUnclear = mount.type === "overlay" || (/^(btrfs|bcachefs)$/.test(mount.type) && device.startsWith("0:"));
+    if (device !== mount.device && !isUnclear) elsewhere.add(link);
+  }
+  return [...links].filter(([, own]) => own.some((link) => !elsewhere.has(link))).map(([pid]) => pid);
+}
+
+/** `ss` splits the kernel's internal device number as if it were one of `stat`. This undoes that. */
+function socketDevice(major: number, minor: number): string {
+  const internal = (minor & 0xff) | (major << 8) | ((minor & ~0xff) << 12);
+  return `${internal >>> 20}:${internal & 0xfffff}`;
+}
+
+/** Without `ss` the stop goes on: the mount may be busy only for a moment. */
+async function listSockets({ run, log }: Ctx): Promise<string> {
+  try {
+    return (await run("ss", ["-xaHpe"], TOLERANT)).stdout;
+  } catch (error) {
+    if (!isAgentError(error) || error.code !== "not-installed") throw error;
+    log.warn("Processes that hold only a socket cannot be found: ss is missing. Install iproute2.");
+    return "";
+  }
+}
+
+/** Owners of Unix sockets on the mount, in the output of `ss`. A bound socket has no link that names its path. */
+async function socketUsers(ctx: Ctx, { mount, isWhole }: Busy, listing: string): Promise<readonly string[]> {
+  const pids: string[] = [];
+  const sockets = /^\S+ +\S+ +\d+ +\d+ +(.+?) +\d+ +\* +\d+ +users:(.*) dev:(\d+)\/(\d+)/gm;
+  for (const [, path = "", owners = "", major, minor] of listing.matchAll(sockets)) {
+    if (![socketDevice(Number(major), Number(minor)), `${major}:${minor}`].includes(mount.device)) continue;
+    const isOnMount = async (): Promise<boolean> =>
+      isWithin(path, mount.directory) ||
+      (path.startsWith("/") && !path.includes("..") && isWithin(await realPath(ctx, path), mount.directory));
+    if (isWhole || (await isOnMount())) pids.push(...[...owners.matchAll(/,pid=(\d+),/g)].map(([, pid = ""]) => pid));
+  }
+  return pids;
+}
+
+/** A mount that cannot be unmounted. */
+export interface Busy {
+  readonly mount: Mount;
+  /** No mount of its filesystem is to stay, so a user is in the way by whichever path it came. */
+  readonly isWhole: boolean;
+}
+
+/** Who keeps the mount busy. The costlier searches run only when the cheaper ones find nobody. */
+export async function usersOf(ctx: Ctx, busy: Busy): Promise<readonly string[]> {
+  const { mount, isWhole } = busy;
+  const others = await inOtherNamespaces(ctx, "mnt");
+  // An unmount propagates to other namespaces, and fails if a copy is busy there.
+  const views = (await viewsOf(ctx, mount, others.keys())).filter(
+    (one) => isWhole || one.directory === mount.directory,
+  );
+  const pids: string[] = [];
+  for (const directory of new Set([mount.directory, ...views.map((view) => view.directory)])) {
+    const sees = (pid: string): boolean =>
+      others.has(pid)
+        ? views.some((one) => one.pid === pid && one.directory === directory)
+        : directory === mount.directory;
+    pids.push(...(await linkUsers(ctx, mount, directory)).filter(sees));
+  }
+  if (signallable(pids).length === 0) pids.push(...(await socketUsers(ctx, busy, await listSockets(ctx))));
+  if (signallable(pids).length > 0) return signallable(pids);
+  // `ss` lists the sockets of one network namespace.
+  const members = new Map([...(await inOtherNamespaces(ctx, "net"))].map(([pid, namespace]) => [namespace, pid]));
+  for (const member of members.values()) {
+    const { stdout } = await ctx.run("nsenter", ["-t", member, "-n", "ss", "-xaHpe"], TOLERANT);
+    pids.push(...(await socketUsers(ctx, busy, stdout)));
+  }
+  return signallable(pids);
 }
 
 /** `1234 (postgres), 1240 (bash)` */
-export async function inWords(run: Run, pids: readonly string[]): Promise<string> {
-  const { stdout } = await run("ps", ["-o", "pid=,comm=", "-p", pids.join(",")], { allowFailure: true });
+export async function describeProcesses({ run }: Ctx, pids: readonly string[]): Promise<string> {
+  const { stdout } = await run("ps", ["-o", "pid=,comm=", "-p", pids.join(",")], TOLERANT);
   const named = [...stdout.matchAll(/^\s*(\d+)\s+(.+?)\s*$/gm)].map(([, pid, name]) => `${pid} (${name})`);
   return named.length === 0 ? pids.join(", ") : named.join(", ");
 }

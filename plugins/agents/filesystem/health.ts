@@ -1,0 +1,53 @@
+// Whether a mounted filesystem works. Nothing here writes to it.
+
+import type { ResourceReport } from "systole/sdk";
+import { type Ctx, READ_ONLY_TYPES, SHARE_TYPES, TOLERANT } from "./manifest.ts";
+import { isOnDisk, type Mount, mountOf } from "./mounts.ts";
+
+/** How long a server has to answer, and at most which part of the call's remaining time. */
+const SERVER_TIMEOUT = { ms: 5_000, share: 0.25 };
+/** Errors that only a new mount cures. Others, such as a share that refuses root, say nothing about its health. */
+const BROKEN = /Input\/output error|Stale file handle|Transport endpoint is not connected|Structure needs cleaning/;
+const SEE_KERNEL_LOG = "See the kernel's messages (dmesg) for the error of the disk.";
+
+export function hasServer({ type }: Mount): boolean {
+  return SHARE_TYPES.includes(type) || /^fuse(\.|$)/.test(type);
+}
+
+/** Asks the server of a share: `statfs` is never answered from a cache. */
+export async function askServer(ctx: Ctx, { directory }: Mount): Promise<{ isSilent: boolean; stderr: string }> {
+  const timeoutMs = Math.max(100, Math.min(SERVER_TIMEOUT.ms, ctx.remainingMs() * SERVER_TIMEOUT.share));
+  const words = ["-s", "KILL", (timeoutMs / 1_000).toFixed(1), "stat", "-f", "-c", "%T", directory];
+  const { code, stderr } = await ctx.run("timeout", words, TOLERANT);
+  return { isSilent: code === -1 || code === 137 || /Host is down|timed out/.test(stderr), stderr };
+}
+
+export type Health = "running" | ResourceReport | { readonly failed: string };
+
+export async function healthOf(ctx: Ctx, mounts: readonly Mount[], mount: Mount): Promise<Health> {
+  const name = `${mount.source} on ${mount.directory}`;
+  const visible = mountOf(mounts, mount.directory);
+  if (
+    visible !== undefined &&
+    visible.id !== mount.id &&
+    (visible.device !== mount.device || visible.root !== mount.root)
+  )
+    return { failed: `${name} is hidden by the mount of ${visible.source} on ${visible.directory}.` };
+  if (mount.options.includes("shutdown")) return { failed: `${name} has shut down. ${SEE_KERNEL_LOG}` };
+  const isForWriting = !ctx.params.options.split(",").includes("ro") && !READ_ONLY_TYPES.includes(mount.type);
+  if (isForWriting && mount.options.some((option) => option === "ro" || option === "emergency_ro"))
+    return { failed: `${name} is read-only. ${SEE_KERNEL_LOG}` };
+  if (hasServer(mount)) {
+    const { isSilent, stderr } = await askServer(ctx, mount);
+    // No failure: the server is the same for all nodes, and a hard mount resumes without loss when it returns.
+    if (isSilent)
+      return { state: "running", degraded: `The server of ${name} does not answer. Check it and the network.` };
+    const error = BROKEN.exec(stderr)?.[0];
+    return error === undefined ? "running" : { failed: `${name} cannot be used: ${error}. Check its server.` };
+  }
+  if (!isOnDisk(mount)) return "running";
+  // After a shutdown XFS still shows `rw` and answers `statfs`, but not `stat`.
+  const { stderr } = await ctx.run("stat", ["-L", "-c", "%i", mount.directory], TOLERANT);
+  const error = BROKEN.exec(stderr)?.[0];
+  return error === undefined ? "running" : { failed: `${name} cannot be used: ${error}. ${SEE_KERNEL_LOG}` };
+}

@@ -1,0 +1,191 @@
+// Which mount is the resource's own: the one of its device on its directory. Anything else there is foreign.
+//
+// A mount that was identified once is recorded. The name of a disk disappears when the disk fails, and that is when it must be unmounted.
+
+import { AgentError } from "systole/sdk";
+import { type Ctx, type Parameters, TOLERANT } from "./manifest.ts";
+import { isOnDisk, type Mount, mountOf, parseMounts, subtree } from "./mounts.ts";
+
+const MOUNTINFO = "/proc/self/mountinfo";
+const RECORD = "mount";
+
+export async function mountTable({ fs }: Ctx): Promise<readonly Mount[]> {
+  const text = await fs.readText(MOUNTINFO);
+  if (text === undefined) throw new AgentError("unimplemented", `Mounts need Linux: there is no ${MOUNTINFO} here.`);
+  return parseMounts(text);
+}
+
+export function isBind({ options }: Parameters): boolean {
+  return options.split(",").some((option) => option === "bind" || option === "rbind");
+}
+
+export async function realPath({ run }: Ctx, path: string): Promise<string> {
+  return (await run("realpath", ["-m", path])).stdout.replace(/\n$/, "");
+}
+
+async function loopAttribute({ fs }: Ctx, { source }: Mount, attribute: string): Promise<string | undefined> {
+  const name = /^\/dev\/(loop\d+)$/.exec(source)?.[1];
+  if (name === undefined) return undefined;
+  const text = await fs.readText(`/sys/devices/virtual/block/${name}/${attribute}`);
+  return text?.replace(/( \(deleted\))?\n$/, "");
+}
+
+/** What is in the mount's loop device; empty for other mounts. The next image gets the same device number as soon as it is free. */
+export async function mediumOf(ctx: Ctx, mount: Mount): Promise<string> {
+  const file = await loopAttribute(ctx, mount, "loop/backing_file");
+  // Unlike the name of the file, the sequence number (Linux 5.15) survives a rename.
+  return file === undefined ? "" : ((await loopAttribute(ctx, mount, "diskseq")) ?? file);
+}
+
+/** `MAJOR:MINOR` if the path is a block device. */
+async function blockDevice({ run }: Ctx, path: string): Promise<string | undefined> {
+  const { stdout } = await run("stat", ["-L", "-c", "%F %t %T", path], TOLERANT);
+  const numbers = /^block special file (\w+) (\w+)/.exec(stdout)?.slice(1);
+  return numbers?.map((hex) => Number.parseInt(hex, 16)).join(":");
+}
+
+/** The configured block device, if it is one and exists. */
+export async function configuredDisk(ctx: Ctx): Promise<{ path: string; number: string } | undefined> {
+  const { device } = ctx.params;
+  const path = /^[A-Z]+=/.test(device) ? (await ctx.run("findfs", [device], TOLERANT)).stdout.trim() : device;
+  const number = path.startsWith("/") ? await blockDevice(ctx, path) : undefined;
+  return number === undefined ? undefined : { path, number };
+}
+
+/**
+ * Where ext4, XFS, btrfs and some others list a block device while they use it, also after a lazy unmount and in any namespace:
+ * `/sys/fs/ext4/sdb1`, `/sys/fs/btrfs/UUID/devices/sdb1`.
+ */
+export async function driverEntry(ctx: Ctx, path: string): Promise<string | undefined> {
+  const number = await blockDevice(ctx, path);
+  if (number === undefined) return undefined;
+  const name = (await realPath(ctx, `/sys/dev/block/${number}`)).replace(/.*\//, "");
+  const search = ["/sys/fs", "-maxdepth", "4", "-name", "cgroup", "-prune", "-o", "-name", name, "-print"];
+  return /^.+/.exec((await ctx.run("find", search, TOLERANT)).stdout)?.[0];
+}
+
+function isConfiguredSubvolume({ options }: Parameters, mount: Mount): boolean {
+  const trimmed = (path: string): string => path.replace(/^\/+|\/+$/g, "");
+  return options.split(",").every((option) => {
+    if (option.startsWith("subvolid=")) return option === "subvolid=0" || mount.options.includes(option);
+    return !option.startsWith("subvol=") || trimmed(option.slice("subvol=".length)) === trimmed(mount.root);
+  });
+}
+
+async function isConfiguredDisk(ctx: Ctx, mount: Mount): Promise<boolean> {
+  if (!isConfiguredSubvolume(ctx.params, mount)) return false;
+  const disk = await configuredDisk(ctx);
+  if (disk === undefined) {
+    if (mount.source === ctx.params.device) return true;
+    const image = await loopAttribute(ctx, mount, "loop/backing_file");
+    return image !== undefined && image === (await realPath(ctx, ctx.params.device));
+  }
+  if (!mount.device.startsWith("0:")) return mount.device === disk.number;
+  if ((await blockDevice(ctx, mount.source)) === disk.number) return true;
+  // btrfs on several disks names only one of them as its source.
+  const [ours, theirs] = [await driverEntry(ctx, disk.path), await driverEntry(ctx, mount.source)];
+  return ours?.includes("/devices/") === true && ours.replace(/[^/]+$/, "") === theirs?.replace(/[^/]+$/, "");
+}
+
+async function isConfiguredBind(ctx: Ctx, mounts: readonly Mount[], mount: Mount): Promise<boolean> {
+  const path = await realPath(ctx, ctx.params.device);
+  // The mount may hide its own source.
+  const own = subtree(mounts, mount);
+  const origin = mountOf(
+    mounts.filter((one) => !own.includes(one)),
+    path,
+  );
+  if (origin?.device !== mount.device) return false;
+  const parts = (text: string): string => text.split("/").filter(Boolean).join("/");
+  return parts(mount.root) === parts(`${origin.root}/${path.slice(origin.directory.length)}`);
+}
+
+/** A share or memory has no identity but its name. */
+function isConfiguredName({ device, type: configuredType }: Parameters, { source, type }: Mount): boolean {
+  // Some FUSE programs list only their own name.
+  if (type === `fuse.${source}`) return configuredType === type || device.startsWith(`${source}#`) || device === source;
+  // These list the servers as they resolved them.
+  const servers = /ceph|gluster|lustre/.test(type) ? /^.*:/ : /^/;
+  const normal = (name: string): string =>
+    name
+      .replace(servers, "")
+      .replace(/[\\/]+/g, "/")
+      .replace(/(^|:)\/|\/$/g, "$1");
+  return normal(source) === normal(device);
+}
+
+async function isConfigured(ctx: Ctx, mounts: readonly Mount[], mount: Mount): Promise<boolean> {
+  if (isBind(ctx.params)) return await isConfiguredBind(ctx, mounts, mount);
+  return isOnDisk(mount) ? await isConfiguredDisk(ctx, mount) : isConfiguredName(ctx.params, mount);
+}
+
+/** A mount as it was when it was identified. */
+export interface Identified {
+  readonly mount: Mount;
+  readonly medium: string;
+}
+
+/** What a record is valid for. After a reboot, the same device number may be another disk. */
+async function scopeOf({ fs, params }: Ctx): Promise<string> {
+  const boot = await fs.readText("/proc/sys/kernel/random/boot_id");
+  return `${boot?.trim()} ${params.device} ${params.directory}`;
+}
+
+const escaped = (field: string): string =>
+  field.replace(/[ \t\n\\]/g, (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, "0")}`);
+
+/** Records the mount as the resource's own: the scope, the medium, and a line in the format of mountinfo. */
+export async function record(ctx: Ctx, mount: Mount): Promise<void> {
+  const { id, parent, device, root, directory, type, source } = mount;
+  const medium = await mediumOf(ctx, mount);
+  const line = [id, parent, device, root, directory, "rw", "-", type, source].map(escaped).join(" ");
+  await ctx.state.set(RECORD, [await scopeOf(ctx), medium, line].join("\n"));
+}
+
+/** The recorded mount, whether or not it is still there; undefined if its device has become another one. */
+async function recorded(ctx: Ctx): Promise<Identified | undefined> {
+  const [scope, medium = "", line = ""] = (await ctx.state.get(RECORD))?.split("\n") ?? [];
+  const [mount] = parseMounts(line);
+  if (mount === undefined || scope !== (await scopeOf(ctx))) return undefined;
+  return medium === (await mediumOf(ctx, mount)) ? { mount, medium } : undefined;
+}
+
+export async function forget({ state }: Ctx): Promise<void> {
+  await state.remove(RECORD);
+}
+
+export function isSameMount(one: Mount, other: Mount): boolean {
+  return (["id", "device", "root", "source", "directory"] as const).every((key) => one[key] === other[key]);
+}
+
+export interface Located {
+  readonly mounts: readonly Mount[];
+  /** The configured directory without symbolic links. */
+  readonly directory: string;
+  readonly own: Mount | undefined;
+}
+
+/** Finds the resource's mount. Where it can, it does so without touching the filesystem, which may hang. */
+export async function locate(ctx: Ctx): Promise<Located> {
+  const mounts = await mountTable(ctx);
+  const known = await recorded(ctx);
+  const same = known && mounts.find((one) => isSameMount(one, known.mount));
+  if (same !== undefined) return { mounts, directory: same.directory, own: same };
+  const isReal = mounts.some((one) => one.directory === ctx.params.directory);
+  const directory = isReal ? ctx.params.directory : await realPath(ctx, ctx.params.directory);
+  for (const mount of mounts.filter((one) => one.directory === directory)) {
+    if (!(await isConfigured(ctx, mounts, mount))) continue;
+    await record(ctx, mount);
+    return { mounts, directory, own: mount };
+  }
+  return { mounts, directory, own: undefined };
+}
+
+/** What a stop has to remove. After an unmount by hand, a bind mount or a container may still hold the disk. */
+export async function locateForStop(ctx: Ctx): Promise<Identified | undefined> {
+  const { own } = await locate(ctx);
+  if (own !== undefined) return { mount: own, medium: await mediumOf(ctx, own) };
+  const known = await recorded(ctx);
+  if (known === undefined || isBind(ctx.params) || !isOnDisk(known.mount)) return undefined;
+  return (await isConfiguredDisk(ctx, known.mount)) ? known : undefined;
+}

@@ -1,0 +1,137 @@
+// The stop. It ends when nothing on this machine holds the resource's filesystem any more. A lazy unmount would report that earlier, while processes
+// go on writing to a disk that another node has mounted by then, so there is none here.
+
+import { AgentError } from "systole/sdk";
+import { askServer, hasServer } from "./health.ts";
+import { driverEntry, type Identified, isBind, isSameMount, mediumOf, mountTable } from "./identity.ts";
+import { type Ctx, TOLERANT } from "./manifest.ts";
+import { isOnDisk, isSystemDisk, isViewOf, type Mount, mountOf, subtree } from "./mounts.ts";
+import { describeProcesses, namespaceHolders, usersOf } from "./users.ts";
+
+/** Between two attempts to unmount what is in use. */
+const RETRY_MS = 50;
+/** At most this part of a stop's time is the grace period after SIGTERM. */
+const GRACE_SHARE = 0.6;
+/** Before its timeout, a stop reports what keeps the filesystem busy. On a loaded machine that takes longer, so a part of a long timeout is reserved. */
+const REPORT_MS = { least: 1_000, most: 5_000, share: 0.25 };
+
+/** Ends the processes that are in the way: with SIGTERM, and after the grace period with SIGKILL. */
+class Eviction {
+  readonly #ctx: Ctx;
+  readonly #graceMs: number;
+  readonly #reportMs: number;
+  /** The remaining time of the call when each process got SIGTERM. */
+  readonly #signalledAtMs = new Map<string, number>();
+  /** When so little time remains, no grace period goes on. */
+  readonly #graceEndsAtMs: number;
+
+  constructor(ctx: Ctx) {
+    const remainingMs = ctx.remainingMs();
+    this.#ctx = ctx;
+    this.#graceMs = ctx.params.killAfter;
+    this.#graceEndsAtMs = remainingMs * (1 - GRACE_SHARE);
+    this.#reportMs = Math.min(REPORT_MS.most, Math.max(REPORT_MS.least, remainingMs * REPORT_MS.share));
+  }
+
+  /** Signals the processes and pauses; throws when the time is nearly over. `why`: what prevents the unmount. */
+  async turn(pids: readonly string[], why: string): Promise<void> {
+    const ctx = this.#ctx;
+    const { directory } = ctx.params;
+    const nowMs = ctx.remainingMs();
+    if (nowMs < this.#reportMs) {
+      const who =
+        pids.length === 0
+          ? "No process uses it: look for swap files, loop devices and NFS exports."
+          : `These processes use it and do not end: ${await describeProcesses(ctx, pids)}.`;
+      throw new AgentError("generic", `${directory} cannot be unmounted (${why}). ${who}`);
+    }
+    const overdue = pids.filter(
+      (pid) => nowMs < this.#graceEndsAtMs || (this.#signalledAtMs.get(pid) ?? nowMs) - nowMs >= this.#graceMs,
+    );
+    const fresh = pids.filter((pid) => !this.#signalledAtMs.has(pid) && !overdue.includes(pid));
+    if (fresh.length > 0) {
+      ctx.log.info(`Asked to end, because they use ${directory}: ${await describeProcesses(ctx, fresh)}`);
+      for (const pid of fresh) this.#signalledAtMs.set(pid, nowMs);
+      await ctx.run("kill", ["-TERM", ...fresh], TOLERANT);
+    }
+    if (overdue.length > 0) {
+      ctx.log.warn(`Killed, because they use ${directory}: ${await describeProcesses(ctx, overdue)}`);
+      await ctx.run("kill", ["-KILL", ...overdue], TOLERANT);
+    }
+    await ctx.sleep(RETRY_MS);
+  }
+}
+
+/** An unmount below a mount is repeated below its peers. Those that are to stay, such as the source of a bind mount, must keep what they have. */
+async function isolateParent(
+  ctx: Ctx,
+  mounts: readonly Mount[],
+  doomed: readonly Mount[],
+  mount: Mount,
+): Promise<void> {
+  const parent = doomed.find(({ id }) => id === mount.parent);
+  if (parent?.peerGroup === undefined || parent.directory === mount.directory) return;
+  if (mounts.some((one) => one.peerGroup === parent.peerGroup && !doomed.includes(one)))
+    await ctx.run("mount", ["--no-canonicalize", "--make-private", parent.directory]);
+}
+
+/** Unmounts what `select` picks from the mount table, with all that is mounted inside. */
+async function unmountAll(ctx: Ctx, eviction: Eviction, select: (mount: Mount) => boolean): Promise<void> {
+  const silent = new Set<string>();
+  for (;;) {
+    const mounts = await mountTable(ctx);
+    const doomed = mounts
+      .filter(select)
+      .toReversed()
+      .flatMap((one) => subtree(mounts, one));
+    const [first] = doomed;
+    if (first === undefined) return;
+    // `umount` takes a path, and would hit whatever hides the mount.
+    const mount = doomed.find((one) => mountOf(mounts, one.directory) === one);
+    if (mount === undefined) {
+      const cover = mountOf(mounts, first.directory);
+      const why = `${first.directory} is hidden by the mount of ${cover?.source} on ${cover?.directory}`;
+      throw new AgentError("generic", `${ctx.params.directory} cannot be unmounted: ${why}. Unmount that first.`);
+    }
+    await isolateParent(ctx, mounts, doomed, mount);
+    // Force aborts the requests in flight, so a server that answers is spared it.
+    if (hasServer(mount) && !silent.has(mount.device) && (await askServer(ctx, mount)).isSilent)
+      silent.add(mount.device);
+    const force = silent.has(mount.device) ? ["--force", "--internal-only"] : [];
+    const { code, stderr } = await ctx.run("umount", ["--no-canonicalize", ...force, mount.directory], TOLERANT);
+    if (code === 0) continue;
+    const isWhole = mounts.every((one) => one.device !== mount.device || doomed.includes(one));
+    await eviction.turn(await usersOf(ctx, { mount, isWhole }), stderr.trim());
+  }
+}
+
+/** Waits until the disk is free for another node, and ends the containers that still have it. */
+async function releaseDisk(ctx: Ctx, eviction: Eviction, { mount, medium }: Identified): Promise<void> {
+  const whole = { ...mount, root: "/" };
+  while ((await mediumOf(ctx, mount)) === medium) {
+    const sibling = (await mountTable(ctx)).find((one) => isViewOf(one, whole));
+    const holders = await namespaceHolders(ctx, sibling === undefined ? whole : mount);
+    if (holders.length > 0) {
+      await eviction.turn(holders, "it is still mounted in a container or another mount namespace");
+    } else if (sibling !== undefined) {
+      ctx.log.warn(
+        `Another subvolume of ${mount.source} stays mounted on ${sibling.directory}. No other node may mount the disk.`,
+      );
+      return;
+    } else if ((await driverEntry(ctx, mount.source)) === undefined) {
+      return;
+    } else {
+      await eviction.turn([], `the kernel still has ${mount.source} mounted, as after "umount --lazy"`);
+    }
+  }
+}
+
+/** Removes the resource's mount, which may be gone already. Of a disk, it also removes every other mount of the same files. */
+export async function unmount(ctx: Ctx, identified: Identified): Promise<void> {
+  const { mount } = identified;
+  const eviction = new Eviction(ctx);
+  const ownsDisk = !isBind(ctx.params) && isOnDisk(mount) && !isSystemDisk(await mountTable(ctx), mount);
+  const isStacked = (one: Mount): boolean => isSameMount({ ...one, id: mount.id }, mount);
+  await unmountAll(ctx, eviction, (one) => (ownsDisk ? isViewOf(one, mount) : isStacked(one)));
+  if (ownsDisk) await releaseDisk(ctx, eviction, identified);
+}

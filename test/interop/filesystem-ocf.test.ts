@@ -1,0 +1,95 @@
+// `filesystem` beside Debian's ocf:heartbeat:Filesystem, in one table of situations. Where they differ, the page of our agent says so.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { reportAttribute } from "../../runtime/model/resource-report.ts";
+import { AgentsAtWork, missing } from "./agent-at-work.ts";
+import { Scene } from "./filesystem-scene.ts";
+import { type Parameters, type Resource, SITUATIONS } from "./filesystem-situations.ts";
+import { agentsMissing } from "./ocf-field.ts";
+import { inOwnMounts } from "./own-mounts.ts";
+
+const PROGRAMS = {
+  "mkfs.ext4": "e2fsprogs",
+  "mkfs.btrfs": "btrfs-progs",
+  xfs_io: "xfsprogs",
+  fuser: "psmisc",
+  modprobe: "kmod",
+  ss: "iproute2",
+  python3: "python3",
+};
+const CALL_MS = 30_000;
+
+function ours(agents: AgentsAtWork, scene: Scene, { directory = "data", ...rest }: Parameters): Resource {
+  const resource = agents.resource("filesystem", { ...rest, directory: scene.path(directory) }, directory);
+  const succeeds = async (verb: "start" | "stop", timeoutMs = CALL_MS): Promise<boolean> => {
+    const { outcome, reason } = await resource.call(verb, { timeoutMs });
+    agents.said.push(`${verb}: ${outcome} ${reason ?? ""}`);
+    return outcome === "done";
+  };
+  return {
+    start: () => succeeds("start"),
+    stop: (timeoutMs) => succeeds("stop", timeoutMs),
+    async monitor(timeoutMs = CALL_MS) {
+      const seen = await resource.call("monitor", { timeoutMs, intervalMs: 1_000 });
+      if (seen.outcome !== "state") return `${seen.outcome}: ${seen.reason}`;
+      return agents.attributes.get(reportAttribute(directory))?.includes("degraded") ? "degraded" : seen.state;
+    },
+  };
+}
+
+function debians(scene: Scene, { device, directory = "data", type = "", options = "" }: Parameters): Resource {
+  const call = async (verb: string, timeoutMs = CALL_MS): Promise<number | null> => {
+    const env = {
+      PATH: process.env["PATH"],
+      OCF_ROOT: "/usr/lib/ocf",
+      OCF_RESOURCE_INSTANCE: directory,
+      OCF_RESKEY_device: device,
+      OCF_RESKEY_directory: scene.path(directory),
+      OCF_RESKEY_fstype: type,
+      OCF_RESKEY_options: options,
+      // It derives the number of its attempts from this, one a second.
+      OCF_RESKEY_CRM_meta_timeout: "2000",
+    };
+    const words = ["-s", "KILL", `${timeoutMs / 1_000}`, "/usr/lib/ocf/resource.d/heartbeat/Filesystem", verb];
+    const child = spawn("timeout", words, { env, cwd: "/", stdio: "ignore" });
+    await once(child, "exit");
+    return child.exitCode;
+  };
+  return {
+    start: async () => (await call("start")) === 0,
+    stop: async (timeoutMs) => (await call("stop", timeoutMs)) === 0,
+    async monitor(timeoutMs) {
+      const code = await call("monitor", timeoutMs);
+      return code === 0 ? "running" : code === 7 ? "stopped" : "failed";
+    },
+  };
+}
+
+function defineTests(): void {
+  const page = readFileSync(new URL("../../docs/agents/filesystem.md", import.meta.url), "utf8");
+  for (const { name, play, expected, debian } of SITUATIONS) {
+    test(`${name}: filesystem`, async (t) => {
+      const [scene, agents] = [new Scene(), new AgentsAtWork()];
+      t.after(() => agents.close().finally(() => scene.close()));
+      const observed = await play(scene, (parameters) => ours(agents, scene, parameters));
+      assert.deepEqual(observed, expected, `${JSON.stringify(observed)}\n${agents.said.join("\n")}`);
+    });
+    test(`${name}: Debian's Filesystem`, async (t) => {
+      const scene = new Scene();
+      t.after(() => scene.close());
+      assert.deepEqual(await play(scene, (parameters) => debians(scene, parameters)), { ...expected, ...debian });
+      assert.equal(page.includes(`| ${name} |`), debian !== undefined, "the page lists the differences, and no others");
+    });
+  }
+}
+
+inOwnMounts(
+  "filesystem and Debian's Filesystem in the same situations",
+  import.meta.url,
+  defineTests,
+  agentsMissing("heartbeat/Filesystem") || missing(PROGRAMS),
+);

@@ -1,0 +1,52 @@
+// The recipe of filesystem as its page has it: the site moves with its disk, on request and after a loss of power. A clone of that disk is refused.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { eventually } from "../eventually.ts";
+import { missing } from "./agent-at-work.ts";
+import { Scene } from "./filesystem-scene.ts";
+import { inOwnMounts } from "./own-mounts.ts";
+import { recipeCluster, recipesMissing } from "./recipe.ts";
+
+const skip =
+  recipesMissing() ||
+  missing({ "mkfs.ext4": "e2fsprogs", nginx: "nginx-light", curl: "curl", arping: "iputils-arping" });
+
+function defineTests(): void {
+  test("the recipe of filesystem", async (t) => {
+    const scene = new Scene();
+    // The link that udev would make, in a private layer over /dev.
+    scene.sh(`mkdir dev work; mount -t overlay -o lowerdir=/dev,upperdir=dev,workdir=work overlay /dev
+      mkdir -p /dev/disk/by-label; ln -sf ${scene.disk("site")} /dev/disk/by-label/site`);
+    const { field, follow, sh, attempt, powerOff } = await recipeCluster(t).finally(() => t.after(() => scene.close()));
+    const served = async (text: string): Promise<void> =>
+      assert.equal(
+        await eventually(() => sh("client", "curl -fsS --max-time 2 http://192.0.2.10/page"), "the page"),
+        text,
+      );
+
+    await follow("docs/agents/filesystem.md");
+    const first = field.node(await field.runs(field.node("n1"), "site"));
+    await sh(first, "echo one > /srv/site/page");
+    await served("one");
+
+    const second = field.node(first.name === "n2" ? "n3" : "n2");
+    await sh(first, `systole resource move site-disk ${second.name} --wait`);
+    await served("one");
+    assert.notEqual((await attempt(first, "mountpoint /srv/site")).code, 0);
+    await sh(second, "echo two > /srv/site/page; sync /srv/site/page");
+
+    await powerOff(second);
+    await field.runs(first, "site", (on) => on !== second.name);
+    await served("two");
+
+    const clone =
+      "systole resource create all filesystem --clone --disabled --param device=/dev/sdx --param directory=/mnt/all --param type=ext4";
+    const refused = await attempt(first, clone);
+    assert.notEqual(refused.code, 0);
+    assert.match(refused.out + refused.err, /forceClone/);
+    await sh(first, `${clone} --param forceClone=true`);
+  });
+}
+
+inOwnMounts("the recipe of filesystem, in namespaces of its own", import.meta.url, defineTests, skip);
