@@ -44,13 +44,13 @@ export default defineResourceAgent({
   permissions: { daemon: ["{program}"], env: ["{environment}"], net: ["{readyUrl}"], write: ["{logFile}"] },
   timeouts: { monitor: "10s", start: "20s", stop: "20s" },
   monitor: (ctx) => serverState(ctx, ctx.params.readyUrl),
-  async start({ daemon, fetch, params, sleep }) {
+  async start({ daemon, fetch, params, remainingMs, sleep }) {
     await daemon.start(params.program, params.arguments, {
       directory: params.directory,
       env: readEnvironment(params.environment),
       ...(params.logFile === undefined ? {} : { logFile: params.logFile }),
     });
-    if (params.readyUrl !== undefined) await untilReady(params.readyUrl, { daemon, fetch, sleep });
+    if (params.readyUrl !== undefined) await untilReady(params.readyUrl, { daemon, fetch, remainingMs, sleep });
   },
   async stop({ daemon, params }) {
     await daemon.stop({ signal: params.stopSignal, graceMs: params.killAfter });

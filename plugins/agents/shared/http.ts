@@ -48,21 +48,36 @@ const LONG_PAUSE_MS = 100;
 /** One question; a program that accepts and does not answer is asked again. */
 const QUESTION_TIMEOUT_MS = 1_000;
 
-/** Waits until the URL answers, or the program has ended. The call's deadline ends it otherwise. */
-export async function untilReady(
-  url: string,
-  { daemon, fetch, sleep }: { daemon: Daemon; fetch: Fetch; sleep: (ms: number) => Promise<void> },
-): Promise<void> {
+/** The end of a call's time that is kept for saying what was wrong: at most this, and this share of it. */
+const REPORTING_MS = 500;
+const REPORTING_SHARE = 0.1;
+
+interface Starting {
+  readonly daemon: Daemon;
+  readonly fetch: Fetch;
+  readonly sleep: (ms: number) => Promise<void>;
+  readonly remainingMs: () => number;
+}
+
+/** Waits until the URL answers. Fails when the program has ended, or with the last answer shortly before the call's deadline. */
+export async function untilReady(url: string, { daemon, fetch, sleep, remainingMs }: Starting): Promise<void> {
+  const reserveMs = Math.min(REPORTING_MS, remainingMs() * REPORTING_SHARE);
   let waitedMs = 0;
+  let lastProblem: string | undefined;
   for (
     let pauseMs = FIRST_PAUSE_MS;
-    ;
+    remainingMs() > reserveMs + pauseMs;
     pauseMs = Math.min(pauseMs * 2, waitedMs < IMPATIENCE_MS ? SHORT_PAUSE_MS : LONG_PAUSE_MS)
   ) {
     await sleep(pauseMs);
     waitedMs += pauseMs;
     const { identity, ended } = await daemon.adopt();
     if (identity === undefined) throw new AgentError("generic", `${ended ?? "It ended"}, before ${url} answered.`);
-    if ((await urlProblem(fetch, url, { timeoutMs: QUESTION_TIMEOUT_MS })) === undefined) return;
+    const timeoutMs = Math.max(1, Math.min(QUESTION_TIMEOUT_MS, Math.ceil(remainingMs() - reserveMs)));
+    const problem = await urlProblem(fetch, url, { timeoutMs });
+    if (problem === undefined) return;
+    // A request that the deadline has cut short says less than the one before.
+    if (lastProblem === undefined || remainingMs() > reserveMs + 1) lastProblem = problem;
   }
+  throw new AgentError("generic", `It did not become ready in time. Last answer: ${lastProblem ?? "none"}`);
 }

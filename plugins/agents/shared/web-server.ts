@@ -1,20 +1,10 @@
 // What servers that answer over HTTP have in common as resources: parameters, how they are observed, and when they have started.
 
-import {
-  AgentError,
-  type Daemon,
-  Duration,
-  type Fetch,
-  type ReadFiles,
-  type ResourceState,
-  type Run,
-  type State,
-  Type,
-} from "systole/sdk";
+import { AgentError, type Daemon, Duration, type Fetch, type ResourceState, type State, Type } from "systole/sdk";
 import { untilReady, urlProblem } from "./http.ts";
-import { listeningWorkers, untilReplaced } from "./workers.ts";
+import { listeningWorkers, untilListening, untilReplaced, type Waiting } from "./workers.ts";
 
-/** A server that cannot begin, because its port is taken for example, has ended by then. */
+/** Where its sockets cannot be seen, a server counts as started if it lives this long. */
 const FIRST_LOOK_MS = 100;
 
 /** A URL that is asked. */
@@ -77,20 +67,12 @@ export async function stopServer({ daemon, params }: Service, signal: string): P
   await daemon.stop({ signal, to: "leader", graceMs: params.finishWithin });
 }
 
-/** A server that runs, with what shows when it has taken a new configuration. */
-interface Reloading extends Service {
-  readonly fs: ReadFiles;
-  readonly run: Run;
-  readonly remainingMs: () => number;
-  readonly sleep: (ms: number) => Promise<void>;
-}
-
 /**
  * Has the server read its files anew, by `signals.reload`, and waits until every new request is answered with them. Another program or another name of the
  * configuration file, it takes only by a restart. `words`: with which it would start; the configuration was tested.
  */
 export async function reloadServer(
-  service: Reloading,
+  service: Service & Waiting,
   words: readonly string[],
   signals: { readonly reload: "SIGHUP" | "SIGUSR2"; readonly stop: string },
 ): Promise<void> {
@@ -114,13 +96,13 @@ export async function serverState({ daemon, fetch }: Around, url: string | undef
   return problem === undefined ? "running" : { failed: problem };
 }
 
-/** Waits until the URL answers. Without one, it looks whether the server has ended at once. */
-export async function untilServes(
-  around: Around & { readonly sleep: (ms: number) => Promise<void> },
-  url: string | undefined,
-): Promise<void> {
-  if (url !== undefined) return await untilReady(url, around);
-  await around.sleep(FIRST_LOOK_MS);
-  const { identity, ended } = await around.daemon.adopt();
-  if (identity === undefined) throw new AgentError("generic", `${ended ?? "It ended"}.`);
+/** Waits until the server has its ports to itself, and the URL answers. */
+export async function untilServes(around: Around & Waiting, url: string | undefined): Promise<void> {
+  const isListening = await untilListening(around);
+  if (!isListening) {
+    await around.sleep(FIRST_LOOK_MS);
+    const { identity, ended } = await around.daemon.adopt();
+    if (identity === undefined) throw new AgentError("generic", `${ended ?? "It ended"}.`);
+  }
+  if (url !== undefined) await untilReady(url, around);
 }

@@ -1,0 +1,96 @@
+// One table of situations for a bundled agent and for Debian's OCF agent of the same job. Where the two differ, the agent's page must say so.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { endingOf } from "../../runtime/services/executor/ocf.ts";
+import { readPage } from "../docs/pages.ts";
+import { AgentsAtWork } from "./agent-at-work.ts";
+
+const OCF_AGENTS = "/usr/lib/ocf/resource.d/heartbeat";
+
+export type Parameters = Readonly<Record<string, string>>;
+
+/** Calls a verb of one resource; resolves with `ok`, `stopped` or `error`. */
+export type Resource = (verb: "start" | "stop" | "monitor" | "reload") => Promise<string>;
+
+/** What a situation has to work with. */
+export interface Stage {
+  /** The parameters are those of the bundled agent. */
+  readonly resource: (parameters: Parameters, id?: string) => Resource;
+  readonly directory: string;
+  readonly t: TestContext;
+}
+
+export interface Situation {
+  /** Resolves with what was observed. */
+  readonly play: (stage: Stage) => Promise<readonly unknown[]>;
+  readonly ours: readonly unknown[];
+  /** Absent if it is the same. The page then has a table row that begins with the situation's name. */
+  readonly theirs?: readonly unknown[];
+}
+
+export interface Pair {
+  readonly ours: string;
+  readonly theirs: string;
+  readonly translate: (parameters: Parameters) => Parameters;
+  /** Runs before each situation. */
+  readonly reset?: () => void;
+}
+
+export function ocfAgentMissing(name: string): string | false {
+  return existsSync(join(OCF_AGENTS, name)) ? false : `missing: ocf:heartbeat:${name} (Debian: resource-agents)`;
+}
+
+function wordOf(rc: number | null): string {
+  if (rc === 0) return "ok";
+  return rc === 7 ? "stopped" : "error";
+}
+
+function bundled(t: TestContext, pair: Pair): Stage["resource"] {
+  const agents = new AgentsAtWork();
+  t.after(() => agents.close());
+  return (parameters, id = "resource") => {
+    const { call } = agents.resource(pair.ours, parameters, id);
+    return async (verb) => wordOf(endingOf(await call(verb), false).rc);
+  };
+}
+
+function ocf(directory: string, pair: Pair): Stage["resource"] {
+  return (parameters, id = "resource") => {
+    const keys = Object.entries(pair.translate(parameters)).map(([name, value]) => [`OCF_RESKEY_${name}`, value]);
+    const env = {
+      PATH: process.env["PATH"],
+      OCF_ROOT: "/usr/lib/ocf",
+      OCF_RESOURCE_INSTANCE: id,
+      HA_RSCTMP: directory,
+      ...Object.fromEntries(keys),
+    };
+    return async (verb) =>
+      wordOf(spawnSync(join(OCF_AGENTS, pair.theirs), [verb], { env, stdio: "ignore", timeout: 60_000 }).status);
+  };
+}
+
+/** Defines two tests for each situation. */
+export function sideBySide(pair: Pair, situations: Readonly<Record<string, Situation>>): void {
+  const page = readPage(`docs/agents/${pair.ours}.md`);
+  for (const [name, { play, ours, theirs }] of Object.entries(situations)) {
+    for (const agent of [pair.ours, `ocf:heartbeat:${pair.theirs}`]) {
+      test(`${name}: ${agent}`, async (t) => {
+        const directory = mkdtempSync(join(tmpdir(), "systole-side-"));
+        const isOurs = agent === pair.ours;
+        const resource = isOurs ? bundled(t, pair) : ocf(directory, pair);
+        pair.reset?.();
+        try {
+          assert.deepEqual(await play({ resource, directory, t }), isOurs ? ours : (theirs ?? ours));
+        } finally {
+          t.after(() => rmSync(directory, { recursive: true, force: true }));
+        }
+        assert.equal(page.text.includes(`\n| ${name} |`), theirs !== undefined, `${page.path} lists the differences`);
+      });
+    }
+  }
+}
