@@ -102,7 +102,7 @@ Architecture: ${architecture}
 Maintainer: The Systole authors <systole@localhost>
 Installed-Size: ${kibibytes}
 Depends: libc6 (>= 2.28), libstdc++6, libgcc-s1, passwd
-Recommends: bubblewrap, iproute2
+Recommends: bubblewrap, iproute2, iputils-arping, procps
 Section: admin
 Priority: optional
 Description: keeps services alive on a set of machines

@@ -9,7 +9,8 @@ export interface Address {
   readonly version: 4 | 6;
 }
 
-const NUMBER = "(25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])";
+/** No leading zeros: `ip` reads 010 as octal, and would add another address than the one that is looked for. */
+const NUMBER = "(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])";
 const ONE = `(${NUMBER}(\\.${NUMBER}){3}|(?!\\S*::\\S*::)[0-9A-Fa-f]{0,4}(:[0-9A-Fa-f]{0,4}){2,7})(/[0-9]{1,3})?`;
 
 /** What the parameter may be: one address or several, each with its own prefix length or without. */

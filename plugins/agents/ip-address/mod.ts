@@ -1,21 +1,38 @@
 // Floating IPv4 and IPv6 addresses on a network interface, by Linux `ip`. Needs root (or CAP_NET_ADMIN and CAP_NET_RAW).
 //
-// The neighbours are told where the addresses are at the start, and again when the interface had lost its link or a node came back: whoever was
-// heard meanwhile may have told them otherwise.
+// The addresses are announced at the start, and again when the interface had lost its link or a node came back: the neighbours may have heard
+// otherwise meanwhile. The next monitors repeat an IPv4 announcement, so that it spans seconds and the start does not have to wait.
 
-import { AgentError, type Context, Duration, defineResourceAgent, type ResourceState, Type } from "systole/sdk";
+import {
+  AgentError,
+  type Context,
+  Duration,
+  defineResourceAgent,
+  type ResourceReport,
+  type ResourceState,
+  Type,
+} from "systole/sdk";
 import { ADDRESSES_PATTERN, type Address, readAddresses } from "./addresses.ts";
-import { addVersion4, addVersion6, announceVersion4, announceVersion6, removed } from "./announce.ts";
-import { change, find, type Interface, look } from "./interface.ts";
+import { addVersion6, announceVersion4, announceVersion6, BURST, type Link, type Version6 } from "./announce.ts";
+import { add, find, type Interface, look } from "./interface.ts";
 import { KERNEL_FILES, quickLook } from "./quick-look.ts";
+import { removeAddresses } from "./removal.ts";
 import { resetSource, routeWithoutSource, setSource, sourcesOf } from "./source.ts";
 
 /** How things were when the neighbours were told: see whyAgain. */
 const STATE_KEY = "announced";
+/** By IP version, the warning while its last announcement has failed. */
+const UNANNOUNCED_KEYS = { 4: "unannounced-4", 6: "unannounced-6" } as const;
+const REPEATS = 4;
+const REPEAT_INTERVAL_MS = 1_000;
+/** The time that a monitor gives arping to send. */
+const MONITOR_ANNOUNCE_MS = 100;
 const USABLE_LOOKS = 50;
 const USABLE_PAUSE_MS = 50;
 /** By resource, what a quick look saw when all was well. It is only a short cut: a new process looks closely first. */
 const calm = new Map<string, string>();
+/** By resource, how many monitors still have to repeat the announcement. */
+const repeats = new Map<string, number>();
 
 function ofVersion(addresses: readonly Address[], wanted: 4 | 6): readonly Address[] {
   return addresses.filter(({ version }) => version === wanted);
@@ -50,15 +67,22 @@ const permissions = {
     "ip -6 route show dev {device}",
     "ip -6 route replace ...",
     "arping -q -U -c 3 -I {device} *",
+    "sysctl -q -w net.ipv4.conf.*.promote_secondaries=1",
     "sysctl -n net.ipv6.conf.*.accept_dad",
     "sysctl -q -w net.ipv6.conf.*.ndisc_notify=1 net.ipv6.conf.*.accept_dad=0",
     "sysctl -q -w net.ipv6.conf.*.accept_dad=*",
   ],
   read: KERNEL_FILES,
   cluster: true,
+  schedule: true,
 } as const;
 
 type Ctx = Context<Parameters, typeof permissions>;
+
+/** A stop and its read-back get only the parameters that are valid. Without these two nothing was added, and a failed stop would fence the node. */
+function isIncomplete({ address, device }: Partial<Parameters>): boolean {
+  return address === undefined || device === undefined;
+}
 
 async function onlineNodes({ cluster }: Pick<Ctx, "cluster">): Promise<string> {
   return (await cluster.nodes()).flatMap(({ name, online }) => (online ? [name] : [])).join(" ");
@@ -84,33 +108,79 @@ async function usable({ params, run, sleep }: Ctx, addresses: readonly Address[]
   }
 }
 
-/** Looks at everything by `ip`, and tells the neighbours again where it has to. */
+function linkOf({ params, run, sleep }: Ctx): Link {
+  return { run, sleep, device: params.device };
+}
+
+/** The IPv6 addresses among `some`. */
+function version6({ params }: Ctx, all: readonly Address[], some = all): readonly Version6[] {
+  const sources = params.source ? sourcesOf(all) : [];
+  return ofVersion(some, 6).map((address) => ({ address, isSource: sources.includes(address) }));
+}
+
+/** Remembers how the announcement of one IP version went: monitors report a failure, and try again. */
+async function noteAnnouncement(
+  { log, params, state }: Ctx,
+  version: 4 | 6,
+  problem: string | undefined,
+): Promise<void> {
+  const key = UNANNOUNCED_KEYS[version];
+  const warning =
+    problem &&
+    `The IPv${version} address is not announced on ${params.device}, so neighbours may still send to its previous node: ${problem}.`;
+  if (warning === (await state.get(key))) return;
+  if (warning === undefined) return await state.remove(key);
+  log.warn(warning);
+  await state.set(key, warning);
+}
+
+/** Announces what is due in a monitor: everything if `isStale`, else repeats and what has failed. */
+async function announceDue(ctx: Ctx, addresses: readonly Address[], isStale: boolean): Promise<void> {
+  const { params, resource, run, schedule, state } = ctx;
+  // The start waits for its read-back, which is not a recurring monitor.
+  if (!isStale && (await schedule.intervalMs()) === 0) return;
+  const hasFailed = async (version: 4 | 6) => (await state.get(UNANNOUNCED_KEYS[version])) !== undefined;
+  if (isStale || (await hasFailed(6))) {
+    await noteAnnouncement(ctx, 6, await announceVersion6(linkOf(ctx), version6(ctx, addresses)));
+    if (params.source) await setSource(run, state, params.device, addresses);
+  }
+  const version4 = ofVersion(addresses, 4);
+  const due = isStale ? 1 + REPEATS : (repeats.get(resource) ?? 0);
+  repeats.delete(resource);
+  if (version4.length === 0 || (due === 0 && !(await hasFailed(4)))) return;
+  await noteAnnouncement(ctx, 4, await announceVersion4(linkOf(ctx), version4, 1, MONITOR_ANNOUNCE_MS));
+  if (due <= 1) return;
+  repeats.set(resource, due - 1);
+  await schedule.recheck(REPEAT_INTERVAL_MS);
+}
+
+/** Looks at everything by `ip`, and announces the addresses where that is due. */
 async function lookClosely(
-  { log, params, run, sleep, state }: Ctx,
+  ctx: Ctx,
   addresses: readonly Address[],
   nodes: string,
-): Promise<ResourceState> {
+): Promise<ResourceState | ResourceReport> {
+  const { log, params, run, state } = ctx;
   const { device } = params;
   const found = await look(run, device);
-  if (!addresses.some((address) => find(found, address) !== undefined)) return "stopped";
+  if (found === undefined || !addresses.some((address) => find(found, address) !== undefined)) return "stopped";
   const problem = problemOf(found, addresses, device);
   if (problem !== undefined) return { failed: problem };
-  const now = `${found?.carrierChanges}|${nodes}`;
-  const told = (await state.get(STATE_KEY)) ?? now;
-  const why = found?.carrier === true ? whyAgain(now, told) : undefined;
   // Without a link nobody can be told: that is made up for.
-  if (found?.carrier === true && now !== told) await state.set(STATE_KEY, now);
-  if (why !== undefined) {
-    log.info(`The neighbours of ${device} are told again where ${params.address} is: ${why}.`);
-    await announceVersion6(run, ofVersion(addresses, 6), device, log);
-    if (params.source) await setSource(run, state, device, addresses);
-    await announceVersion4(run, ofVersion(addresses, 4), device, () => sleep(params.announceFor));
+  if (found.carrier && found.hasNeighbours) {
+    const now = `${found.carrierChanges}|${nodes}`;
+    const told = (await state.get(STATE_KEY)) ?? now;
+    const why = whyAgain(now, told);
+    if (now !== told) await state.set(STATE_KEY, now);
+    if (why !== undefined) log.info(`The neighbours of ${device} are told again where ${params.address} is: ${why}.`);
+    await announceDue(ctx, addresses, why !== undefined);
   }
   for (const address of params.source ? sourcesOf(addresses) : []) {
     const route = await routeWithoutSource(run, device, address);
     if (route !== undefined) return { failed: `connections to ${route} no longer come from ${address.local}` };
   }
-  return "running";
+  const degraded = (await state.get(UNANNOUNCED_KEYS[4])) ?? (await state.get(UNANNOUNCED_KEYS[6]));
+  return degraded === undefined ? "running" : { state: "running", degraded };
 }
 
 export default defineResourceAgent({
@@ -119,7 +189,7 @@ export default defineResourceAgent({
   parameters: Type.Object({
     address: Type.String({
       description: "IPv4 or IPv6 address, or several with blanks between them; each may have its prefix length (`/24`)",
-      title: "one or more addresses, such as 192.0.2.10/24 or 2001:db8::10/64",
+      title: "one or more addresses, such as 192.0.2.10/24 or 2001:db8::10/64, IPv4 without leading zeros",
       pattern: ADDRESSES_PATTERN,
     }),
     prefix: Type.Optional(
@@ -139,15 +209,13 @@ export default defineResourceAgent({
         "Connections that this node opens through the interface come from the first address (of IPv4 and of IPv6)",
       default: false,
     }),
-    announceFor: Duration(
-      "How long the start goes on telling the neighbours (IPv4: one request at once, then one each second)",
-      { defaultMs: 100 },
-    ),
+    announceFor: Duration("The time over which the start spreads its first IPv4 announcements", { defaultMs: 100 }),
   }),
   permissions,
   timeouts: { monitor: "5s", start: "20s", stop: "20s" },
   async monitor(ctx) {
     const { fs, params, resource } = ctx;
+    if (isIncomplete(params)) return "stopped";
     const addresses = readAddresses(params.address, params.prefix);
     // Asked at once: the node is then woken once, which costs more than the looks themselves.
     const [nodes, quick] = await Promise.all([
@@ -157,11 +225,12 @@ export default defineResourceAgent({
     const now = quick === undefined ? undefined : `${quick} ${nodes}`;
     if (now !== undefined && now === calm.get(resource)) return "running";
     const seen = await lookClosely(ctx, addresses, nodes);
-    if (seen === "running" && now !== undefined) calm.set(resource, now);
+    if (seen === "running" && now !== undefined && !repeats.has(resource)) calm.set(resource, now);
+    else calm.delete(resource);
     return seen;
   },
   async start(ctx) {
-    const { log, params, resource, run, sleep, state } = ctx;
+    const { params, resource, run, state } = ctx;
     const { device } = params;
     const addresses = readAddresses(params.address, params.prefix);
     const found = await look(run, device);
@@ -171,23 +240,27 @@ export default defineResourceAgent({
     calm.delete(resource);
     const missing = addresses.filter((address) => find(found, address) === undefined);
     await state.set(STATE_KEY, `${found.carrierChanges}|${await onlineNodes(ctx)}`);
-    for (const address of ofVersion(missing, 4)) await addVersion4(run, address, device);
-    if (ofVersion(missing, 6).length > 0) await addVersion6(run, ofVersion(missing, 6), device, log);
+    for (const address of ofVersion(missing, 4)) await add(run, address, device);
+    const problem6 = await addVersion6(linkOf(ctx), version6(ctx, addresses, missing));
     if (params.source) {
       await usable(ctx, ofVersion(missing, 6));
       await setSource(run, state, device, addresses);
     }
-    await announceVersion4(run, ofVersion(missing, 4), device, () => sleep(params.announceFor));
+    const announced = found.hasNeighbours ? ofVersion(addresses, 4) : [];
+    await noteAnnouncement(ctx, 6, found.hasNeighbours ? problem6 : undefined);
+    await noteAnnouncement(ctx, 4, await announceVersion4(linkOf(ctx), announced, BURST, params.announceFor));
+    if (announced.length > 0) repeats.set(resource, REPEATS);
   },
-  async stop({ params, resource, run, state }) {
+  async stop(ctx) {
+    const { params, resource, run, state } = ctx;
+    if (isIncomplete(params)) return;
     const { device } = params;
     const addresses = readAddresses(params.address, params.prefix);
     const found = await look(run, device);
     calm.delete(resource);
-    if (found !== undefined && params.source) await resetSource(run, state, device, addresses);
-    for (const address of addresses) {
-      const present = find(found, address);
-      if (present !== undefined) await change(run, removed(present, device));
-    }
+    repeats.delete(resource);
+    if (found === undefined) return;
+    if (params.source) await resetSource(run, state, device, addresses);
+    await removeAddresses(ctx, device, found, addresses);
   },
 });

@@ -33,10 +33,10 @@ function hasVersion6(list: string, { local }: Address, device: string): boolean 
   return fields !== undefined && (Number.parseInt(fields[4] ?? "", 16) & IS_TENTATIVE) === 0;
 }
 
-/** IPv4 addresses of this machine are the routes of 32 bits that lead to itself. */
-function hasVersion4(tree: string, { local }: Address): boolean {
+/** On how many interfaces an IPv4 address is: each has a route of 32 bits that leads to this machine. The file does not name them. */
+function countVersion4(tree: string, { local }: Address): number {
   const [, ...entries] = tree.split(`|-- ${local}\n`);
-  return entries.some((entry) => (entry.split("-- ")[0] ?? "").includes("/32 host LOCAL"));
+  return entries.flatMap((entry) => (entry.split("-- ")[0] ?? "").match(/\/32 host LOCAL/g) ?? []).length;
 }
 
 /**
@@ -57,7 +57,8 @@ export async function quickLook(
   ]);
   if (tree === undefined || list === undefined || changes === undefined) return undefined;
   if ((Number.parseInt(flags ?? "", 16) & IS_UP) === 0) return undefined;
-  const isThere = (one: Address): boolean =>
-    one.version === 4 ? hasVersion4(tree, one) : hasVersion6(list, one, device);
-  return addresses.every(isThere) ? changes.trim() : undefined;
+  const counts = addresses.map((one) =>
+    one.version === 4 ? countVersion4(tree, one) : Number(hasVersion6(list, one, device)),
+  );
+  return counts.includes(0) ? undefined : `${changes.trim()} ${counts.join()}`;
 }

@@ -1,0 +1,29 @@
+// Removes a resource's addresses and no others. With the first IPv4 address of a network the kernel removes all later ones of that network, unless
+// `promote_secondaries` is set. They may be other resources, or the node's own.
+
+import type { Log, Run } from "systole/sdk";
+import type { Address } from "./addresses.ts";
+import { add, type Interface, isSame, look, type Present, remove, sysctl, sysctlName } from "./interface.ts";
+
+/** Removes the addresses from the interface, with whatever prefix lengths they are there. */
+export async function removeAddresses(
+  { run, log }: { readonly run: Run; readonly log: Log },
+  device: string,
+  found: Interface,
+  addresses: readonly Address[],
+): Promise<void> {
+  const isOwn = (present: Present): boolean => addresses.some((address) => isSame(present, address));
+  // The kernel lists an address before those that depend on it.
+  const own = found.addresses.filter(isOwn).reverse();
+  const hasVersion4 = own.some(({ local }) => !local.includes(":"));
+  // The setting stays: another resource may be stopping at the same time.
+  const problem = hasVersion4 ? await sysctl(run, `${sysctlName(4, device, "promote_secondaries")}=1`) : undefined;
+  for (const present of own) await remove(run, present, device);
+  if (problem === undefined) return;
+  const left = (await look(run, device))?.addresses ?? [];
+  const lost = found.addresses.filter((one) => one.secondary && !isOwn(one) && !left.some((kept) => isSame(kept, one)));
+  for (const present of lost) {
+    log.warn(`The kernel removed ${present.local} from ${device} too, so it is added again: ${problem}.`);
+    await add(run, present, device);
+  }
+}

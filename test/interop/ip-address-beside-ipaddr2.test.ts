@@ -1,0 +1,221 @@
+// ip-address and Debian's IPaddr2 in the same situations, and what ip-address does when its helper programs are missing.
+
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { eventually } from "../eventually.ts";
+import { AgentsAtWork, missing } from "./agent-at-work.ts";
+import { inOwnNetwork } from "./own-network.ts";
+import { ocfAgentMissing, type Parameters, type Situation, sideBySide } from "./side-by-side.ts";
+
+const V4 = { address: "192.0.2.10/24", device: "eth0" };
+const V6 = { address: "2001:db8::10/64", device: "eth0" };
+const OTHER = { address: "192.0.2.11/24", device: "eth0" };
+
+function sh(script: string): string {
+  return execFileSync("sh", ["-ec", script], { encoding: "utf8" }).trim();
+}
+
+/** A new eth0 with a fixed address of each version. Its cable ends in `peer`, in the namespace `neighbour`, which counts announcements. */
+function reset(): void {
+  spawnSync("ip", ["link", "del", "eth0"]);
+  sh(`ip link add eth0 type veth peer name peer netns neighbour
+    sysctl -qw net.ipv4.conf.all.promote_secondaries=0 net.ipv4.conf.eth0.promote_secondaries=0
+    ip address add 192.0.2.1/24 dev eth0; ip address add 2001:db8::1/64 dev eth0 nodad
+    ip link set eth0 up; ip -n neighbour link set peer up
+    ip netns exec neighbour nft -f - <<END
+      flush ruleset
+      table arp heard { chain input { type filter hook input priority 0; arp saddr ip 192.0.2.10 counter; }; }
+      table ip6 heard { chain input { type filter hook input priority 0; icmpv6 type nd-neighbor-advert ip6 saddr 2001:db8::10 counter; }; }
+END`);
+}
+
+function heard(family: "arp" | "ip6"): number {
+  return Number(/packets (\d+)/.exec(sh(`ip netns exec neighbour nft list table ${family} heard`))?.[1]);
+}
+
+function addresses(device = "eth0"): string {
+  return (sh(`ip -o address show dev ${device} scope global`).match(/(?<=inet6? )\S+/g) ?? []).sort().join(" ");
+}
+
+function translate({ address = "", device = "" }: Parameters): Parameters {
+  const [ip = "", prefix = ""] = address.split("/");
+  return { ip, cidr_netmask: prefix, nic: device };
+}
+
+const FIXED = "192.0.2.1/24 2001:db8::1/64";
+
+function lifeCycle(parameters: Parameters, family: "arp" | "ip6"): Situation {
+  return {
+    async play({ resource }) {
+      const vip = resource(parameters);
+      const started = [await vip("monitor"), await vip("start"), await vip("start"), await vip("monitor")];
+      await eventually(() => heard(family) >= 3, "three announcements", {
+        timeoutMs: 20_000,
+        state: () => heard(family),
+      });
+      return [...started, await vip("stop"), await vip("stop"), await vip("monitor"), addresses()];
+    },
+    ours: ["stopped", "ok", "ok", "ok", "ok", "ok", "stopped", FIXED],
+  };
+}
+
+const SITUATIONS: Readonly<Record<string, Situation>> = {
+  "An IPv4 address comes, is announced several times, and goes": lifeCycle(V4, "arp"),
+  "An IPv6 address comes, is announced several times, and goes": lifeCycle(V6, "ip6"),
+  "Somebody has removed the address": {
+    async play({ resource }) {
+      const vip = resource(V4);
+      await vip("start");
+      sh(`ip address del ${V4.address} dev eth0`);
+      return [await vip("monitor"), await vip("stop")];
+    },
+    ours: ["stopped", "ok"],
+  },
+  "The interface does not exist": {
+    async play({ resource }) {
+      const vip = resource({ ...V4, device: "eth9" });
+      return [await vip("start"), await vip("stop")];
+    },
+    ours: ["error", "ok"],
+  },
+  "The address is on the loopback interface too": {
+    async play({ resource, t }) {
+      sh("ip address add 192.0.2.10/32 dev lo");
+      t.after(() => sh("ip address del 192.0.2.10/32 dev lo"));
+      const vip = resource(V4);
+      const started = [await vip("monitor"), await vip("start"), await vip("monitor")];
+      sh(`ip address del ${V4.address} dev eth0`);
+      return [...started, await vip("monitor"), await vip("stop"), addresses("lo")];
+    },
+    ours: ["stopped", "ok", "ok", "stopped", "ok", "192.0.2.10/32"],
+  },
+  "The first address of a network stops": {
+    async play({ resource }) {
+      sh("ip address del 192.0.2.1/24 dev eth0");
+      const [first, second] = [resource(V4, "first"), resource(OTHER, "second")];
+      return [await first("start"), await second("start"), await first("stop"), await second("monitor")];
+    },
+    ours: ["ok", "ok", "ok", "ok"],
+    theirs: ["ok", "ok", "ok", "stopped"],
+  },
+  "The node opens an IPv6 connection": {
+    async play({ resource }) {
+      return [await resource(V6)("start"), /src (\S+)/.exec(sh("ip route get 2001:db8::12"))?.[1]];
+    },
+    ours: ["ok", "2001:db8::1"],
+    theirs: ["ok", "2001:db8::10"],
+  },
+  "The address has a leading zero": {
+    async play({ resource }) {
+      const vip = resource({ ...V4, address: "192.0.2.010/24" });
+      return [await vip("start"), await vip("stop"), addresses()];
+    },
+    ours: ["error", "ok", FIXED],
+  },
+  "The interface goes down": {
+    async play({ resource }) {
+      const vip = resource(V4);
+      await vip("start");
+      sh("ip link set eth0 down");
+      return [await vip("monitor"), await vip("stop")];
+    },
+    ours: ["error", "ok"],
+    theirs: ["ok", "ok"],
+  },
+  "The interface is down at the start": {
+    async play({ resource }) {
+      sh("ip link set eth0 down");
+      return [await resource(V4)("start"), readFileSync("/sys/class/net/eth0/flags", "utf8").trim().endsWith("3")];
+    },
+    ours: ["error", false],
+    theirs: ["ok", true],
+  },
+  "The address is there with another prefix length": {
+    async play({ resource }) {
+      sh("ip address add 192.0.2.10/32 dev eth0; ip address add 192.0.2.10/25 dev eth0");
+      const vip = resource(V4);
+      return [await vip("monitor"), await vip("stop"), addresses().includes("192.0.2.10")];
+    },
+    ours: ["ok", "ok", false],
+    theirs: ["stopped", "ok", true],
+  },
+  "Another machine has the IPv6 address": {
+    async play({ resource }) {
+      sh(`ip -n neighbour address add ${V6.address} dev peer nodad`);
+      return [await resource(V6)("start")];
+    },
+    ours: ["ok"],
+    theirs: ["error"],
+  },
+};
+
+/** Agents that find only `ip`, until the test adds more. */
+function withOnlyIp(t: TestContext) {
+  const path = mkdtempSync(join(tmpdir(), "systole-path-"));
+  const install = (program: string) => symlinkSync(sh(`command -v ${program}`), join(path, program));
+  install("ip");
+  const agents = new AgentsAtWork(path);
+  t.after(async () => {
+    await agents.close();
+    rmSync(path, { recursive: true });
+  });
+  reset();
+  return { agents, install };
+}
+
+const skip = ocfAgentMissing("IPaddr2") || missing({ arping: "iputils-arping", sysctl: "procps", nft: "nftables" });
+
+inOwnNetwork("ip-address beside IPaddr2", { file: import.meta.url, skip }, () => {
+  sh("mount -t sysfs sysfs /sys; mount -t tmpfs run /run; ip netns add neighbour");
+  sideBySide({ ours: "ip-address", theirs: "IPaddr2", translate, reset }, SITUATIONS);
+
+  for (const [parameters, program, family] of [
+    [V4, "arping", "arp"],
+    [V6, "sysctl", "ip6"],
+  ] as const) {
+    test(`without ${program} the address works and warns, and is announced once it is installed`, async (t) => {
+      const { agents, install } = withOnlyIp(t);
+      const vip = agents.resource("ip-address", parameters);
+      const report = () => agents.attributes.get("systole-report-ip-address");
+      await vip.does("start");
+      assert.equal(await vip.state(), "running");
+      assert.match(report() ?? "", new RegExp(`degraded.*${program} is not installed`));
+      assert.equal(heard(family), 0);
+      install(program);
+      await eventually(async () => (await vip.state()) === "running" && heard(family) > 0, "an announcement");
+      assert.equal(report(), undefined);
+    });
+  }
+
+  test("monitors repeat an IPv4 announcement, and then stop; one that is lost from eth0 alone is noticed", async (t) => {
+    const { agents, install } = withOnlyIp(t);
+    install("arping");
+    sh("ip address add 192.0.2.10/32 dev lo");
+    t.after(() => sh("ip address del 192.0.2.10/32 dev lo"));
+    const vip = agents.resource("ip-address", V4);
+    const monitors = async (count: number): Promise<number> => {
+      const before = heard("arp");
+      for (let done = 0; done < count; done += 1) assert.equal(await vip.state(), "running");
+      return heard("arp") - before;
+    };
+    await vip.does("start");
+    assert.ok((await monitors(4)) >= 2);
+    await monitors(1);
+    assert.equal(await monitors(3), 0);
+    sh(`ip address del ${V4.address} dev eth0`);
+    assert.equal(await vip.state(), "stopped");
+  });
+
+  test("without sysctl, an address that the kernel removes with ours is added again", async (t) => {
+    const vip = withOnlyIp(t).agents.resource("ip-address", V4);
+    sh("ip address del 192.0.2.1/24 dev eth0");
+    await vip.does("start");
+    sh(`ip address add ${OTHER.address} dev eth0`);
+    await vip.does("stop");
+    assert.equal(addresses(), `${OTHER.address} 2001:db8::1/64`);
+  });
+});
