@@ -1,102 +1,144 @@
 // PostgreSQL with one primary and standbys, by streaming replication. The promoted instance is the primary, and all others follow it.
 //
-// Each start makes a standby; who can be promoted is decided in shared/replicas.ts. A node without data waits, as a sleeping process, until there
-// is a primary to copy from. Needs PostgreSQL 13, which takes another primary without a restart.
+// Each start makes a standby; shared/replication/ decides who may be promoted. Needs PostgreSQL 13, which takes another primary without a restart.
 
-import { AgentError, defineResourceAgent } from "systole/sdk";
-import { copyFrom } from "./shared/postgresql/copy.ts";
+import { AgentError, defineResourceAgent, type ResourceReport, type ResourceState } from "systole/sdk";
 import {
-  endServer,
-  follow,
-  hasData,
-  look,
-  parameters,
-  permissions,
-  sql,
-  startStandby,
-} from "./shared/postgresql/server.ts";
-import {
-  adoptGeneration,
-  judgeEmpty,
-  judgePrimary,
-  judgeReplica,
-  primaryNode,
-  promoteNewest,
-  tellOwnPosition,
-} from "./shared/replicas.ts";
+  advance,
+  bringUp,
+  clearJob,
+  currentJob,
+  progress,
+  replaceData,
+  replaceIfBroken,
+} from "./shared/postgresql/copy.ts";
+import { hasData } from "./shared/postgresql/files.ts";
+import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
+import { measurePrimary, promote, shutDown, watchPrimary } from "./shared/postgresql/primary.ts";
+import { isStandby, read, readIfReady, sql } from "./shared/postgresql/server.ts";
+import { follow, watchCandidate, watchFollower } from "./shared/postgresql/standby.ts";
+import { acceptLoss, SCORES } from "./shared/replication/election.ts";
+import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
+import { switchoverProblem } from "./shared/replication/primary.ts";
 
-/** How long a promotion may take, in seconds. */
-const PROMOTION_S = 60;
+const POLL_MS = 50;
+/** A start waits so long for the end of recovery. A longer one goes on under the monitor. */
+const SHORT_RECOVERY_MS = 5_000;
+const CONNECT_MS = 500;
+
+async function isServing(ctx: Ctx): Promise<boolean> {
+  const isAlive = (await ctx.daemon.adopt()).identity !== undefined;
+  return isAlive && (await currentJob(ctx)) === undefined && (await hasData(ctx));
+}
+
+/** Rejects if the server ends, as it does with a wrong configuration. */
+async function untilSettled(ctx: Ctx): Promise<void> {
+  const hasPrimary = primaryOf(await readPeers(ctx)) !== undefined;
+  for (let waitedMs = 0; waitedMs < SHORT_RECOVERY_MS; waitedMs += POLL_MS) {
+    await ctx.sleep(POLL_MS);
+    const { identity, ended } = await ctx.daemon.adopt();
+    if (identity === undefined && (await replaceIfBroken(ctx, ended)) !== undefined) return;
+    if (identity === undefined) throw new AgentError("generic", `${ended ?? "PostgreSQL ended"}.`);
+    const reading = await readIfReady(ctx);
+    // The first WAL from the primary can still end it.
+    if (reading?.isSettled === true && (!hasPrimary || reading.isStreaming || waitedMs >= CONNECT_MS)) return;
+  }
+}
+
+async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
+  // A probe only observes.
+  const isRecurring = (await ctx.schedule.intervalMs()) > 0;
+  const { identity, leftBehind, ended } = await ctx.daemon.adopt();
+  // Release 5ee2072 waited for data without noting a job.
+  const job = (await currentJob(ctx)) ?? (identity === undefined || (await hasData(ctx)) ? undefined : "waiting");
+  if (job !== undefined) {
+    const report = isRecurring ? await advance(ctx, job) : await progress(ctx, job);
+    if (report !== undefined) return report;
+  } else if (identity === undefined) {
+    const report = isRecurring ? await replaceIfBroken(ctx, ended) : undefined;
+    if (report !== undefined) return report;
+    return leftBehind.length === 0
+      ? "stopped"
+      : { failed: `${ended ?? "PostgreSQL ended"}, and left processes behind` };
+  }
+  const reading = await readIfReady(ctx);
+  if (reading?.isPrimary === true) {
+    if (isRecurring) return await watchPrimary(ctx, reading);
+    await ctx.promotionScore(SCORES.primary);
+    return "promoted";
+  }
+  const primary = primaryOf(await readPeers(ctx));
+  if (primary === undefined) return await watchCandidate(ctx, reading, false);
+  return await watchFollower(ctx, reading, primary, isRecurring);
+}
 
 export default defineResourceAgent({
   name: "postgresql",
   summary: "PostgreSQL with one primary and standbys",
   parameters,
   permissions,
-  timeouts: { monitor: "30s", start: "10min", stop: "60s", promote: "60s", demote: "120s", notify: "20s" },
-  async monitor(ctx) {
-    const { identity, leftBehind, ended } = await ctx.daemon.adopt();
-    if (identity === undefined && leftBehind.length === 0) return "stopped";
-    if (identity === undefined) return { failed: `${ended ?? "PostgreSQL ended"}, and left processes behind` };
-    const primary = await primaryNode(ctx);
-    if (!(await hasData(ctx))) {
-      await judgeEmpty(ctx);
-      return primary === undefined ? "running" : { failed: `there is no data yet; it is copied from ${primary} now` };
-    }
-    const server = await look(ctx);
-    if (server.isPrimary) {
-      await judgePrimary(ctx);
-      return "promoted";
-    }
-    if (primary !== undefined) await follow(ctx, server, primary);
-    await judgeReplica(ctx, server, primary);
-    return "running";
-  },
+  cloneMeta: { notify: "true" },
+  timeouts: { monitor: "30s", start: "120s", stop: "60s", promote: "10min", demote: "120s", notify: "20s" },
+  monitor,
   async start(ctx) {
-    const { daemon, log, params } = ctx;
-    if ((await daemon.adopt()).identity !== undefined) return;
-    const primary = await primaryNode(ctx);
-    if (primary !== undefined) await copyFrom(ctx, primary);
-    if (!(await hasData(ctx))) {
-      log.warn(`There is no database in ${params.dataDirectory}. It is copied when another node has been promoted.`);
-      await daemon.start("sleep", ["infinity"]);
-      return await judgeEmpty(ctx);
-    }
-    const server = await startStandby(ctx);
-    if (primary !== undefined) {
-      // It answers only when it has everything that was copied.
-      await adoptGeneration(ctx, primary);
-      await follow(ctx, server, primary);
-    }
-    await judgeReplica(ctx, server, primary);
+    if ((await ctx.daemon.adopt()).identity !== undefined) return;
+    await clearJob(ctx);
+    if ((await bringUp(ctx)) === undefined) await untilSettled(ctx);
   },
-  stop: endServer,
+  async stop(ctx) {
+    await shutDown(ctx);
+    await clearJob(ctx);
+    await withdraw(ctx);
+  },
   promotion: {
     async promote(ctx) {
-      const { identity, ended } = await ctx.daemon.adopt();
-      if (identity === undefined) throw new AgentError("generic", `PostgreSQL does not run. ${ended ?? ""}`);
-      if (!(await hasData(ctx))) throw new AgentError("generic", "Not promoted: there is no data here.");
-      const server = await look(ctx);
-      if (server.isPrimary) return;
-      await promoteNewest(ctx, server, async () => {
-        if ((await sql(ctx, `SELECT pg_promote(true, ${PROMOTION_S})`)) !== "t")
-          throw new AgentError("generic", `PostgreSQL was not promoted within ${PROMOTION_S} s.`);
-      });
+      if (!(await isServing(ctx))) throw new AgentError("generic", "Not promoted: PostgreSQL does not run here.");
+      const reading = await read(ctx);
+      if (reading.isPrimary) return;
+      if (!reading.isSettled) throw new AgentError("generic", "Not promoted: PostgreSQL is still replaying its WAL.");
+      await promote(ctx, reading);
     },
     async demote(ctx) {
-      if ((await ctx.daemon.adopt()).identity === undefined || !(await hasData(ctx))) return;
-      if (!(await look(ctx)).isPrimary) return;
+      if (!(await isServing(ctx)) || (await isStandby(ctx))) return;
       // A primary becomes a standby only by a restart.
-      await endServer(ctx);
-      await judgeReplica(ctx, await startStandby(ctx), undefined);
+      await shutDown(ctx);
+      await bringUp(ctx);
+    },
+    async veto(ctx, { target }) {
+      return switchoverProblem(await measurePrimary(ctx, await read(ctx)), target);
     },
   },
-  async notify(ctx, { type, operation, promoting }) {
-    if (operation !== "promote" || (await ctx.daemon.adopt()).identity === undefined || !(await hasData(ctx))) return;
-    const server = await look(ctx);
-    const [chosen] = promoting;
-    if (server.isPrimary) return;
-    if (type === "pre") await tellOwnPosition(ctx, server);
-    else if (chosen !== undefined && chosen.node !== ctx.node) await follow(ctx, server, chosen.node);
+  async notify(ctx, { type, operation, promoting, demoting }) {
+    await ctx.schedule.recheck(100);
+    if (!(await isServing(ctx))) return;
+    if (!(await isStandby(ctx))) {
+      // What this writes while clients are still served, the shutdown need not write.
+      if (type === "pre" && operation === "demote" && demoting.some(({ node }) => node === ctx.node))
+        await sql(ctx, "SET statement_timeout = '10s'; CHECKPOINT");
+      return;
+    }
+    if (operation !== "promote") return;
+    if (type === "pre") return void (await watchCandidate(ctx, await readIfReady(ctx), true));
+    const peers = await readPeers(ctx);
+    const chosen = peers.find(({ node }) => promoting.some((one) => one.node === node));
+    if (chosen?.isPromoted === true || chosen?.notice?.role === "primary") await follow(ctx, chosen);
+  },
+  actions: {
+    reinit: {
+      summary: "Copy a standby again from the primary",
+      warning:
+        "The standby is out of service until the copy is complete. Its data directory is kept beside the new one.",
+      async run(ctx) {
+        const primary = primaryOf(await readPeers(ctx));
+        if (primary === undefined) throw new AgentError("generic", "No other node is the primary to copy from.");
+        await replaceData(ctx, "an operator asked for it.");
+        return `${ctx.node} is being copied from ${primary.node}. "systole status" shows the progress.`;
+      },
+    },
+    "accept-loss": {
+      summary: "Allow the promotion of this copy although it lacks writes",
+      warning: "Writes that this copy lacks are lost: the other nodes discard them when they follow it.",
+      run: acceptLoss,
+    },
   },
 });

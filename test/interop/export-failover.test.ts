@@ -148,7 +148,7 @@ test("replicas are started again, promoted with the data when the primary's node
   await until("n2", sql("insert into kept2 table kept2 returning *"), /^2$/);
 
   lab.start("n1");
-  assert.match(on("n1", "cat /var/lib/pacemaker/systole-postgresql/state/*.json"), /"generation"/);
+  assert.match(on("n1", "cat /var/lib/pacemaker/systole-postgresql/state/*.json"), /"high-water"/);
   begin("n1");
   await until("n1", "redis-cli get kept", /^3$/);
   await until("n1", sql("select count(*) from kept2"), /^2$/);

@@ -84,8 +84,8 @@ test("PostgreSQL fails over with its data, and the old primary is rewound", {
   await field.together(one, two, three);
   await promotedOn(field, two, 3);
   await answers("the rows on the old primary", () => sql(one, count), "1001");
-  const told = field.log(one, 10_000).match(/Copying all data|in line with that of n\d again \(pg_rewind\)/g);
-  assert.deepEqual(told, [`in line with that of ${second.name} again (pg_rewind)`]);
+  const repairs = field.log(one, 10_000).match(/Copying all data|rewound to the history of the primary/g);
+  assert.deepEqual(repairs, ["rewound to the history of the primary"]);
 
   assert.equal((await field.systole(two, "standby", second.name)).code, 0);
   const third = await promotedOn(field, two, 2, (on) => on !== second.name);

@@ -1,64 +1,198 @@
-// Makes the data of this node a copy of the primary's, before the server starts: by pg_rewind, which takes back what only this node has, or
-// by a new copy of everything.
+// What an instance does while its server does not run: it waits, rewinds or copies. Each is the instance's daemon, so no operation waits for it.
 
-import { AgentError } from "systole/sdk";
-import { addressOf, generationOn, ownGeneration } from "../replicas.ts";
-import { type Ctx, connectionTo, HALF_COPIED, hasData } from "./server.ts";
+import { AgentError, type ResourceReport } from "systole/sdk";
+import { isAccepted, SCORES } from "../replication/election.ts";
+import { isAdmitted, noteHighWater, registerFollower } from "../replication/follower.ts";
+import { type Peer, primaryOf, publish, readPeers, resourceId, withdraw } from "../replication/peers.ts";
+import { readRecord } from "../replication/record.ts";
+import { freeBytes, HALF_COPIED, hasData, readControl } from "./files.ts";
+import type { Ctx } from "./parameters.ts";
+import { configurationFile, connectionTo, endServer, isStandby, sql, startStandby } from "./server.ts";
+import { configure, upstreamSettings } from "./settings.ts";
+import { slotsSql } from "./upstream.ts";
 
-/** Takes back what an old primary wrote for itself alone. Resolves with why it cannot; undefined when it is done, or was not needed. */
-async function rewind(ctx: Ctx, primary: string): Promise<string | undefined> {
-  const { params, run } = ctx;
-  const { binaries, configuration, dataDirectory, user } = params;
-  // Before it can compare, it lets an old primary come to rest, which a standby does not.
-  await run("rm", ["-f", `${dataDirectory}/standby.signal`], { user });
-  const source = `${connectionTo(ctx, primary)} dbname=postgres`;
-  const more = configuration === undefined ? [] : [`--config-file=${configuration}`];
-  const words = [`--target-pgdata=${dataDirectory}`, `--source-server=${source}`, ...more];
-  const { code, stderr } = await run(`${binaries}/pg_rewind`, words, { user, allowFailure: true });
-  return code === 0 ? undefined : stderr.trim().split("\n").slice(-2).join(" ");
+const JOBS = ["waiting", "rewinding", "copying"] as const;
+type Job = (typeof JOBS)[number];
+
+/** State keys. `job` has the boot id too, since no job survives a reboot. `replace`: the data is to be replaced by a copy. */
+const KEYS = { job: "job", replace: "replace", total: "copy-bytes", retry: "retry-at", problem: "problem" } as const;
+/** The state key that marks a copy which has not streamed yet. If it cannot start, another copy would not help. */
+export const UNPROVEN = "unproven-copy";
+const RECHECK_MS = 500;
+const RETRY_MS = 15_000;
+const MIB = 1024 * 1024;
+
+async function bootId({ fs }: Ctx): Promise<string> {
+  return (await fs.readText("/proc/sys/kernel/random/boot_id"))?.trim() ?? "";
 }
 
-/** Copies everything. What was here stays until the copy is whole. */
-async function copyAll({ params, run, state }: Ctx, primary: string): Promise<void> {
-  const { addresses, binaries, dataDirectory, port, user } = params;
-  const [fresh, old] = [`${dataDirectory}.new`, `${dataDirectory}.old`];
-  await run("rm", ["-rf", fresh, old], { user });
-  const place = ["-h", addressOf(addresses, primary), "-p", `${port}`, "-U", user, "-D", fresh];
-  await run(`${binaries}/pg_basebackup`, [...place, "-X", "stream", "-c", "fast"], { user });
-  const moved = await run("mv", ["-T", dataDirectory, old], { user, allowFailure: true });
-  if (moved.code !== 0 && !/No such file/.test(moved.stderr))
-    throw new AgentError(
-      "generic",
-      `${dataDirectory} cannot be replaced by the copy: ${moved.stderr.trim()}. If a disk is mounted there, take a folder below it.`,
-    );
-  await run("mv", ["-T", fresh, dataDirectory], { user });
-  await state.remove(HALF_COPIED);
-  await run("rm", ["-rf", fresh, old], { user });
+/** Undefined while the server runs, or nothing does. */
+export async function currentJob(ctx: Ctx): Promise<Job | undefined> {
+  const [job, boot = ""] = (await ctx.state.get(KEYS.job))?.split(" ") ?? [];
+  return job !== undefined && boot === (await bootId(ctx)) ? JOBS.find((one) => one === job) : undefined;
 }
 
-/** Brings the data into line with the primary's. Nothing is touched that was never a part of this cluster. */
-export async function copyFrom(ctx: Ctx, primary: string): Promise<void> {
-  const { log, params, run, state } = ctx;
-  if (!(await hasData(ctx))) {
-    log.info(`Copying all data from ${primary}: there is no whole database in ${params.dataDirectory}.`);
-    return await copyAll(ctx, primary);
+export async function clearJob({ state }: Ctx): Promise<void> {
+  for (const key of [KEYS.job, KEYS.retry]) if ((await state.get(key)) !== undefined) await state.remove(key);
+}
+
+/** Ends what runs, and begins a job. The job is noted first, so that the instance never seems to have stopped. */
+async function begin(ctx: Ctx, job: Job, program: string, words: readonly string[]): Promise<void> {
+  await ctx.promotionScore(SCORES.never);
+  await ctx.state.set(KEYS.job, `${job} ${await bootId(ctx)}`);
+  await endServer(ctx);
+  await withdraw(ctx);
+  await publish(ctx, { role: "empty" });
+  await ctx.daemon.start(program, words, { user: ctx.params.user });
+  await ctx.schedule.recheck(RECHECK_MS);
+}
+
+async function wait(ctx: Ctx, problem: string): Promise<ResourceReport> {
+  const isWaiting = (await currentJob(ctx)) === "waiting" && (await ctx.daemon.adopt()).identity !== undefined;
+  if (!isWaiting) await begin(ctx, "waiting", "sleep", ["infinity"]);
+  await publish(ctx, { role: "empty" });
+  if (problem !== (await ctx.state.get(KEYS.problem))) await ctx.state.set(KEYS.problem, problem);
+  await ctx.schedule.recheck(2 * RECHECK_MS);
+  return { state: "running", detail: "waiting", degraded: problem };
+}
+
+async function retryLater(ctx: Ctx, problem: string): Promise<ResourceReport> {
+  await ctx.state.set(KEYS.retry, `${Date.now() + RETRY_MS}`);
+  return await wait(ctx, problem);
+}
+
+export async function waitAsForeign(ctx: Ctx): Promise<ResourceReport> {
+  const command = `systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
+  return await wait(
+    ctx,
+    `${ctx.params.dataDirectory} holds another database. To set it aside and copy the primary: ${command}`,
+  );
+}
+
+/** Has the data replaced by a copy of the primary's. */
+export async function replaceData(ctx: Ctx, why: string): Promise<ResourceReport> {
+  ctx.log.warn(`Copying all data again: ${why}`);
+  await ctx.state.set(KEYS.replace, "yes");
+  await ctx.state.remove(KEYS.retry);
+  return await wait(ctx, `The data is about to be copied again: ${why}`);
+}
+
+/** Replaces the data of a standby that has ended because it cannot replay its WAL. Undefined for any other end. */
+export async function replaceIfBroken(ctx: Ctx, ended = ""): Promise<ResourceReport | undefined> {
+  if (!/due to startup process failure/.test(ended) || (await freeBytes(ctx)) < MIB) return undefined;
+  const primary = primaryOf(await readPeers(ctx));
+  if (primary === undefined || !isAdmitted(await readRecord(ctx.record), primary)) return undefined;
+  if (!(await isStandby(ctx)) || (await ctx.state.get(UNPROVEN)) !== undefined) return undefined;
+  return await replaceData(ctx, `the standby cannot replay its WAL. ${ended}`);
+}
+
+/** Takes back what only this copy has. pg_rewind writes standby.signal when it has finished. */
+export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceReport> {
+  const { binaries, dataDirectory, user } = ctx.params;
+  // Until its first checkpoint, a new primary looks to pg_rewind as if nobody had been promoted.
+  await sql(ctx, "CHECKPOINT", primary);
+  await wait(ctx, `It is about to be rewound to the history of ${primary}.`);
+  await ctx.run("rm", ["-f", `${dataDirectory}/standby.signal`], { user });
+  await ctx.state.set(HALF_COPIED, "yes");
+  await noteHighWater(ctx, undefined);
+  const source = `--source-server=${connectionTo(ctx, primary)} dbname=postgres`;
+  const words = ["-R", `--target-pgdata=${dataDirectory}`, source, ...configurationFile(ctx, [], "--config-file")];
+  await begin(ctx, "rewinding", `${binaries}/pg_rewind`, words);
+  return await progress(ctx, "rewinding");
+}
+
+async function beginCopy(ctx: Ctx, primary: Peer): Promise<ResourceReport> {
+  const { binaries, dataDirectory, user } = ctx.params;
+  const fresh = `${dataDirectory}.new`;
+  const totalBytes = Number(await sql(ctx, "SELECT sum(pg_database_size(oid)) FROM pg_database", primary.node));
+  await ctx.run("rm", ["-rf", fresh], { user });
+  await ctx.run("mkdir", ["-m", "700", fresh], { user });
+  const free = await freeBytes(ctx, [fresh]);
+  if (free < totalBytes * 1.1) {
+    const sizes = `${Math.ceil((totalBytes * 1.1) / MIB)} MiB are needed and ${Math.floor(free / MIB)} are free`;
+    throw new AgentError("generic", `${sizes} beside ${dataDirectory}. Old data is never deleted: make room`);
   }
-  const own = await ownGeneration(ctx);
-  if (own !== undefined && own === (await generationOn(ctx, primary))) return;
-  // Until its first checkpoint, a new primary looks as if nobody had been promoted, and pg_rewind would find nothing to do.
-  const source = `${connectionTo(ctx, primary)} dbname=postgres`;
-  await run(`${params.binaries}/psql`, ["-XAtq", "-d", source, "-c", "CHECKPOINT"], { user: params.user });
-  if (own !== undefined) await state.set(HALF_COPIED, "yes");
-  const problem = await rewind(ctx, primary);
-  if (problem === undefined) {
-    log.info(`The data is in line with that of ${primary} again (pg_rewind).`);
-    return await state.remove(HALF_COPIED);
+  if (primary.notice !== undefined) await sql(ctx, slotsSql([ctx.node]), primary.node);
+  await ctx.state.set(KEYS.total, `${totalBytes}`);
+  ctx.log.info(`Copying all data from ${primary.node}.`);
+  const words = ["-d", connectionTo(ctx, primary.node), "-D", fresh, "-X", "stream", "-c", "fast"];
+  await begin(ctx, "copying", `${binaries}/pg_basebackup`, words);
+  return await progress(ctx, "copying");
+}
+
+/** Puts a complete copy in place, and keeps what was there. pg_basebackup names the manifest last, after its fsync. */
+async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<void> {
+  const { dataDirectory, user } = ctx.params;
+  const attempt = (program: string, ...words: readonly string[]) =>
+    ctx.run(program, words, { user, allowFailure: true });
+  if ((await attempt("test", "-f", `${dataDirectory}.new/backup_manifest`)).code !== 0)
+    throw new AgentError("generic", ended ?? "pg_basebackup has ended early");
+  await attempt("rmdir", dataDirectory);
+  const kept = `${dataDirectory}.kept-${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}`;
+  if ((await attempt("mv", "-T", dataDirectory, kept)).code === 0)
+    ctx.log.warn(`The replaced data is kept in ${kept}. Delete it when you do not need it.`);
+  await ctx.run("mv", ["-T", `${dataDirectory}.new`, dataDirectory], { user });
+  await noteHighWater(ctx, undefined);
+  await ctx.state.set(UNPROVEN, "yes");
+  for (const key of [HALF_COPIED, KEYS.replace]) await ctx.state.remove(key);
+}
+
+/** Reports on a job, and changes nothing. */
+export async function progress(ctx: Ctx, job: Job): Promise<ResourceReport> {
+  const { dataDirectory, user } = ctx.params;
+  await ctx.schedule.recheck(RECHECK_MS);
+  if (job === "waiting")
+    return { state: "running", detail: job, degraded: (await ctx.state.get(KEYS.problem)) ?? "It has no data." };
+  const degraded = `It is ${job}, and cannot take over yet.`;
+  if (job === "rewinding") return { state: "running", detail: job, degraded };
+  const { stdout } = await ctx.run("du", ["-sb", `${dataDirectory}.new`], { user, allowFailure: true });
+  const copiedBytes = Number.parseInt(stdout, 10) || 0;
+  const percent = Math.min(99, Math.floor((100 * copiedBytes) / Number(await ctx.state.get(KEYS.total))));
+  return { state: "running", detail: `copying, ${percent}%`, degraded, figures: { copiedBytes } };
+}
+
+/** Starts the server if the data allows it; resolves with undefined then. Otherwise it copies, or waits and says for what. */
+export async function bringUp(ctx: Ctx): Promise<ResourceReport | undefined> {
+  const primary = primaryOf(await readPeers(ctx));
+  const record = await readRecord(ctx.record);
+  const isReplaced = primary !== undefined && (await ctx.state.get(KEYS.replace)) !== undefined;
+  if (isReplaced || !(await hasData(ctx))) {
+    if (primary === undefined || !isAdmitted(record, primary))
+      return await wait(ctx, `There is no database in ${ctx.params.dataDirectory}, and no primary to copy it from.`);
+    const delayMs = Number((await ctx.state.get(KEYS.retry)) ?? 0) - Date.now();
+    if (delayMs > 0 && delayMs <= RETRY_MS) return await progress(ctx, "waiting");
+    return await beginCopy(ctx, primary).catch((error: unknown) => copyFailed(ctx, error));
   }
-  if (own === undefined)
-    throw new AgentError(
-      "arguments",
-      `${params.dataDirectory} has a database that is no copy of the one on ${primary}. If you do not need it, move it away, and the data is copied. (${problem})`,
-    );
-  log.warn(`Copying all data from ${primary}, because pg_rewind cannot be used: ${problem}`);
-  await copyAll(ctx, primary);
+  const isForeign = record !== undefined && (await readControl(ctx)).database !== record.database;
+  if (isForeign && !(await isAccepted(ctx, record))) return await waitAsForeign(ctx);
+  // Without a primary, data that was to be replaced may be the best that is left.
+  await ctx.state.remove(KEYS.replace);
+  await ctx.promotionScore(SCORES.never);
+  await (primary === undefined ? publish(ctx, { role: "replica" }) : registerFollower(ctx));
+  await configure(ctx, upstreamSettings(ctx, primary?.node, primary?.notice !== undefined));
+  await endServer(ctx);
+  await startStandby(ctx);
+  await clearJob(ctx);
+  return undefined;
+}
+
+async function copyFailed(ctx: Ctx, error: unknown): Promise<ResourceReport> {
+  if (!(error instanceof AgentError) || error.code !== "generic") throw error;
+  return await retryLater(ctx, `The copy of the primary failed, and is retried: ${error.message}`);
+}
+
+/** Takes the next step of a job. Resolves with undefined when the server has been started. */
+export async function advance(ctx: Ctx, job: Job): Promise<ResourceReport | undefined> {
+  const { identity, ended } = await ctx.daemon.adopt();
+  if (job !== "waiting" && identity !== undefined) return await progress(ctx, job);
+  if (job === "rewinding") {
+    if (!(await isStandby(ctx))) return await replaceData(ctx, `pg_rewind failed. ${ended ?? ""}`);
+    await ctx.state.remove(HALF_COPIED);
+    ctx.log.info("The data was rewound to the history of the primary (pg_rewind).");
+  }
+  if (job === "copying") {
+    const failure = await finishCopy(ctx, ended).catch((error: unknown) => copyFailed(ctx, error));
+    if (failure !== undefined) return failure;
+  }
+  return await bringUp(ctx);
 }

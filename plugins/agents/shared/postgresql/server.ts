@@ -1,166 +1,135 @@
-// One PostgreSQL server on this node: its process, and what it says of itself over its local socket.
+// One PostgreSQL server: its process, and what it reports over its local socket.
 
-import { AgentError, type Context, Duration, Type } from "systole/sdk";
-import { addressOf, addressParameter, lossParameter } from "../replicas.ts";
+import { AgentError, type Static, Type } from "systole/sdk";
+import { Check } from "typebox/value";
+import { addressOf } from "../replicas.ts";
+import type { Sample } from "../replication/primary.ts";
+import { type Position, parseJson } from "../replication/record.ts";
+import type { Ctx } from "./parameters.ts";
 
-const PAUSE_MS = 50;
+/** A postmaster that accepts no connection for so long counts as hung. */
+const LOCAL_TIMEOUT_S = 10;
+/** For another node, and for a postmaster that has hung before. */
+const SHORT_TIMEOUT_S = 2;
+/** The state key that marks a hung postmaster: it would ignore a request to stop. */
+const HUNG = "hung";
+const HUNG_GRACE_MS = 3_000;
 
-export interface Parameters {
-  readonly dataDirectory: string;
-  readonly binaries: string;
-  readonly configuration?: string;
-  readonly port: number;
-  readonly socket: string;
-  readonly addresses: readonly string[];
-  readonly takeDataOf?: string;
-  readonly user: string;
-  readonly killAfter: number;
-}
-
-function path(description: string, example: string, preset?: string) {
-  return Type.String({
-    description,
-    title: `an absolute path, such as ${example}`,
-    pattern: "^(/(?!\\.{1,2}(/|$))[^/\\s]+)+$",
-    ...(preset === undefined ? {} : { default: preset }),
-  });
-}
-
-export const parameters = Type.Object({
-  dataDirectory: path(
-    "Its data. Where there is none, the primary's data is copied. The folder above it must belong to the user",
-    "/var/lib/postgresql/15/main",
-  ),
-  binaries: path("The folder with its programs", "/usr/lib/postgresql/15/bin", "/usr/lib/postgresql/15/bin"),
-  configuration: Type.Optional(
-    path(
-      "Its configuration file, if it is not in the data directory (as on Debian)",
-      "/etc/postgresql/15/main/postgresql.conf",
-    ),
-  ),
-  port: Type.Integer({ description: "Its port", default: 5432, minimum: 1, maximum: 65_535 }),
-  socket: path("The folder of its local socket", "/var/run/postgresql", "/var/run/postgresql"),
-  addresses: addressParameter(),
-  takeDataOf: lossParameter(),
-  user: Type.String({
-    description:
-      "The user that it runs as, and the database user for replication: a superuser that can log in by the local socket, and from node to node (`pg_hba.conf`, `.pgpass`)",
-    title: "the name of a user",
-    pattern: "^[A-Za-z_][\\w.-]*$",
-    default: "postgres",
-  }),
-  killAfter: Duration("When it stops, it has this time to write its data; then it is killed", { defaultMs: 30_000 }),
+const Reading = Type.Object({
+  isPrimary: Type.Boolean(),
+  database: Type.String(),
+  /** The timeline, as in the names of WAL files. */
+  history: Type.String(),
+  offset: Type.Number(),
+  /** What a crash cannot take back: replayed on a standby, checkpointed on a primary. */
+  applied: Type.Number(),
+  /** A standby has read all of its own WAL, so `offset` is the end of it. */
+  isSettled: Type.Boolean(),
+  isStreaming: Type.Boolean(),
+  /** `synchronous_standby_names`; empty if `synchronous_commit` does not wait for standbys. */
+  standbyNames: Type.String(),
+  isSlotWalUnbounded: Type.Boolean(),
+  hasSlots: Type.Boolean(),
+  links: Type.Array(Type.Object({ node: Type.String(), offset: Type.Number(), isAcknowledging: Type.Boolean() })),
 });
+export type Reading = Static<typeof Reading>;
 
-export const permissions = {
-  run: [
-    "{binaries}/psql -XAtq -h {socket} -p {port} -U {user} -d postgres -c *",
-    "{binaries}/psql -XAtq -d * -c CHECKPOINT",
-    "{binaries}/pg_rewind --target-pgdata={dataDirectory} --source-server=*",
-    "{binaries}/pg_rewind --target-pgdata={dataDirectory} --source-server=* --config-file={configuration}",
-    "{binaries}/pg_basebackup -h * -p {port} -U {user} -D {dataDirectory}.new -X stream -c fast",
-    "touch {dataDirectory}/standby.signal",
-    "rm -f {dataDirectory}/standby.signal",
-    "rm -rf {dataDirectory}.new {dataDirectory}.old",
-    "mv -T {dataDirectory} {dataDirectory}.old",
-    "mv -T {dataDirectory}.new {dataDirectory}",
-  ],
-  daemon: [
-    "{binaries}/postgres -D {dataDirectory} -p {port}",
-    "{binaries}/postgres -D {dataDirectory} -p {port} -c config_file={configuration}",
-    "sleep infinity",
-  ],
-  user: ["{user}"],
-  read: ["{dataDirectory}/PG_VERSION"],
-  attributes: ["data-of-{resource}"],
-  cluster: true,
-  promotionScore: true,
-} as const;
+/** A receiver says that it streams before the primary has agreed, so it has to have received something too. */
+const READING = `SELECT json_build_object('isPrimary', NOT r, 'database', (pg_control_system()).system_identifier::text,
+'history', CASE WHEN r THEN (SELECT max(left(name, 8)) FROM pg_ls_dir('pg_wal') name WHERE name ~ '^[0-9A-F]{24}$')
+  ELSE left(pg_walfile_name(pg_current_wal_lsn()), 8) END,
+'offset', CASE WHEN r THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) ELSE pg_current_wal_flush_lsn() END - '0/0',
+'applied', CASE WHEN r THEN pg_last_wal_replay_lsn() ELSE (pg_control_checkpoint()).checkpoint_lsn END - '0/0',
+'isSettled', pg_last_wal_receive_lsn() IS NOT NULL OR EXISTS (SELECT FROM pg_stat_activity
+  WHERE backend_type = 'startup' AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')),
+'isStreaming', EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming' AND latest_end_lsn >= pg_last_wal_replay_lsn()),
+'standbyNames', CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN '' ELSE current_setting('synchronous_standby_names') END,
+'isSlotWalUnbounded', current_setting('max_slot_wal_keep_size') = '-1',
+'hasSlots', EXISTS (SELECT FROM pg_replication_slots WHERE starts_with(slot_name, 'systole_')),
+'links', (SELECT coalesce(json_agg(json_build_object('node', application_name, 'offset', flush_lsn - '0/0',
+  'isAcknowledging', sync_state <> 'async')), '[]') FROM pg_stat_replication WHERE flush_lsn IS NOT NULL)) FROM pg_is_in_recovery() r`;
 
-export type Ctx = Context<Parameters, typeof permissions>;
+/** Programs speak English, because their messages and labels are matched. */
+export const ENGLISH = { LC_ALL: "C" } as const;
 
-/** What the server says of its replication. */
-export interface Server {
-  readonly isPrimary: boolean;
-  readonly inSync: boolean;
-  readonly isCopying: false;
-  /** Bytes of the write-ahead log that it has. */
-  readonly offset: number;
-  /** `primary_conninfo`: whom it follows. */
-  readonly follows: string;
+/** How to reach the server on another node, as libpq reads it. */
+export function connectionTo({ params }: Ctx, node: string): string {
+  return `host=${addressOf(params.addresses, node)} port=${params.port} user=${params.user} connect_timeout=${SHORT_TIMEOUT_S}`;
 }
 
-/** A receiver says that it streams before the primary has agreed. One that is refused ends at once, so only one that has lived for a second counts. */
-const LOOK = `SELECT pg_is_in_recovery(), coalesce((SELECT r.status FROM pg_stat_wal_receiver r JOIN pg_stat_activity a USING (pid)
-  WHERE a.backend_start < clock_timestamp() - interval '1 second' LIMIT 1), ''),
- (CASE WHEN pg_is_in_recovery() THEN greatest(coalesce(pg_last_wal_receive_lsn(), '0/0'), coalesce(pg_last_wal_replay_lsn(), '0/0'))
-  ELSE pg_current_wal_lsn() END - '0/0')::bigint, current_setting('primary_conninfo')`;
-
-/** Runs SQL as the superuser. */
-export async function sql({ params, run }: Ctx, text: string): Promise<string> {
-  const { binaries, port, socket, user } = params;
-  const words = ["-XAtq", "-h", socket, "-p", `${port}`, "-U", user, "-d", "postgres", "-c", text];
-  const { code, stdout, stderr } = await run(`${binaries}/psql`, words, { user, allowFailure: true });
-  if (code !== 0) throw new AgentError("generic", `PostgreSQL does not answer as wanted: ${stderr.trim()}`);
+/** Runs SQL as the superuser, here or on another node. */
+export async function sql(ctx: Ctx, text: string, node?: string): Promise<string> {
+  const { binaries, port, socket, user } = ctx.params;
+  const timeoutS = (await ctx.state.get(HUNG)) === undefined ? LOCAL_TIMEOUT_S : SHORT_TIMEOUT_S;
+  const local = `host=${socket} port=${port} user=${user} connect_timeout=${timeoutS}`;
+  const remote = node === undefined ? local : `${connectionTo(ctx, node)} tcp_user_timeout=${SHORT_TIMEOUT_S * 1_000}`;
+  const words = ["-XAtq", "-d", `${remote} dbname=postgres`, "-c", text];
+  const { code, stdout, stderr } = await ctx.run(`${binaries}/psql`, words, { user, env: ENGLISH, allowFailure: true });
+  if (code !== 0)
+    throw new AgentError(
+      "generic",
+      stderr
+        .replace(/^psql: error: /, "")
+        .replace(/\s+/g, " ")
+        .trim(),
+    );
   return stdout.trim();
 }
 
-export async function look(ctx: Ctx): Promise<Server> {
-  const [recovers, receiver, offset, ...follows] = (await sql(ctx, LOOK)).split("|");
-  return {
-    isPrimary: recovers === "f",
-    inSync: receiver === "streaming",
-    isCopying: false,
-    offset: Number(offset),
-    follows: follows.join("|"),
-  };
+export async function read(ctx: Ctx): Promise<Reading> {
+  const value = parseJson(await sql(ctx, READING));
+  if (Check(Reading, value)) return value;
+  throw new AgentError("generic", "PostgreSQL gave an unexpected answer. The agent needs version 13 or newer.");
 }
 
-/** Stands in the state while data is being replaced: what is there then is nobody's. */
-export const HALF_COPIED = "half-copied";
-
-/** Whether there is a whole database here. */
-export async function hasData({ fs, params, state }: Ctx): Promise<boolean> {
-  if ((await state.get(HALF_COPIED)) !== undefined) return false;
-  return (await fs.readText(`${params.dataDirectory}/PG_VERSION`)) !== undefined;
-}
-
-/** How to reach the server on another node, as libpq reads it. */
-export function connectionTo({ node: own, params }: Ctx, node: string): string {
-  const { addresses, port, user } = params;
-  return `host=${addressOf(addresses, node)} port=${port} user=${user} application_name=${own}`;
-}
-
-/** Has a standby follow the server on that node. */
-export async function follow(ctx: Ctx, server: Server, node: string): Promise<void> {
-  const wanted = connectionTo(ctx, node);
-  if (server.isPrimary || server.follows === wanted) return;
-  await sql(ctx, `ALTER SYSTEM SET primary_conninfo = '${wanted.replaceAll("'", "''")}'`);
-  await sql(ctx, "SELECT pg_reload_conf()");
-}
-
-/** Starts the server as a standby, and waits until it answers. */
-export async function startStandby(ctx: Ctx): Promise<Server> {
-  const { daemon, params, run, sleep } = ctx;
-  const { binaries, configuration, dataDirectory, port, user } = params;
-  await run("touch", [`${dataDirectory}/standby.signal`], { user });
-  const more = configuration === undefined ? [] : ["-c", `config_file=${configuration}`];
-  await daemon.start(`${binaries}/postgres`, ["-D", dataDirectory, "-p", `${port}`, ...more], { user });
-  for (;;) {
-    await sleep(PAUSE_MS);
-    const { identity, ended } = await daemon.adopt();
-    if (identity === undefined) throw new AgentError("generic", `${ended ?? "PostgreSQL ended"}.`);
-    try {
-      return await look(ctx);
-    } catch (error) {
-      // It reads its log first. Who may not log in will not be let in later either.
-      if (!(error instanceof AgentError) || !/starting up|not yet accepting|No such file|refused/.test(error.message))
-        throw error;
-    }
+/** Undefined while a standby is not consistent yet and refuses connections. */
+export async function readIfReady(ctx: Ctx): Promise<Reading | undefined> {
+  try {
+    const reading = await read(ctx);
+    if ((await ctx.state.get(HUNG)) !== undefined) await ctx.state.remove(HUNG);
+    return reading;
+  } catch (error) {
+    if (!(error instanceof AgentError)) throw error;
+    if (/timeout expired/.test(error.message)) await ctx.state.set(HUNG, "yes");
+    const isStarting = /starting up|not yet accepting|No such file|refused/.test(error.message);
+    if (isStarting && (await isStandby(ctx))) return undefined;
+    throw error;
   }
 }
 
-/** Ends the server so that its data is whole: a primary lets its standbys have everything first. */
-export async function endServer({ daemon, params }: Ctx): Promise<void> {
-  await daemon.stop({ signal: "SIGINT", to: "leader", graceMs: params.killAfter });
+export async function isStandby({ fs, params }: Ctx): Promise<boolean> {
+  return (await fs.readText(`${params.dataDirectory}/standby.signal`)) !== undefined;
+}
+
+export function positionOf({ database, history, offset }: Reading): Position {
+  return { database, history, offset };
+}
+
+/** For how many standbys a value of `synchronous_standby_names` makes commits wait. */
+export function acksOf(standbyNames: string): number {
+  const [, count] = /^\s*(?:ANY|FIRST)?\s*(\d+)\s*\(/i.exec(standbyNames) ?? [];
+  return count === undefined ? Number(standbyNames.trim() !== "") : Number(count);
+}
+
+export function sampleOf(reading: Reading): Sample {
+  return { position: positionOf(reading), links: reading.links, acks: acksOf(reading.standbyNames) };
+}
+
+export function configurationFile({ params }: Ctx, prefix: readonly string[], option: string): readonly string[] {
+  return params.configuration === undefined ? [] : [...prefix, `${option}=${params.configuration}`];
+}
+
+/** Starts the server as a standby. It is not ready yet. */
+export async function startStandby(ctx: Ctx): Promise<void> {
+  const { binaries, dataDirectory, port, user } = ctx.params;
+  await ctx.run("touch", [`${dataDirectory}/standby.signal`], { user });
+  const words = ["-D", dataDirectory, "-p", `${port}`, ...configurationFile(ctx, ["-c"], "config_file")];
+  await ctx.daemon.start(`${binaries}/postgres`, words, { user });
+}
+
+/** A fast shutdown: a primary sends everything to its standbys first. */
+export async function endServer({ daemon, params, state }: Ctx): Promise<void> {
+  const isHung = (await state.get(HUNG)) !== undefined;
+  await daemon.stop({ signal: "SIGINT", to: "leader", graceMs: isHung ? HUNG_GRACE_MS : params.killAfter });
+  if (isHung) await state.remove(HUNG);
 }

@@ -1,0 +1,106 @@
+// The parameters and permissions of the PostgreSQL agent.
+
+import { type Context, Duration, Type } from "systole/sdk";
+import { addressParameter, lossParameter } from "../replicas.ts";
+import { REPLICATION_PERMISSIONS, type ReplicationParameters } from "../replication/peers.ts";
+
+export interface Parameters extends ReplicationParameters {
+  readonly dataDirectory: string;
+  readonly binaries: string;
+  readonly configuration?: string;
+  readonly port: number;
+  readonly socket: string;
+  readonly addresses: readonly string[];
+  readonly synchronous?: "on" | "preferred" | "off";
+  readonly user: string;
+  readonly killAfter: number;
+}
+
+function path(description: string, example: string, preset?: string) {
+  return Type.String({
+    description,
+    title: `an absolute path, such as ${example}`,
+    pattern: "^(/(?!\\.{1,2}(/|$))[^/\\s]+)+$",
+    ...(preset === undefined ? {} : { default: preset }),
+  });
+}
+
+export const parameters = Type.Object({
+  dataDirectory: path(
+    "Its data. Where there is none, the primary's data is copied. The folder above it must belong to the user",
+    "/var/lib/postgresql/15/main",
+  ),
+  binaries: path("The folder with its programs", "/usr/lib/postgresql/15/bin", "/usr/lib/postgresql/15/bin"),
+  configuration: Type.Optional(
+    path(
+      "Its configuration file, if it is not in the data directory (as on Debian)",
+      "/etc/postgresql/15/main/postgresql.conf",
+    ),
+  ),
+  port: Type.Integer({ description: "Its port", default: 5432, minimum: 1, maximum: 65_535 }),
+  socket: path("The folder of its local socket", "/var/run/postgresql", "/var/run/postgresql"),
+  addresses: addressParameter(),
+  synchronous: Type.Optional(
+    Type.Enum(["on", "preferred", "off"], {
+      description:
+        "`on`: each commit waits for one standby. `preferred`: the same, but not while no standby is in sync. Without it, `synchronous_standby_names` counts as you set it",
+    }),
+  ),
+  maxLag: Duration("With asynchronous replication, a standby that may lack writes older than this is not promoted", {
+    defaultMs: 20_000,
+  }),
+  maxLagBytes: Type.Integer({
+    description: "The same in bytes of WAL, as of the primary's last monitor",
+    default: 16 * 1024 * 1024,
+    minimum: 0,
+  }),
+  takeDataOf: lossParameter(),
+  user: Type.String({
+    description:
+      "The user that it runs as, and the database user for replication: a superuser that can log in by the local socket, and from node to node (`pg_hba.conf`, `.pgpass`)",
+    title: "the name of a user",
+    pattern: "^[A-Za-z_][\\w.-]*$",
+    default: "postgres",
+  }),
+  killAfter: Duration("When it stops, it has this time to write its data; then it is killed", { defaultMs: 30_000 }),
+});
+
+export const permissions = {
+  run: [
+    "{binaries}/psql -XAtq -d * -c *",
+    "{binaries}/pg_controldata {dataDirectory}",
+    "touch {dataDirectory}/standby.signal",
+    "touch {dataDirectory}/pg_wal/*",
+    "rm -f {dataDirectory}/standby.signal",
+    "dd of={dataDirectory}/postgresql.auto.conf.new conv=fsync status=none",
+    "mv -T {dataDirectory}/postgresql.auto.conf.new {dataDirectory}/postgresql.auto.conf",
+    "df --output=avail -B1 {dataDirectory} {dataDirectory}/pg_wal",
+    "df --output=avail -B1 {dataDirectory}.new",
+    "du -sb {dataDirectory}.new",
+    "rm -rf {dataDirectory}.new",
+    "mkdir -m 700 {dataDirectory}.new",
+    "test -f {dataDirectory}.new/backup_manifest",
+    "rmdir {dataDirectory}",
+    "mv -T {dataDirectory} {dataDirectory}.kept-*",
+    "mv -T {dataDirectory}.new {dataDirectory}",
+  ],
+  daemon: [
+    "{binaries}/postgres -D {dataDirectory} -p {port}",
+    "{binaries}/postgres -D {dataDirectory} -p {port} -c config_file={configuration}",
+    "{binaries}/pg_rewind -R --target-pgdata={dataDirectory} --source-server=*",
+    "{binaries}/pg_rewind -R --target-pgdata={dataDirectory} --source-server=* --config-file={configuration}",
+    "{binaries}/pg_basebackup -d * -D {dataDirectory}.new -X stream -c fast",
+    "sleep infinity",
+  ],
+  user: ["{user}"],
+  read: [
+    "{dataDirectory}/PG_VERSION",
+    "{dataDirectory}/postgresql.auto.conf",
+    "{dataDirectory}/standby.signal",
+    "{dataDirectory}/backup_label",
+    "/proc/sys/kernel/random/boot_id",
+  ],
+  ...REPLICATION_PERMISSIONS,
+} as const;
+
+export type Ctx = Context<Parameters, typeof permissions>;

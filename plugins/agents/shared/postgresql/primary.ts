@@ -1,0 +1,89 @@
+// The primary: its promotion, its monitor and its end.
+
+import { AgentError, type ResourceReport, type ResourceState } from "systole/sdk";
+import { claimPrimary, SCORES } from "../replication/election.ts";
+import { noteHighWater } from "../replication/follower.ts";
+import { publish, publishGeneration } from "../replication/peers.ts";
+import { closeRecord, type Measurement, measure, noteCaughtUp, supervise } from "../replication/primary.ts";
+import { readRecord, updateRecord } from "../replication/record.ts";
+import { freeBytes, hasData, historyOf, readControl } from "./files.ts";
+import type { Ctx } from "./parameters.ts";
+import { acksOf, endServer, isStandby, positionOf, type Reading, read, sampleOf, sql } from "./server.ts";
+import { reconfigure, synchronousSettings } from "./settings.ts";
+import { slotsSql } from "./upstream.ts";
+
+/** The WAL that slots may hold back for absent standbys, unless `max_slot_wal_keep_size` is set. */
+const SLOT_WAL_BOUND = "4GB";
+const FULL_BELOW_BYTES = 1024 * 1024;
+const POLL_MS = 10;
+const LAST_HISTORY_FILE = `SELECT coalesce(max(left(name, 8)), '0') FROM pg_ls_dir('pg_wal') name WHERE name ~ '^[0-9A-F]{8}.history$'`;
+
+function waitsFor({ params }: Ctx, inSync: readonly string[]): boolean {
+  return params.synchronous === "on" || (params.synchronous === "preferred" && inSync.length > 0);
+}
+
+async function applySettings(ctx: Ctx, reading: Reading, inSync: readonly string[]): Promise<void> {
+  const bound = reading.isSlotWalUnbounded ? { max_slot_wal_keep_size: SLOT_WAL_BOUND } : {};
+  await reconfigure(ctx, { ...bound, ...(await synchronousSettings(ctx, waitsFor(ctx, inSync))) });
+}
+
+export async function measurePrimary(ctx: Ctx, reading: Reading): Promise<Measurement> {
+  return await measure(ctx, sampleOf(reading), async () => sampleOf(await read(ctx)));
+}
+
+export async function watchPrimary(ctx: Ctx, reading: Reading): Promise<ResourceReport | ResourceState> {
+  const mayWait = (inSync: readonly string[]) => ctx.params.synchronous === undefined || waitsFor(ctx, inSync);
+  const { report, record } = await supervise(ctx, await measurePrimary(ctx, reading), mayWait);
+  if (record?.primary !== ctx.node) return report;
+  if ((await freeBytes(ctx)) < FULL_BELOW_BYTES) {
+    const problem = `The disk of ${ctx.params.dataDirectory} is full`;
+    return record.inSync.length > 0 ? { failed: problem } : { ...report, degraded: `${problem}. Make room.` };
+  }
+  // Only now, when the record says so, may commits stop waiting.
+  await applySettings(ctx, reading, record.inSync);
+  await noteHighWater(ctx, { ...positionOf(reading), offset: reading.applied });
+  return report;
+}
+
+/** Promotes a standby that has read all of its WAL. */
+export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
+  const { dataDirectory, user } = ctx.params;
+  await applySettings(ctx, reading, []);
+  const known = Math.max(
+    ...[await sql(ctx, LAST_HISTORY_FILE), reading.history].map((one) => Number.parseInt(one, 16)),
+  );
+  const nextHistory = (last = "0"): string => historyOf(Math.max(known, Number.parseInt(last, 16)) + 1);
+  const acks = acksOf((await read(ctx)).standbyNames);
+  const { history, followers, inSync, term } = await claimPrimary(ctx, positionOf(reading), { nextHistory, acks });
+  // PostgreSQL takes the first timeline without a history file. A lost primary may have used one that never arrived here.
+  for (let timeline = known + 1; historyOf(timeline) < history; timeline += 1)
+    await ctx.run("touch", [`${dataDirectory}/pg_wal/${historyOf(timeline)}.history`], { user });
+  await sql(ctx, slotsSql(followers)).catch((error: unknown) => ctx.log.warn(`Slots are missing: ${String(error)}`));
+  await sql(ctx, "SELECT pg_promote(false)");
+  while (await isStandby(ctx)) await ctx.sleep(POLL_MS);
+  while ((await sql(ctx, "SELECT pg_is_in_recovery()")) !== "f") await ctx.sleep(POLL_MS);
+  // The standby may have received half a record, so the fork can lie before the position that was claimed.
+  const fork = Number(await sql(ctx, "SELECT pg_last_wal_replay_lsn() - '0/0'"));
+  const now = await read(ctx);
+  await updateRecord(ctx.record, (record) => {
+    if (record?.term !== term) throw new AgentError("generic", "Another node was promoted meanwhile.");
+    return { ...record, history: now.history, floor: fork, parent: { history: reading.history, offset: fork } };
+  });
+  await noteCaughtUp(ctx, inSync);
+  await publishGeneration(ctx, term, fork);
+  await ctx.promotionScore(SCORES.primary);
+  await publish(ctx, { role: "primary" });
+}
+
+/** Ends the server. If it was the primary and stopped cleanly, its successor must have its last checkpoint. */
+export async function shutDown(ctx: Ctx): Promise<void> {
+  await endServer(ctx);
+  try {
+    if ((await readRecord(ctx.record))?.primary !== ctx.node || !(await hasData(ctx))) return;
+    const { isShutDown, checkpoint } = await readControl(ctx);
+    if (isShutDown && !(await isStandby(ctx))) await closeRecord(ctx, checkpoint.history, checkpoint.offset + 1);
+  } catch (error) {
+    // The server has ended, and a failed stop would fence the node.
+    ctx.log.warn(`The end of the WAL is not known: ${String(error)}`);
+  }
+}

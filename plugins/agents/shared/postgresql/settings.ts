@@ -1,0 +1,74 @@
+// The settings that the agent manages, in postgresql.auto.conf. It edits the file, because a server that is stopped or recovering takes no ALTER SYSTEM.
+
+import type { Ctx } from "./parameters.ts";
+import { connectionTo } from "./server.ts";
+
+/** Both ends notice a dead connection after this time; a primary that stops waits as long for a standby that is cut off. */
+const LINK_TIMEOUT = "15s";
+/** A name in `synchronous_standby_names` that no standby has. It marks the value as the agent's. */
+const MARK = "systole_managed";
+
+type Settings = Readonly<Record<string, string | undefined>>;
+
+async function linesOf({ fs, params }: Ctx): Promise<readonly string[]> {
+  const text = (await fs.readText(`${params.dataDirectory}/postgresql.auto.conf`)) ?? "";
+  return text.split("\n").filter((line) => line !== "");
+}
+
+function lineOf(name: string, value: string): string {
+  return `${name} = '${value.replaceAll("'", "''")}'`;
+}
+
+function withSettings(lines: readonly string[], settings: Settings): readonly string[] {
+  const kept = lines.filter((line) => !Object.hasOwn(settings, /^\s*(\w+)/.exec(line)?.[1] ?? ""));
+  const added = Object.entries(settings).flatMap(([name, value]) => (value === undefined ? [] : [lineOf(name, value)]));
+  return [...kept, ...added];
+}
+
+export async function isConfigured(ctx: Ctx, settings: Settings): Promise<boolean> {
+  const lines = await linesOf(ctx);
+  return [...lines].sort().join("\n") === [...withSettings(lines, settings)].sort().join("\n");
+}
+
+/** Writes the settings; undefined removes one. Resolves with whether anything has changed. */
+export async function configure(ctx: Ctx, settings: Settings): Promise<boolean> {
+  if (await isConfigured(ctx, settings)) return false;
+  const { dataDirectory, user } = ctx.params;
+  const file = `${dataDirectory}/postgresql.auto.conf`;
+  const input = `${withSettings(await linesOf(ctx), settings).join("\n")}\n`;
+  await ctx.run("dd", [`of=${file}.new`, "conv=fsync", "status=none"], { user, input });
+  await ctx.run("mv", ["-T", `${file}.new`, file], { user });
+  return true;
+}
+
+/** The same for a server that runs. */
+export async function reconfigure(ctx: Ctx, settings: Settings): Promise<void> {
+  if (await configure(ctx, settings)) await ctx.daemon.signal("SIGHUP");
+}
+
+/** The replication slot of a node. Slot names allow fewer characters than node names. */
+export function slotOf(node: string): string {
+  return `systole_${node.replace(/[^a-z0-9]/g, (character) => `_${character.charCodeAt(0).toString(16)}`)}`.slice(
+    0,
+    63,
+  );
+}
+
+/** To follow the server on that node, or nobody. */
+export function upstreamSettings(ctx: Ctx, node: string | undefined, hasSlot: boolean): Settings {
+  const options = `application_name=${ctx.node} options=-cwal_sender_timeout=${LINK_TIMEOUT}`;
+  return {
+    primary_conninfo: node === undefined ? "" : `${connectionTo(ctx, node)} ${options}`,
+    primary_slot_name: node !== undefined && hasSlot ? slotOf(ctx.node) : "",
+    wal_receiver_timeout: LINK_TIMEOUT,
+    wal_retrieve_retry_interval: "1s",
+  };
+}
+
+/** With `waits`, commits wait for any one node. The list never follows their health, so no commit can slip through a change of it. */
+export async function synchronousSettings(ctx: Ctx, waits: boolean): Promise<Settings> {
+  if (ctx.params.synchronous === undefined)
+    return (await linesOf(ctx)).some((line) => line.includes(MARK)) ? { synchronous_standby_names: undefined } : {};
+  const names = (await ctx.cluster.nodes()).map(({ name }) => `"${name}"`);
+  return { synchronous_standby_names: waits ? `ANY 1 (${[MARK, ...names].join(", ")})` : "" };
+}

@@ -1,0 +1,122 @@
+// A standby whose server runs: it follows the primary and repairs its replication, or stands for election.
+
+import { AgentError, type ResourceReport } from "systole/sdk";
+import { isAccepted, publishPosition, refusalText, SCORES, standForElection } from "../replication/election.ts";
+import {
+  hasRegressed,
+  isAdmitted,
+  noteHighWater,
+  recordForLegacy,
+  registerFollower,
+  reportFollower,
+} from "../replication/follower.ts";
+import type { Peer } from "../replication/peers.ts";
+import { type Position, readRecord } from "../replication/record.ts";
+import { beginRewind, replaceData, UNPROVEN, waitAsForeign } from "./copy.ts";
+import { freeBytes, readControl } from "./files.ts";
+import type { Ctx } from "./parameters.ts";
+import { acksOf, positionOf, type Reading, sql } from "./server.ts";
+import { isConfigured, reconfigure, upstreamSettings } from "./settings.ts";
+import { DROP_SLOTS, diagnose, slotsSql } from "./upstream.ts";
+
+/** A promotion writes a WAL segment, and the next one follows soon. */
+const ROOM_TO_PROMOTE_BYTES = 32 * 1024 * 1024;
+const RECHECK_MS = 500;
+const RECOVERING: ResourceReport = {
+  state: "running",
+  detail: "recovering",
+  degraded: "It is replaying its WAL, and cannot take over yet.",
+};
+
+/** Resolves with whether it has only now begun to follow. */
+export async function follow(ctx: Ctx, { node, notice }: Peer): Promise<boolean> {
+  const settings = upstreamSettings(ctx, node, notice !== undefined);
+  if (await isConfigured(ctx, settings)) return false;
+  await registerFollower(ctx);
+  await reconfigure(ctx, settings);
+  return true;
+}
+
+/** Begins the repair that a standby needs, or says why it does not stream. */
+async function repair(ctx: Ctx, primary: Peer, own: Position, isReady: boolean): Promise<ResourceReport | string> {
+  try {
+    const diagnosis = await diagnose(ctx, primary.node, own);
+    if (diagnosis === "foreign") return await waitAsForeign(ctx);
+    if (primary.notice !== undefined) await sql(ctx, slotsSql([ctx.node]), primary.node);
+    if (diagnosis === "compatible" || (diagnosis === "wal-removed" && !isReady))
+      return `It is not streaming from ${primary.node} yet. If this lasts, see the server's log.`;
+    if (!isAdmitted(await readRecord(ctx.record), primary))
+      return `Its data differs from that of ${primary.node}, which the cluster has not admitted as the primary.`;
+    if (diagnosis === "diverged" && isReady) return await beginRewind(ctx, primary.node);
+    const why = diagnosis === "diverged" ? "has another history" : "has removed WAL that this standby needs";
+    return await replaceData(ctx, `${primary.node} ${why}.`);
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.code !== "generic") throw error;
+    return `It cannot replicate from ${primary.node}: ${error.message}`;
+  }
+}
+
+/** A copy or a rewind that cannot become consistent, because its source was replaced by a primary with less WAL. */
+async function repairUnready(ctx: Ctx, primary: Peer): Promise<ResourceReport | undefined> {
+  const { database, needed } = await readControl(ctx);
+  if (needed.offset === 0 || needed.history === (await readRecord(ctx.record))?.history) return undefined;
+  const outcome = await repair(ctx, primary, { database, ...needed }, false);
+  return typeof outcome === "string" ? undefined : outcome;
+}
+
+/** `reading`: undefined until the server takes connections. Only with `mayRepair` is data touched. */
+export async function watchFollower(
+  ctx: Ctx,
+  reading: Reading | undefined,
+  primary: Peer,
+  mayRepair: boolean,
+): Promise<ResourceReport> {
+  const isNew = await follow(ctx, primary);
+  if (reading?.isSettled !== true) {
+    await ctx.promotionScore(SCORES.never);
+    await ctx.schedule.recheck(RECHECK_MS);
+    return (mayRepair && reading === undefined ? await repairUnready(ctx, primary) : undefined) ?? RECOVERING;
+  }
+  if (reading.hasSlots) await sql(ctx, DROP_SLOTS);
+  const replayed = { ...positionOf(reading), offset: reading.applied };
+  const isStreaming = reading.isStreaming && !isNew;
+  if (primary.notice === undefined)
+    await recordForLegacy(ctx, primary, isStreaming ? replayed : undefined, acksOf(reading.standbyNames));
+  if (isStreaming) {
+    if ((await ctx.state.get(UNPROVEN)) !== undefined) await ctx.state.remove(UNPROVEN);
+    if (!(await hasRegressed(ctx, replayed))) await noteHighWater(ctx, replayed);
+    return await reportFollower(ctx, primary);
+  }
+  // A standby that is still in sync has probably lost the primary just now. Asking that would hold up the failover.
+  const isInSync = (await readRecord(ctx.record))?.inSync.includes(ctx.node) === true;
+  const outcome =
+    mayRepair && !isInSync ? await repair(ctx, primary, replayed, true) : `It is not connected to ${primary.node}.`;
+  return typeof outcome === "string" ? await reportFollower(ctx, primary, outcome) : outcome;
+}
+
+/** While there is no primary. With `isImminent`, a promotion is about to begin. */
+export async function watchCandidate(
+  ctx: Ctx,
+  reading: Reading | undefined,
+  isImminent: boolean,
+): Promise<ResourceReport> {
+  await ctx.schedule.recheck(RECHECK_MS);
+  const own = reading?.isSettled === true ? positionOf(reading) : undefined;
+  const isUnfit =
+    own === undefined || ((await hasRegressed(ctx, own)) && !(await isAccepted(ctx, await readRecord(ctx.record))));
+  if (isUnfit) {
+    await ctx.promotionScore(SCORES.never);
+    await publishPosition(ctx, undefined);
+    const reason = "its data is older than it has been, as after a restore";
+    return own === undefined
+      ? RECOVERING
+      : { state: "running", degraded: refusalText(ctx, { code: "behind", reason }) };
+  }
+  const isFull = (await freeBytes(ctx)) < ROOM_TO_PROMOTE_BYTES;
+  const { refusal, newer } = await standForElection(ctx, own, { isImminent, isAble: !isFull });
+  // The newest copy may be barred from promotion. The others fetch its WAL, and qualify by that.
+  if (newer !== undefined) await reconfigure(ctx, upstreamSettings(ctx, newer, false));
+  const report = { state: "running", detail: "no primary" } as const;
+  if (refusal !== undefined) return { ...report, degraded: refusalText(ctx, refusal) };
+  return isFull ? { ...report, degraded: "It cannot be promoted, because its disk is full. Make room." } : report;
+}

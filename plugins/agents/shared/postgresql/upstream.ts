@@ -1,0 +1,54 @@
+// Why a standby does not stream, found by comparing its position with the primary's history and WAL.
+
+import { AgentError, Type } from "systole/sdk";
+import { Check } from "typebox/value";
+import { type Position, parseJson } from "../replication/record.ts";
+import { historyOf, offsetOf } from "./files.ts";
+import type { Ctx } from "./parameters.ts";
+import { sql } from "./server.ts";
+import { slotOf } from "./settings.ts";
+
+const Upstream = Type.Object({
+  database: Type.String(),
+  history: Type.String(),
+  /** The history file of its timeline. */
+  forks: Type.String(),
+  /** The name of its oldest WAL file, without the timeline. */
+  oldest: Type.String(),
+  segmentBytes: Type.Number(),
+});
+
+const UPSTREAM = `SELECT json_build_object('database', (pg_control_system()).system_identifier::text, 'history', t,
+'forks', coalesce(pg_read_file('pg_wal/' || t || '.history', 0, 1000000, true), ''),
+'oldest', (SELECT min(right(name, 16)) FROM pg_ls_dir('pg_wal') name WHERE name ~ '^[0-9A-F]{24}$'),
+'segmentBytes', (pg_control_init()).bytes_per_wal_segment) FROM left(pg_walfile_name(pg_current_wal_lsn()), 8) t`;
+
+export type Diagnosis = "foreign" | "diverged" | "wal-removed" | "compatible";
+
+/** Whether a position lies on the way to a timeline, by that timeline's history file. */
+export function isAncestor({ history, offset }: Position, timeline: string, forks: string): boolean {
+  if (history === timeline) return true;
+  const lines = [...forks.matchAll(/^(\d+)\s+([0-9A-F]+\/[0-9A-F]+)/gm)];
+  return lines.some(([, parent, lsn = ""]) => historyOf(Number(parent)) === history && offset <= offsetOf(lsn));
+}
+
+/** `own`: as far as the standby has replayed. Rejects if the primary cannot be asked. */
+export async function diagnose(ctx: Ctx, primary: string, own: Position): Promise<Diagnosis> {
+  const upstream = parseJson(await sql(ctx, UPSTREAM, primary));
+  if (!Check(Upstream, upstream)) throw new AgentError("generic", "it gave an unexpected answer");
+  if (upstream.database !== own.database) return "foreign";
+  if (!isAncestor(own, upstream.history, upstream.forks)) return "diverged";
+  const { oldest, segmentBytes } = upstream;
+  const firstOffset = offsetOf(`${oldest.slice(0, 8)}/0`) + Number.parseInt(oldest.slice(8), 16) * segmentBytes;
+  return own.offset < firstOffset ? "wal-removed" : "compatible";
+}
+
+/** SQL that gives these nodes a slot each, and replaces those that have exceeded `max_slot_wal_keep_size`. */
+export function slotsSql(nodes: readonly string[]): string {
+  const names = `ARRAY[${nodes.map((node) => `'${slotOf(node)}'`).join(", ")}]::name[]`;
+  return `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = ANY (${names}) AND wal_status = 'lost' AND NOT active;
+SELECT pg_create_physical_replication_slot(name, true) FROM unnest(${names}) name WHERE name NOT IN (SELECT slot_name FROM pg_replication_slots)`;
+}
+
+/** A standby's slots from its time as the primary would only hold its WAL back. */
+export const DROP_SLOTS = `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE starts_with(slot_name, 'systole_') AND NOT active`;

@@ -1,0 +1,54 @@
+// The recipe of docs/agents/postgresql.md as the page has it, and then what an operator does when a standby is broken or the data is lost.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { eventually } from "../eventually.ts";
+import type { FieldNode } from "../process/field.ts";
+import { missing } from "./agent-at-work.ts";
+import { recipeCluster, recipesMissing } from "./recipe.ts";
+import { promotedOn } from "./replicated.ts";
+
+const skip = recipesMissing() || missing({ pg_ctlcluster: "postgresql", nft: "nftables", arping: "iputils-arping" });
+const DATA = "/var/lib/postgresql/15/main";
+const CUT = `nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in ip saddr 192.0.2.1-192.0.2.3 drop'`;
+
+test("the recipe of postgresql, a re-created standby, a refused switchover and an accepted loss", {
+  skip,
+}, async (t) => {
+  const { field, follow, sh, attempt, powerOff } = await recipeCluster(t);
+  const [one, two, three] = [field.node("n1"), field.node("n2"), field.node("n3")];
+  const sql = (text: string) =>
+    sh("client", `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=2' -c "${text}"`);
+  const shows = (node: FieldNode, pattern: RegExp) =>
+    eventually(async () => pattern.test(await sh(node, "systole status")), `status shows ${pattern}`);
+  await follow("docs/agents/postgresql.md");
+  await promotedOn(field, two, 3);
+  await sql("CREATE TABLE patients AS SELECT 1 AS id");
+
+  await sh(one, "systole standby n3 --wait");
+  await sh(
+    three,
+    `rm -r ${DATA}; runuser -u postgres -- /usr/lib/postgresql/15/bin/initdb -N -D ${DATA}; touch ${DATA}/mine`,
+  );
+  await sh(one, "systole online n3");
+  await shows(one, /resource reinit db --node n3/);
+  await sh(one, "systole resource reinit db --node n3 --yes");
+  await promotedOn(field, two, 3);
+  await sh(three, `test -f ${DATA}.kept-*/mine`);
+
+  await sh(one, "systole resource move db-clone n2 --promoted --yes; systole resource clear db-clone --yes");
+  assert.equal((await promotedOn(field, one, 3)).name, "n2");
+  await eventually(() => sql("INSERT INTO patients VALUES (2)").then(() => true), "a write after the switchover");
+
+  // From here on, only n1 confirms commits.
+  await sh(three, CUT);
+  await sql("INSERT INTO patients VALUES (3)");
+  assert.equal((await attempt(one, "systole resource move db-clone n3 --promoted --yes")).code, 1);
+  await sh(one, "systole standby n1 --wait");
+  await powerOff(two);
+  await shows(one, /accept-loss --node n3/);
+  assert.equal(await sh(three, "runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()'"), "t");
+
+  await sh(three, "nft delete table ip cut; systole resource action db accept-loss --node n3 --yes");
+  assert.equal(await eventually(() => sql("SELECT max(id) FROM patients"), "the accepted data"), "2");
+});

@@ -1,0 +1,101 @@
+// The promotion rules on random histories of one primary: whoever may be promoted has every acknowledged commit.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { isAncestor } from "../../plugins/agents/shared/postgresql/upstream.ts";
+import { withFollowers } from "../../plugins/agents/shared/replication/primary.ts";
+import { nodeSet, type ReplicationRecord } from "../../plugins/agents/shared/replication/record.ts";
+import { firstRefusalOf, refusalOf } from "../../plugins/agents/shared/replication/rules.ts";
+import { runs } from "../runs.ts";
+
+const REPLICAS = ["a", "b", "c"];
+const at = (offset: number, history = "2", database = "7") => ({ database, history, offset });
+const RECORD: ReplicationRecord = {
+  term: 2,
+  primary: "p",
+  database: "7",
+  history: "2",
+  parent: { history: "1", offset: 0 },
+  floor: 0,
+  isClosed: false,
+  inSync: [],
+  acks: 1,
+  followers: [],
+  joins: 0,
+};
+
+const step = fc.tuple(
+  fc.constantFrom("write", "write", "receive", "receive", "join", "leave", "monitor"),
+  fc.constantFrom(...REPLICAS),
+);
+
+test("with synchronous replication, no promotion loses an acknowledged commit", () => {
+  let promotions = 0;
+  const check = (acks: number, steps: readonly (readonly [string, string])[], present: readonly string[]) => {
+    const offsets = new Map(REPLICAS.map((node) => [node, 0]));
+    const connected = new Set<string>();
+    let record = { ...RECORD, acks };
+    let [written, acknowledged] = [0, 0];
+    for (const [what, node] of steps) {
+      if (what === "write") written += 1;
+      if (what === "receive" && connected.has(node)) offsets.set(node, written);
+      if (what === "leave") connected.delete(node);
+      if (what === "join") record = { ...record, followers: nodeSet([...record.followers, node]) };
+      if (what === "join") connected.add(node);
+      const links = [...connected].map((one) => ({ node: one, offset: offsets.get(one) ?? 0, isAcknowledging: true }));
+      const confirmed = links.map(({ offset }) => offset).sort((one, other) => other - one)[acks - 1];
+      acknowledged = Math.max(acknowledged, confirmed ?? 0);
+      const sample = { position: at(written), links, acks };
+      const caughtUp = links.filter(({ offset }) => offset === written).map((link) => link.node);
+      if (what === "monitor") record = withFollowers(record, { first: sample, last: sample, caughtUp }, [...connected]);
+    }
+    const all = new Map(present.map((node) => [node, at(offsets.get(node) ?? 0)]));
+    const allowed = present.filter((node) => refusalOf(record, node, all) === undefined);
+    if (acknowledged > 0) promotions += allowed.length;
+    for (const node of allowed) assert.ok((offsets.get(node) ?? 0) >= acknowledged, node);
+  };
+  const steps = fc.array(step, { maxLength: 40, size: "max" });
+  fc.assert(fc.property(fc.integer({ min: 1, max: 2 }), steps, fc.subarray(REPLICAS), check), {
+    seed: 29,
+    numRuns: runs(3_000),
+  });
+  assert.ok(promotions > 0, "rules that refuse everybody would pass too");
+});
+
+test("each reason to refuse a promotion, and each way to qualify", () => {
+  const verdict = (change: Partial<ReplicationRecord>, positions: Record<string, ReturnType<typeof at>>) =>
+    refusalOf({ ...RECORD, acks: 0, ...change }, "a", new Map(Object.entries(positions)))?.code;
+  assert.equal(verdict({ inSync: ["a"] }, { a: at(5) }), undefined);
+  assert.equal(verdict({}, { a: at(5) }), "out-of-sync");
+  assert.equal(verdict({}, { a: at(5), p: at(5) }), undefined);
+  assert.equal(verdict({}, { a: at(5), p: at(6) }), "behind");
+  assert.equal(verdict({}, { a: at(5), p: at(0, "1", "8") }), "out-of-sync", "a re-created primary vouches for nobody");
+  assert.equal(verdict({ inSync: ["a"], isClosed: true, floor: 6 }, { a: at(5) }), "behind");
+  assert.equal(verdict({ inSync: ["a"] }, { a: at(9, "2", "8") }), "foreign");
+  assert.equal(verdict({ inSync: ["a"] }, { a: at(9, "0") }), "old-history");
+  assert.equal(
+    verdict({ inSync: ["a"], floor: 1 }, { a: at(9, "1") }),
+    "behind",
+    "an old primary's tail does not count",
+  );
+  assert.equal(verdict({ acks: 1, followers: ["a", "b"] }, { a: at(5) }), "followers-absent");
+  assert.equal(verdict({ acks: 1, followers: ["a", "b"] }, { a: at(5), b: at(4) }), undefined);
+  assert.equal(verdict({ accepted: "a" }, { a: at(0, "1", "8") }), undefined);
+});
+
+test("the first promotion needs one database, and word of every node", () => {
+  assert.equal(firstRefusalOf(at(5), new Map([["b", at(5)]]), []), undefined);
+  assert.equal(firstRefusalOf(at(5), new Map([["b", at(1, "1", "8")]]), [])?.code, "foreign");
+  assert.equal(firstRefusalOf(at(5), new Map([["b", at(1, "3")]]), [])?.code, "behind");
+  assert.equal(firstRefusalOf(at(5), new Map(), ["b"])?.code, "undecided");
+});
+
+test("a standby has diverged if it went beyond the fork, or onto another branch", () => {
+  const forks = "1\t0/100\tno recovery target specified\n\n10\t1/0\tno recovery target specified\n";
+  const follows = (offset: number, history: string) => isAncestor(at(offset, history), "0000000B", forks);
+  assert.deepEqual(
+    [follows(256, "00000001"), follows(257, "00000001"), follows(1, "00000002"), follows(2 ** 32, "0000000A")],
+    [true, false, false, true],
+  );
+});
