@@ -13,6 +13,7 @@ import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
 import { lastWritten } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { WATCHDOG_PROMISE } from "../model/node-records.ts";
+import { rosterOf } from "../model/roster.ts";
 import { keepSafetyState, PLUGIN_LOCK, recordName, type SafetyRecord, safetyChanges } from "../model/safety-state.ts";
 import { emptyLifeOf, holdOf } from "../model/standstill.ts";
 import { OWN_REQUEST } from "../model/watchdog.ts";
@@ -39,8 +40,8 @@ function guardConfiguration(
 ): Element | string {
   if (holdsServices(previous) && holdOf(next) !== undefined && !holdsServices(next))
     return 'The cluster is stopped, and nodes that are absent are not fenced meanwhile. Start the services with "systole cluster start".';
-  // Records belong to node ids, so those have to be right first.
-  const listed = applyEdits(next, missingNodes(next, nodes));
+  // Records belong to node ids, so those have to be right first. A node that only this node's file has would be fenced if it were listed.
+  const listed = applyEdits(next, missingNodes(next, rosterOf(previous)?.nodes ?? nodes));
   const wanted = listed.ok ? listed.cib : next;
   const aimedAt = new Set(request.edits.flatMap((edit) => namesAimedAt(edit, previous, next)));
   const isOwnPromise = ({ name, node }: SafetyRecord) =>
