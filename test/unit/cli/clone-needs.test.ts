@@ -155,3 +155,34 @@ test("an exported configuration changes nothing, with or without the meta attrib
     assert.ok(sameElement(configuration, childNamed(cib, "configuration") ?? cib));
   }
 });
+
+const EXT4 =
+  "resource create data filesystem --param device=/dev/sdb --param directory=/srv --param type=ext4 --no-wait";
+
+for (const commands of [
+  [`${EXT4} --clone`],
+  [EXT4, "resource clone data"],
+  [`${EXT4} --clone --meta clone-max=1`, "resource update data-clone --meta clone-max=2"],
+  [EXT4, "resource clone desk", "resource group desk data"],
+]) {
+  test(`ext4 is not mounted on several nodes by: ${commands.at(-1)}`, async (t) => {
+    const node = await startNode(t);
+    for (const command of commands.slice(0, -1)) assert.equal((await node.run(command)).code, 0, command);
+    const before = node.cib;
+    const { code, out, err } = await node.run(`${commands.at(-1)} --json`);
+    assert.notEqual(code, 0);
+    assert.match(out + err, /exclusive-cloned/);
+    assert.equal(node.cib, before);
+  });
+}
+
+test("a clone of ext4 fails cib verify and cib apply", async (t) => {
+  const node = await startNode(t);
+  const parameters = pairs("instance_attributes", "i", { device: "/dev/sdb", directory: "/srv", type: "ext4" });
+  const stdin = formatXml(cibWith(clone(primitive("filesystem", parameters))));
+  for (const command of ["cib verify - --json", "cib apply - --yes --json"]) {
+    const { code, out, err } = await node.run(command, { stdin });
+    assert.notEqual(code, 0);
+    assert.match(out + err, /exclusive-cloned/);
+  }
+});
