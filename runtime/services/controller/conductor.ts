@@ -194,6 +194,8 @@ export class Conductor {
     // The start of a fence device logs in to it. On a device that takes one login at a time, that would break the fence.
     const logsIn = action.primitive.class === "stonith" && action.operation === "start";
     if (logsIn && [...this.#fences.values()].flat().some(({ isOn }) => !isOn)) return false;
+    // Without quorum, stops are urgent.
+    if (desk.primary && this.#probes?.maySpare(action)) return false;
     const mayActivate = desk.primary || faultPlanted(desk.config, "action-without-quorum");
     if (ACTIVATING.has(action.operation)) {
       if (!mayActivate || this.#probes?.lookFor(resource) || this.#runsElsewhere(action, desk)) return false;

@@ -1,9 +1,14 @@
 // The probes of a plan. The plan takes for granted that they find nothing, and orders only the start of the same resource after them. But what is found
-// may forbid other things as well (a second promoted instance), so nothing related becomes active meanwhile.
+// may forbid other things as well (a second promoted instance), so nothing related becomes active meanwhile. It may also make a stop needless (an address
+// that is found before its database), so nothing related is stopped either.
 
+import type { GraphAction } from "../transition.ts";
 import { isProbe } from "./operations.ts";
 import type { Related } from "./related.ts";
 import type { Walk } from "./walk.ts";
+
+/** What a plan that knows only some of the results may do needlessly. */
+const DISTURBING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to", "notify"]);
 
 function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
   const ids = lists.get(key);
@@ -35,6 +40,12 @@ export class Probes {
   /** Whether the resource, or something related to it, is being looked for somewhere. */
   lookFor(resource: string): boolean {
     return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isOwed(id)) === true;
+  }
+
+  /** Whether the action waits for a result that may make it needless. Not for one behind an unfencing, which may in turn wait for a stop. */
+  maySpare({ operation, primitive }: GraphAction): boolean {
+    if (!DISTURBING.has(operation)) return false;
+    return this.#ids.get(this.#related.setOf(primitive?.id ?? ""))?.some((id) => this.#walk.isOpen(id)) === true;
   }
 
   /** Whether the node has yet to look for something. */

@@ -1,4 +1,4 @@
-// `stop --keep-services` and a start disturb nothing.
+// Services that are found running again, after a cleanup or after `stop --keep-services` and a start, are not disturbed.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -59,6 +59,19 @@ class Rig extends Cluster {
     this.view(this.ids);
   }
 }
+
+describe("a cleanup of all resources", () => {
+  for (const slow of ["db", "vip"]) {
+    it(`disturbs nothing while the probe of ${slow} is slow`, () => {
+      const rig = new Rig(3, 2);
+      rig.actions.length = 0;
+      rig.agentMs.set(`monitor ${slow}`, 3000);
+      rig.input(1, { type: "request", request: { id: "cleanup", request: "cleanup", who: "test" } });
+      rig.run(10_000);
+      assert.deepEqual([rig.answers.get("cleanup")?.outcome, rig.actions], ["done", []]);
+    });
+  }
+});
 
 describe("a node that has left its services running", () => {
   for (const [count, home] of [
