@@ -22,6 +22,7 @@ export class PlanCauses {
   readonly #parts: PlanCausesParts;
   #waiting: DisturbingPlan[] = [];
   #latest: readonly DisturbingPlan[] = [];
+  #explained: { readonly epochMs: number; readonly texts: readonly string[] } = { epochMs: 0, texts: [] };
   #timer: NodeJS.Timeout | undefined;
 
   constructor(parts: PlanCausesParts) {
@@ -54,7 +55,11 @@ export class PlanCauses {
     const plan = this.#waiting.shift();
     if (plan === undefined) return;
     const { cib, epochMs } = plan;
-    for (const disturbance of await planner.explain(cib, Math.floor(epochMs / 1000)))
+    const disturbances = await planner.explain(cib, Math.floor(epochMs / 1000));
+    // A plan that replaces the one before it has mostly the same reasons.
+    const known = epochMs - this.#explained.epochMs < DELAY_MS ? this.#explained.texts : [];
+    this.#explained = { epochMs, texts: disturbances.map(({ text }) => text) };
+    for (const disturbance of disturbances.filter(({ text }) => !known.includes(text)))
       tell({ ...disturbance, epochMs, kind: "transition", code: "because", severity: "info" });
     this.#timer = undefined;
     if (this.#waiting.length > 0) this.#wait();

@@ -5,6 +5,7 @@ import { earliest } from "../../kernel/machine.ts";
 import type { Properties } from "../../model/cib/properties.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { Plan } from "../messages.ts";
+import { admittedNodes } from "../roster/admission.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../transition.ts";
 import type { Conductor } from "./conductor.ts";
 import type { Desk } from "./effects.ts";
@@ -182,7 +183,8 @@ export class Planning {
   /** Nodes that were never seen may run something: they get some time to appear before anything is decided about them. */
   #missesUnseenNodes({ config, writer, nowMs, lifeOf }: Desk): boolean {
     if (nowMs >= this.#parts.startupUntilMs()) return false;
-    return config.nodes.some(({ id }) => lifeOf(id) === undefined && nodeState(writer.working, `${id}`) === undefined);
+    const nodes = admittedNodes(writer.working, config);
+    return nodes.some(({ id }) => lifeOf(id) === undefined && nodeState(writer.working, `${id}`) === undefined);
   }
 
   #plan(reason: string, desk: Desk): void {
