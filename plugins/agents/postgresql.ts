@@ -15,11 +15,12 @@ import {
 import { hasData } from "./shared/postgresql/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
 import { measurePrimary, promote, shutDown, watchPrimary } from "./shared/postgresql/primary.ts";
-import { isStandby, read, readIfReady, sql } from "./shared/postgresql/server.ts";
+import { isStandby, type Reading, read, readIfReady, sql } from "./shared/postgresql/server.ts";
 import { follow, watchCandidate, watchFollower } from "./shared/postgresql/standby.ts";
 import { acceptLoss, SCORES } from "./shared/replication/election.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
 import { switchoverProblem } from "./shared/replication/primary.ts";
+import { NotCommitted } from "./shared/replication/record.ts";
 
 const POLL_MS = 50;
 /** A start waits so long for the end of recovery. A longer one goes on under the monitor. */
@@ -45,6 +46,21 @@ async function untilSettled(ctx: Ctx): Promise<void> {
   }
 }
 
+async function watch(
+  ctx: Ctx,
+  reading: Reading | undefined,
+  isRecurring: boolean,
+): Promise<ResourceState | ResourceReport> {
+  if (reading?.isPrimary === true) {
+    if (isRecurring) return await watchPrimary(ctx, reading);
+    await ctx.promotionScore(SCORES.primary);
+    return "promoted";
+  }
+  const primary = primaryOf(await readPeers(ctx));
+  if (primary === undefined) return await watchCandidate(ctx, reading, false);
+  return await watchFollower(ctx, reading, primary, isRecurring);
+}
+
 async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   // A probe only observes.
   const isRecurring = (await ctx.schedule.intervalMs()) > 0;
@@ -62,14 +78,13 @@ async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
       : { failed: `${ended ?? "PostgreSQL ended"}, and left processes behind` };
   }
   const reading = await readIfReady(ctx);
-  if (reading?.isPrimary === true) {
-    if (isRecurring) return await watchPrimary(ctx, reading);
-    await ctx.promotionScore(SCORES.primary);
-    return "promoted";
+  try {
+    return await watch(ctx, reading, isRecurring);
+  } catch (error) {
+    if (!(error instanceof NotCommitted)) throw error;
+    await ctx.schedule.recheck(CONNECT_MS);
+    return { state: reading?.isPrimary === true ? "promoted" : "running", degraded: error.message };
   }
-  const primary = primaryOf(await readPeers(ctx));
-  if (primary === undefined) return await watchCandidate(ctx, reading, false);
-  return await watchFollower(ctx, reading, primary, isRecurring);
 }
 
 export default defineResourceAgent({

@@ -4,7 +4,7 @@ import { AgentError, type ResourceReport } from "systole/sdk";
 import { isAccepted, SCORES } from "../replication/election.ts";
 import { isAdmitted, noteHighWater, registerFollower } from "../replication/follower.ts";
 import { type Peer, primaryOf, publish, readPeers, resourceId, withdraw } from "../replication/peers.ts";
-import { readRecord } from "../replication/record.ts";
+import { NotCommitted, readRecord } from "../replication/record.ts";
 import { freeBytes, HALF_COPIED, hasData, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { configurationFile, connectionTo, endServer, isStandby, sql, startStandby } from "./server.ts";
@@ -168,7 +168,12 @@ export async function bringUp(ctx: Ctx): Promise<ResourceReport | undefined> {
   // Without a primary, data that was to be replaced may be the best that is left.
   await ctx.state.remove(KEYS.replace);
   await ctx.promotionScore(SCORES.never);
-  await (primary === undefined ? publish(ctx, { role: "replica" }) : registerFollower(ctx));
+  try {
+    await (primary === undefined ? publish(ctx, { role: "replica" }) : registerFollower(ctx));
+  } catch (error) {
+    if (error instanceof NotCommitted) return await wait(ctx, error.message);
+    throw error;
+  }
   await configure(ctx, upstreamSettings(ctx, primary?.node, primary?.notice !== undefined));
   await endServer(ctx);
   await startStandby(ctx);

@@ -53,7 +53,8 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
     ...[await sql(ctx, LAST_HISTORY_FILE), reading.history].map((one) => Number.parseInt(one, 16)),
   );
   const nextHistory = (last = "0"): string => historyOf(Math.max(known, Number.parseInt(last, 16)) + 1);
-  const acks = acksOf((await read(ctx)).standbyNames);
+  const { synchronous } = ctx.params;
+  const acks = synchronous === undefined ? acksOf(reading.standbyNames) : Number(waitsFor(ctx, []));
   const { history, followers, inSync, term } = await claimPrimary(ctx, positionOf(reading), { nextHistory, acks });
   // PostgreSQL takes the first timeline without a history file. A lost primary may have used one that never arrived here.
   for (let timeline = known + 1; historyOf(timeline) < history; timeline += 1)
@@ -77,9 +78,11 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
 
 /** Ends the server. If it was the primary and stopped cleanly, its successor must have its last checkpoint. */
 export async function shutDown(ctx: Ctx): Promise<void> {
+  // Data that lay here while no server ran may be from a backup, and says nothing of the primary's end.
+  const wasRunning = (await ctx.daemon.adopt()).identity !== undefined;
   await endServer(ctx);
   try {
-    if ((await readRecord(ctx.record))?.primary !== ctx.node || !(await hasData(ctx))) return;
+    if (!wasRunning || (await readRecord(ctx.record))?.primary !== ctx.node || !(await hasData(ctx))) return;
     const { isShutDown, checkpoint } = await readControl(ctx);
     if (isShutDown && !(await isStandby(ctx))) await closeRecord(ctx, checkpoint.history, checkpoint.offset + 1);
   } catch (error) {

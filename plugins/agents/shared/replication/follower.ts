@@ -1,9 +1,9 @@
 // A replica while there is a primary: its place in the record, its promotion score and its report.
 
-import { AgentError, type ResourceReport } from "systole/sdk";
-import { SCORES } from "./election.ts";
+import type { ResourceReport } from "systole/sdk";
+import { SCORES, termOf } from "./election.ts";
 import { type Instance, type Peer, publish, readPeers } from "./peers.ts";
-import { nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
+import { NotCommitted, nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
 
 /** The state key for a position that the data has had. */
 const HIGH_WATER = "high-water";
@@ -11,7 +11,7 @@ const HIGH_WATER = "high-water";
 /** Must precede each connection to a primary: from then on, this replica may hold the only copy of an acknowledged commit. */
 export async function registerFollower(ctx: Instance): Promise<void> {
   if (!(await publish(ctx, { role: "replica" })))
-    throw new AgentError("generic", "The cluster did not record this replica in time.");
+    throw new NotCommitted("the cluster did not confirm an attribute in time.");
   await updateRecord(
     ctx.record,
     (record) => record && { ...record, followers: nodeSet([...record.followers, ctx.node]), joins: record.joins + 1 },
@@ -42,12 +42,14 @@ export async function recordForLegacy(ctx: Instance, primary: Peer, own: Positio
   const followers = nodeSet([ctx.node, ...(await readPeers(ctx)).map(({ node }) => node)]).filter(
     (node) => node !== primary.node,
   );
-  await updateRecord(ctx.record, (record) => {
+  await updateRecord(ctx.record, async (record) => {
     if (own === undefined) return record && { ...record, inSync: record.inSync.filter((node) => node !== ctx.node) };
     if (record?.primary === primary.node && record.history === own.history)
       return { ...record, inSync: nodeSet([...record.inSync, ctx.node]) };
     const { database, history } = own;
-    const term = primary.legacy?.generation ?? (record?.term ?? 0) + 1;
+    const term = primary.legacy?.generation ?? (await termOf(ctx, record));
+    // It is the recorded primary, which has only lost its attributes.
+    if (record?.primary === primary.node && term <= record.term) return undefined;
     const office = { term, primary: primary.node, database, history, floor: 0, isClosed: false };
     return { ...office, inSync: [ctx.node], acks, followers, joins: 0 };
   });

@@ -43,6 +43,13 @@ const ReplicationRecord = Type.Object({
 });
 export type ReplicationRecord = Static<typeof ReplicationRecord>;
 
+/** The cluster cannot commit a change now, as during a change of its members. That is no fault of the service. */
+export class NotCommitted extends AgentError {
+  constructor(reason: string) {
+    super("generic", `The state of replication was not recorded: ${reason}`);
+  }
+}
+
 const MAX_ATTEMPTS = 64;
 
 /** Undefined for a text that is not JSON. */
@@ -77,9 +84,12 @@ export async function updateRecord(
     const current = parse(text);
     const next = await change(current);
     if (next === undefined || JSON.stringify(next) === text) return current;
-    if (await store.replace(text, JSON.stringify(next))) return next;
+    const isReplaced = await store.replace(text, JSON.stringify(next)).catch((error: unknown) => {
+      throw new NotCommitted(error instanceof Error ? error.message : String(error));
+    });
+    if (isReplaced) return next;
   }
-  throw new AgentError("generic", "The replication record was not updated: other nodes kept changing it.");
+  throw new NotCommitted("other nodes kept changing it.");
 }
 
 /** Sorted and without duplicates, so that equal sets make equal records. */
