@@ -7,8 +7,10 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
 import { formatVersion } from "../../kernel/cib/version.ts";
+import type { CibVersion } from "../../kernel/messages.ts";
 import { undoEdits } from "../../model/edits/undo.ts";
 import { formatInstant } from "../../model/iso8601.ts";
+import { keepSafetyState, PLUGIN_LOCK } from "../../model/safety-state.ts";
 import { CliFailure, refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { describeChanges } from "../render/changes.ts";
@@ -70,6 +72,21 @@ export function numberedDocument(io: CliIo, options: SessionOptions, number: num
 
 async function documentOf(client: ApiClient, number: number): Promise<Element> {
   return (await client.call("cib-document", { number }, { timeoutMs: QUERY_TIMEOUT_MS })).element;
+}
+
+/** Whether nothing but the cluster's own records has changed since that version. False where the history does not reach back to it. */
+export async function onlyRecordsChangedSince(client: ApiClient, base: CibVersion, now: Element): Promise<boolean> {
+  const changes = await historyOf(client, HISTORY_CHANGES);
+  const next = changes.find(
+    ({ version }) => version.adminEpoch === base.adminEpoch && version.epoch === base.epoch + 1,
+  );
+  if (next === undefined) return false;
+  // A change that was too long to be remembered hides what was before it.
+  const then = await documentOf(client, next.number - 1).catch(() => undefined);
+  if (then === undefined) return false;
+  const { cib } = keepSafetyState(then, now, ({ kind }) => kind === PLUGIN_LOCK);
+  const [was, is] = [cib, now].map((document) => childNamed(document, "configuration"));
+  return was !== undefined && is !== undefined && diffElements(was, is).length === 0;
 }
 
 /** A change and the documents around it. */

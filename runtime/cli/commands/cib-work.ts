@@ -36,7 +36,7 @@ import {
   withClient,
 } from "../session.ts";
 import { tellAndWait } from "../tell-change.ts";
-import { isNumber, numberedDocument } from "./cib-history.ts";
+import { isNumber, numberedDocument, onlyRecordsChangedSince } from "./cib-history.ts";
 import { planAfter } from "./cib-plan.ts";
 import { refuseBlotted, refuseUnusable } from "./cib-use.ts";
 import { interruptionsOf, interruptionText } from "./interruption.ts";
@@ -96,7 +96,8 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
       const lines = ["Nothing to change: the running configuration is the same."];
       return tellAndWait(io, options, client, { data: { ...report, changed: false, version }, lines });
     }
-    if (base.adminEpoch !== version.adminEpoch || base.epoch !== version.epoch) throw stale(base, version);
+    const isCurrent = base.adminEpoch === version.adminEpoch && base.epoch === version.epoch;
+    if (!isCurrent && !(await onlyRecordsChangedSince(client, base, cib))) throw stale(base, version);
     warnings.push(...(await refuseUnusable(client, configuration, running, { force: options.force === true })));
     if (options.plan) {
       const planned = planAfter(cib, configuration);
@@ -121,7 +122,7 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
     const next = applyEdits(cib, edits);
     if (next.ok) await author.agree?.(client, cib, next.cib);
     const record = { author, summary: `cib apply ${file}` };
-    const outcome = await requestChange(client, edits, base, record);
+    const outcome = await requestChange(client, edits, version, record);
     if (outcome.outcome !== "done") throw changeFailure(outcome);
     const done = `Applied; the configuration is now ${formatVersion(outcome.version)}.`;
     await tellAndWait(io, options, client, {
