@@ -3,12 +3,13 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
-import { configuration, Field, type FieldNode } from "../process/field.ts";
+import { type TestContext, test } from "node:test";
+import { configuration, Field, type FieldNode, PROGRAM } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
+import { releaseMissing, unpackRelease } from "./release.ts";
 import { answers, clientOn, promotable, promotedOn } from "./replicated.ts";
 
 const BINARIES = "/usr/lib/postgresql/15/bin";
@@ -44,9 +45,11 @@ wal_log_hints = on\nshared_buffers = 16MB\nfsync = off\nwal_keep_size = 64MB\n`,
 
 const missing = existsSync(BINARIES) ? undefined : `missing: ${BINARIES} (Debian: postgresql)`;
 
-test("PostgreSQL fails over with its data, and the old primary is rewound", {
-  skip: networksMissing() ?? missing ?? false,
-}, async (t) => {
+const skip = networksMissing() ?? missing ?? false;
+const count = "SELECT count(*) FROM patients";
+
+/** Three nodes of that program; n1 is the primary, and all have 1,000 rows. */
+async function replicating(t: TestContext, program: (field: Field) => string) {
   const field = await Field.create(t, { networks: true, losesNodes: true });
   const folder = mkdtempSync(join(tmpdir(), "systole-postgresql-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
@@ -55,18 +58,23 @@ test("PostgreSQL fails over with its data, and the old primary is rewound", {
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);
   asPostgres(`${BINARIES}/initdb`, "--no-sync", "-A", "trust", "-D", own["n1"]?.["dataDirectory"] ?? "");
-  for (const node of field.nodes) field.start(node);
+  const first = program(field);
+  for (const node of field.nodes) field.start(node, {}, first);
   await field.together(one, two, three);
   const addresses = field.nodes.map(({ id, name }) => `${name}=10.99.1.${id}`).join(" ");
   await field.give(two, configuration(field, { resources: promotable("postgresql", { addresses }, own) }));
 
   const sql = (node: FieldNode, text: string) =>
     clientOn(field, node, `${BINARIES}/psql`, "-XAtq", "-h", `10.99.1.${node.id}`, "-U", "postgres", "-c", text);
-  const count = "SELECT count(*) FROM patients";
   assert.equal((await promotedOn(field, two, 3)).name, "n1", "the only one with a database");
   assert.equal(sql(one, "CREATE TABLE patients AS SELECT generate_series(1, 1000) AS id"), "");
   for (const node of field.nodes) await answers(`the rows on ${node.name}`, () => sql(node, count), "1000");
 
+  return { field, one, two, three, own, sql, first };
+}
+
+test("PostgreSQL fails over with its data, and the old primary is rewound", { skip }, async (t) => {
+  const { field, one, two, three, own, sql } = await replicating(t, () => PROGRAM);
   await field.powerOff(one);
   const second = await promotedOn(field, two, 2, (on) => on !== "n1");
   assert.equal(sql(second, "INSERT INTO patients VALUES (1001)"), "");
@@ -90,4 +98,46 @@ test("PostgreSQL fails over with its data, and the old primary is rewound", {
   assert.equal((await field.systole(two, "standby", second.name)).code, 0);
   const third = await promotedOn(field, two, 2, (on) => on !== second.name);
   assert.equal(sql(third, count), "1001");
+});
+
+test("PostgreSQL is upgraded from 5ee2072 without a restart, and fails over between the releases", {
+  skip: skip || releaseMissing,
+}, async (t) => {
+  const { field, one, two, three, own, sql, first } = await replicating(t, unpackRelease);
+  const postmaster = ({ name }: FieldNode) =>
+    readFileSync(join(own[name]?.["dataDirectory"] ?? "", "postmaster.pid"), "utf8").split("\n")[0];
+  const upgrade = async (node: FieldNode) => {
+    const before = postmaster(node);
+    assert.equal((await field.systole(node, "stop", "--keep-services")).code, 0);
+    await field.ended(node);
+    field.start(node);
+    await field.together(one, two, three);
+    await promotedOn(field, node, 3);
+    assert.equal(postmaster(node), before);
+  };
+  let rows = 1_000;
+  const write = async (primary: FieldNode, nodes: readonly FieldNode[]) => {
+    rows += 1;
+    assert.equal(sql(primary, `INSERT INTO patients VALUES (${rows})`), "");
+    for (const node of nodes) await answers(`the rows on ${node.name}`, () => sql(node, count), `${rows}`);
+  };
+  const prefer = async (node: FieldNode) => {
+    assert.equal((await field.systole(two, "resource", "clear", "db-everywhere", "--yes")).code, 0);
+    const { code, err } = await field.systole(two, "resource", "move", "db-everywhere", node.name, "--promoted", "--yes");
+    assert.equal(code, 0, err);
+    await write(await promotedOn(field, two, 3, (on) => on === node.name), field.nodes);
+  };
+
+  await upgrade(two);
+  await field.powerOff(one);
+  await write(await promotedOn(field, two, 2, (on) => on !== "n1"), [two, three]);
+  field.start(one, {}, first);
+  await field.together(one, two, three);
+  await promotedOn(field, two, 3);
+  for (const node of [two, three, two, three]) await prefer(node);
+
+  await upgrade(three);
+  await upgrade(one);
+  await field.powerOff(three);
+  await write(await promotedOn(field, two, 2, (on) => on !== "n3"), [one, two]);
 });

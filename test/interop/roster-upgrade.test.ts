@@ -1,31 +1,17 @@
 // Changes of the nodes and the key in a cluster that is upgraded from 5ee2072 node by node. Its build lies beside the project.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, symlinkSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { rosterOf } from "../../runtime/model/roster.ts";
 import { eventually } from "../eventually.ts";
-import { type Field, type FieldNode, PROGRAM } from "../process/field.ts";
+import { type FieldNode, PROGRAM } from "../process/field.ts";
 import { adding, does, namesIn, stop, threeOfFour } from "../process/three-of-four.ts";
-
-const PROJECT = join(import.meta.dirname, "../..");
-const ARCHIVE = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");
-const skip = !existsSync(ARCHIVE) && `missing: ${ARCHIVE}`;
-
-function unpack(field: Field): string {
-  const directory = join(field.directory, "earlier");
-  mkdirSync(directory);
-  execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory]);
-  symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
-  return join(directory, "dist/systole.mjs");
-}
+import { releaseMissing as skip, unpackRelease } from "./release.ts";
 
 test("an earlier node leads changes during the upgrade, and the roster begins with their result", {
   skip,
 }, async (t) => {
-  const { field, one, two, three, four, program: earlier } = await threeOfFour(t, {}, unpack);
+  const { field, one, two, three, four, program: earlier } = await threeOfFour(t, {}, unpackRelease);
   const restart = async (node: FieldNode, program: string, ...members: FieldNode[]) => {
     await stop(field, node);
     field.start(node, {}, program);

@@ -1,0 +1,19 @@
+// The build of release 5ee2072, which lies beside the project.
+
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import type { Field } from "../process/field.ts";
+
+const PROJECT = join(import.meta.dirname, "../..");
+const ARCHIVE = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");
+export const releaseMissing = !existsSync(ARCHIVE) && `missing: ${ARCHIVE}`;
+
+/** Returns its program. */
+export function unpackRelease(field: Field): string {
+  const directory = join(field.directory, "earlier");
+  mkdirSync(directory);
+  execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory]);
+  symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
+  return join(directory, "dist/systole.mjs");
+}
