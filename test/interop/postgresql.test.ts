@@ -123,7 +123,15 @@ test("PostgreSQL is upgraded from 5ee2072 without a restart, and fails over betw
   };
   const prefer = async (node: FieldNode) => {
     assert.equal((await field.systole(two, "resource", "clear", "db-everywhere", "--yes")).code, 0);
-    const { code, err } = await field.systole(two, "resource", "move", "db-everywhere", node.name, "--promoted", "--yes");
+    const { code, err } = await field.systole(
+      two,
+      "resource",
+      "move",
+      "db-everywhere",
+      node.name,
+      "--promoted",
+      "--yes",
+    );
     assert.equal(code, 0, err);
     await write(await promotedOn(field, two, 3, (on) => on === node.name), field.nodes);
   };
