@@ -3,7 +3,7 @@
 // Trees share what did not change, so only what differs from the tree before is looked at.
 
 import { type Element, sameKey } from "../../kernel/cib/element.ts";
-import { hasPassiveAttributes, withoutPassiveAttributes } from "./passive-attributes.ts";
+import { hasPassiveAttributes, withoutPassiveAttributes } from "../../model/passive-attributes.ts";
 
 /** Attributes of <cib> that count changes and say who did them. */
 const BOOKKEEPING = new Set([

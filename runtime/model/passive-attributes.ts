@@ -1,8 +1,8 @@
 // Transient attributes in which agents report and talk to one another. They change all the time, and no plan depends on them unless a rule or a
 // colocation names them.
 
-import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
-import { REPORT_PREFIX } from "../../model/resource-report.ts";
+import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
+import { REPORT_PREFIX } from "./resource-report.ts";
 
 const PREFIXES = [REPORT_PREFIX, "replication-"];
 
