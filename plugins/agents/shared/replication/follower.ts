@@ -7,6 +7,7 @@ import { NotCommitted, nodeSet, type Position, type ReplicationRecord, readRecor
 
 /** The state key for a position that the data has had. */
 const HIGH_WATER = "high-water";
+const LINK_DOWN_SINCE = "link-down-since";
 
 /** Must precede each connection to a primary: from then on, this replica may hold the only copy of an acknowledged commit. */
 export async function registerFollower(ctx: Instance): Promise<void> {
@@ -37,8 +38,19 @@ export async function hasRegressed({ state }: Instance, own: Position): Promise<
   return history !== undefined && (history === own.history ? own.offset < Number(offset) : own.history < history);
 }
 
+/** Whether the link has been down for longer than the limit while the primary's node is a member. A link that has just broken may be the primary's crash. */
+async function isCutOff(ctx: Instance, primary: Peer, isStreaming: boolean): Promise<boolean> {
+  const since = await ctx.state.get(LINK_DOWN_SINCE);
+  const isDown =
+    !isStreaming && (await ctx.cluster.nodes()).some(({ name, online }) => name === primary.node && online);
+  if (isDown && since === undefined) await ctx.state.set(LINK_DOWN_SINCE, `${Date.now()}`);
+  if (!isDown && since !== undefined) await ctx.state.remove(LINK_DOWN_SINCE);
+  return isDown && since !== undefined && Math.abs(Date.now() - Number(since)) > ctx.params.maxLag;
+}
+
 /** A primary of release 5ee2072 keeps no record, so its replicas do. `own`: undefined unless it streams. */
 export async function recordForLegacy(ctx: Instance, primary: Peer, own: Position | undefined, acks: number) {
+  if (!(await isCutOff(ctx, primary, own !== undefined)) && own === undefined) return;
   const followers = nodeSet([ctx.node, ...(await readPeers(ctx)).map(({ node }) => node)]).filter(
     (node) => node !== primary.node,
   );
