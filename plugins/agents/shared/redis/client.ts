@@ -1,91 +1,94 @@
-// Speaks with a Redis server: one connection for some commands, in the protocol RESP 2.
+// One connection to a Redis server, in the protocol RESP 2.
 
-import { AgentError, type Tcp, type TcpSocket } from "systole/sdk";
+import { AgentError, type Tcp, type TcpPeer, type TcpSocket } from "systole/sdk";
 
-/** Runs one command; resolves with its answer as text. Rejects with AgentError when Redis refuses it. */
-export type Ask = (...words: readonly string[]) => Promise<string>;
+export type Command = readonly string[];
 
-/** Where a server is, and how to log in. */
-export interface Server {
-  readonly host: string;
-  readonly port: number;
-  readonly password?: string;
+/** `text`: the elements of an array are joined by line breaks. */
+export interface Reply {
+  readonly isError: boolean;
+  readonly text: string;
 }
 
-function encode(words: readonly string[]): Uint8Array {
-  const encoder = new TextEncoder();
-  const parts = words.map((word) => `$${encoder.encode(word).length}\r\n${word}\r\n`);
-  return encoder.encode(`*${words.length}\r\n${parts.join("")}`);
+export interface Connection {
+  /** Rejects with AgentError if Redis refuses the command. */
+  call(...command: Command): Promise<string>;
+  /** For a command that may be renamed, or unknown to this version. */
+  attempt(...command: Command): Promise<Reply>;
+  /** Sends the commands in one packet, so that Redis serves no other client between them. */
+  pipeline(...commands: readonly Command[]): Promise<readonly Reply[]>;
 }
 
-/** The answer at the beginning of the text, once it is whole. The commands that are used here answer in one line or one block, of ASCII. */
-function decode(text: string): string | undefined {
-  const end = text.indexOf("\r\n");
-  if (end < 0) return undefined;
-  const line = text.slice(1, end);
-  if (!text.startsWith("$")) return text.slice(0, end);
-  const length = Number(line);
-  if (length < 0) return "";
-  return text.length < end + 2 + length + 2 ? undefined : text.slice(end + 2, end + 2 + length);
+function encode(command: Command): string {
+  const words = command.map((word) => `$${new TextEncoder().encode(word).length}\r\n${word}\r\n`);
+  return `*${command.length}\r\n${words.join("")}`;
 }
 
-async function answer(socket: TcpSocket, words: readonly string[]): Promise<string> {
-  await socket.write(encode(words));
+/** `count` replies from `start` on, once they are complete. Each character of `input` is one byte. */
+function decode(input: string, start: number, count: number): { replies: Reply[]; end: number } | undefined {
+  const replies: Reply[] = [];
+  let end = start;
+  while (replies.length < count) {
+    const lineEnd = input.indexOf("\r\n", end);
+    if (lineEnd < 0) return undefined;
+    const type = input[end];
+    let text = input.slice(end + 1, lineEnd);
+    end = lineEnd + 2;
+    if (type === "*") {
+      const elements = decode(input, end, Number(text));
+      if (elements === undefined) return undefined;
+      text = elements.replies.map((element) => element.text).join("\n");
+      end = elements.end;
+    } else if (type === "$") {
+      const length = Number(text);
+      text = length < 0 ? "" : input.slice(end, end + length);
+      end += length < 0 ? 0 : length + 2;
+      if (end > input.length) return undefined;
+    }
+    replies.push({ isError: type === "-", text });
+  }
+  return { replies, end };
+}
+
+async function exchange(socket: TcpSocket, commands: readonly Command[]): Promise<readonly Reply[]> {
+  await socket.write(new TextEncoder().encode(commands.map(encode).join("")));
   const decoder = new TextDecoder("latin1");
-  let text = "";
-  for (;;) {
+  for (let input = ""; ; ) {
     const bytes = await socket.read();
     if (bytes === undefined)
-      throw new AgentError("generic", `Redis closed the connection instead of answering ${words[0]}.`);
-    text += decoder.decode(bytes);
-    const whole = decode(text);
-    if (whole === undefined) continue;
-    if (text.startsWith("-")) throw new AgentError("generic", `Redis refuses ${words[0]}: ${whole.slice(1)}`);
-    return whole;
+      throw new AgentError("generic", `Redis closed the connection instead of answering ${commands[0]?.[0]}.`);
+    input += decoder.decode(bytes);
+    const decoded = decode(input, 0, commands.length);
+    if (decoded !== undefined) return decoded.replies;
   }
 }
 
-/** Connects, logs in, and lets `work` ask. */
-export async function withRedis<Result>(
+/** Throws the first error among the replies. */
+export function expectSuccess(name: string, replies: readonly Reply[]): void {
+  const error = replies.find(({ isError }) => isError);
+  if (error !== undefined) throw new AgentError("generic", `Redis refuses ${name}: ${error.text}`);
+}
+
+export async function withConnection<Result>(
   tcp: Tcp,
-  { host, port, password }: Server,
-  work: (ask: Ask) => Promise<Result>,
+  peer: TcpPeer,
+  password: string | undefined,
+  work: (redis: Connection) => Promise<Result>,
 ): Promise<Result> {
-  const socket = await tcp.connect({ host, port });
+  const socket = await tcp.connect(peer);
+  const redis: Connection = {
+    pipeline: (...commands) => exchange(socket, commands),
+    attempt: async (...command) => (await exchange(socket, [command]))[0] ?? { isError: true, text: "" },
+    async call(...command) {
+      const reply = await redis.attempt(...command);
+      expectSuccess(command[0] ?? "", [reply]);
+      return reply.text;
+    },
+  };
   try {
-    if (password !== undefined) await answer(socket, ["AUTH", password]);
-    return await work((...words) => answer(socket, words));
+    if (password !== undefined) await redis.call("AUTH", password);
+    return await work(redis);
   } finally {
     await socket.close();
   }
-}
-
-/** What `INFO replication` says, as far as it is used here. */
-export interface Replication {
-  readonly isPrimary: boolean;
-  /** Of a replica: whom it follows. */
-  readonly follows: string;
-  /** Of a replica: it has all of the primary's data, and hears what is new. */
-  readonly inSync: boolean;
-  /** Of a replica: its data is being replaced by the primary's. */
-  readonly isCopying: boolean;
-  readonly offset: number;
-  /** Of a primary: how far its replicas are. */
-  readonly replicaOffsets: readonly number[];
-}
-
-/** Asks how the server replicates. */
-export async function readReplication(ask: Ask): Promise<Replication> {
-  const info = await ask("INFO", "replication");
-  const value = (name: string): string => new RegExp(`^${name}:(.*?)\\r?$`, "m").exec(info)?.[1] ?? "";
-  const isPrimary = value("role") === "master";
-  const isCopying = value("master_sync_in_progress") === "1";
-  return {
-    isPrimary,
-    isCopying,
-    follows: `${value("master_host")}:${value("master_port")}`,
-    inSync: value("master_link_status") === "up" && !isCopying,
-    offset: Number(value(isPrimary ? "master_repl_offset" : "slave_repl_offset")),
-    replicaOffsets: [...info.matchAll(/^slave\d+:.*\boffset=(\d+)/gm)].map(([, offset]) => Number(offset)),
-  };
 }

@@ -1,0 +1,71 @@
+// The parameters and permissions of the Redis agent.
+
+import { type Context, Duration, Secret, Type } from "systole/sdk";
+import { addressParameter, lossParameter } from "../replicas.ts";
+import { REPLICATION_PERMISSIONS, type ReplicationParameters } from "../replication/peers.ts";
+
+export interface Parameters extends ReplicationParameters {
+  readonly configuration: string;
+  readonly port: number;
+  readonly addresses: readonly string[];
+  readonly password?: string;
+  readonly tlsCa?: string;
+  readonly user: string;
+  readonly killAfter: number;
+  readonly program: string;
+}
+
+export const parameters = Type.Object({
+  configuration: Type.String({
+    description: "Its configuration file. `bind` must cover 127.0.0.1, the node's address and the virtual IP",
+    title: "an absolute path, such as /etc/redis/redis.conf",
+    pattern: "^/\\S*$",
+    default: "/etc/redis/redis.conf",
+  }),
+  port: Type.Integer({ description: "Its port", default: 6379, minimum: 1, maximum: 65_535 }),
+  addresses: addressParameter(),
+  maxLag: Duration("A replica that may lack writes older than this is not promoted", { defaultMs: 20_000 }),
+  maxLagBytes: Type.Integer({
+    description: "The same in bytes of the replication stream, as of the primary's last monitor",
+    default: 16 * 1024 * 1024,
+    minimum: 0,
+  }),
+  takeDataOf: lossParameter(),
+  password: Type.Optional(Secret("Its password: `requirepass` in the configuration file")),
+  tlsCa: Type.Optional(
+    Type.String({
+      description: "The file of the authority that signed its certificate. With it, `port` and replication use TLS",
+      title: "an absolute path, such as /etc/redis/ca.crt",
+      pattern: "^/\\S*$",
+    }),
+  ),
+  user: Type.String({
+    description: "The user that it runs as",
+    title: "the name of a user",
+    pattern: "^[A-Za-z_][\\w.-]*$",
+    default: "redis",
+  }),
+  killAfter: Duration("When it stops, it saves its data; if it has not ended by then, it is killed", {
+    defaultMs: 10_000,
+  }),
+  program: Type.String({
+    description: "The program: its name in PATH or its absolute path",
+    title: "a program, such as redis-server or /opt/redis/bin/redis-server",
+    pattern: "^[^\\s-]\\S*$",
+    default: "redis-server",
+  }),
+});
+
+export const permissions = {
+  run: ["getent ahosts *", "stat -c %Y *", "ln -T * *.kept-*"],
+  daemon: [
+    "{program} {configuration} --port {port} --daemonize no --supervised no --replica-announce-ip * --replicaof 127.0.0.1 1",
+    "{program} {configuration} --port 0 --tls-port {port} --tls-replication yes --daemonize no --supervised no --replica-announce-ip * --replicaof 127.0.0.1 1",
+  ],
+  user: ["{user}"],
+  net: ["127.0.0.1:{port}/tcp"],
+  read: ["{configuration}", "{tlsCa}"],
+  ...REPLICATION_PERMISSIONS,
+} as const;
+
+export type Ctx = Context<Parameters, typeof permissions>;

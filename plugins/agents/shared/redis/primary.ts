@@ -1,0 +1,113 @@
+// The primary: its promotion, its monitor and its handover.
+
+import { AgentError, type ResourceReport } from "systole/sdk";
+import { addressOf } from "../replicas.ts";
+import { claimPrimary, SCORES } from "../replication/election.ts";
+import { noteHighWater } from "../replication/follower.ts";
+import { publish, publishGeneration, readPeers } from "../replication/peers.ts";
+import { closeRecord, type Measurement, measure, noteCaughtUp, type Sample, supervise } from "../replication/primary.ts";
+import { type Position, readRecord, updateRecord } from "../replication/record.ts";
+import type { Command, Connection } from "./client.ts";
+import type { Ctx } from "./parameters.ts";
+import { currentPosition, historyAfter, isHistoryOf, UNNAMED, writeMarker } from "./position.ts";
+import { noteMembership, type Reading, read, replicaOf } from "./server.ts";
+
+const ACKNOWLEDGE_TIMEOUT_MS = 100;
+
+/** The nodes of the other instances, by the address under which the primary lists them. */
+async function nodesByAddress(ctx: Ctx, { replicas }: Reading): Promise<ReadonlyMap<string, string>> {
+  const nodes = new Map((await readPeers(ctx)).map(({ node }) => [addressOf(ctx.params.addresses, node), node]));
+  if (replicas.every(({ address }) => nodes.has(address))) return nodes;
+  // A server that release 5ee2072 has started does not announce its host name.
+  for (const [name, node] of [...nodes]) {
+    if (/^[\d.]+$|:/.test(name) || replicas.some(({ address }) => address === name)) continue;
+    const { stdout } = await ctx.run("getent", ["ahosts", name], { allowFailure: true });
+    for (const [address] of stdout.matchAll(/^\S+/gm)) nodes.set(address, node);
+  }
+  return nodes;
+}
+
+export async function measurePrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<Measurement> {
+  const record = await readRecord(ctx.record);
+  const nodes = await nodesByAddress(ctx, reading);
+  const sampleOf = (now: Reading): Sample => ({
+    position: currentPosition(now, record),
+    links: now.replicas.flatMap(({ address, offset }) => {
+      const node = nodes.get(address);
+      return node === undefined ? [] : [{ node, offset, isAcknowledging: false }];
+    }),
+    acks: 0,
+  });
+  // Unless they are asked, replicas acknowledge only once a second.
+  await redis.attempt("WAIT", `${reading.replicas.length}`, `${ACKNOWLEDGE_TIMEOUT_MS}`);
+  return await measure(ctx, sampleOf(reading), async () => sampleOf(await read(redis)));
+}
+
+/** Each marker has a higher offset than the last, also while the server's own stands still. */
+function nextMarker({ marker }: Reading, position: Position): Position {
+  return { ...position, offset: Math.max(position.offset, marker?.history === position.history ? marker.offset + 1 : 0) };
+}
+
+/** Redis 6 has no functions, and a server that refuses writes refuses this one too. */
+async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Position): Promise<void> {
+  const { isError } = await redis.attempt(...writeMarker(nextMarker(reading, position)));
+  const { marker, hasKeys, hasAppendOnlyFile } = reading;
+  // After a crash, a snapshot without a marker would count as a foreign database.
+  if (!isError && marker === undefined && hasKeys && !hasAppendOnlyFile) await redis.attempt("BGSAVE", "SCHEDULE");
+  await noteMembership(ctx, !isError || marker !== undefined);
+  // The new marker may not be on the disk yet.
+  await noteHighWater(ctx, !isError && marker?.history === position.history ? marker : position);
+}
+
+export async function watchPrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceReport> {
+  const measurement = await measurePrimary(ctx, redis, reading);
+  const { report, record } = await supervise(ctx, measurement, () => false);
+  if (record?.primary === ctx.node) await mark(ctx, redis, reading, measurement.first.position);
+  if (reading.canPersist) return report;
+  return { ...report, degraded: "Redis cannot write to its disk, and may refuse writes. See its log." };
+}
+
+export async function promote(ctx: Ctx, redis: Connection, before: Reading, own: Position): Promise<void> {
+  const last = (await readRecord(ctx.record))?.history;
+  const nextHistory = (): string => historyAfter([last, own.history], "");
+  const claimed = await claimPrimary(ctx, own, { nextHistory, acks: 0 });
+  await redis.call("REPLICAOF", "NO", "ONE");
+  const now = await read(redis);
+  const position = {
+    database: own.database === UNNAMED ? now.replicationId : own.database,
+    history: historyAfter([last, own.history], now.replicationId),
+  };
+  // After a restart the offsets begin again, so those of the other copies say nothing about the new history.
+  const isContinuous = before.hasBacklog && isHistoryOf(before, own.history) && before.offset === own.offset;
+  const offset = isContinuous ? own.offset : now.offset;
+  await updateRecord(ctx.record, (record) => {
+    if (record?.term !== claimed.term) throw new AgentError("generic", "Another node was promoted meanwhile.");
+    const { parent: _, ...withoutParent } = record;
+    const { database, history } = position;
+    return { ...(isContinuous ? record : { ...withoutParent, inSync: [] }), database, history, floor: offset };
+  });
+  await mark(ctx, redis, now, { ...position, offset });
+  if (isContinuous) await noteCaughtUp(ctx, claimed.inSync);
+  await publishGeneration(ctx, claimed.term, offset);
+  await ctx.promotionScore(SCORES.primary);
+  await publish(ctx, { role: "primary" });
+}
+
+/** Stops the writes, lets the replicas have the last ones, and records where they end. */
+export async function demote(ctx: Ctx, redis: Connection, reading: Reading): Promise<void> {
+  const record = await readRecord(ctx.record);
+  if (record === undefined || !isHistoryOf(reading, record.history))
+    // Without quorum this fails, and the demotion must go on.
+    await watchPrimary(ctx, redis, reading).catch((error: unknown) => ctx.log.warn(String(error)));
+  const pause: Command = ["CLIENT", "PAUSE", `${Math.ceil(Math.min(ctx.remainingMs(), 60_000))}`, "WRITE"];
+  await redis.call(...pause);
+  const paused = await read(redis);
+  const position = currentPosition(paused, await readRecord(ctx.record));
+  const marker = nextMarker(paused, position);
+  const [, marked] = await redis.pipeline(["CLIENT", "UNPAUSE"], writeMarker(marker), pause);
+  const end = marked?.isError === false ? marker : position;
+  await measurePrimary(ctx, redis, await read(redis));
+  await redis.call(...replicaOf(ctx, undefined));
+  await redis.call("CLIENT", "UNPAUSE");
+  await closeRecord(ctx, end.history, end.offset);
+}

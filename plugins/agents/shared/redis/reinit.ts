@@ -1,0 +1,50 @@
+// The operator action that replaces a replica's data by a full copy, after keeping a snapshot of it.
+
+import { AgentError } from "systole/sdk";
+import { SCORES } from "../replication/election.ts";
+import { isAdmitted, noteHighWater } from "../replication/follower.ts";
+import { primaryOf, readPeers } from "../replication/peers.ts";
+import { readRecord } from "../replication/record.ts";
+import type { Connection } from "./client.ts";
+import type { Ctx } from "./parameters.ts";
+import { follow } from "./replica.ts";
+import { read, withServer } from "./server.ts";
+
+/** From the server, or from its configuration file where CONFIG is renamed. */
+async function setting({ fs, params }: Ctx, redis: Connection, name: string): Promise<string | undefined> {
+  const { isError, text } = await redis.attempt("CONFIG", "GET", name);
+  if (!isError) return text.split("\n")[1];
+  const file = (await fs.readText(params.configuration)) ?? "";
+  return [...file.matchAll(new RegExp(`^\\s*${name}\\s+["']?(.*?)["']?\\s*$`, "gim"))].at(-1)?.[1];
+}
+
+/** Resolves with the name of the kept file. A hard link suffices, because Redis replaces its snapshot by renaming. */
+async function keepSnapshot(ctx: Ctx, redis: Connection): Promise<string> {
+  const { user } = ctx.params;
+  const file = `${(await setting(ctx, redis, "dir")) ?? ""}/${(await setting(ctx, redis, "dbfilename")) ?? "dump.rdb"}`;
+  const begin = new Date();
+  const { isError, text } = await redis.attempt("SAVE");
+  if (isError)
+    throw new AgentError("generic", `Nothing was replaced: Redis could not save ${file} (${text}). Is there room?`);
+  const { stdout } = await ctx.run("stat", ["-c", "%Y", file], { user, allowFailure: true });
+  if (Number(stdout) < Math.floor(begin.getTime() / 1_000) - 1)
+    throw new AgentError("generic", `Nothing was replaced: the snapshot is not in ${file}. Set \`dir\` and \`dbfilename\` in ${ctx.params.configuration}.`);
+  const kept = `${file}.kept-${begin.toISOString().replace(/[-:]|\.\d+/g, "")}`;
+  await ctx.run("ln", ["-T", file, kept], { user });
+  return kept;
+}
+
+export async function reinit(ctx: Ctx): Promise<string> {
+  const primary = primaryOf(await readPeers(ctx));
+  if (primary === undefined || !isAdmitted(await readRecord(ctx.record), primary))
+    throw new AgentError("generic", "No other node is the primary to copy from.");
+  return await withServer(ctx, async (redis) => {
+    const kept = (await read(redis)).hasKeys ? ` Its old data is kept in ${await keepSnapshot(ctx, redis)}.` : "";
+    await ctx.promotionScore(SCORES.never);
+    await noteHighWater(ctx, undefined);
+    // This gives it a new replication id, which rules out a partial resynchronization.
+    await follow(ctx, redis, primary.node, ["REPLICAOF", "NO", "ONE"]);
+    await ctx.schedule.recheck(100);
+    return `${ctx.node} is being copied from ${primary.node}.${kept}`;
+  });
+}

@@ -1,0 +1,140 @@
+// A replica: it follows the primary, or stands for election. Following can replace all its data, so a foreign database follows nobody.
+
+import { AgentError, type ResourceReport } from "systole/sdk";
+import { addressOf } from "../replicas.ts";
+import { isAccepted, publishPosition, refusalText, SCORES, standForElection } from "../replication/election.ts";
+import {
+  hasRegressed,
+  isAdmitted,
+  noteHighWater,
+  recordForLegacy,
+  registerFollower,
+  reportFollower,
+} from "../replication/follower.ts";
+import { type Peer, publish, readPeers, resourceId } from "../replication/peers.ts";
+import { type Position, readRecord } from "../replication/record.ts";
+import type { Refusal } from "../replication/rules.ts";
+import { type Command, type Connection, expectSuccess } from "./client.ts";
+import type { Ctx } from "./parameters.ts";
+import { currentPosition, UNNAMED, unknownPosition } from "./position.ts";
+import { isFollowing, noteMembership, ownPosition, type Reading, read, replicaOf } from "./server.ts";
+
+const RECHECK_MS = 500;
+
+/** `first`: commands that go in one packet with the connection. */
+export async function follow(ctx: Ctx, redis: Connection, node: string, ...first: readonly Command[]): Promise<void> {
+  const { password, addresses } = ctx.params;
+  await registerFollower(ctx);
+  // Where CONFIG is renamed, the configuration file has to set the password.
+  if (password !== undefined) await redis.attempt("CONFIG", "SET", "masterauth", password);
+  await redis.attempt("CONFIG", "SET", "replica-announce-ip", addressOf(addresses, ctx.node));
+  expectSuccess("REPLICAOF", await redis.pipeline(...first, replicaOf(ctx, node)));
+}
+
+export async function reportLoading(ctx: Ctx, loadedPercent: number): Promise<ResourceReport> {
+  await ctx.promotionScore(SCORES.never);
+  await publishPosition(ctx, undefined);
+  await ctx.schedule.recheck(RECHECK_MS);
+  const degraded = "It is loading its data, and cannot take over yet.";
+  return { state: "running", detail: "loading", degraded, figures: { loadedPercent } };
+}
+
+/** Why this server must not connect to the primary. */
+async function obstacle(ctx: Ctx, reading: Reading, primary: Peer): Promise<string | undefined> {
+  const record = await readRecord(ctx.record);
+  if (!isAdmitted(record, primary)) return `The cluster has not admitted ${primary.node} as the primary.`;
+  const own = await ownPosition(ctx, reading);
+  if (!reading.hasKeys || own?.database === (record?.database ?? UNNAMED)) return undefined;
+  const command = `systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
+  return `It holds another database than ${primary.node}. To replace it, and keep a copy: ${command}`;
+}
+
+export async function watchFollower(
+  ctx: Ctx,
+  redis: Connection,
+  reading: Reading,
+  primary: Peer,
+): Promise<ResourceReport> {
+  const isNew = !isFollowing(ctx, reading, primary.node);
+  if (isNew) {
+    const degraded = await obstacle(ctx, reading, primary);
+    if (degraded !== undefined) {
+      await redis.call(...replicaOf(ctx, undefined));
+      await ctx.promotionScore(SCORES.never);
+      await publish(ctx, { role: "empty" });
+      return { state: "running", detail: "not replicating", degraded };
+    }
+    await follow(ctx, redis, primary.node);
+  }
+  const own = reading.isStreaming && !isNew ? currentPosition(reading, await readRecord(ctx.record)) : undefined;
+  if (primary.notice === undefined) await recordForLegacy(ctx, primary, own, 0);
+  const { marker, copiedBytes } = reading;
+  if (own !== undefined) {
+    await noteMembership(ctx, marker !== undefined);
+    const durable = marker?.history === own.history ? marker : own;
+    if (!(await hasRegressed(ctx, durable))) await noteHighWater(ctx, durable);
+    return await reportFollower(ctx, primary);
+  }
+  if (copiedBytes === undefined) {
+    const advice = "If this lasts, see the server's log, and check `bind` and `masterauth`.";
+    return await reportFollower(ctx, primary, `It is not streaming from ${primary.node}. ${advice}`);
+  }
+  const report = await reportFollower(ctx, primary, `It is receiving a full copy from ${primary.node}.`);
+  return { ...report, detail: "copying", figures: { ...report.figures, copiedBytes } };
+}
+
+/** An empty server is promoted only at the first start, and only if no node can have data. */
+async function refusalOfEmpty(ctx: Ctx): Promise<Refusal | undefined> {
+  const record = await readRecord(ctx.record);
+  if (record !== undefined)
+    return { code: "old-history", reason: `it is empty, and lacks everything that ${record.primary} served` };
+  const peers = await readPeers(ctx);
+  const holders = peers.filter(({ notice, legacy }) => (notice ? notice.role !== "empty" : legacy !== undefined));
+  const offline = (await ctx.cluster.nodes()).filter(({ online }) => !online);
+  const nodes = new Set([...holders.map(({ node }) => node), ...offline.map(({ name }) => name)]);
+  if (nodes.size === 0) return undefined;
+  return { code: "undecided", reason: `it is empty, and data may be on ${[...nodes].join(", ")}` };
+}
+
+/** `own`: undefined for an empty server. `refusal`: what the record cannot know, since it speaks of the data before a restart. */
+async function candidacy(ctx: Ctx, reading: Reading): Promise<{ own?: Position; refusal?: Refusal | undefined }> {
+  const own = await ownPosition(ctx, reading);
+  if (await isAccepted(ctx, await readRecord(ctx.record))) return { own: own ?? unknownPosition(reading) };
+  if (own === undefined) return { refusal: await refusalOfEmpty(ctx) };
+  if (!(await hasRegressed(ctx, own))) return { own };
+  return { own, refusal: { code: "behind", reason: "it has restarted without the writes since its last snapshot" } };
+}
+
+/** Disconnects the server, which makes its position final. */
+export async function detach(ctx: Ctx, redis: Connection, reading: Reading): Promise<Reading> {
+  if (isFollowing(ctx, reading, undefined)) return reading;
+  await redis.attempt(...replicaOf(ctx, undefined));
+  const now = await read(redis);
+  // It refuses while it loads a copy that has just arrived.
+  if (isFollowing(ctx, now, undefined) || now.loadedPercent !== undefined) return now;
+  await redis.call(...replicaOf(ctx, undefined));
+  return await read(redis);
+}
+
+/** The position with which a detached server claims the role. Rejects if it is unfit. */
+export async function positionToPromote(ctx: Ctx, reading: Reading): Promise<Position> {
+  if (reading.loadedPercent !== undefined) throw new AgentError("generic", "Not promoted: Redis is loading its data.");
+  const { own, refusal } = await candidacy(ctx, reading);
+  if (refusal !== undefined) throw new AgentError("generic", refusalText(ctx, refusal));
+  return own ?? unknownPosition(reading);
+}
+
+/** A detached server while there is no primary. With `isImminent`, a promotion is about to begin. */
+export async function watchCandidate(ctx: Ctx, reading: Reading, isImminent: boolean): Promise<ResourceReport> {
+  if (reading.loadedPercent !== undefined) return await reportLoading(ctx, reading.loadedPercent);
+  await ctx.schedule.recheck(RECHECK_MS);
+  let { own, refusal } = await candidacy(ctx, reading);
+  if (own !== undefined && refusal === undefined) {
+    ({ refusal } = await standForElection(ctx, own, { isImminent, isAble: true }));
+  } else {
+    await ctx.promotionScore(refusal === undefined ? SCORES.older : SCORES.never);
+    await (own === undefined ? publish(ctx, { role: "empty" }) : publishPosition(ctx, undefined));
+  }
+  const degraded = refusal === undefined ? "There is no primary. This copy can be promoted." : refusalText(ctx, refusal);
+  return { state: "running", detail: "no primary", degraded };
+}

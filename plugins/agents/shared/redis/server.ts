@@ -1,0 +1,109 @@
+// The local Redis server: its process, what it says about itself, and whom it follows.
+
+import { AgentError } from "systole/sdk";
+import { addressOf } from "../replicas.ts";
+import { type Position, readRecord } from "../replication/record.ts";
+import { type Command, type Connection, withConnection } from "./client.ts";
+import type { Ctx } from "./parameters.ts";
+import { type Data, parseMarker, READ_MARKER, restingPosition } from "./position.ts";
+
+/** What a server follows while there is no primary. Nobody listens there, so it takes no writes and serves no replica. */
+const NOBODY = ["127.0.0.1", "1"] as const;
+/** The state key for whether the copy on this node had a marker when it last replicated. */
+const MARKED = "marked";
+
+export interface Reading extends Data {
+  readonly isPrimary: boolean;
+  /** Defined while it reads its data from the disk; it answers almost nothing then. */
+  readonly loadedPercent: number | undefined;
+  /** Of a replica: host and port, with a blank between them. */
+  readonly upstream: string;
+  readonly isStreaming: boolean;
+  /** Defined while it receives a full copy. */
+  readonly copiedBytes: number | undefined;
+  /** Without one, the offset stands still, and the first replica that connects changes the replication id. */
+  readonly hasBacklog: boolean;
+  readonly hasAppendOnlyFile: boolean;
+  readonly canPersist: boolean;
+  readonly replicas: readonly { readonly address: string; readonly offset: number }[];
+}
+
+export async function launch({ daemon, params, node }: Ctx): Promise<void> {
+  const { program, configuration, port, tlsCa, addresses, user } = params;
+  const ports = tlsCa === undefined ? [`${port}`] : ["0", "--tls-port", `${port}`, "--tls-replication", "yes"];
+  const foreground = ["--daemonize", "no", "--supervised", "no"];
+  const replica = ["--replica-announce-ip", addressOf(addresses, node), "--replicaof", ...NOBODY];
+  await daemon.start(program, [configuration, "--port", ...ports, ...foreground, ...replica], { user });
+}
+
+export async function withServer<Result>(ctx: Ctx, work: (redis: Connection) => Promise<Result>): Promise<Result> {
+  const { port, password, tlsCa } = ctx.params;
+  const ca = tlsCa === undefined ? undefined : await ctx.fs.readText(tlsCa);
+  if (tlsCa !== undefined && ca === undefined) throw new AgentError("not-installed", `tlsCa: ${tlsCa} does not exist.`);
+  const peer = { host: "127.0.0.1", port, ...(ca === undefined ? {} : { tls: { ca } }) };
+  return await withConnection(ctx.tcp, peer, password, work);
+}
+
+async function readMarker(redis: Connection): Promise<Position | undefined> {
+  const { text } = await redis.attempt(...READ_MARKER);
+  if (!text.startsWith("MASTERDOWN")) return parseMarker(text);
+  const serveStale = (value: string): Command => ["CONFIG", "SET", "replica-serve-stale-data", value];
+  const [, library] = await redis.pipeline(serveStale("yes"), READ_MARKER, serveStale("no"));
+  return parseMarker(library?.text ?? "");
+}
+
+export async function read(redis: Connection): Promise<Reading> {
+  // The marker comes first: if a full copy arrives in between, the older marker understates the position.
+  const marker = await readMarker(redis);
+  const info = await redis.call("INFO");
+  const value = (name: string): string => new RegExp(`^${name}:(.*?)\\r?$`, "m").exec(info)?.[1] ?? "";
+  const isPrimary = value("role") === "master";
+  const offset = Number(value(isPrimary ? "master_repl_offset" : "slave_repl_offset"));
+  const isLoading = value("loading") === "1";
+  const hasKeys = /^db\d+:keys=[1-9]/m.test(info);
+  const replicas = [...info.matchAll(/^slave\d+:ip=([^,]*),.*state=online,offset=([1-9]\d*)/gm)];
+  return {
+    isPrimary,
+    replicationId: value("master_replid"),
+    // A replica without replication state reports 1.
+    offset: offset > 1 ? offset : 0,
+    hasKeys,
+    // Loading may have ended between the two commands.
+    marker: marker ?? (isLoading ? undefined : await readMarker(redis)),
+    loadedPercent: isLoading ? Math.floor(Number(value("loading_loaded_perc"))) : undefined,
+    upstream: `${value("master_host")} ${value("master_port")}`,
+    isStreaming: value("master_link_status") === "up",
+    copiedBytes: value("master_sync_in_progress") === "1" ? Number(value("master_sync_read_bytes")) : undefined,
+    hasBacklog: value("repl_backlog_active") === "1",
+    hasAppendOnlyFile: value("aof_enabled") === "1",
+    canPersist: value("rdb_last_bgsave_status") !== "err" && value("aof_last_write_status") !== "err",
+    replicas: replicas.map(([, address = "", acknowledged]) => ({ address, offset: Number(acknowledged) })),
+  };
+}
+
+function upstreamOf({ params }: Ctx, node: string | undefined): Command {
+  return node === undefined ? NOBODY : [addressOf(params.addresses, node), `${params.port}`];
+}
+
+/** `node`: undefined for nobody. */
+export function replicaOf(ctx: Ctx, node: string | undefined): Command {
+  return ["REPLICAOF", ...upstreamOf(ctx, node)];
+}
+
+export function isFollowing(ctx: Ctx, { upstream }: Reading, node: string | undefined): boolean {
+  return upstream === upstreamOf(ctx, node).join(" ");
+}
+
+/** Called while the server is the primary or streams from it. */
+export async function noteMembership({ state }: Ctx, isMarked: boolean): Promise<void> {
+  if ((await state.get(MARKED)) !== `${isMarked}`) await state.set(MARKED, `${isMarked}`);
+}
+
+/** The position of a server that is connected to no primary; undefined if it is empty. */
+export async function ownPosition(ctx: Ctx, reading: Reading): Promise<Position | undefined> {
+  const marked = await ctx.state.get(MARKED);
+  // Release 5ee2072 noted a generation on each node that had replicated.
+  const generation = await ctx.state.get("generation");
+  const isUnmarkedCopy = marked === undefined ? generation !== undefined : marked === "false";
+  return restingPosition(reading, await readRecord(ctx.record), isUnmarkedCopy ? Number(generation ?? 0) : undefined);
+}
