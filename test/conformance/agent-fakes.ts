@@ -1,6 +1,6 @@
 // Programs that agents run, in memory.
 
-import { AgentError, type RunResult } from "systole/sdk";
+import type { RunResult } from "systole/sdk";
 import { createFakeWorld, type FakeWorld, type FakeWorldOptions, type ScriptedRun } from "systole/sdk/testing";
 
 /** A `ping` that gets an answer from these hosts. */
@@ -22,75 +22,6 @@ export function fakeSystemctl(active = "inactive", file = "disabled") {
       return {};
     },
   };
-}
-
-/** How a Redis server is. */
-export interface FakeRedis {
-  role: "master" | "slave";
-  follows: string;
-  link: "up" | "down";
-  copying: boolean;
-  offset: number;
-  /** How far its own replica is; it goes on by one whenever somebody asks. */
-  replicaOffset: number;
-  /** Commands that changed something, in order. */
-  readonly changes: string[];
-}
-
-/** A node with a Redis server in memory, which answers while the daemon lives. */
-export function redisWorld(options: FakeWorldOptions = {}): { readonly world: FakeWorld; readonly redis: FakeRedis } {
-  const redis: FakeRedis = {
-    role: "slave",
-    follows: "",
-    link: "down",
-    copying: false,
-    offset: 0,
-    replicaOffset: 0,
-    changes: [],
-  };
-  let living: unknown;
-  const world = createFakeWorld({
-    ...options,
-    streams: {
-      "127.0.0.1:6379"(bytes) {
-        const daemon = world.daemon();
-        if (daemon === undefined) throw new AgentError("generic", "ECONNREFUSED");
-        // As its arguments say, a new process follows nobody that is there.
-        if (daemon !== living)
-          Object.assign(redis, { role: "slave", follows: daemon.args.slice(-2).join(":"), link: "down" });
-        living = daemon;
-        if (bytes.length === 0) return [];
-        const words = [...new TextDecoder().decode(bytes).matchAll(/\$\d+\r\n(.*)\r\n/g)].map(([, word]) => word ?? "");
-        return [new TextEncoder().encode(answerOf(redis, words))];
-      },
-    },
-  });
-  return { world, redis };
-}
-
-function answerOf(redis: FakeRedis, [command, ...words]: readonly string[]): string {
-  if (command === "REPLICAOF") {
-    const isPrimary = words.join(" ") === "NO ONE";
-    Object.assign(redis, { role: isPrimary ? "master" : "slave", follows: words.join(":"), link: "down" });
-  }
-  if (command !== "INFO") {
-    redis.changes.push([command, ...words].join(" "));
-    return "+OK\r\n";
-  }
-  redis.replicaOffset += 1;
-  const [host = "", port = ""] = redis.follows.split(":");
-  const lines = [
-    `role:${redis.role}`,
-    `master_host:${host}`,
-    `master_port:${port}`,
-    `master_link_status:${redis.link}`,
-    `master_sync_in_progress:${redis.copying ? 1 : 0}`,
-    `slave_repl_offset:${redis.offset}`,
-    `slave0:ip=192.0.2.2,port=6379,state=online,offset=${redis.replicaOffset},lag=0`,
-    `master_repl_offset:${redis.offset}`,
-  ];
-  const text = `${lines.join("\r\n")}\r\n`;
-  return `$${text.length}\r\n${text}\r\n`;
 }
 
 /** A node with a PostgreSQL server in memory. `hasData`: there is a database from the beginning. */

@@ -1,60 +1,125 @@
-// Three nodes with real Redis servers: one is the primary, and when its node loses power, or gives up its role, another one has all data.
+// Real Redis servers, set up by the recipe of their page, with a client that uses the virtual IP.
 
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test } from "node:test";
-import { configuration, Field, type FieldNode } from "../process/field.ts";
-import { networksMissing } from "../process/networks.ts";
+import { eventually } from "../eventually.ts";
+import type { FieldNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
-import { answers, clientOn, promotable, promotedOn } from "./replicated.ts";
+import { type RecipeCluster, recipeCluster, recipesMissing } from "./recipe.ts";
 
-const KEYS = 500;
+const skip =
+  recipesMissing() ||
+  missing({ "redis-server": "redis-server", "redis-cli": "redis-tools", arping: "iputils-arping", openssl: "openssl" });
 
-test("Redis fails over with its data, and an old primary follows the new one", {
-  skip: networksMissing() ?? missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
-}, async (t) => {
-  const field = await Field.create(t, { networks: true, losesNodes: true });
-  const folder = mkdtempSync(join(tmpdir(), "systole-redis-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
-  // The servers of all nodes share this machine's disk, so they keep nothing there.
-  writeFileSync(
-    join(folder, "redis.conf"),
-    `bind 0.0.0.0\nrequirepass secret\nsave ""\ndir ${folder}\nrepl-diskless-sync yes\nrepl-diskless-sync-delay 0\nrepl-diskless-load swapdb\n`,
+const CLI = "timeout 5 redis-cli -e --no-auth-warning -a my-password";
+const VIRTUAL_IP = "-h 192.0.2.10";
+
+/** `cli`: the client with its options. */
+function redisIn({ field, sh, attempt }: RecipeCluster, cli = CLI) {
+  const state = async () => (await attempt(field.node("n1"), "systole status")).out;
+  const answers = (host: string, command: string, wanted: RegExp) =>
+    eventually(async () => assert.match(await sh("client", `${cli} ${host} ${command}`), wanted) ?? true, command, {
+      state,
+    });
+  /** Resolves with the primary, once all these nodes could take over. */
+  const settled = async (nodes: readonly FieldNode[] = field.nodes): Promise<FieldNode> => {
+    const [witness = field.node("n1")] = nodes;
+    const name = await field.until("a primary, and replicas in sync", () => {
+      const status = field.status(witness);
+      const scoreOf = (node: FieldNode) =>
+        Number(status?.nodes.find(({ name }) => name === node.name)?.attributes["master-kv"]);
+      const isReady = status?.transition === undefined && nodes.every((node) => scoreOf(node) >= 100);
+      return isReady ? nodes.find((node) => scoreOf(node) === 1_000)?.name : undefined;
+    });
+    await field.runs(witness, "kv-ip", (on) => on === name);
+    return field.node(name);
+  };
+  const others = (node: FieldNode) => field.nodes.filter((one) => one !== node);
+  const crash = (node: FieldNode) =>
+    sh(node, `kill -KILL $(${cli} INFO server | tr -d '\\r' | sed -n 's/^process_id://p')`);
+  return { answers, settled, others, crash };
+}
+
+test("the recipe of redis: a move under load, a restart of all servers, and a loss of power", { skip }, async (t) => {
+  const cluster = await recipeCluster(t);
+  const { sh } = cluster;
+  const { answers, settled, others } = redisIn(cluster);
+  await cluster.follow("docs/agents/redis.md");
+  const first = await settled();
+  await answers(VIRTUAL_IP, "SET before kept", /OK/);
+
+  const [second = first] = others(first);
+  const writer = cluster.attempt("client", `${CLI.replace("5", "120")} ${VIRTUAL_IP} -r -1 -i 0.002 INCR count`);
+  await sh(
+    first,
+    `systole resource move kv-clone ${second.name} --promoted --yes; systole resource clear kv-clone --yes`,
   );
-  chmodSync(folder, 0o777);
-  const [one, two, three] = field.nodes;
-  assert.ok(one && two && three);
-  for (const node of field.nodes) field.start(node);
-  await field.together(one, two, three);
-  const addresses = field.nodes.map(({ id, name }) => `${name}=10.99.1.${id}`).join(" ");
-  const values = { configuration: join(folder, "redis.conf"), password: "secret", addresses };
-  await field.give(one, configuration(field, { resources: promotable("redis", values) }));
+  const acknowledged = (await writer).out.match(/^\d+$/gm)?.at(-1);
+  assert.equal(await settled(), second);
+  await answers(VIRTUAL_IP, "GET count", new RegExp(`^${acknowledged}$`));
 
-  const redis = (node: FieldNode, ...words: readonly string[]) =>
-    clientOn(field, node, "redis-cli", "--no-auth-warning", "-a", "secret", ...words);
-  const first = await promotedOn(field, one, 3);
-  assert.equal(redis(first, "SET", "before", "kept"), "OK");
+  await sh(first, "systole resource stop kv-clone --yes --wait; systole resource start kv-clone --wait");
+  const third = await settled();
+  await answers(VIRTUAL_IP, "SET after kept", /OK/);
+  for (const { id } of others(third)) await answers(`-h 192.0.2.${id}`, "GET after", /kept/);
+  await cluster.powerOff(third);
+  await settled(others(third));
+  await answers(VIRTUAL_IP, "MGET before after", /^kept\nkept$/);
+});
+
+test("with TLS, a renamed CONFIG and snapshots: existing data, a crash, and a foreign database", {
+  skip,
+}, async (t) => {
+  const cluster = await recipeCluster(t);
+  const { field, sh } = cluster;
+  const certificate = await sh(
+    "client",
+    "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=redis -addext subjectAltName=IP:127.0.0.1 -keyout -",
+  );
+  const files = ["cert", "key", "ca-cert"].map((name) => `tls-${name}-file /etc/redis/tls.pem`).join("\n");
+  const settings = `${files}\ntls-auth-clients optional\nrename-command CONFIG ""\nrepl-diskless-sync-delay 0`;
   for (const node of field.nodes)
-    await answers(`the value on ${node.name}`, () => redis(node, "GET", "before"), "kept");
+    await sh(
+      node,
+      `echo '${certificate}' >/etc/redis/tls.pem
+      echo 'bind *\nrequirepass my-password\nmasterauth my-password\n${settings}' >>/etc/redis/redis.conf`,
+    );
+  const createDatabase = (node: FieldNode, key: string) =>
+    sh(
+      node,
+      `rm -f /var/lib/redis/dump.rdb; runuser -u redis -- redis-server /etc/redis/redis.conf
+      until ${CLI} SET ${key} kept; do sleep 0.1; done; ${CLI} SHUTDOWN SAVE`,
+    );
+  const { answers, settled, others, crash } = redisIn(cluster, `${CLI} --tls --insecure`);
+  const first = field.node("n3");
+  await createDatabase(first, "existing");
+  await sh(
+    first,
+    `systole resource create kv redis --promotable --monitor 1s --param password=my-password --param tlsCa=/etc/redis/tls.pem \
+      --param "addresses=n1=192.0.2.1 n2=192.0.2.2 n3=192.0.2.3"
+    systole resource create kv-ip ip-address --param address=192.0.2.10/24 --param device=eth0
+    systole constraint add kv-ip with promoted kv-clone --yes`,
+  );
+  assert.equal(await settled(), first);
+  await answers(VIRTUAL_IP, "SET unsaved kept", /OK/);
+  for (const { id } of others(first)) await answers(`-h 192.0.2.${id}`, "GET unsaved", /kept/);
 
-  const witness = first === one ? two : one;
-  await field.powerOff(first);
-  const second = await promotedOn(field, witness, 2, (on) => on !== first.name);
-  assert.equal(redis(second, "GET", "before"), "kept");
-  assert.equal(redis(second, "SET", "after", "kept"), "OK");
-  field.start(first);
-  await field.together(one, two, three);
-  await promotedOn(field, witness, 3);
-  await answers("the value on the old primary", () => redis(first, "GET", "after"), "kept");
+  await crash(first);
+  const second = await settled(others(first));
+  await settled();
+  await answers("-h 192.0.2.3", "MGET existing unsaved", /^kept\nkept$/);
 
-  // Whoever gives up its role hands over what it wrote last.
-  const other = second === one ? two : one;
-  const script = `for i = 1, ${KEYS} do redis.call("SET", "k" .. i, string.rep("x", 10000)) end`;
-  const standby = field.systole(other, "standby", second.name);
-  assert.equal(redis(second, "EVAL", script, "0"), "");
-  assert.equal((await standby).code, 0);
-  const third = await promotedOn(field, other, 2, (on) => on !== second.name);
-  assert.equal(redis(third, "DBSIZE"), `${KEYS + 2}`);
+  await sh(second, "systole standby n3 --yes");
+  await createDatabase(first, "foreign");
+  await sh(second, "systole online n3");
+  await eventually(
+    async () => /reinit kv --node n3/.test((await cluster.attempt(second, "systole status")).out),
+    "advice",
+  );
+  assert.notEqual((await cluster.attempt(second, "systole resource move kv-clone n3 --promoted --yes")).code, 0);
+  await answers("-h 192.0.2.3", "GET foreign", /kept/);
+  await sh(second, "systole resource reinit kv --node n3 --yes");
+  assert.equal(await settled(), second);
+  await answers("-h 192.0.2.3", "MGET foreign unsaved", /^kept$/);
+  await sh(first, "grep -q foreign /var/lib/redis/dump.rdb.kept-*");
 });

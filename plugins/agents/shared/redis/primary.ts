@@ -5,7 +5,14 @@ import { addressOf } from "../replicas.ts";
 import { claimPrimary, SCORES } from "../replication/election.ts";
 import { noteHighWater } from "../replication/follower.ts";
 import { publish, publishGeneration, readPeers } from "../replication/peers.ts";
-import { closeRecord, type Measurement, measure, noteCaughtUp, type Sample, supervise } from "../replication/primary.ts";
+import {
+  closeRecord,
+  type Measurement,
+  measure,
+  noteCaughtUp,
+  type Sample,
+  supervise,
+} from "../replication/primary.ts";
 import { type Position, readRecord, updateRecord } from "../replication/record.ts";
 import type { Command, Connection } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
@@ -45,7 +52,10 @@ export async function measurePrimary(ctx: Ctx, redis: Connection, reading: Readi
 
 /** Each marker has a higher offset than the last, also while the server's own stands still. */
 function nextMarker({ marker }: Reading, position: Position): Position {
-  return { ...position, offset: Math.max(position.offset, marker?.history === position.history ? marker.offset + 1 : 0) };
+  return {
+    ...position,
+    offset: Math.max(position.offset, marker?.history === position.history ? marker.offset + 1 : 0),
+  };
 }
 
 /** Redis 6 has no functions, and a server that refuses writes refuses this one too. */

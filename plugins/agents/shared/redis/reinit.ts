@@ -28,7 +28,10 @@ async function keepSnapshot(ctx: Ctx, redis: Connection): Promise<string> {
     throw new AgentError("generic", `Nothing was replaced: Redis could not save ${file} (${text}). Is there room?`);
   const { stdout } = await ctx.run("stat", ["-c", "%Y", file], { user, allowFailure: true });
   if (Number(stdout) < Math.floor(begin.getTime() / 1_000) - 1)
-    throw new AgentError("generic", `Nothing was replaced: the snapshot is not in ${file}. Set \`dir\` and \`dbfilename\` in ${ctx.params.configuration}.`);
+    throw new AgentError(
+      "generic",
+      `Nothing was replaced: the snapshot is not in ${file}. Set \`dir\` and \`dbfilename\` in ${ctx.params.configuration}.`,
+    );
   const kept = `${file}.kept-${begin.toISOString().replace(/[-:]|\.\d+/g, "")}`;
   await ctx.run("ln", ["-T", file, kept], { user });
   return kept;

@@ -135,6 +135,7 @@ export async function watchCandidate(ctx: Ctx, reading: Reading, isImminent: boo
     await ctx.promotionScore(refusal === undefined ? SCORES.older : SCORES.never);
     await (own === undefined ? publish(ctx, { role: "empty" }) : publishPosition(ctx, undefined));
   }
-  const degraded = refusal === undefined ? "There is no primary. This copy can be promoted." : refusalText(ctx, refusal);
+  const degraded =
+    refusal === undefined ? "There is no primary. This copy can be promoted." : refusalText(ctx, refusal);
   return { state: "running", detail: "no primary", degraded };
 }

@@ -1,0 +1,100 @@
+// A Redis server in memory.
+
+import { AgentError } from "systole/sdk";
+import { createFakeWorld, type FakeWorld, type FakeWorldOptions } from "systole/sdk/testing";
+
+export interface FakeRedis {
+  /** Host and port; undefined for a primary. */
+  upstream: string | undefined;
+  isStreaming: boolean;
+  isLoading: boolean;
+  replicationId: string;
+  offset: number;
+  keys: number;
+  /** The code of the function library. */
+  library: string;
+  /** The acknowledged offsets of its replicas, by address. */
+  replicas: Record<string, number>;
+  /** Commands that it does not know. */
+  renamed: readonly string[];
+  /** The commands that it has accepted, but those that only read or log in. */
+  readonly commands: string[];
+}
+
+let replicationIds = 0;
+
+export function newReplicationId(): string {
+  replicationIds += 1;
+  return replicationIds.toString(16).padStart(40, "0");
+}
+
+function bulk(text: string): string {
+  return `$${text.length}\r\n${text}\r\n`;
+}
+
+function info(redis: FakeRedis): string {
+  const [host, port] = redis.upstream?.split(" ") ?? [];
+  const replicas = Object.entries(redis.replicas).map(
+    ([address, offset], index) => `slave${index}:ip=${address},port=6379,state=online,offset=${offset},lag=0`,
+  );
+  return [
+    `loading:${Number(redis.isLoading)}`,
+    "loading_loaded_perc:42.50",
+    `role:${host === undefined ? "master" : "slave"}`,
+    `master_host:${host}`,
+    `master_port:${port}`,
+    `master_link_status:${redis.isStreaming ? "up" : "down"}`,
+    `slave_repl_offset:${redis.offset}`,
+    ...replicas,
+    `master_replid:${redis.replicationId}`,
+    `master_repl_offset:${redis.offset}`,
+    `repl_backlog_active:${Number(redis.offset > 0)}`,
+    `db0:keys=${redis.keys},expires=0`,
+  ].join("\r\n");
+}
+
+function execute(redis: FakeRedis, [name = "", ...words]: readonly string[]): string {
+  if (redis.renamed.includes(name)) return `-ERR unknown command '${name}'\r\n`;
+  if (name === "INFO") return bulk(info(redis));
+  if (name === "AUTH") return "+OK\r\n";
+  if (redis.isLoading) return "-LOADING Redis is loading the dataset in memory\r\n";
+  if (name === "FUNCTION" && words[0] === "LIST") return `*1\r\n*2\r\n${bulk("library_code")}${bulk(redis.library)}`;
+  redis.commands.push([name, ...words].join(" "));
+  if (name === "FUNCTION") redis.library = words.at(-1) ?? "";
+  if (name === "REPLICAOF") {
+    redis.isStreaming = false;
+    redis.upstream = words[0] === "NO" ? undefined : words.join(" ");
+    if (redis.upstream === undefined) redis.replicationId = newReplicationId();
+  }
+  return "+OK\r\n";
+}
+
+/** A node whose server answers while the daemon lives. A new process keeps the data that the test has set. */
+export function redisWorld(options: FakeWorldOptions = {}): { readonly world: FakeWorld; readonly redis: FakeRedis } {
+  const redis: FakeRedis = {
+    upstream: undefined,
+    isStreaming: false,
+    isLoading: false,
+    replicationId: newReplicationId(),
+    offset: 0,
+    keys: 0,
+    library: "",
+    replicas: {},
+    renamed: [],
+    commands: [],
+  };
+  let running: unknown;
+  const serve = (bytes: Uint8Array): Uint8Array[] => {
+    const daemon = world.daemon();
+    if (daemon === undefined) throw new AgentError("generic", "ECONNREFUSED");
+    if (daemon !== running) Object.assign(redis, { upstream: daemon.args.slice(-2).join(" "), isStreaming: false });
+    running = daemon;
+    const commands = new TextDecoder().decode(bytes).split(/\*\d+\r\n/);
+    return commands.slice(1).map((command) => {
+      const words = [...command.matchAll(/\$\d+\r\n([^\r]*)\r\n/g)].map(([, word = ""]) => word);
+      return new TextEncoder().encode(execute(redis, words));
+    });
+  };
+  const world = createFakeWorld({ ...options, streams: { "127.0.0.1:6379": serve } });
+  return { world, redis };
+}

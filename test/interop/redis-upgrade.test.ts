@@ -1,0 +1,75 @@
+// Redis in a cluster that is upgraded from 5ee2072 node by node. That build lies beside the project.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { configuration, Field, type FieldNode } from "../process/field.ts";
+import { networksMissing } from "../process/networks.ts";
+import { missing } from "./agent-at-work.ts";
+import { answers, clientOn, promotable, promotedOn } from "./replicated.ts";
+
+const PROJECT = join(import.meta.dirname, "../..");
+const ARCHIVE = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");
+const skip =
+  (!existsSync(ARCHIVE) && `missing: ${ARCHIVE}`) ||
+  (networksMissing() ?? missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }));
+
+test("running servers are adopted, and fail over between the releases in both directions", { skip }, async (t) => {
+  const field = await Field.create(t, { networks: true, losesNodes: true });
+  const directory = join(field.directory, "earlier");
+  mkdirSync(directory);
+  execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory]);
+  symlinkSync(join(PROJECT, "node_modules"), join(directory, "node_modules"));
+  const earlier = join(directory, "dist/systole.mjs");
+  // The servers of all nodes share this machine's disk, so they keep nothing there.
+  const file = join(directory, "redis.conf");
+  const diskless = 'save ""\nrepl-diskless-sync-delay 0\nrepl-diskless-load swapdb';
+  writeFileSync(file, `protected-mode no\ndir ${directory}\n${diskless}\n`);
+  for (const node of field.nodes) field.start(node, {}, earlier);
+  await field.together(...field.nodes);
+  const addresses = field.nodes.map(({ id, name }) => `${name}=10.99.1.${id}`).join(" ");
+  const resources = promotable("redis", { configuration: file, addresses, user: "root" });
+  await field.give(field.node("n1"), configuration(field, { resources }));
+
+  const redis = (node: FieldNode, ...words: readonly string[]) => clientOn(field, node, "redis-cli", ...words);
+  let writes = 0;
+  const write = async (primary: FieldNode): Promise<void> => {
+    writes += 1;
+    await answers("the primary", () => redis(primary, "ROLE")?.split("\n")[0], "master");
+    assert.equal(redis(primary, "INCR", "count"), `${writes}`);
+    for (const node of field.nodes) await answers(node.name, () => redis(node, "GET", "count"), `${writes}`);
+  };
+  const upgrade = async (node: FieldNode): Promise<void> => {
+    const processId = () => /process_id:\d+/.exec(redis(node, "INFO", "server") ?? "")?.[0];
+    const before = processId();
+    await field.systole(node, "stop", "--keep-services");
+    await field.ended(node);
+    field.start(node);
+    await field.together(...field.nodes);
+    await promotedOn(field, node, 3);
+    assert.equal(processId(), before);
+  };
+  /** `successor` is preferred. The lost node comes back with `program`. */
+  const failOver = async (primary: FieldNode, successor: FieldNode, program?: string): Promise<void> => {
+    const prefer = `<rsc_location id="prefer" rsc="db-everywhere" role="Promoted" node="${successor.name}" score="50"/>`;
+    await field.give(successor, configuration(field, { resources, constraints: prefer }));
+    await field.powerOff(primary);
+    assert.equal(await promotedOn(field, successor, 2, (on) => on !== primary.name), successor);
+    field.start(primary, {}, program);
+    await field.together(...field.nodes);
+    await promotedOn(field, successor, 3);
+    await write(successor);
+  };
+
+  const first = await promotedOn(field, field.node("n1"), 3);
+  const [second, third] = field.nodes.filter((node) => node !== first);
+  assert.ok(second && third);
+  await write(first);
+  await upgrade(second);
+  await failOver(first, second, earlier);
+  await failOver(second, third);
+  await upgrade(third);
+  await failOver(third, second);
+});
