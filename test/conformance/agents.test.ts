@@ -11,9 +11,8 @@ import ipAddress from "../../plugins/agents/ip-address/mod.ts";
 import nginx from "../../plugins/agents/nginx.ts";
 import ping from "../../plugins/agents/ping.ts";
 import postgresql from "../../plugins/agents/postgresql.ts";
-import redis from "../../plugins/agents/redis.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
-import { fakeSystemctl, postgresWorld, reachable, redisWorld } from "./agent-fakes.ts";
+import { fakeSystemctl, postgresWorld, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";
 
@@ -130,70 +129,6 @@ test("nginx runs in the foreground, also when its configuration says so itself",
     await nginx.spec.start(world.context({ program: "nginx", configuration: "/etc/x.conf", finishWithin: 0 }));
     assert.deepEqual(world.daemon()?.args, words);
   }
-});
-
-const REDIS = {
-  ...{ configuration: "/etc/redis/redis.conf", port: 6379, user: "redis", program: "redis-server", killAfter: 10_000 },
-  addresses: ["node2=192.0.2.2"],
-};
-
-test("redis: a replica can be promoted once it had all data of a primary", async () => {
-  const position = { "data-of-resource1": "3:500" };
-  const { world, redis: server } = redisWorld({ others: { node2: position } });
-  const score = async () => {
-    await redis.spec.monitor(world.context(REDIS));
-    return world.promotionScores.at(-1);
-  };
-  world.instances.push({ instance: "resource1", node: "node2", role: "promoted" });
-  await redis.spec.start(world.context(REDIS));
-  assert.equal(server.follows, "192.0.2.2:6379");
-  assert.equal(await score(), undefined, "it has not connected yet");
-  Object.assign(server, { link: "up", copying: true });
-  assert.equal(await score(), undefined, "it has a part of the data");
-  Object.assign(server, { copying: false, offset: 600 });
-  assert.equal(await score(), 100);
-  world.instances.pop();
-  Object.assign(server, { link: "down" });
-  assert.equal(await score(), 100, "the primary is lost, and the data is here");
-  Object.assign(server, { copying: true });
-  assert.equal(await score(), undefined, "another copy had begun, and is not whole");
-  const promote = async (params: object = {}) =>
-    await redis.spec.promotion?.promote(world.context({ ...REDIS, ...params }));
-  await assert.rejects(promote(), /only a part of the data/);
-  Object.assign(server, { copying: false });
-  assert.equal(await score(), undefined, "the copy was cut off, and nobody is left who has all");
-  await assert.rejects(promote(), /never had all data of a primary.*takeDataOf="node1"/);
-  await promote({ takeDataOf: "node1" });
-  assert.equal(server.role, "master");
-});
-
-test("redis: the newest data is promoted, by generation and then by offset", async () => {
-  const promote = async (others: string, generation: string | undefined, offset: number) => {
-    const { world, redis: server } = redisWorld({ others: { node2: { "data-of-resource1": others } } });
-    const context = () => world.context(REDIS);
-    await redis.spec.start(context());
-    world.instances.push({ instance: "resource1", node: "node2", role: "running" });
-    if (generation !== undefined) await context().state.set("generation", generation);
-    Object.assign(server, { offset });
-    await redis.spec.promotion?.promote(context());
-    return world.attributes.get("data-of-resource1");
-  };
-  assert.equal(await promote("3:500", "3", 500), "4:500");
-  assert.equal(await promote("3:500", "4", 10), "5:10", "what an old primary wrote for itself is not newer");
-  const refusal = /^AgentError: Not promoted: the data on node2 is newer \(3:500, here (3:499|none)\)/;
-  await assert.rejects(promote("3:500", "3", 499), refusal);
-  await assert.rejects(promote("3:500", undefined, 900), refusal);
-});
-
-test("redis: who gives up its role lets its replica have the last writes first", async () => {
-  const { world, redis: server } = redisWorld();
-  await redis.spec.start(world.context(REDIS));
-  await redis.spec.promotion?.promote(world.context(REDIS));
-  Object.assign(server, { offset: 20, replicaOffset: 10 });
-  server.changes.splice(0);
-  await redis.spec.promotion?.demote(world.context(REDIS));
-  assert.deepEqual(server.changes, ["CLIENT PAUSE 2000 WRITE", "REPLICAOF 127.0.0.1 1", "CLIENT UNPAUSE"]);
-  assert.equal(server.replicaOffset, 20);
 });
 
 const POSTGRESQL = {
