@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Run, RunResult } from "systole/sdk";
+import type { RunResult } from "systole/sdk";
 import { createFakeWorld } from "systole/sdk/testing";
 import filesystem from "../../plugins/agents/filesystem/mod.ts";
 import haproxy from "../../plugins/agents/haproxy.ts";
@@ -10,9 +10,8 @@ import httpCheck from "../../plugins/agents/http-check.ts";
 import ipAddress from "../../plugins/agents/ip-address/mod.ts";
 import nginx from "../../plugins/agents/nginx.ts";
 import ping from "../../plugins/agents/ping.ts";
-import postgresql from "../../plugins/agents/postgresql.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
-import { fakeSystemctl, postgresWorld, reachable } from "./agent-fakes.ts";
+import { fakeSystemctl, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";
 
@@ -130,51 +129,6 @@ test("nginx runs in the foreground, also when its configuration says so itself",
     assert.deepEqual(world.daemon()?.args, words);
   }
 });
-
-const POSTGRESQL = {
-  ...{ dataDirectory: "/data", binaries: "/bin", port: 5432, socket: "/run", user: "postgres", killAfter: 30_000 },
-  addresses: [],
-};
-
-test("postgresql: a node without data waits for a primary, and then copies all of it", async () => {
-  const world = postgresWorld({ hasData: false, others: { node2: { "data-of-resource1": "1:400" } } });
-  const context = () => world.context(POSTGRESQL);
-  await postgresql.spec.start(context());
-  assert.equal(await postgresql.spec.monitor(context()), "running");
-  await assert.rejects(async () => await postgresql.spec.promotion?.promote(context()), /there is no data here/);
-  world.instances.push({ instance: "resource1", node: "node2", role: "promoted" });
-  const waits = await postgresql.spec.monitor(context());
-  assert.deepEqual(waits, { failed: "there is no data yet; it is copied from node2 now" });
-  await postgresql.spec.stop(context());
-  await postgresql.spec.start(context());
-  assert.equal(await postgresql.spec.monitor(context()), "running");
-  assert.equal(world.promotionScores.at(-1), 100);
-});
-
-test("postgresql: a database that was never a part of the cluster is neither changed nor replaced", async () => {
-  const refusal = { code: 1, stderr: "pg_rewind: error: source and target clusters are from different systems" };
-  const world = postgresWorld({
-    others: { node2: { "data-of-resource1": "1:400" } },
-    instances: [{ instance: "resource1", node: "node2", role: "promoted" }],
-  });
-  const run = world.context(POSTGRESQL).run;
-  assert.ok(run);
-  const context = { ...world.context(POSTGRESQL), run: withRewind(run, refusal) };
-  await assert.rejects(postgresql.spec.start(context), /no copy of the one on node2.*different systems/);
-  assert.deepEqual(
-    world.commands.filter((line) => /^(mv|rm -rf|.*basebackup)/.test(line)),
-    [],
-  );
-  // Data that was a part of it is copied anew when it cannot be rewound.
-  await context.state.set("generation", "0");
-  await postgresql.spec.start(context);
-  assert.equal(world.commands.filter((line) => line.includes("pg_basebackup")).length, 1);
-});
-
-function withRewind(run: Run, result: Partial<RunResult>): Run {
-  return async (program, args, options) =>
-    program.endsWith("pg_rewind") ? { code: 0, stdout: "", stderr: "", ...result } : await run(program, args, options);
-}
 
 test("systemd-unit refuses what starts at each boot, and leaves no failure behind", async () => {
   const params = { unit: "postfix.service" };

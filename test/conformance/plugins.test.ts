@@ -46,9 +46,10 @@ import redfish from "../../plugins/fence/redfish.ts";
 import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
 import { FakePdu } from "../../runtime/testing/devices/pdu.ts";
 import { FakeRedfish } from "../../runtime/testing/devices/redfish.ts";
-import { fakeSystemctl, postgresWorld, reachable } from "./agent-fakes.ts";
+import { fakeSystemctl, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";
+import { postgresWorld } from "./postgresql-fake.ts";
 import { redisWorld } from "./redis-fake.ts";
 
 testResourceAgent(dummyAgent, { parameters: { delay: 250 } });
