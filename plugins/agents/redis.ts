@@ -12,8 +12,10 @@ import { launch, type Reading, read, withServer } from "./shared/redis/server.ts
 import { acceptLoss, SCORES } from "./shared/replication/election.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
 import { switchoverProblem } from "./shared/replication/primary.ts";
+import { NotCommitted } from "./shared/replication/record.ts";
 
 const POLL_MS = 20;
+const RETRY_MS = 500;
 /** A start waits so long for the data to be loaded. A longer load goes on under the monitor. */
 const SHORT_LOAD_MS = 5_000;
 
@@ -36,7 +38,13 @@ async function untilAnswering(ctx: Ctx): Promise<void> {
   }
 }
 
-async function watchReplica(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceReport> {
+async function watch(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceState | ResourceReport> {
+  if (reading.isPrimary) {
+    if ((await ctx.schedule.intervalMs()) > 0) return await watchPrimary(ctx, redis, reading);
+    // A probe does not know yet whether the cluster takes this server for the primary.
+    await ctx.promotionScore(SCORES.primary);
+    return "promoted";
+  }
   if (reading.loadedPercent !== undefined) return await reportLoading(ctx, reading.loadedPercent);
   const primary = primaryOf(await readPeers(ctx));
   if (primary !== undefined) return await watchFollower(ctx, redis, reading, primary);
@@ -49,11 +57,13 @@ async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
     return leftBehind.length === 0 ? "stopped" : { failed: `${ended ?? "Redis ended"}, and left processes behind` };
   return await withServer(ctx, async (redis) => {
     const reading = await read(redis);
-    if (!reading.isPrimary) return await watchReplica(ctx, redis, reading);
-    if ((await ctx.schedule.intervalMs()) > 0) return await watchPrimary(ctx, redis, reading);
-    // A probe does not know yet whether the cluster takes this server for the primary.
-    await ctx.promotionScore(SCORES.primary);
-    return "promoted";
+    try {
+      return await watch(ctx, redis, reading);
+    } catch (error) {
+      if (!(error instanceof NotCommitted)) throw error;
+      await ctx.schedule.recheck(RETRY_MS);
+      return { state: reading.isPrimary ? "promoted" : "running", degraded: error.message };
+    }
   });
 }
 

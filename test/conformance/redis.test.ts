@@ -156,3 +156,12 @@ test("a long load does not hold up the start, and the monitor reports its progre
   assert.deepEqual(report.figures, { loadedPercent: 42 });
   assert.equal(await two.isEligible(), false);
 });
+
+test("a monitor that cannot update the record reports that, and does not fail", async () => {
+  const { one } = await replicating();
+  one.world.record.fault = "no-quorum";
+  one.redis.offset = 5_000;
+  const report = await spec.monitor(one.context());
+  assert.ok(typeof report === "object" && "state" in report && report.degraded !== undefined);
+  assert.equal(report.state, "promoted");
+});

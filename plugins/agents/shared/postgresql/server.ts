@@ -2,7 +2,7 @@
 
 import { AgentError, type Static, Type } from "systole/sdk";
 import { Check } from "typebox/value";
-import { addressOf } from "../replicas.ts";
+import { addressOf } from "../replication/parameters.ts";
 import type { Sample } from "../replication/primary.ts";
 import { type Position, parseJson } from "../replication/record.ts";
 import type { Ctx } from "./parameters.ts";

@@ -1,7 +1,7 @@
 // The parameters and permissions of the Redis agent.
 
 import { type Context, Duration, Secret, Type } from "systole/sdk";
-import { addressParameter, lossParameter } from "../replicas.ts";
+import { addressParameter, lossParameter } from "../replication/parameters.ts";
 import { REPLICATION_PERMISSIONS, type ReplicationParameters } from "../replication/peers.ts";
 
 export interface Parameters extends ReplicationParameters {

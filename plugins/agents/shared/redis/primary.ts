@@ -1,9 +1,9 @@
 // The primary: its promotion, its monitor and its handover.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
-import { addressOf } from "../replicas.ts";
 import { claimPrimary, SCORES } from "../replication/election.ts";
 import { noteHighWater } from "../replication/follower.ts";
+import { addressOf } from "../replication/parameters.ts";
 import { publish, publishGeneration, readPeers } from "../replication/peers.ts";
 import {
   closeRecord,

@@ -1,7 +1,6 @@
 // A replica: it follows the primary, or stands for election. Following can replace all its data, so a foreign database follows nobody.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
-import { addressOf } from "../replicas.ts";
 import { isAccepted, publishPosition, refusalText, SCORES, standForElection } from "../replication/election.ts";
 import {
   hasRegressed,
@@ -11,6 +10,7 @@ import {
   registerFollower,
   reportFollower,
 } from "../replication/follower.ts";
+import { addressOf } from "../replication/parameters.ts";
 import { type Peer, publish, readPeers, resourceId } from "../replication/peers.ts";
 import { type Position, readRecord } from "../replication/record.ts";
 import type { Refusal } from "../replication/rules.ts";

@@ -1,7 +1,7 @@
 // The local Redis server: its process, what it says about itself, and whom it follows.
 
 import { AgentError } from "systole/sdk";
-import { addressOf } from "../replicas.ts";
+import { addressOf } from "../replication/parameters.ts";
 import { type Position, readRecord } from "../replication/record.ts";
 import { type Command, type Connection, withConnection } from "./client.ts";
 import type { Ctx } from "./parameters.ts";

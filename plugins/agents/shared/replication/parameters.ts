@@ -1,0 +1,27 @@
+// The parameters that all services with one primary and replicas share.
+
+import { Type, Words } from "systole/sdk";
+
+/** The parameter that says where the nodes reach each other. */
+export function addressParameter() {
+  return Words(
+    "Where replicas reach each node, as `NODE=ADDRESS` (`n1=10.0.0.1 n2=10.0.0.2`); without it, by the name of the node",
+    { default: [] },
+  );
+}
+
+/** The parameter by which a person accepts a loss of data. */
+export function lossParameter() {
+  return Type.Optional(
+    Type.String({
+      description:
+        "Only after a disaster, when no node with all data is left: the name of the node whose data is to be used all the same. Remove it afterwards",
+      minLength: 1,
+    }),
+  );
+}
+
+/** The address of a node by that parameter. */
+export function addressOf(addresses: readonly string[], node: string): string {
+  return addresses.find((one) => one.startsWith(`${node}=`))?.slice(node.length + 1) ?? node;
+}
