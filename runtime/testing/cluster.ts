@@ -9,6 +9,7 @@ import { onlineEdits, standbyEdits } from "../model/edits/cluster.ts";
 import { moveEdits } from "../model/edits/move.ts";
 import type { EditResult } from "../model/edits/plan.ts";
 import { startEdits, stopEdits } from "../model/edits/resource.ts";
+import { updateEdits } from "../model/edits/update.ts";
 import { sharedRecord } from "../model/shared-record.ts";
 import type { Activity, ResourceStatus } from "../model/status/schema.ts";
 import { clusterStatus } from "../model/status.ts";
@@ -133,6 +134,12 @@ class StagedCluster implements TestCluster {
   async start(resource: string): Promise<void> {
     const whole = this.#whole(resource);
     await this.#change(`start ${resource}`, (cib) => startEdits(cib, whole));
+  }
+
+  async reload(resource: string): Promise<void> {
+    // Only the scheduler sees this parameter: agents get those of the setup.
+    const params = [["story-revision", String(this.#changes)]] as const;
+    await this.#change(`reload ${resource}`, (cib) => updateEdits(cib, resource, { params }));
   }
 
   async standby(node: string, options: SwitchoverOptions = {}): Promise<void> {

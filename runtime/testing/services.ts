@@ -3,6 +3,7 @@
 import { AgentError, isAgentError } from "../../sdk/mod.ts";
 import { readMonitorAnswer } from "../../sdk/monitor-answer.ts";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "../../sdk/testing/mod.ts";
+import { withFailedReload } from "../model/failed-reload.ts";
 import { reportAttribute, reportText } from "../model/resource-report.ts";
 import type { AgentCall, AgentOutcome, AgentVerb } from "../services/calls.ts";
 import { notificationOf } from "../services/notifications.ts";
@@ -36,6 +37,8 @@ interface Installed {
   state: ResourceState;
   /** It is a process that `ctx.daemon` has started. */
   isDaemon: boolean;
+  /** The error of its last reload, until a later reload or start. */
+  failedReload?: string | undefined;
 }
 
 interface Running {
@@ -135,7 +138,8 @@ export class Services implements AgentHost {
         const outcome = outcomeOf(call, how);
         this.#learn(resource, installed, call.verb, outcome);
         if (call.verb === "monitor" || call.verb === "stop") this.#report(resource, call.verb, how);
-        answer(outcome);
+        // As on a node: an agent that can reload takes any change without a restart.
+        answer(service.agent.spec.reload === undefined ? outcome : { ...outcome, notes: { restart: [] } });
       },
     });
     this.#calls.set(call.id, running);
@@ -144,7 +148,10 @@ export class Services implements AgentHost {
   /** As on a node, a report lasts until the next monitor or stop. */
   #report(resource: string, verb: "monitor" | "stop", how: CallEnd): void {
     const read = verb === "monitor" && "answer" in how ? readMonitorAnswer(how.answer) : undefined;
-    const text = reportText((read !== undefined && "report" in read && read.report) || {});
+    const own = read !== undefined && "report" in read ? read.report : undefined;
+    const runs = read?.state === "running" || read?.state === "promoted";
+    const failure = runs ? this.#install(resource).failedReload : undefined;
+    const text = reportText(failure === undefined ? (own ?? {}) : withFailedReload(own, failure));
     if (text !== null) this.#reporting.add(resource);
     else if (!this.#reporting.delete(resource)) return;
     this.#setup.onAttribute(reportAttribute(resource), text);
@@ -181,6 +188,8 @@ export class Services implements AgentHost {
     installed.isDaemon ||= installed.world.daemon() !== undefined;
     if (outcome.outcome === "state") installed.state = outcome.state;
     else if (outcome.outcome === "done") installed.state = LEADS_TO[verb] ?? before;
+    if (verb === "start" || verb === "migrateFrom") installed.failedReload = undefined;
+    if (verb === "reload") installed.failedReload = outcome.outcome === "done" ? undefined : outcome.reason;
     // As a node does it: what does not run is not to be promoted.
     if (verb === "stop" && outcome.outcome === "done") this.#setup.onAttribute(`master-${resource}`, null);
     if (installed.state !== before) this.#setup.changed(resource, installed.state);

@@ -123,6 +123,8 @@ export interface TestCluster {
   stop(resource: string): Promise<void>;
   /** As `systole resource start`. */
   start(resource: string): Promise<void>;
+  /** As a change of a parameter, though the values stay: the agent reloads, or is restarted if it cannot. A failed reload shows in `report`. */
+  reload(resource: string): Promise<void>;
   /** As `systole standby`: all services leave the node. */
   standby(node: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole online`. */

@@ -49,6 +49,7 @@ test("a typo in nginx.conf leaves the site up, and is reported until a reload su
   const node = field.node("n1");
   const count = (code: RegExp) =>
     field.watch.events.filter((one) => one.resource === "web" && code.test(one.code)).length;
+  const isShown = async () => (await sh(node, "systole status")).replace(/^Recent$.*/ms, "").includes("oops");
   await follow("docs/agents/nginx.md");
   const pid = await sh(node, "cat /run/nginx.pid");
 
@@ -56,16 +57,16 @@ test("a typo in nginx.conf leaves the site up, and is reported until a reload su
   const refused = await attempt(node, "systole resource update web --param revision=2 --wait");
   assert.equal(refused.code, 1);
   assert.match(refused.err, /unknown directive "oops"/);
-  await eventually(async () => (await sh(node, "systole status")).includes("oops"), "status shows the error");
+  await eventually(isShown, "status shows the error");
 
   // A probe finds the service with parameters that it has not taken; an unrelated change is not blamed.
   await sh(node, "systole resource cleanup web; systole resource update web --meta priority=1 --wait");
   await field.runs(node, "web");
   await sh("client", GET);
-  await eventually(async () => (await sh(node, "systole status")).includes("oops"), "status still shows it");
+  await eventually(isShown, "status still shows it");
 
   await sh(node, "rm /etc/nginx/conf.d/typo.conf; systole resource update web --param revision=3 --wait");
-  await eventually(async () => !(await sh(node, "systole status")).includes("oops"), "the error is gone");
+  await eventually(async () => !(await isShown()), "the error is gone");
   assert.equal(await sh(node, "cat /run/nginx.pid"), pid);
   assert.equal(count(/^reload-agent-(done|failed)$/), 2);
 });
