@@ -13,20 +13,24 @@ import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import type { TestContext } from "node:test";
 import { readPage } from "../docs/pages.ts";
-import { allowed, configuration, Field, type FieldNode, PROGRAM, type Said, WAIT_MS } from "../process/field.ts";
+import { allowed, configuration, Field, type FieldNode, type FieldOptions, PROGRAM, type Said, WAIT_MS } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
+import type { Scope } from "../scope.ts";
 
 const RECIPE_NOTE = /^recipe, on (every|one) node$/;
 
-/** `$1`: an empty directory for the private layers. */
+/** `$1`: an empty directory for the private layers. The list of nodes stays shared: fencing needs it to find a service whose node has ended. */
 const PRIVATE_DIRECTORIES = `mount -t tmpfs layers "$1"
 for name in etc var srv mnt; do
   mkdir "$1/$name" "$1/$name.work"
   mount -t overlay -o "lowerdir=/$name,upperdir=$1/$name,workdir=$1/$name.work" overlay "/$name"
 done
-mount -t tmpfs -o mode=755 run /run`;
+mkdir -p -m 700 /run/systole-nodes "$1/nodes"
+mount --bind /run/systole-nodes "$1/nodes"
+mount -t tmpfs -o mode=755 run /run
+mkdir /run/systole-nodes
+mount --bind "$1/nodes" /run/systole-nodes`;
 
 /** Why recipes cannot run here; false if they can. */
 export function recipesMissing(): string | false {
@@ -50,11 +54,11 @@ export interface RecipeCluster {
 }
 
 /** Starts the cluster; everything goes away with the test. */
-export async function recipeCluster(t: TestContext, nodes = 3): Promise<RecipeCluster> {
+export async function recipeCluster(t: Scope, nodes = 3, config: FieldOptions["config"] = {}): Promise<RecipeCluster> {
   const entries = new Map<FieldNode | "client", readonly string[]>();
   const enter: RecipeCluster["enter"] = (where) => entries.get(where) ?? [];
   const machines = (node: FieldNode, command: readonly string[]) => [...enter(node), ...command];
-  const field = await Field.create(t, { nodes, networks: true, losesNodes: true, machines });
+  const field = await Field.create(t, { nodes, networks: true, losesNodes: true, machines, config });
   entries.set("client", ["ip", "netns", "exec", addServiceNetwork(field)]);
   for (const node of field.nodes) entries.set(node, await startMachine(t, field, node));
   const path = `${writePrograms(field)}:${process.env["PATH"]}`;
@@ -114,7 +118,7 @@ function addServiceNetwork(field: Field): string {
 }
 
 /** Starts a process that holds the node's namespaces until the test ends. Returns the words that enter them. */
-async function startMachine(t: TestContext, field: Field, node: FieldNode): Promise<readonly string[]> {
+async function startMachine(t: Scope, field: Field, node: FieldNode): Promise<readonly string[]> {
   const layers = join(node.directory, "layers");
   mkdirSync(layers);
   const [program = "", ...enter] = field.networks?.enter(node.id) ?? [];

@@ -1,0 +1,96 @@
+// `npm run soak -- databases`: a database as its recipe sets it up, a client that writes all the time, and random faults.
+
+import { spawnSync } from "node:child_process";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { Random } from "../../../runtime/sim/random.ts";
+import { numberOption, textOption } from "../../bench/options.ts";
+import { missing } from "../../interop/agent-at-work.ts";
+import { recipesMissing } from "../../interop/recipe.ts";
+import { type Scope, withScope } from "../../scope.ts";
+import { Campaign } from "./campaign.ts";
+import { FAULTS, type FaultKind, isFaultKind } from "./faults.ts";
+import { Journal } from "./journal.ts";
+import { type Database, KINDS, VIRTUAL_IP } from "./kinds.ts";
+import { Observer } from "./observer.ts";
+import { Rig } from "./rig.ts";
+import { Session } from "./session.ts";
+import { Writer } from "./writer.ts";
+
+const USAGE = `usage: npm run soak -- databases [--kind ${Object.keys(KINDS).join("|")}] [--minutes N] [--seed N] [--round FIRST] [--faults ${Object.keys(FAULTS)}] [--keep]`;
+const WRITE_TIMEOUT_MS = 3_000;
+const WRITE_PAUSE_MS = 50;
+
+interface Plan {
+  readonly database: Database;
+  readonly minutes: number;
+  readonly seed: number;
+  readonly firstRound: number;
+  readonly faults: readonly FaultKind[];
+}
+
+/** Runs the campaign for one kind, or for each in turn; whether nothing was found. */
+export async function databases(options: readonly string[]): Promise<boolean> {
+  const kind = textOption(options, "kind");
+  const chosen = Object.entries(KINDS).filter(([name]) => name === (kind ?? name));
+  const faults = textOption(options, "faults")?.split(",") ?? Object.keys(FAULTS);
+  if (chosen.length === 0 || !faults.every(isFaultKind)) return refuse(USAGE);
+  const programs = Object.fromEntries(chosen.flatMap(([, { programs }]) => Object.entries(programs)));
+  const obstacle = recipesMissing() || missing({ ...programs, nft: "nftables", arping: "iputils-arping" });
+  if (obstacle) return refuse(`The campaign cannot run: ${obstacle}.`);
+  const minutes = numberOption(options, "minutes", 20);
+  const seed = numberOption(options, "seed", 1);
+  const firstRound = numberOption(options, "round", 1);
+  let isClean = true;
+  for (const [name, database] of chosen) {
+    const journal = new Journal();
+    journal.note(`${name}, seed ${seed}, logs in ${journal.directory}`);
+    const plan = { database, minutes, seed, firstRound, faults };
+    const figures = await withScope((scope) => run(scope, plan, journal));
+    for (const finding of journal.findings) journal.note(finding);
+    journal.note(`${name}, seed ${seed}: ${figures}, ${journal.findings.size} findings`);
+    if (journal.findings.size > 0) isClean = false;
+    else if (!options.includes("--keep")) rmSync(journal.directory, { recursive: true });
+  }
+  return isClean;
+}
+
+function refuse(reason: string): false {
+  process.stderr.write(`${reason}\n`);
+  return false;
+}
+
+async function run(scope: Scope, plan: Plan, journal: Journal): Promise<string> {
+  const { database } = plan;
+  const rig = await Rig.create(scope, database, journal);
+  scope.after(() => saveLogs(rig, journal));
+  await rig.install();
+  const client = [...rig.cluster.enter("client"), ...database.client(VIRTUAL_IP, "application")];
+  const writer = new Writer(database, [new Session(client, WRITE_TIMEOUT_MS)], WRITE_PAUSE_MS);
+  const observer = new Observer(rig, writer);
+  scope.after(() => Promise.all([writer.stop(), observer.stop()]));
+  const campaign = new Campaign(rig, writer, observer);
+  let isWhole = await campaign.recover();
+  const endMs = performance.now() + plan.minutes * 60_000;
+  for (let round = plan.firstRound; isWhole && performance.now() < endMs; round += 1) {
+    journal.round = round;
+    journal.note(`--- round ${round}`);
+    await campaign.strike(new Random(`databases/${plan.seed}/${round}`), plan.faults);
+    isWhole = await campaign.recover();
+    if (isWhole) await campaign.audit();
+    saveLogs(rig, journal);
+  }
+  return [
+    `faults ${JSON.stringify(Object.fromEntries(campaign.faults))}`,
+    `${writer.acknowledged.length} writes acknowledged`,
+    `${campaign.lost.size} lost`,
+    `${observer.statusChecks} checks of a status that had to be red`,
+    `${campaign.aided} rounds needed a cleanup to heal`,
+  ].join(", ");
+}
+
+/** The nodes' logs and stores, which go away with the cluster. */
+function saveLogs(rig: Rig, journal: Journal): void {
+  for (const { node } of rig.machines)
+    spawnSync("cp", ["-rT", node.directory, join(journal.directory, node.name)], { stdio: "ignore" });
+}

@@ -1,0 +1,95 @@
+// The faults and planned changes. Each one heals by itself before it resolves.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Random } from "../../../runtime/sim/random.ts";
+import type { Machine } from "./machine.ts";
+import type { Rig } from "./rig.ts";
+
+export interface Strike {
+  readonly rig: Rig;
+  readonly machine: Machine;
+  readonly random: Random;
+}
+
+const seconds = (random: Random, low: number, high: number): number => 1_000 * random.between(low, high);
+
+/** The nodes' own addresses on the service network. Clients and the cluster's links are not affected. */
+const CUT = `nft 'add table ip cut
+add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in iifname eth0 ip saddr 192.0.2.1-192.0.2.3 drop
+add chain ip cut out { type filter hook postrouting priority 0; }; add rule ip cut out oifname eth0 ip daddr 192.0.2.1-192.0.2.3 drop'`;
+
+async function cut({ rig, machine, random }: Strike): Promise<void> {
+  await rig.cluster.sh(machine.node, CUT);
+  rig.cut.add(machine);
+  await sleep(seconds(random, 10, 55));
+  rig.cut.delete(machine);
+  await rig.cluster.sh(machine.node, "nft add table ip cut; nft delete table ip cut");
+  rig.journal.note(`${machine.node.name} is connected again`);
+}
+
+async function absence({ rig, machine, random }: Strike): Promise<void> {
+  await machine.whileOff(async () => {
+    await sleep(seconds(random, 25, 35));
+    await rig.request(rig.database.requests.churn);
+    await sleep(seconds(random, 20, 35));
+  });
+}
+
+async function fullDisk({ rig, machine, random }: Strike): Promise<void> {
+  await machine.fillDisk();
+  // The server can die of it at any time.
+  const timer = setInterval(() => rig.onCrash(machine), 500);
+  await sleep(seconds(random, 15, 40));
+  await machine.freeDisk().finally(() => clearInterval(timer));
+  rig.journal.note(`${machine.node.name} has room again`);
+}
+
+async function allOff({ rig, random }: Strike): Promise<void> {
+  const pausesMs = rig.machines.map(() => seconds(random, 3, 20));
+  await Promise.all(rig.machines.map((machine, index) => machine.whileOff(() => sleep(pausesMs[index]))));
+}
+
+async function recreate({ rig, machine, random }: Strike): Promise<void> {
+  const [name, script] = random.pick(Object.entries(rig.database.recreate));
+  await machine.whileOff(async () => {
+    const { code } = await rig.cluster.attempt(machine.node, script);
+    rig.journal.note(`the data of ${machine.node.name} is ${name} now (exit ${code})`);
+    await sleep(seconds(random, 1, 10));
+  });
+}
+
+/** The cluster may refuse a planned change. */
+async function planned({ rig, random }: Strike, command: string, undo: string): Promise<void> {
+  for (const each of [command, undo]) {
+    const { code, out, err } = await rig.operate(`timeout 60 ${each}`);
+    rig.journal.note(`${each}: exit ${code} ${code === 0 ? "" : out + err}`);
+    if (each === command) await sleep(seconds(random, 2, 8));
+  }
+}
+
+export const FAULTS = {
+  power: ({ machine, random }) => machine.whileOff(() => sleep(seconds(random, 1, 20))),
+  freeze: ({ machine, random }) => machine.freeze(random.chance(0.3) ? seconds(random, 0.2, 1) : 8_000),
+  cut,
+  absence,
+  "full-disk": fullDisk,
+  "all-off": allOff,
+  recreate,
+  upgrade: ({ machine, random }) => machine.restartNode("systole stop --keep-services", seconds(random, 1, 4)),
+  stop: ({ machine, random }) => machine.restartNode("systole stop", seconds(random, 2, 10)),
+  move(strike) {
+    const clone = `${strike.rig.database.resource}-clone`;
+    const command = `systole resource move ${clone} ${strike.machine.node.name} --promoted --yes`;
+    return planned(strike, command, `systole resource clear ${clone} --yes`);
+  },
+  standby(strike) {
+    const { name } = strike.machine.node;
+    return planned(strike, `systole standby ${name} --wait --yes`, `systole online ${name}`);
+  },
+} satisfies Record<string, (strike: Strike) => Promise<void>>;
+
+export type FaultKind = keyof typeof FAULTS;
+
+export function isFaultKind(name: string): name is FaultKind {
+  return Object.hasOwn(FAULTS, name);
+}

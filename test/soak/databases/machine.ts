@@ -1,0 +1,162 @@
+// A node of a recipe cluster as a machine: it has a disk of its own, and it boots again after it has lost its power or was fenced.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { RecipeCluster } from "../../interop/recipe.ts";
+import { type FieldNode, processesOf } from "../../process/field.ts";
+import { VIRTUAL_IP } from "./kinds.ts";
+
+const DISK_SIZE = "3g";
+const BOOT_MS = 4_000;
+const FOREVER_MS = 2 ** 31 - 1;
+
+/** What a reboot resets, and what Debian's tmpfiles.d makes. The boot id stays: the fence device finds processes by it. */
+const BOOT = `ip address del ${VIRTUAL_IP}/24 dev eth0 || true
+find /run -mindepth 1 -maxdepth 1 ! -name systole-nodes -exec rm -rf {} +
+for user in postgres:postgresql redis:redis; do install -d -o "\${user%:*}" "/run/\${user#*:}" || true; done
+rm -rf /dev/shm/*`;
+
+export interface MachineEvents {
+  note(text: string): void;
+  /** The machine stops working without warning. */
+  crashed(machine: Machine): void;
+  /** Nothing explains the end of its node. */
+  failed(text: string): void;
+}
+
+export class Machine {
+  readonly node: FieldNode;
+  /** `stopped`: the machine runs, and its node was asked to end. */
+  state: "on" | "stopped" | "frozen" | "off" = "on";
+  readonly #cluster: RecipeCluster;
+  readonly #events: MachineEvents;
+  readonly #disk: string;
+  /** Changes of the state happen one at a time. */
+  #queue: Promise<unknown> = Promise.resolve();
+  #starts = 0;
+  /** How many faults keep it off. */
+  #holds = 0;
+  #isRetired = false;
+
+  constructor(cluster: RecipeCluster, node: FieldNode, disk: string, events: MachineEvents) {
+    this.#cluster = cluster;
+    this.node = node;
+    this.#disk = disk;
+    this.#events = events;
+    this.#watch();
+  }
+
+  /** Call it before the recipe. The disk is in memory: a power cut does not lose what was written but not synced. */
+  async addDisk(): Promise<void> {
+    await this.#sh(`mount -t tmpfs shm /dev/shm
+      cd ${this.#disk}; mount --no-canonicalize -t tmpfs -o size=${DISK_SIZE} disk ${this.#disk}; cp -a . ${this.#disk}`);
+  }
+
+  /** Shrinks the disk to what is in use, which can grow between the two commands. */
+  async fillDisk(): Promise<void> {
+    const usedKib = `$(df --output=used -k ${this.#disk} | tail -1 | tr -d ' ')`;
+    await this.#sh(`until mount -o remount,size=$((${usedKib} + 4))k ${this.#disk}; do sleep 0.1; done`);
+  }
+
+  async freeDisk(): Promise<void> {
+    await this.#sh(`mount -o remount,size=${DISK_SIZE} ${this.#disk}`);
+  }
+
+  /** Cuts the power, and restores it after `meanwhile`. */
+  async whileOff(meanwhile: () => Promise<unknown>): Promise<void> {
+    this.#holds += 1;
+    await this.#serially(() => this.#powerOff());
+    await meanwhile();
+    this.#holds -= 1;
+    await this.#serially(() => this.#boot());
+  }
+
+  /** The machine hangs, and goes on afterwards unless it was fenced. */
+  async freeze(durationMs: number): Promise<void> {
+    const hasFrozen = await this.#serially(async () => {
+      if (this.state !== "on") return false;
+      this.state = "frozen";
+      this.#events.crashed(this);
+      await this.#link("down");
+      await this.#cluster.field.freeze(this.node);
+      return true;
+    });
+    await sleep(durationMs);
+    await this.#serially(async () => {
+      if (this.state !== "frozen" || !hasFrozen) return;
+      const pids = await processesOf(this.#cluster.field, this.node, "");
+      await this.#cluster.attempt("client", `kill -CONT ${pids.join(" ")}`);
+      await this.#link("up");
+      this.state = "on";
+    });
+  }
+
+  /** Ends the node with a command, which it may refuse, and starts it again after a pause. */
+  async restartNode(command: string, pauseMs: number): Promise<void> {
+    if (this.state !== "on") return;
+    const starts = this.#starts;
+    this.state = "stopped";
+    const { code, out, err } = await this.#cluster.attempt(this.node, command);
+    this.#events.note(`${this.node.name}: ${command}: exit ${code} ${code === 0 ? "" : out + err}`);
+    await sleep(pauseMs);
+    const end = await this.#cluster.field.ended(this.node, 1).catch(() => undefined);
+    await this.#serially(async () => {
+      if (this.state !== "stopped" || starts !== this.#starts) return;
+      if (end === undefined) this.state = "on";
+      else this.#start();
+    });
+  }
+
+  /** It boots no more. */
+  async retire(): Promise<void> {
+    this.#isRetired = true;
+    await this.#queue;
+  }
+
+  #watch(): void {
+    const starts = this.#starts;
+    void this.#cluster.field.ended(this.node, FOREVER_MS).then(async (end) => {
+      const isExpected = this.state === "off" || (this.state === "stopped" && end === 0);
+      if (isExpected || this.#isRetired || starts !== this.#starts) return;
+      if (end === "SIGKILL") this.#events.note(`${this.node.name} was fenced`);
+      else if (end !== 0) this.#events.failed(`the node on ${this.node.name} ended with ${end}`);
+      await this.whileOff(() => sleep(BOOT_MS));
+    });
+  }
+
+  async #powerOff(): Promise<void> {
+    if (this.state === "off" || this.#isRetired) return;
+    this.state = "off";
+    this.#events.crashed(this);
+    await this.#cluster.powerOff(this.node);
+    await this.#cluster.field.ended(this.node);
+  }
+
+  async #boot(): Promise<void> {
+    if (this.state !== "off" || this.#holds > 0 || this.#isRetired) return;
+    await this.#sh(BOOT);
+    await this.#link("up");
+    this.#events.note(`${this.node.name} boots`);
+    this.#start();
+  }
+
+  #start(): void {
+    this.#starts += 1;
+    this.state = "on";
+    this.#cluster.field.start(this.node);
+    this.#watch();
+  }
+
+  #link(state: "up" | "down"): Promise<string> {
+    return this.#cluster.sh("client", `ip link set lan${this.node.id} ${state}`);
+  }
+
+  #sh(script: string): Promise<string> {
+    return this.#cluster.sh(this.node, script);
+  }
+
+  #serially<T>(change: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(change);
+    this.#queue = result.catch(() => {});
+    return result;
+  }
+}

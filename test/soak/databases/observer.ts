@@ -1,0 +1,111 @@
+// Asks each database server directly, all the time, and compares with what the cluster says: never two primaries, never green while replication is broken.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Reading } from "./kinds.ts";
+import type { Machine } from "./machine.ts";
+import type { Rig } from "./rig.ts";
+import { Session } from "./session.ts";
+import type { Writer } from "./writer.ts";
+
+const POLL_MS = 400;
+const ANSWER_MS = 3_000;
+/** A replica counts as broken while it lacks a write of this age. */
+const BEHIND_MS = 3_000;
+/** The default monitor interval, and a margin for the agents' own timeouts. */
+const GREEN_LIMIT_MS = 10_000 + 15_000;
+const STATUS_EVERY_MS = 4_000;
+
+interface Server {
+  readonly machine: Machine;
+  readonly session: Session;
+  reading: Reading | undefined;
+  /** When the first of its unbroken series of answers as primary came, and when the last one was asked for. */
+  primary: { readonly fromMs: number; readonly untilMs: number } | undefined;
+  brokenSinceMs: number | undefined;
+}
+
+export class Observer {
+  /** How often `status --check` was asked while it had to be red. */
+  statusChecks = 0;
+  readonly #rig: Rig;
+  readonly #writer: Writer;
+  readonly #servers: readonly Server[];
+  readonly #running: Promise<unknown>;
+  #isStopped = false;
+
+  constructor(rig: Rig, writer: Writer) {
+    this.#rig = rig;
+    this.#writer = writer;
+    this.#servers = rig.machines.map((machine) => {
+      const command = [...rig.cluster.enter(machine.node), ...rig.database.client("127.0.0.1", "admin")];
+      const session = new Session(command, ANSWER_MS);
+      return { machine, session, reading: undefined, primary: undefined, brokenSinceMs: undefined };
+    });
+    this.#running = Promise.all([...this.#servers.map((server) => this.#poll(server)), this.#checkStatus()]);
+  }
+
+  primary(): Machine | undefined {
+    return this.#servers.find(({ reading }) => reading?.isPrimary)?.machine;
+  }
+
+  /** There is a primary, and all servers have a write that was acknowledged after that time. */
+  hasReplicatedSince(atMs: number): boolean {
+    const first = this.#writer.acknowledged.find((write) => write.atMs > atMs)?.number ?? Number.POSITIVE_INFINITY;
+    return this.primary() !== undefined && this.#servers.every(({ reading }) => (reading?.newest ?? 0) >= first);
+  }
+
+  describe(): string {
+    return this.#servers.map(({ machine, reading }) => `${machine.node.name}=${JSON.stringify(reading)}`).join(" ");
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  async #poll(server: Server): Promise<void> {
+    const { machine, session } = server;
+    for (; !this.#isStopped; await sleep(POLL_MS)) {
+      const askedMs = performance.now();
+      const reading = machine.state === "off" ? undefined : await this.#rig.database.read(session);
+      server.reading = reading;
+      const due = this.#writer.before(askedMs - BEHIND_MS)?.number ?? 0;
+      const isBroken = reading === undefined || reading.newest < due || this.#rig.cut.has(machine);
+      server.brokenSinceMs = isBroken ? (server.brokenSinceMs ?? askedMs) : undefined;
+      if (reading?.isPrimary && server.primary === undefined) this.#rig.journal.note(`${machine.node.name} is primary`);
+      const fromMs = server.primary?.fromMs ?? performance.now();
+      server.primary = reading?.isPrimary ? { fromMs, untilMs: askedMs } : undefined;
+      this.#checkPrimaries();
+    }
+    session.close();
+  }
+
+  /** Answers come at different times, so two servers count only if each was primary before the other was last asked. */
+  #checkPrimaries(): void {
+    const both = this.#servers.filter((one) =>
+      this.#servers.some(
+        (other) =>
+          other !== one &&
+          one.primary !== undefined &&
+          other.primary !== undefined &&
+          one.primary.fromMs < other.primary.untilMs &&
+          other.primary.fromMs < one.primary.untilMs,
+      ),
+    );
+    if (both.length > 0) this.#rig.journal.finding(`two primaries: ${both.map(({ machine }) => machine.node.name)}`);
+  }
+
+  async #checkStatus(): Promise<void> {
+    for (; !this.#isStopped; await sleep(STATUS_EVERY_MS)) {
+      const limitMs = performance.now() - GREEN_LIMIT_MS;
+      const overdue = () => this.#servers.find(({ brokenSinceMs = limitMs }) => brokenSinceMs < limitMs);
+      if (overdue() === undefined) continue;
+      const isGreen = await this.#rig.isGreen();
+      this.statusChecks += 1;
+      const name = overdue()?.machine.node.name;
+      if (!isGreen || name === undefined) continue;
+      this.#rig.journal.finding(`green, though ${name} has not replicated for ${GREEN_LIMIT_MS / 1_000} s`);
+      this.#rig.journal.note(`${this.describe()}\n${(await this.#rig.operate("systole status")).out}`);
+    }
+  }
+}

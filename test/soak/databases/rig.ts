@@ -1,0 +1,81 @@
+// Three machines that run a database as its recipe says.
+
+import { eventually } from "../../eventually.ts";
+import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
+import type { Said } from "../../process/field.ts";
+import type { Scope } from "../../scope.ts";
+import type { Journal } from "./journal.ts";
+import { type Database, requestScript, VIRTUAL_IP } from "./kinds.ts";
+import { Machine } from "./machine.ts";
+
+/** Setting it gives the nodes the product's own heartbeat interval too. */
+const DEFAULT_TIMES = { detectionTimeoutMs: 1_000 };
+
+export class Rig {
+  readonly cluster: RecipeCluster;
+  readonly database: Database;
+  readonly journal: Pick<Journal, "note" | "finding">;
+  readonly machines: readonly Machine[];
+  /** The machines whose replication is cut. */
+  readonly cut = new Set<Machine>();
+  onCrash: (machine: Machine) => void = () => {};
+  #commands = 0;
+  /** What `status --check` says without the database: in a container, it warns of missing capabilities. */
+  #baseline = "";
+
+  private constructor(cluster: RecipeCluster, database: Database, journal: Rig["journal"]) {
+    this.cluster = cluster;
+    this.database = database;
+    this.journal = journal;
+    const events = {
+      note: (text: string) => journal.note(text),
+      failed: (text: string) => journal.finding(text),
+      crashed: (machine: Machine) => this.onCrash(machine),
+    };
+    this.machines = cluster.field.nodes.map((node) => new Machine(cluster, node, database.disk, events));
+  }
+
+  /** Starts the cluster, without the database yet. */
+  static async create(scope: Scope, database: Database, journal: Rig["journal"]): Promise<Rig> {
+    const rig = new Rig(await recipeCluster(scope, 3, DEFAULT_TIMES), database, journal);
+    // It would ask each node for everything after each change.
+    rig.cluster.field.watch.close();
+    scope.after(() => Promise.all(rig.machines.map((machine) => machine.retire())));
+    return rig;
+  }
+
+  /** Resolves when the database takes writes. */
+  async install(): Promise<void> {
+    for (const machine of this.machines) await machine.addDisk();
+    this.#baseline = await this.#check();
+    this.journal.note(`without the database: ${this.#baseline}`);
+    await this.cluster.follow(this.database.page);
+    await this.cluster.sh(this.cluster.field.node("n1"), this.database.adjust);
+    await eventually(async () => (await this.request(this.database.requests.prepare)).code === 0, "the first write");
+  }
+
+  /** Whether `status --check` finds nothing wrong, apart from the limits of this machine. */
+  async isGreen(): Promise<boolean> {
+    const verdict = await this.#check();
+    return verdict.startsWith("SYSTOLE OK") || verdict === this.#baseline;
+  }
+
+  /** Sends requests to the virtual IP. */
+  request(requests: string): Promise<Said> {
+    return this.cluster.attempt("client", requestScript(this.database, VIRTUAL_IP, requests));
+  }
+
+  /** Runs an operator's command on each running machine in turn. */
+  async operate(command: string): Promise<Said> {
+    const running = this.machines.filter(({ state }) => state === "on");
+    this.#commands += 1;
+    const machine = running[this.#commands % running.length];
+    if (machine === undefined) return { code: null, out: "", err: "no node runs" };
+    return await this.cluster.attempt(machine.node, command);
+  }
+
+  /** The line of `status --check`, without its figures. */
+  async #check(): Promise<string> {
+    return (await this.operate("systole status --check")).out.replace(/ \|.*/s, "");
+  }
+}

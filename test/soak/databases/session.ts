@@ -1,0 +1,47 @@
+// A lasting connection to a database through its command-line client: one line in, one line out.
+
+import { type ChildProcessByStdio, spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import type { Readable, Writable } from "node:stream";
+
+export class Session {
+  readonly #command: readonly string[];
+  readonly #timeoutMs: number;
+  #child: ChildProcessByStdio<Writable, Readable, null> | undefined;
+  #onAnswer: (line: string | undefined) => void = () => {};
+
+  constructor(command: readonly string[], timeoutMs: number) {
+    this.#command = command;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** One request at a time. Without the expected answer it closes the connection, and the next request opens a new one. */
+  async ask(request: string, expected: RegExp): Promise<string | undefined> {
+    this.#child ??= this.#connect();
+    const timer = setTimeout(() => this.#onAnswer(undefined), this.#timeoutMs);
+    const answer = await new Promise<string | undefined>((resolve) => {
+      this.#onAnswer = resolve;
+      this.#child?.stdin.write(`${request}\n`);
+    });
+    clearTimeout(timer);
+    if (answer !== undefined && expected.test(answer)) return answer;
+    this.close();
+    return undefined;
+  }
+
+  close(): void {
+    this.#child?.kill("SIGKILL");
+    this.#child = undefined;
+    this.#onAnswer(undefined);
+  }
+
+  #connect(): ChildProcessByStdio<Writable, Readable, null> {
+    const [program = "", ...words] = this.#command;
+    const child = spawn(program, words, { stdio: ["pipe", "pipe", "ignore"] });
+    // A broken pipe is followed by "close".
+    child.stdin.on("error", () => {});
+    child.on("close", () => child === this.#child && this.close());
+    createInterface(child.stdout).on("line", (line) => child === this.#child && this.#onAnswer(line));
+    return child;
+  }
+}

@@ -1,0 +1,43 @@
+// A client that writes numbers all the time, and remembers which were acknowledged.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Database } from "./kinds.ts";
+import type { Session } from "./session.ts";
+
+export interface Write {
+  readonly number: number;
+  /** When it was acknowledged, by `performance.now()`. */
+  readonly atMs: number;
+}
+
+export class Writer {
+  readonly acknowledged: Write[] = [];
+  #last = 0;
+  #isStopped = false;
+  readonly #running: Promise<unknown>;
+
+  /** Each session writes on its own, with a pause after each attempt. No number is tried twice. */
+  constructor(database: Database, sessions: readonly Session[], pauseMs: number) {
+    this.#running = Promise.all(sessions.map((session) => this.#run(database, session, pauseMs)));
+  }
+
+  /** The last write that was acknowledged before that time. */
+  before(atMs: number): Write | undefined {
+    return this.acknowledged.findLast((write) => write.atMs < atMs);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  async #run(database: Database, session: Session, pauseMs: number): Promise<void> {
+    while (!this.#isStopped) {
+      this.#last += 1;
+      const number = this.#last;
+      if (await database.write(session, number)) this.acknowledged.push({ number, atMs: performance.now() });
+      await sleep(pauseMs);
+    }
+    session.close();
+  }
+}
