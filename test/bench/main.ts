@@ -69,6 +69,11 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
       "members given up, monitors that fail and time to fail over beside 2, 4 and 10 busy loops a processor; Pacemaker beside it [--loops N,N] [--seconds N]",
     run: async (options) => (await import("./overload.ts")).benchOverload(options),
   },
+  postgresql: {
+    summary:
+      "the gap in a client's writes at a crash and at a switchover; Patroni beside it (Debian: patroni, etcd-server, python3-etcd) [--runs N] [--client-timeout MS] [--alone]",
+    run: async (options) => (await import("./postgresql/postgresql.ts")).benchPostgresql(options),
+  },
   "power-cut": {
     summary:
       "the steps of a failover after the detection, with a simulated BMC [--runs N] [--detection MS] [--quiet SECONDS]",

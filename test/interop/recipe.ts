@@ -14,7 +14,16 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { readPage } from "../docs/pages.ts";
-import { allowed, configuration, Field, type FieldNode, type FieldOptions, PROGRAM, type Said, WAIT_MS } from "../process/field.ts";
+import {
+  allowed,
+  configuration,
+  Field,
+  type FieldNode,
+  type FieldOptions,
+  PROGRAM,
+  type Said,
+  WAIT_MS,
+} from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import type { Scope } from "../scope.ts";
 

@@ -4,7 +4,7 @@ import type { Session } from "./session.ts";
 
 export const VIRTUAL_IP = "192.0.2.10";
 export const POSTGRESQL_BIN = "/usr/lib/postgresql/15/bin";
-const PASSWORD = "my-password";
+export const PASSWORD = "my-password";
 const PGDATA = "/var/lib/postgresql/15/main";
 
 /** What a server says of itself. */

@@ -1,0 +1,94 @@
+// The gap in a client's writes when the primary's machine loses its power, and at a planned switchover: Systole, then Patroni.
+
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { eventually } from "../../eventually.ts";
+import { missing } from "../../interop/agent-at-work.ts";
+import { recipesMissing } from "../../interop/recipe.ts";
+import type { FieldNode } from "../../process/field.ts";
+import { type Scope, withScope } from "../../scope.ts";
+import { POSTGRESQL, requestScript } from "../../soak/databases/kinds.ts";
+import { Session } from "../../soak/databases/session.ts";
+import { Writer } from "../../soak/databases/writer.ts";
+import { median } from "../figures.ts";
+import { numberOption } from "../options.ts";
+import type { Contender } from "./contender.ts";
+import { PATRONI_TIMES, startPatroni } from "./patroni.ts";
+import { startSystole } from "./systole.ts";
+
+const PATRONI_PROGRAMS = { patroni: "patroni and python3-etcd", etcd: "etcd-server", curl: "curl" };
+const WRITE_PAUSE_MS = 20;
+/** Before each measurement, and after it: a second gap belongs to the same event. */
+const CALM_MS = 3_000;
+
+interface Gaps {
+  readonly crash: number[];
+  readonly switchover: number[];
+  readonly lost: number;
+}
+
+export async function benchPostgresql(options: readonly string[]): Promise<void> {
+  const isAlone = options.includes("--alone");
+  const obstacle = recipesMissing() || missing({ ...POSTGRESQL.programs, ...(isAlone ? {} : PATRONI_PROGRAMS) });
+  if (obstacle) throw new Error(`This benchmark cannot run: ${obstacle}.`);
+  const runs = numberOption(options, "runs", 5);
+  const timeoutMs = numberOption(options, "client-timeout", 250);
+  console.log(`Longest gap between acknowledged writes in ms: median (least to greatest) of ${runs} runs.`);
+  console.log(`Synchronous replication. The client reconnects after ${timeoutMs} ms without an answer.`);
+  const contenders = [{ name: "Systole (defaults)", start: startSystole }];
+  if (!isAlone) contenders.push({ name: `Patroni ${JSON.stringify(PATRONI_TIMES)}`, start: startPatroni });
+  for (const { name, start } of contenders) {
+    const gaps = await withScope(async (scope) => measure(scope, await start(scope), runs, timeoutMs));
+    const figures = `crash ${spread(gaps.crash)}, switchover ${spread(gaps.switchover)}`;
+    console.log(`${name}: ${figures}, ${gaps.lost} acknowledged writes lost`);
+  }
+}
+
+function spread(values: readonly number[]): string {
+  return `${Math.round(median(values))} (${Math.round(Math.min(...values))} to ${Math.round(Math.max(...values))})`;
+}
+
+async function measure(scope: Scope, contender: Contender, runs: number, timeoutMs: number): Promise<Gaps> {
+  const { cluster } = contender;
+  const sessions = contender.addresses.map(
+    (address) => new Session([...cluster.enter("client"), ...POSTGRESQL.client(address, "application")], timeoutMs),
+  );
+  const writer = new Writer(POSTGRESQL, sessions, WRITE_PAUSE_MS);
+  scope.after(() => writer.stop());
+  const whole = () => eventually(() => contender.primaryIfWhole(), "three servers that replicate");
+  const writesAgain = async (): Promise<void> => {
+    // An acknowledgement from before the event may still be on its way.
+    const count = writer.acknowledged.length + 2;
+    await eventually(() => writer.acknowledged.length > count, "an acknowledged write");
+    await sleep(CALM_MS);
+  };
+  const ready = async (): Promise<{ primary: FieldNode; from: number }> => {
+    const primary = await whole();
+    await writesAgain();
+    return { primary, from: writer.acknowledged.length - 1 };
+  };
+  const longestGap = (from: number): number => {
+    const times = writer.acknowledged.slice(from).map(({ atMs }) => atMs);
+    return Math.max(...times.map((atMs, index) => atMs - (times[index - 1] ?? atMs)));
+  };
+
+  const [crash, switchover]: [number[], number[]] = [[], []];
+  for (let run = 0; run < runs; run += 1) {
+    const planned = await ready();
+    await contender.switchOver(planned.primary);
+    await writesAgain();
+    switchover.push(longestGap(planned.from));
+
+    const { primary, from } = await ready();
+    assert.notEqual(primary, planned.primary, "the switchover has moved the primary");
+    await contender.whileOff(primary, async () => {
+      await writesAgain();
+      crash.push(longestGap(from));
+    });
+  }
+  const { id } = await whole();
+  await writer.stop();
+  const listed = await cluster.sh("client", requestScript(POSTGRESQL, `192.0.2.${id}`, POSTGRESQL.requests.list));
+  const present = new Set(listed.split("\n").map(Number));
+  return { crash, switchover, lost: writer.acknowledged.filter(({ number }) => !present.has(number)).length };
+}
