@@ -29,7 +29,7 @@ export function promotable(type: string, values: Values, own: Readonly<Record<st
 }
 
 function activities(resources: readonly ResourceStatus[]): ResourceStatus["activities"] {
-  return resources.flatMap((one) => [...(one.id.startsWith("db") ? one.activities : []), ...activities(one.members)]);
+  return resources.flatMap((one) => [...(/^db(:|$)/.test(one.id) ? one.activities : []), ...activities(one.members)]);
 }
 
 /** Waits until the service is promoted on a node that is as wanted, runs on `count` nodes, and nobody is at work. */
