@@ -56,12 +56,11 @@ export async function recordForLegacy(ctx: Instance, primary: Peer, own: Positio
   );
   await updateRecord(ctx.record, async (record) => {
     if (own === undefined) return record && { ...record, inSync: record.inSync.filter((node) => node !== ctx.node) };
-    if (record?.primary === primary.node && record.history === own.history)
-      return { ...record, inSync: nodeSet([...record.inSync, ctx.node]) };
     const { database, history } = own;
-    const term = primary.legacy?.generation ?? (await termOf(ctx, record));
-    // It is the recorded primary, which has only lost its attributes.
-    if (record?.primary === primary.node && term <= record.term) return undefined;
+    const term = Math.max(primary.legacy?.generation ?? 0, await termOf(ctx, record));
+    // Generation and history of a new primary arrive one after the other, in either order.
+    if (record?.primary === primary.node && history <= record.history)
+      return history < record.history ? undefined : { ...record, term, inSync: nodeSet([...record.inSync, ctx.node]) };
     const office = { term, primary: primary.node, database, history, floor: 0, isClosed: false };
     return { ...office, inSync: [ctx.node], acks, followers, joins: 0 };
   });
