@@ -26,8 +26,10 @@ export interface Agents {
     readonly type?: string;
     /** Options of `mount`, with commas between them, such as `noatime,ro` */
     readonly options?: string;
-    /** When it is stopped, processes that use it are asked to end (SIGTERM); those that still run after this time are killed. Default: 5s */
+    /** When it is stopped, processes that use it get SIGTERM; those that still run after this time are killed. Default: 5s */
     readonly killAfter?: Duration;
+    /** Allows a clone although `type` is not known to be safe on several nodes, as when each node has its own disk */
+    readonly forceClone?: Flag;
   };
   /** The load balancer HAProxy */
   readonly haproxy: {
@@ -67,7 +69,7 @@ export interface Agents {
     readonly device: string;
     /** Connections that this node opens through the interface come from the first address (of IPv4 and of IPv6). Default: false */
     readonly source?: Flag;
-    /** How long the start goes on telling the neighbours (IPv4: one request at once, then one each second). Default: 100ms */
+    /** The time over which the start spreads its first IPv4 announcements. Default: 100ms */
     readonly announceFor?: Duration;
   };
   /** The web server nginx */
@@ -112,6 +114,12 @@ export interface Agents {
     readonly socket?: string;
     /** Where replicas reach each node, as `NODE=ADDRESS` (`n1=10.0.0.1 n2=10.0.0.2`); without it, by the name of the node */
     readonly addresses?: string;
+    /** `on`: each commit waits for one standby. `preferred`: the same, but not while no standby is in sync. Without it, `synchronous_standby_names` counts as you set it */
+    readonly synchronous?: "on" | "preferred" | "off";
+    /** With asynchronous replication, a standby that may lack writes older than this is not promoted. Default: 20s */
+    readonly maxLag?: Duration;
+    /** The same in bytes of WAL, as of the primary's last monitor. Default: 16777216 */
+    readonly maxLagBytes?: Numeric;
     /** Only after a disaster, when no node with all data is left: the name of the node whose data is to be used all the same. Remove it afterwards */
     readonly takeDataOf?: string;
     /** The user that it runs as, and the database user for replication: a superuser that can log in by the local socket, and from node to node (`pg_hba.conf`, `.pgpass`). Default: postgres */
@@ -140,16 +148,22 @@ export interface Agents {
   };
   /** Redis with one primary and replicas */
   readonly redis: {
-    /** Its configuration file, the same on all nodes. `bind` must name 127.0.0.1 and the address by which other nodes reach it. Default: /etc/redis/redis.conf */
+    /** Its configuration file. `bind` must cover 127.0.0.1, the node's address and the virtual IP. Default: /etc/redis/redis.conf */
     readonly configuration?: string;
     /** Its port. Default: 6379 */
     readonly port?: Numeric;
     /** Where replicas reach each node, as `NODE=ADDRESS` (`n1=10.0.0.1 n2=10.0.0.2`); without it, by the name of the node */
     readonly addresses?: string;
+    /** A replica that may lack writes older than this is not promoted. Default: 20s */
+    readonly maxLag?: Duration;
+    /** The same in bytes of the replication stream, as of the primary's last monitor. Default: 16777216 */
+    readonly maxLagBytes?: Numeric;
     /** Only after a disaster, when no node with all data is left: the name of the node whose data is to be used all the same. Remove it afterwards */
     readonly takeDataOf?: string;
     /** Its password: `requirepass` in the configuration file */
     readonly password?: string;
+    /** The file of the authority that signed its certificate. With it, `port` and replication use TLS */
+    readonly tlsCa?: string;
     /** The user that it runs as. Default: redis */
     readonly user?: string;
     /** When it stops, it saves its data; if it has not ended by then, it is killed. Default: 10s */
