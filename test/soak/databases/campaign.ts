@@ -116,11 +116,7 @@ export class Campaign {
     const { out } = await this.#rig.operate("systole status");
     const reinits = new Set(out.match(/systole resource reinit \S+ --node n\d/g));
     const commands = this.#observer.primary() === undefined ? [] : [...reinits].map((command) => `${command} --yes`);
-    // A planned change cannot be undone while there is no quorum.
-    for (const { node } of this.#rig.machines)
-      if (new RegExp(`${node.name}\\s+standby`).test(out)) commands.push(`systole online ${node.name}`);
-    if (mayCleanUp)
-      commands.push(`systole resource clear ${this.#rig.database.resource}-clone --yes`, "systole resource cleanup");
+    if (mayCleanUp) commands.push("systole resource cleanup");
     for (const command of commands) {
       const { code, err } = await this.#rig.operate(`timeout 60 ${command}`);
       this.#rig.journal.note(`operator: ${command}: exit ${code} ${err}`);

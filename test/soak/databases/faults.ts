@@ -60,11 +60,15 @@ async function recreate({ rig, machine, random }: Strike): Promise<void> {
 
 /** The cluster may refuse a planned change. */
 async function planned({ rig, random }: Strike, command: string, undo: string): Promise<void> {
-  for (const each of [command, undo]) {
+  const run = async (each: string): Promise<boolean> => {
     const { code, out, err } = await rig.operate(`timeout 60 ${each}`);
     rig.journal.note(`${each}: exit ${code} ${code === 0 ? "" : out + err}`);
-    if (each === command) await sleep(seconds(random, 2, 8));
-  }
+    return code === 0;
+  };
+  await run(command);
+  await sleep(seconds(random, 2, 8));
+  // It fails while there is no quorum.
+  for (let attempt = 0; attempt < 30 && !(await run(undo)); attempt += 1) await sleep(5_000);
 }
 
 export const FAULTS = {

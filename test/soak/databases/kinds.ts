@@ -95,7 +95,9 @@ export const KINDS: Readonly<Record<string, Database>> = {
   "postgresql-sync": POSTGRESQL,
   "postgresql-async": {
     ...POSTGRESQL,
-    adjust: "systole resource update db --param synchronous=off --yes",
+    adjust: `systole resource stop db-clone --wait --yes
+      systole resource update db --param synchronous=off --yes
+      systole resource start db-clone --wait`,
     isAsynchronous: true,
   },
   redis: REDIS,
