@@ -165,3 +165,11 @@ test("a monitor that cannot update the record reports that, and does not fail", 
   assert.ok(typeof report === "object" && "state" in report && report.degraded !== undefined);
   assert.equal(report.state, "promoted");
 });
+
+test("a replica follows a primary of 5ee2072 that has dropped the record", async () => {
+  const { one, two } = await replicating();
+  one.world.attributes.delete("replication-resource1");
+  one.world.record.value = undefined;
+  await two.restart();
+  assert.equal(two.redis.upstream, "192.0.2.1 6379");
+});

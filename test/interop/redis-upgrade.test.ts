@@ -51,10 +51,8 @@ test("running servers are adopted, and fail over between the releases in both di
     await promotedOn(field, node, 3);
     assert.equal(processId(), before);
   };
-  /** `successor` is preferred. The lost node comes back with `program`. */
+  /** The lost node comes back with `program`. */
   const failOver = async (primary: FieldNode, successor: FieldNode, program?: string): Promise<void> => {
-    const prefer = `<rsc_location id="prefer" rsc="db-everywhere" role="Promoted" node="${successor.name}" score="50"/>`;
-    await field.give(successor, configuration(field, { resources, constraints: prefer }));
     await field.powerOff(primary);
     assert.equal(await promotedOn(field, successor, 2, (on) => on !== primary.name), successor);
     field.start(primary, {}, program);
@@ -66,6 +64,9 @@ test("running servers are adopted, and fail over between the releases in both di
   const first = await promotedOn(field, field.node("n1"), 3);
   const [second, third] = field.nodes.filter((node) => node !== first);
   assert.ok(second && third);
+  const prefer = ({ name }: FieldNode, score: number) =>
+    `<rsc_location id="prefer-${name}" rsc="db-everywhere" role="Promoted" node="${name}" score="${score}"/>`;
+  await field.give(first, configuration(field, { resources, constraints: prefer(second, 60) + prefer(third, 50) }));
   await write(first);
   await upgrade(second);
   await failOver(first, second, earlier);

@@ -17,7 +17,7 @@ import type { Refusal } from "../replication/rules.ts";
 import { type Command, type Connection, expectSuccess } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 import { currentPosition, UNNAMED, unknownPosition } from "./position.ts";
-import { isFollowing, noteMembership, ownPosition, type Reading, read, replicaOf } from "./server.ts";
+import { isFollowing, isMarkedMember, noteMembership, ownPosition, type Reading, read, replicaOf } from "./server.ts";
 
 const RECHECK_MS = 500;
 
@@ -45,6 +45,8 @@ async function obstacle(ctx: Ctx, reading: Reading, primary: Peer): Promise<stri
   if (!isAdmitted(record, primary)) return `The cluster has not admitted ${primary.node} as the primary.`;
   const own = await ownPosition(ctx, reading);
   if (!reading.hasKeys || own?.database === (record?.database ?? UNNAMED)) return undefined;
+  // A node of release 5ee2072 drops the record when it replaces the configuration.
+  if (record === undefined && primary.notice === undefined && (await isMarkedMember(ctx, reading))) return undefined;
   const command = `systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
   return `It holds another database than ${primary.node}. To replace it, and keep a copy: ${command}`;
 }

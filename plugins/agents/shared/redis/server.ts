@@ -99,6 +99,11 @@ export async function noteMembership({ state }: Ctx, isMarked: boolean): Promise
   if ((await state.get(MARKED)) !== `${isMarked}`) await state.set(MARKED, `${isMarked}`);
 }
 
+/** Whether the data has a marker, as it had when this node last replicated. */
+export async function isMarkedMember({ state }: Ctx, { marker }: Reading): Promise<boolean> {
+  return marker !== undefined && (await state.get(MARKED)) === "true";
+}
+
 /** The position of a server that is connected to no primary; undefined if it is empty. */
 export async function ownPosition(ctx: Ctx, reading: Reading): Promise<Position | undefined> {
   const marked = await ctx.state.get(MARKED);
