@@ -93,7 +93,7 @@ export default defineResourceAgent({
   parameters,
   permissions,
   cloneMeta: { notify: "true" },
-  timeouts: { monitor: "30s", start: "120s", stop: "60s", promote: "10min", demote: "120s", notify: "20s" },
+  timeouts: { monitor: "30s", start: "120s", stop: "60s", promote: "120s", demote: "120s", notify: "20s" },
   monitor,
   async start(ctx) {
     if ((await ctx.daemon.adopt()).identity !== undefined) return;
@@ -145,7 +145,8 @@ export default defineResourceAgent({
         "The standby is out of service until the copy is complete. Its data directory is kept beside the new one.",
       async run(ctx) {
         const primary = primaryOf(await readPeers(ctx));
-        if (primary === undefined) throw new AgentError("generic", "No other node is the primary to copy from.");
+        if (primary === undefined)
+          throw new AgentError("generic", `There is nothing to copy from: ${ctx.node} is the primary itself, or there is none.`);
         await replaceData(ctx, "an operator asked for it.");
         return `${ctx.node} is being copied from ${primary.node}. "systole status" shows the progress.`;
       },

@@ -49,6 +49,10 @@ test("the recipe of postgresql, a re-created standby, a refused switchover and a
   await shows(one, /accept-loss --node n3/);
   assert.equal(await sh(three, "runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()'"), "t");
 
+  // The only standby with the last commit comes back as a copy of its files, of which nobody knows the age.
+  await sh(one, `cp -a ${DATA} ${DATA}.backup; rm -r ${DATA}; mv ${DATA}.backup ${DATA}; systole online n1`);
+  await shows(one, /restored from a backup/);
+
   await sh(three, "nft delete table ip cut; systole resource action db accept-loss --node n3 --yes");
   assert.equal(await eventually(() => sql("SELECT max(id) FROM patients"), "the accepted data"), "2");
 });

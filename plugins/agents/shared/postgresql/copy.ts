@@ -7,6 +7,7 @@ import { type Peer, primaryOf, publish, readPeers, resourceId, withdraw } from "
 import { NotCommitted, readRecord } from "../replication/record.ts";
 import { freeBytes, HALF_COPIED, hasData, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
+import { checkForRestore, trustData } from "./restored.ts";
 import { configurationFile, connectionTo, endServer, isStandby, sql, startStandby } from "./server.ts";
 import { configure, upstreamSettings } from "./settings.ts";
 import { slotsSql } from "./upstream.ts";
@@ -133,6 +134,7 @@ async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<void> {
     ctx.log.warn(`The replaced data is kept in ${kept}. Delete it when you do not need it.`);
   await ctx.run("mv", ["-T", `${dataDirectory}.new`, dataDirectory], { user });
   await noteHighWater(ctx, undefined);
+  await trustData(ctx);
   await ctx.state.set(UNPROVEN, "yes");
   for (const key of [HALF_COPIED, KEYS.replace]) await ctx.state.remove(key);
 }
@@ -165,6 +167,7 @@ export async function bringUp(ctx: Ctx): Promise<ResourceReport | undefined> {
   }
   const isForeign = record !== undefined && (await readControl(ctx)).database !== record.database;
   if (isForeign && !(await isAccepted(ctx, record))) return await waitAsForeign(ctx);
+  await checkForRestore(ctx);
   // Without a primary, data that was to be replaced may be the best that is left.
   await ctx.state.remove(KEYS.replace);
   await ctx.promotionScore(SCORES.never);

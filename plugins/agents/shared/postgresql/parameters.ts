@@ -76,6 +76,7 @@ export const permissions = {
     "mv -T {dataDirectory}/postgresql.auto.conf.new {dataDirectory}/postgresql.auto.conf",
     "df --output=avail -B1 {dataDirectory} {dataDirectory}/pg_wal",
     "df --output=avail -B1 {dataDirectory}.new",
+    "stat -c %i:%W {dataDirectory}/global/pg_control",
     "du -sb {dataDirectory}.new",
     "rm -rf {dataDirectory}.new",
     "mkdir -m 700 {dataDirectory}.new",

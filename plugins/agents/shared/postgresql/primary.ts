@@ -8,6 +8,7 @@ import { closeRecord, type Measurement, measure, noteCaughtUp, supervise } from 
 import { readRecord, updateRecord } from "../replication/record.ts";
 import { freeBytes, hasData, historyOf, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
+import { isRestored, trustData } from "./restored.ts";
 import { acksOf, endServer, isStandby, positionOf, type Reading, read, sampleOf, sql } from "./server.ts";
 import { reconfigure, synchronousSettings } from "./settings.ts";
 import { slotsSql } from "./upstream.ts";
@@ -71,6 +72,7 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
     return { ...record, history: now.history, floor: fork, parent: { history: reading.history, offset: fork } };
   });
   await noteCaughtUp(ctx, inSync);
+  if (await isRestored(ctx)) await trustData(ctx);
   await publishGeneration(ctx, term, fork);
   await ctx.promotionScore(SCORES.primary);
   await publish(ctx, { role: "primary" });

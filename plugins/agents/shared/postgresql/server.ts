@@ -21,7 +21,7 @@ const Reading = Type.Object({
   /** The timeline, as in the names of WAL files. */
   history: Type.String(),
   offset: Type.Number(),
-  /** What a crash cannot take back: replayed on a standby, checkpointed on a primary. */
+  /** What a crash cannot take back: whole records that were replayed, here or on a standby, or checkpointed. */
   applied: Type.Number(),
   /** A standby has read all of its own WAL, so `offset` is the end of it. */
   isSettled: Type.Boolean(),
@@ -39,7 +39,8 @@ const READING = `SELECT json_build_object('isPrimary', NOT r, 'database', (pg_co
 'history', CASE WHEN r THEN (SELECT max(left(name, 8)) FROM pg_ls_dir('pg_wal') name WHERE name ~ '^[0-9A-F]{24}$')
   ELSE left(pg_walfile_name(pg_current_wal_lsn()), 8) END,
 'offset', CASE WHEN r THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) ELSE pg_current_wal_flush_lsn() END - '0/0',
-'applied', CASE WHEN r THEN pg_last_wal_replay_lsn() ELSE (pg_control_checkpoint()).checkpoint_lsn END - '0/0',
+'applied', CASE WHEN r THEN pg_last_wal_replay_lsn() 
+  ELSE greatest((pg_control_checkpoint()).checkpoint_lsn, (SELECT max(replay_lsn) FROM pg_stat_replication)) END - '0/0',
 'isSettled', pg_last_wal_receive_lsn() IS NOT NULL OR EXISTS (SELECT FROM pg_stat_activity
   WHERE backend_type = 'startup' AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')),
 'isStreaming', EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming' AND latest_end_lsn >= pg_last_wal_replay_lsn()),

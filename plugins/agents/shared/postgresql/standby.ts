@@ -12,9 +12,11 @@ import {
 } from "../replication/follower.ts";
 import type { Peer } from "../replication/peers.ts";
 import { type Position, readRecord } from "../replication/record.ts";
+import { reachOf } from "../replication/rules.ts";
 import { beginRewind, replaceData, UNPROVEN, waitAsForeign } from "./copy.ts";
 import { freeBytes, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
+import { isRestored, trustData } from "./restored.ts";
 import { acksOf, positionOf, type Reading, sql } from "./server.ts";
 import { isConfigured, reconfigure, upstreamSettings } from "./settings.ts";
 import { DROP_SLOTS, diagnose, slotsSql } from "./upstream.ts";
@@ -64,6 +66,22 @@ async function repairUnready(ctx: Ctx, primary: Peer): Promise<ResourceReport | 
   return typeof outcome === "string" ? undefined : outcome;
 }
 
+/** Restored data counts again when it has what the primary has now. */
+async function setTarget(ctx: Ctx, primary: Peer, own: Position): Promise<void> {
+  const offset = await sql(ctx, "SELECT pg_current_wal_flush_lsn() - '0/0'", primary.node).catch(() => undefined);
+  if (offset === undefined) return;
+  await noteHighWater(ctx, { ...own, offset: Number(offset) });
+  await trustData(ctx);
+}
+
+/** Whether the record speaks of this data, or it makes no difference. */
+async function isVouchedFor(ctx: Ctx, own: Position): Promise<boolean> {
+  const record = await readRecord(ctx.record);
+  if (record === undefined || (await isAccepted(ctx, record))) return true;
+  if (record.isClosed && reachOf(record, own) >= record.floor) return true;
+  return !(await isRestored(ctx)) && !(await hasRegressed(ctx, own));
+}
+
 /** `reading`: undefined until the server takes connections. Only with `mayRepair` is data touched. */
 export async function watchFollower(
   ctx: Ctx,
@@ -84,6 +102,7 @@ export async function watchFollower(
     await recordForLegacy(ctx, primary, isStreaming ? replayed : undefined, acksOf(reading.standbyNames));
   if (isStreaming) {
     if ((await ctx.state.get(UNPROVEN)) !== undefined) await ctx.state.remove(UNPROVEN);
+    if (await isRestored(ctx)) await setTarget(ctx, primary, replayed);
     if (!(await hasRegressed(ctx, replayed))) await noteHighWater(ctx, replayed);
     return await reportFollower(ctx, primary);
   }
@@ -102,12 +121,10 @@ export async function watchCandidate(
 ): Promise<ResourceReport> {
   await ctx.schedule.recheck(RECHECK_MS);
   const own = reading?.isSettled === true ? positionOf(reading) : undefined;
-  const isUnfit =
-    own === undefined || ((await hasRegressed(ctx, own)) && !(await isAccepted(ctx, await readRecord(ctx.record))));
-  if (isUnfit) {
+  if (own === undefined || !(await isVouchedFor(ctx, own))) {
     await ctx.promotionScore(SCORES.never);
     await publishPosition(ctx, undefined);
-    const reason = "its data is older than it has been, as after a restore";
+    const reason = "its data was restored from a backup, and may lack writes that it had";
     return own === undefined
       ? RECOVERING
       : { state: "running", degraded: refusalText(ctx, { code: "behind", reason }) };
