@@ -146,7 +146,10 @@ export default defineResourceAgent({
       async run(ctx) {
         const primary = primaryOf(await readPeers(ctx));
         if (primary === undefined)
-          throw new AgentError("generic", `There is nothing to copy from: ${ctx.node} is the primary itself, or there is none.`);
+          throw new AgentError(
+            "generic",
+            `There is nothing to copy from: ${ctx.node} is the primary itself, or there is none.`,
+          );
         await replaceData(ctx, "an operator asked for it.");
         return `${ctx.node} is being copied from ${primary.node}. "systole status" shows the progress.`;
       },

@@ -22,7 +22,7 @@ import type { Operation } from "../services/messages.ts";
 import { type LoadedAgent, loadAgent } from "./agent.ts";
 import { clusterOfPacemaker } from "./cluster.ts";
 import { metadataText } from "./metadata.ts";
-import { readRecord, replaceRecord } from "./record.ts";
+import { openRecord } from "./record.ts";
 
 /** What the exported file says of itself. */
 export interface Exported {
@@ -123,14 +123,15 @@ function surroundings(name: string, nodeName: string) {
   const states = openStateStore(join(folder, "state"));
   const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
   const say = (text: string): void => void process.stderr.write(`${text}\n`);
-  const cluster = { ...clusterOfPacemaker(), record: readRecord };
+  const record = openRecord(join(folder, `record-${encodeURIComponent(process.env["OCF_RESOURCE_INSTANCE"] ?? "")}`));
+  const cluster = { ...clusterOfPacemaker(), record: record.read };
   const around: InstanceSurroundings = {
     ...{ nodeName, states, daemons, cluster, childEnvironment: {} },
     limits: openLimits(() => undefined),
     log: ({ level, text }) => (level === "debug" ? undefined : say(text)),
     onEvent: ({ text }) => say(text),
     onAttribute: cluster.setAttribute,
-    replaceRecord,
+    replaceRecord: record.replace,
     // Pacemaker has no place for a report, and takes no request for an earlier monitor.
     onReport: (_, report) => (report?.degraded === undefined ? undefined : say(`degraded: ${report.degraded}`)),
   };

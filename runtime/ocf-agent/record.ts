@@ -2,6 +2,7 @@
 // only, which makes it a compare and swap.
 // Source: cibadmin(8), crm_diff(8).
 
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
 import { patchsetToXml } from "../compat/diff.ts";
 import { formatXml, parseXml } from "../compat/xml.ts";
@@ -32,11 +33,11 @@ function patchFor(cib: Element, resource: string, value: string): string {
 }
 
 /** Throws where Pacemaker does not answer: "never written" would be a dangerous guess. */
-export function readRecord(resource: string): string | undefined {
+function readRecord(resource: string): string | undefined {
   return sharedRecord(queryCib(), resource);
 }
 
-export async function replaceRecord(resource: string, expected: string | undefined, value: string): Promise<boolean> {
+async function replaceRecord(resource: string, expected: string | undefined, value: string): Promise<boolean> {
   const endMs = performance.now() + RETRY_FOR_MS;
   let failure: string | undefined;
   do {
@@ -53,4 +54,21 @@ export async function replaceRecord(resource: string, expected: string | undefin
     await wait(Math.random() * MAX_BACKOFF_MS);
   } while (performance.now() < endMs);
   throw new Error(`It is unknown whether the shared record was written: ${failure}`);
+}
+
+/** The record for one call. A tool such as ocf-tester calls the agent where there is no cluster; `file` holds the record then. */
+export function openRecord(file: string) {
+  const isAlone = process.env["OCF_RESKEY_CRM_meta_on_node"] === undefined;
+  let hasCluster: boolean | undefined;
+  const usesCluster = (): boolean => (hasCluster ??= !isAlone || runTool("cibadmin", ["--query"]).status === 0);
+  const readFile = (): string | undefined => (existsSync(file) ? readFileSync(file, "utf8") : undefined);
+  return {
+    read: (resource: string) => (usesCluster() ? readRecord(resource) : readFile()),
+    async replace(resource: string, expected: string | undefined, value: string): Promise<boolean> {
+      if (usesCluster()) return await replaceRecord(resource, expected, value);
+      if (readFile() !== expected) return false;
+      writeFileSync(file, value);
+      return true;
+    },
+  };
 }

@@ -25,6 +25,12 @@ test("the recipe of postgresql, a re-created standby, a refused switchover and a
   await promotedOn(field, two, 3);
   await sql("CREATE TABLE patients AS SELECT 1 AS id");
 
+  // A changed parameter restarts every instance, also the one that is demoted first.
+  await sh(one, "systole resource update db --param killAfter=40s --yes --wait");
+  await promotedOn(field, two, 3);
+  await sh(one, `systole resource move db-clone n1 --promoted --yes; systole resource clear db-clone --yes`);
+  await eventually(() => sql("SELECT 1"), "the database after the restart");
+
   await sh(one, "systole standby n3 --wait");
   await sh(
     three,

@@ -88,6 +88,28 @@ function noteAttributes(operation: Operation, digest: OperationDigest): Element[
   return attributes;
 }
 
+/**
+ * A restart for changed parameters begins with a demote, whose result replaces the only entry that has the old parameters. If the plan is
+ * made again at that moment, the restart would be forgotten. So that entry stays, as a start, until the resource is stopped or started.
+ */
+function withOutdatedStart(
+  entries: readonly Element[],
+  result: OperationResult,
+  nodeName: string,
+  digest: OperationDigest,
+): Element[] {
+  const { operation } = result;
+  const id = operationKey(operation.resource.id, "start", 0);
+  if (operation.action !== "demote") return entries.filter((entry) => entry.attributes["id"] !== id);
+  const last = entries.find((entry) => entry.attributes["id"] === `${operation.resource.id}_last_0`)?.attributes;
+  const isOutdated = last !== undefined && last["operation"] !== "demote" && last["op-digest"] !== digest(operation);
+  if (!isOutdated || isFailure(result) || isPending(last)) return [...entries];
+  const kept = Object.entries(last).filter(([name]) => name === "call-id" || name.endsWith("-digest"));
+  const start = { ...Object.fromEntries(kept), operation: "start", operation_key: id };
+  const others = entries.filter((entry) => entry.attributes["id"] !== id);
+  return [...others, withAttributes(entryOf(id, result, nodeName, digest), start)];
+}
+
 /** The history of a resource with a result written into it. `previous` may be absent. */
 export function recordResult(
   previous: Element | undefined,
@@ -104,6 +126,7 @@ export function recordResult(
   };
   let entries = [...(previous?.children ?? [])];
   if (endsRecurring(result.operation)) entries = entries.filter((entry) => !isRecurring(entry));
+  if (endsRecurring(result.operation)) entries = withOutdatedStart(entries, result, nodeName, digest);
   if (isRecorded(result.operation)) {
     for (const id of entryIds(result)) {
       const entry = entryOf(id, result, nodeName, digest);
