@@ -95,9 +95,7 @@ export const KINDS: Readonly<Record<string, Database>> = {
   "postgresql-sync": POSTGRESQL,
   "postgresql-async": {
     ...POSTGRESQL,
-    adjust: `systole resource stop db-clone --wait --yes
-      systole resource update db --param synchronous=off --yes
-      systole resource start db-clone --wait`,
+    adjust: "systole resource update db --param synchronous=off --yes --wait",
     isAsynchronous: true,
   },
   redis: REDIS,

@@ -1,14 +1,22 @@
 // A replica while there is no primary: it publishes its position, finds out whether it may be promoted, and claims the role in the record.
 
 import { AgentError } from "systole/sdk";
-import { type Instance, mayFollow, type Peer, publish, publishGeneration, readPeers, resourceId } from "./peers.ts";
+import {
+  type Instance,
+  mayFollow,
+  type Peer,
+  pollUntil,
+  publish,
+  publishGeneration,
+  readPeers,
+  resourceId,
+} from "./peers.ts";
 import { nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
 import { firstRefusalOf, newerThan, type Positions, type Refusal, reachOf, refusalOf } from "./rules.ts";
 
 /** `never` is -INFINITY, which also outweighs a constraint of INFINITY such as that of `resource move`. */
 export const SCORES = { primary: 1_000, lastPrimary: 101, replica: 100, older: 10, never: -1_000_000 } as const;
 
-const POLL_MS = 20;
 const PEERS_TIMEOUT_MS = 1_000;
 /** The state key in which release 5ee2072 counted promotions. It is only read. */
 const LEGACY_GENERATION = "generation";
@@ -71,12 +79,10 @@ async function verdictOf(ctx: Instance, record: ReplicationRecord | undefined, o
 
 /** Waits a moment for the positions of the others, which get the same notification. */
 async function untilPeersPublished(ctx: Instance, term: number): Promise<void> {
-  for (let waitedMs = 0; waitedMs < PEERS_TIMEOUT_MS; waitedMs += POLL_MS) {
-    const peers = await readPeers(ctx);
-    // Nothing shows whether the position of an instance of 5ee2072 is fresh, so it gets the whole time.
-    if (peers.every(({ notice }) => notice?.role === "empty" || notice?.term === term)) return;
-    await ctx.sleep(POLL_MS);
-  }
+  // Nothing shows whether the position of an instance of 5ee2072 is fresh, so it gets the whole time.
+  await pollUntil(ctx, PEERS_TIMEOUT_MS, async () =>
+    (await readPeers(ctx)).every(({ notice }) => notice?.role === "empty" || notice?.term === term),
+  );
 }
 
 /** Publishes the final position of this copy, undefined if it is not known yet. */

@@ -41,7 +41,7 @@ export interface Peer {
   readonly legacy: { readonly generation: number; readonly offset: number } | undefined;
 }
 
-const POLL_MS = 10;
+const FIRST_POLL_MS = 5;
 const COMMIT_TIMEOUT_MS = 2_000;
 
 /** The resource's id without the number of an instance. */
@@ -49,18 +49,22 @@ export function resourceId({ resource }: Instance): string {
   return resource.replace(/:\d+$/, "");
 }
 
-/** Sets an attribute, or removes it. Resolves with whether the cluster has committed that in time. */
-async function commit({ attributes, sleep }: Instance, name: string, value: string | undefined): Promise<boolean> {
-  await (value === undefined ? attributes.remove(name) : attributes.set(name, value));
-  for (let waitedMs = 0; waitedMs < COMMIT_TIMEOUT_MS; waitedMs += POLL_MS) {
-    if ((await attributes.get(name)) === value) return true;
-    await sleep(POLL_MS);
+/** Polls with backoff, because under Pacemaker each read starts a program. Resolves with whether the condition came true in time. */
+export async function pollUntil(ctx: Instance, timeoutMs: number, holds: () => Promise<boolean>): Promise<boolean> {
+  for (let waitedMs = 0; !(await holds()); ) {
+    if (waitedMs >= timeoutMs) return false;
+    const pauseMs = Math.min(Math.max(FIRST_POLL_MS, Math.floor(waitedMs / 2)), timeoutMs - waitedMs);
+    await ctx.sleep(pauseMs);
+    waitedMs += pauseMs;
   }
-  return false;
+  return true;
 }
 
+/** Resolves with whether the cluster has committed the notice in time. */
 export async function publish(ctx: Instance, notice: Notice): Promise<boolean> {
-  return await commit(ctx, `replication-${resourceId(ctx)}`, JSON.stringify(notice));
+  const [name, value] = [`replication-${resourceId(ctx)}`, JSON.stringify(notice)];
+  await ctx.attributes.set(name, value);
+  return await pollUntil(ctx, COMMIT_TIMEOUT_MS, async () => (await ctx.attributes.get(name)) === value);
 }
 
 /** Instances of release 5ee2072 compare these generations. The term continues their count. */
