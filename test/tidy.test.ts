@@ -289,10 +289,7 @@ test("plugins and templates touch the world through ctx only", () => {
   );
   for (const source of authored) {
     for (const { specifier } of source.imports) {
-      if (
-        !specifier.startsWith(".") &&
-        !["systole/sdk", "systole/config", "typebox/value", ...PLUGIN_BUILTINS].includes(specifier)
-      ) {
+      if (!specifier.startsWith(".") && !["systole/sdk", "systole/config", ...PLUGIN_BUILTINS].includes(specifier)) {
         wrong.push(`${source.path} imports ${specifier}`);
       }
     }

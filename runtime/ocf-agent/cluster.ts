@@ -38,7 +38,14 @@ function ask(tool: string, ...words: readonly string[]): string {
 
 const linesOf = (text: string): string[] => text.split("\n").filter((line) => line.trim() !== "");
 
+/** Pacemaker names the node in each call. A tool such as ocf-tester does not, and may run where there is no cluster. */
+export function isCalledByCluster(): boolean {
+  return process.env["OCF_RESKEY_CRM_meta_on_node"] !== undefined;
+}
+
 export function clusterOfPacemaker(): PacemakerCluster {
+  // What was set where there is no cluster, so that an agent which waits for its own attribute sees it.
+  const unsent = new Map<string, string | undefined>();
   return {
     nodes: () =>
       linesOf(ask("crm_node", "--list")).flatMap((line) => {
@@ -53,11 +60,14 @@ export function clusterOfPacemaker(): PacemakerCluster {
         return [{ instance: baseId(resource), node, role: isPromoted ? "promoted" : "running" }];
       }),
     attribute: (node, name) =>
-      /value="(.*)"/.exec(ask("attrd_updater", "--query", "--name", name, "--node", node))?.[1],
+      unsent.has(name)
+        ? unsent.get(name)
+        : /value="(.*)"/.exec(ask("attrd_updater", "--query", "--name", name, "--node", node))?.[1],
     setAttribute: (name, value, dampeningMs = 0) => {
       const change = value === null ? ["--delete"] : ["--update", value];
       const delay = dampeningMs > 0 ? ["--delay", `${dampeningMs}ms`] : [];
-      ask("attrd_updater", "--name", name, ...change, ...delay);
+      const isSent = unsent.size === 0 && runTool("attrd_updater", ["--name", name, ...change, ...delay]).status === 0;
+      if (!isSent && !isCalledByCluster()) unsent.set(name, value ?? undefined);
     },
   };
 }

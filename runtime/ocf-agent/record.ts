@@ -11,7 +11,7 @@ import { applyEdits } from "../kernel/cib/edits.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { versionOf, withVersion } from "../kernel/cib/version.ts";
 import { sharedRecord, sharedRecordEdit } from "../model/shared-record.ts";
-import { runTool } from "./cluster.ts";
+import { isCalledByCluster, runTool } from "./cluster.ts";
 
 /** Every result of an operation changes the version, so a busy cluster needs several attempts. */
 const RETRY_FOR_MS = 4_000;
@@ -58,9 +58,9 @@ async function replaceRecord(resource: string, expected: string | undefined, val
 
 /** The record for one call. A tool such as ocf-tester calls the agent where there is no cluster; `file` holds the record then. */
 export function openRecord(file: string) {
-  const isAlone = process.env["OCF_RESKEY_CRM_meta_on_node"] === undefined;
   let hasCluster: boolean | undefined;
-  const usesCluster = (): boolean => (hasCluster ??= !isAlone || runTool("cibadmin", ["--query"]).status === 0);
+  const usesCluster = (): boolean =>
+    (hasCluster ??= isCalledByCluster() || runTool("cibadmin", ["--query"]).status === 0);
   const readFile = (): string | undefined => (existsSync(file) ? readFileSync(file, "utf8") : undefined);
   return {
     read: (resource: string) => (usesCluster() ? readRecord(resource) : readFile()),

@@ -140,7 +140,7 @@ test("replicas are started again, promoted with the data when the primary's node
   await failed("n2");
   await copied(2);
   for (const name of Object.keys(PROMOTABLE))
-    await until("n2", `attrd_updater --query --name master-${name}`, /value="[1-9]/);
+    await until("n2", `attrd_updater --query --node n2 --name master-${name}`, /value="[1-9]/);
   on("n2", `cibadmin --delete --xml-text '<rsc_location id="ban"/>'`);
   lab.run("kill", "n1");
   await runs("n2", " (Promoted|Master)");

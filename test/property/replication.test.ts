@@ -3,7 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { Type } from "systole/sdk";
+import { Check } from "typebox/value";
 import { isAncestor } from "../../plugins/agents/shared/postgresql/upstream.ts";
+import { matches } from "../../plugins/agents/shared/replication/json.ts";
 import { withFollowers } from "../../plugins/agents/shared/replication/primary.ts";
 import { nodeSet, type ReplicationRecord } from "../../plugins/agents/shared/replication/record.ts";
 import { firstRefusalOf, refusalOf } from "../../plugins/agents/shared/replication/rules.ts";
@@ -98,4 +101,14 @@ test("a standby has diverged if it went beyond the fork, or onto another branch"
     [follows(256, "00000001"), follows(257, "00000001"), follows(1, "00000002"), follows(2 ** 32, "0000000A")],
     [true, false, false, true],
   );
+});
+
+test("the agents' small schema checker agrees with TypeBox", () => {
+  const role = Type.Union([Type.Literal("a"), Type.Literal("b")]);
+  const schema = Type.Object({ role, term: Type.Optional(Type.Integer()), nodes: Type.Array(Type.String()) });
+  const member = fc.oneof(fc.constantFrom("a", 1, 1.5, [], ["a"], [1]), fc.jsonValue());
+  const near = fc.record({ role: member, term: member, nodes: member }, { requiredKeys: [] });
+  const agrees = (value: unknown) => matches(schema, value) === Check(schema, value);
+  fc.assert(fc.property(fc.oneof(near, fc.jsonValue()), agrees), { seed: 29, numRuns: runs(3_000) });
+  assert.ok(matches(schema, { role: "a", nodes: ["n1"] }));
 });

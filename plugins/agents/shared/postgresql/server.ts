@@ -1,10 +1,10 @@
 // One PostgreSQL server: its process, and what it reports over its local socket.
 
 import { AgentError, type Static, Type } from "systole/sdk";
-import { Check } from "typebox/value";
+import { matches, parseJson } from "../replication/json.ts";
 import { addressOf } from "../replication/parameters.ts";
 import type { Sample } from "../replication/primary.ts";
-import { type Position, parseJson } from "../replication/record.ts";
+import type { Position } from "../replication/record.ts";
 import type { Ctx } from "./parameters.ts";
 
 /** A postmaster that accepts no connection for so long counts as hung. */
@@ -79,7 +79,7 @@ export async function sql(ctx: Ctx, text: string, node?: string): Promise<string
 
 export async function read(ctx: Ctx): Promise<Reading> {
   const value = parseJson(await sql(ctx, READING));
-  if (Check(Reading, value)) return value;
+  if (matches(Reading, value)) return value;
   throw new AgentError("generic", "PostgreSQL gave an unexpected answer. The agent needs version 13 or newer.");
 }
 

@@ -1,8 +1,8 @@
 // Why a standby does not stream, found by comparing its position with the primary's history and WAL.
 
 import { AgentError, Type } from "systole/sdk";
-import { Check } from "typebox/value";
-import { type Position, parseJson } from "../replication/record.ts";
+import { matches, parseJson } from "../replication/json.ts";
+import type { Position } from "../replication/record.ts";
 import { historyOf, offsetOf } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { sql } from "./server.ts";
@@ -35,7 +35,7 @@ export function isAncestor({ history, offset }: Position, timeline: string, fork
 /** `own`: as far as the standby has replayed. Rejects if the primary cannot be asked. */
 export async function diagnose(ctx: Ctx, primary: string, own: Position): Promise<Diagnosis> {
   const upstream = parseJson(await sql(ctx, UPSTREAM, primary));
-  if (!Check(Upstream, upstream)) throw new AgentError("generic", "it gave an unexpected answer");
+  if (!matches(Upstream, upstream)) throw new AgentError("generic", "it gave an unexpected answer");
   if (upstream.database !== own.database) return "foreign";
   if (!isAncestor(own, upstream.history, upstream.forks)) return "diverged";
   const { oldest, segmentBytes } = upstream;

@@ -1,8 +1,8 @@
 // What the instances of a replicated service publish about themselves, in a transient attribute each.
 
 import { type Context, type Static, Type } from "systole/sdk";
-import { Check } from "typebox/value";
-import { Position, parseJson } from "./record.ts";
+import { matches, parseJson } from "./json.ts";
+import { Position } from "./record.ts";
 
 export const REPLICATION_PERMISSIONS = {
   attributes: ["replication-{resource}", "data-of-{resource}"],
@@ -84,7 +84,7 @@ export async function readPeers(ctx: Instance): Promise<readonly Peer[]> {
   const others = (await ctx.cluster.nodes()).filter(({ name }) => name !== ctx.node);
   const peers = others.map(async ({ name: node, online }): Promise<Peer[]> => {
     const value = parseJson(await ctx.attributes.get(`replication-${resourceId(ctx)}`, node));
-    const notice = Check(Notice, value) ? value : undefined;
+    const notice = matches(Notice, value) ? value : undefined;
     if (!roles.has(node) && (notice === undefined || !online)) return [];
     const text = notice === undefined ? await ctx.attributes.get(`data-of-${resourceId(ctx)}`, node) : undefined;
     const [, generation, offset] = /^(\d+):(\d+)$/.exec(text ?? "") ?? [];

@@ -1,7 +1,7 @@
 // What the cluster durably knows of a replicated service: its last primary, and which replicas have its data. docs/internals/replication.md has the proof.
 
 import { AgentError, type SharedRecord, type Static, Type } from "systole/sdk";
-import { Check } from "typebox/value";
+import { matches, parseJson } from "./json.ts";
 
 /** How far a copy of the data goes, as the data itself says. */
 export const Position = Type.Object({
@@ -52,19 +52,10 @@ export class NotCommitted extends AgentError {
 
 const MAX_ATTEMPTS = 64;
 
-/** Undefined for a text that is not JSON. */
-export function parseJson(text: string | undefined): unknown {
-  try {
-    return text === undefined ? undefined : JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 function parse(text: string | undefined): ReplicationRecord | undefined {
   if (text === undefined) return undefined;
   const value = parseJson(text);
-  if (Check(ReplicationRecord, value)) return value;
+  if (matches(ReplicationRecord, value)) return value;
   throw new AgentError("generic", "The replication record was written by another agent. Give this resource a new id.");
 }
 
