@@ -36,7 +36,7 @@ test("concurrent writers on two nodes lose no update, and without Pacemaker noth
   execFileSync(process.execPath, [PROGRAM, "export", "ocf", join(lab.folder, "scribe.ts"), lab.folder]);
   const program = join(lab.folder, "scribe");
   const monitor = (word: string): string => `OCF_RESKEY_word=${word} ${program} monitor 2>&1; echo "exit $?"`;
-  assert.match(on("n1", monitor("early")), /record cannot be read.*exit 1$/s);
+  assert.match(on("n1", `OCF_RESKEY_CRM_meta_on_node=n1 ${monitor("early")}`), /record cannot be read.*exit 1$/s);
 
   for (const node of ["n1", "n2"]) on(node, "setsid pacemakerd -f >/dev/null 2>&1 </dev/null &");
   await eventually(() => /Online: \[ n1 n2 \]/.test(on("n1", "crm_mon -1 || true")), "both nodes are online");

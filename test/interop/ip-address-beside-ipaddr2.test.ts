@@ -26,6 +26,8 @@ function reset(): void {
     sysctl -qw net.ipv4.conf.all.promote_secondaries=0 net.ipv4.conf.eth0.promote_secondaries=0
     ip address add 192.0.2.1/24 dev eth0; ip address add 2001:db8::1/64 dev eth0 nodad
     ip link set eth0 up; ip -n neighbour link set peer up
+    # The kernel takes up to a second to notice the carrier. Until an end has its link-local address, it is deaf to IPv6.
+    until ip address show eth0 | grep -q fe80 && ip -n neighbour address show peer | grep -q fe80; do sleep 0.05; done
     ip netns exec neighbour nft -f - <<END
       flush ruleset
       table arp heard { chain input { type filter hook input priority 0; arp saddr ip 192.0.2.10 counter; }; }
