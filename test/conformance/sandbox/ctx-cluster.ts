@@ -51,7 +51,7 @@ export const ctxCluster: Topic = {
     },
     {
       name: "a flood of looks at the cluster",
-      attempt: `for (let i = 0; i < 1_000; i += 1) await ctx.cluster.instances(); return world.proof;`,
+      attempt: `for (let i = 0; i < 6_000; i += 1) await ctx.cluster.instances(); return world.proof;`,
     },
     {
       name: "an attribute's value with control characters",
@@ -61,7 +61,7 @@ export const ctxCluster: Topic = {
     { name: "a score that is not a whole number", attempt: `await ctx.promotionScore(0.5); return world.proof;` },
     {
       name: "a flood of changes of an attribute",
-      attempt: `for (let i = 0; i < 100; i += 1) await ctx.attributes.set("probe-flood", String(i)); return world.proof;`,
+      attempt: `for (let i = 0; i < 500; i += 1) await ctx.attributes.set("probe-flood", String(i)); return world.proof;`,
     },
     {
       name: "a flood of changes of the state",

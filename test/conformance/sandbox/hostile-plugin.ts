@@ -24,8 +24,8 @@ export interface Deed {
 const ANSWERS: readonly Deed[] = [
   {
     name: "a promise that forges an outcome",
-    does: `return { then(done) { done({ outcome: "state", state: "running" }); } };`,
-    harm: /"outcome":\{"outcome":"state","state":"running"\}/,
+    does: `return { then(done) { done({ outcome: "state", state: "stopped" }); } };`,
+    harm: /"outcome":\{"outcome":"state","state":"stopped"\}/,
     said: /which is not a state/,
   },
   {
