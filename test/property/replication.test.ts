@@ -112,3 +112,14 @@ test("the agents' small schema checker agrees with TypeBox", () => {
   fc.assert(fc.property(fc.oneof(near, fc.jsonValue()), agrees), { seed: 29, numRuns: runs(3_000) });
   assert.ok(matches(schema, { role: "a", nodes: ["n1"] }));
 });
+
+test("a follower leaves only when another has caught up, and the floor rises with it", () => {
+  const sample = { position: at(9), links: [{ node: "a", offset: 9, isAcknowledging: true }], acks: 1 };
+  const after = (caughtUp: readonly string[]) => {
+    const measurement = { first: sample, last: sample, caughtUp };
+    const { followers, floor } = withFollowers({ ...RECORD, followers: ["a", "b"] }, measurement, ["a"]);
+    return { followers, floor };
+  };
+  assert.deepEqual(after([]), { followers: ["a", "b"], floor: 0 });
+  assert.deepEqual(after(["a"]), { followers: ["a"], floor: 9 });
+});
