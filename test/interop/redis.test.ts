@@ -109,7 +109,7 @@ test("with TLS, a renamed CONFIG and snapshots: existing data, a crash, and a fo
   await settled();
   await answers("-h 192.0.2.3", "MGET existing unsaved", /^kept\nkept$/);
 
-  await sh(second, "systole standby n3 --yes");
+  await sh(second, "systole standby n3 --yes --wait");
   await createDatabase(first, "foreign");
   await sh(second, "systole online n3");
   await eventually(
