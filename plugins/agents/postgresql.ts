@@ -14,9 +14,10 @@ import {
 } from "./shared/postgresql/copy.ts";
 import { hasData } from "./shared/postgresql/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
-import { measurePrimary, promote, shutDown, watchPrimary } from "./shared/postgresql/primary.ts";
-import { isStandby, type Reading, read, readIfReady, sql } from "./shared/postgresql/server.ts";
+import { measurePrimary, prepareShutdown, promote, shutDown, watchPrimary } from "./shared/postgresql/primary.ts";
+import { isStandby, type Reading, read, readIfReady } from "./shared/postgresql/server.ts";
 import { follow, watchCandidate, watchFollower } from "./shared/postgresql/standby.ts";
+import { endStrayServer, hasStrayServer } from "./shared/postgresql/stray.ts";
 import { acceptLoss, SCORES } from "./shared/replication/election.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
 import { switchoverProblem } from "./shared/replication/primary.ts";
@@ -67,6 +68,9 @@ async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   const { identity, leftBehind, ended } = await ctx.daemon.adopt();
   // Release 5ee2072 waited for data without noting a job.
   const job = (await currentJob(ctx)) ?? (identity === undefined || (await hasData(ctx)) ? undefined : "waiting");
+  // pg_rewind runs a server of its own.
+  if ((job === "waiting" || (job === undefined && identity === undefined)) && (await hasStrayServer(ctx)))
+    return { failed: `A server that the cluster has not started runs on ${ctx.params.dataDirectory}` };
   if (job !== undefined) {
     const report = isRecurring ? await advance(ctx, job) : await progress(ctx, job);
     if (report !== undefined) return report;
@@ -114,7 +118,8 @@ export default defineResourceAgent({
       await promote(ctx, reading);
     },
     async demote(ctx) {
-      if (!(await isServing(ctx)) || (await isStandby(ctx))) return;
+      if (!(await isServing(ctx))) return await endStrayServer(ctx, ctx.params.killAfter);
+      if (await isStandby(ctx)) return;
       // A primary becomes a standby only by a restart.
       await shutDown(ctx);
       await bringUp(ctx);
@@ -127,9 +132,8 @@ export default defineResourceAgent({
     await ctx.schedule.recheck(100);
     if (!(await isServing(ctx))) return;
     if (!(await isStandby(ctx))) {
-      // What this writes while clients are still served, the shutdown need not write.
       if (type === "pre" && operation === "demote" && demoting.some(({ node }) => node === ctx.node))
-        await sql(ctx, "SET statement_timeout = '10s'; CHECKPOINT");
+        await prepareShutdown(ctx);
       return;
     }
     if (operation !== "promote") return;

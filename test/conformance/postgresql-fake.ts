@@ -36,6 +36,7 @@ export function postgresWorld(): FakeWorld {
       touch: ([path = ""]) => write(path, ""),
       dd: (_, { input = "" }) => write(SETTINGS, input),
       mv: () => ({}),
+      find: () => ({}),
       stat: () => ({ stdout: "12:34\n" }),
       df: () => ({ stdout: "Avail\n1000000000\n" }),
       "/bin/pg_controldata": () => ({ stdout: "Database system identifier: 7\n" }),

@@ -78,6 +78,18 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
   await publish(ctx, { role: "primary" });
 }
 
+/** Before a demotion, while clients are still served: does what the shutdown would spend its time on. */
+export async function prepareShutdown(ctx: Ctx): Promise<void> {
+  await sql(ctx, "SET statement_timeout = '10s'; CHECKPOINT");
+  // The shutdown waits for each connected standby, also for one that is cut off. That one can get the rest from the successor.
+  const { last, caughtUp } = await measurePrimary(ctx, await read(ctx));
+  const nodes = (await ctx.cluster.nodes()).map(({ name }) => name);
+  const silent = nodes.filter((node) => !caughtUp.includes(node) && last.links.some((link) => link.node === node));
+  if (silent.length === 0 || !nodes.some((node) => caughtUp.includes(node))) return;
+  const names = silent.map((node) => `'${node}'`).join(", ");
+  await sql(ctx, `SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name IN (${names})`);
+}
+
 /** Ends the server. If it was the primary and stopped cleanly, its successor must have its last checkpoint. */
 export async function shutDown(ctx: Ctx): Promise<void> {
   // Data that lay here while no server ran may be from a backup, and says nothing of the primary's end.

@@ -6,6 +6,7 @@ import { addressOf } from "../replication/parameters.ts";
 import type { Sample } from "../replication/primary.ts";
 import type { Position } from "../replication/record.ts";
 import type { Ctx } from "./parameters.ts";
+import { endStrayServer } from "./stray.ts";
 
 /** A postmaster that accepts no connection for so long counts as hung. */
 const LOCAL_TIMEOUT_S = 10;
@@ -14,6 +15,8 @@ const SHORT_TIMEOUT_S = 2;
 /** The state key that marks a hung postmaster: it would ignore a request to stop. */
 const HUNG = "hung";
 const HUNG_GRACE_MS = 3_000;
+/** So much of an operation's time may pass before the server is killed. */
+const GRACE_SHARE = 0.8;
 
 const Reading = Type.Object({
   isPrimary: Type.Boolean(),
@@ -129,8 +132,12 @@ export async function startStandby(ctx: Ctx): Promise<void> {
 }
 
 /** A fast shutdown: a primary sends everything to its standbys first. */
-export async function endServer({ daemon, params, state }: Ctx): Promise<void> {
+export async function endServer(ctx: Ctx): Promise<void> {
+  const { daemon, params, state } = ctx;
   const isHung = (await state.get(HUNG)) !== undefined;
-  await daemon.stop({ signal: "SIGINT", to: "leader", graceMs: isHung ? HUNG_GRACE_MS : params.killAfter });
+  // A stop that times out gets the node fenced.
+  const graceMs = (wantedMs: number) => Math.floor(Math.min(wantedMs, ctx.remainingMs() * GRACE_SHARE));
+  await daemon.stop({ signal: "SIGINT", to: "leader", graceMs: graceMs(isHung ? HUNG_GRACE_MS : params.killAfter) });
+  await endStrayServer(ctx, graceMs(params.killAfter));
   if (isHung) await state.remove(HUNG);
 }
