@@ -104,6 +104,8 @@ export default defineResourceAgent({
       });
     },
     async veto(ctx, { target }) {
+      // A restart in place hands nothing over.
+      if (target === ctx.node) return undefined;
       return await withServer(ctx, async (redis) =>
         switchoverProblem(await measurePrimary(ctx, redis, await read(redis)), target),
       );
