@@ -1,7 +1,9 @@
 // `systole status --check`: one line and an exit code, as monitoring systems want them of a plugin.
 
+import type { ApiClient } from "../../api/client.ts";
 import { readStatus } from "../../api/read-status.ts";
-import { countRunning, findingsOf, LEVELS, type Level } from "../../model/status/check.ts";
+import { statusOfReport } from "../../api/status-of-report.ts";
+import { countRunning, type Finding, findingsOf, LEVELS, type Level, silentSlots } from "../../model/status/check.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { CliFailure, reportOf } from "../failure.ts";
 import type { CliIo } from "../io.ts";
@@ -13,17 +15,33 @@ const TIMEOUT_MS = 8_000;
 /** More of them nobody reads in one line. */
 const MAX_TOLD = 5;
 
+interface Verdict {
+  readonly status: ClusterStatus;
+  readonly findings: readonly Finding[];
+}
+
+async function judge(client: ApiClient): Promise<Verdict> {
+  const status = await readStatus(client, TIMEOUT_MS);
+  const findings = findingsOf(status);
+  if (findings.length > 0 || silentSlots(status).length === 0) return { status, findings };
+  // The whole CIB and the scheduler are costly, and most checks need neither.
+  const { dueReplicas } = await import("./due-replicas.ts");
+  const report = await client.call("status", {}, { timeoutMs: TIMEOUT_MS });
+  const current = statusOfReport(report);
+  return { status: current, findings: [...findingsOf(current), ...dueReplicas(report.cib, current)] };
+}
+
 /** Prints the line; ends with 0, 1, 2 or 3. */
 export async function checkStatus(io: CliIo, options: SessionOptions): Promise<void> {
-  let status: ClusterStatus;
+  let verdict: Verdict;
   try {
-    status = await withClient(io, options, (client) => readStatus(client, TIMEOUT_MS));
+    verdict = await withClient(io, options, judge);
   } catch (error) {
     const message = reportOf(error)?.message;
     if (message === undefined) throw error;
     return conclude(io, options, 3, [message]);
   }
-  const findings = findingsOf(status);
+  const { status, findings } = verdict;
   const level = findings[0]?.level ?? 0;
   const { running, all } = countRunning(status.resources);
   const online = status.nodes.filter(({ state }) => state === "online").length;

@@ -28,6 +28,9 @@ export function findingsOf(status: ClusterStatus): Finding[] {
     if (maintenance && !status.maintenance) found.push({ level: 1, text: `node ${name} is in maintenance` });
   }
   found.push(...resources.flatMap((resource) => ofResource(resource, false)));
+  for (const { id, activities } of promotablePrimitives(resources))
+    for (const { node, pending } of activities)
+      if (pending !== undefined) found.push({ level: 1, text: `${id} is ${pending} on ${node}` });
   for (const one of degradations(resources)) found.push({ level: 1, text: degradationText(one) });
   for (const { text, tone } of clusterRemarks(status)) {
     if (tone === "warn" || tone === "bad") found.push({ level: tone === "bad" ? 2 : 1, text });
@@ -49,6 +52,30 @@ function ofResource(resource: ResourceStatus, disabledAbove: boolean): Finding[]
   if (doubtful.length > 0) return [{ level: 2, text: `${id} is UNCLEAN on ${doubtful.join(", ")}` }];
   const isUp = activities.some(({ role, failed, pending }) => pending !== undefined || (role !== "Stopped" && !failed));
   return isUp || disabled ? [] : [{ level: 2, text: `${id} does not run` }];
+}
+
+function promotablePrimitives(resources: readonly ResourceStatus[], isPromotable = false): ResourceStatus[] {
+  return resources.flatMap((resource) => {
+    const { kind, members } = resource;
+    if (kind === "primitive") return isPromotable ? [resource] : [];
+    return promotablePrimitives(members, isPromotable || kind === "promotable");
+  });
+}
+
+/** A place where a replica could be. */
+export interface ReplicaSlot {
+  readonly resource: string;
+  readonly node: string;
+}
+
+/** The nodes without a report from a promotable resource that reports elsewhere. Only the plan shows whether a replica is due there. */
+export function silentSlots({ resources, nodes }: ClusterStatus): ReplicaSlot[] {
+  const online = nodes.filter(({ state }) => state === "online");
+  return promotablePrimitives(resources).flatMap(({ id, activities }) => {
+    const reporting = activities.filter(({ detail, figures }) => (detail ?? figures) !== undefined);
+    const silent = online.filter(({ name }) => !reporting.some(({ node }) => node === name));
+    return reporting.length === 0 ? [] : silent.map(({ name }) => ({ resource: id, node: name }));
+  });
 }
 
 /** How many primitives run, and how many there are. */

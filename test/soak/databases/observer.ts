@@ -19,6 +19,8 @@ interface Server {
   readonly machine: Machine;
   readonly session: Session;
   reading: Reading | undefined;
+  /** When the reading was asked for. */
+  askedMs: number;
   /** When the first of its unbroken series of answers as primary came, and when the last one was asked for. */
   primary: { readonly fromMs: number; readonly untilMs: number } | undefined;
   brokenSinceMs: number | undefined;
@@ -39,7 +41,7 @@ export class Observer {
     this.#servers = rig.machines.map((machine) => {
       const command = [...rig.cluster.enter(machine.node), ...rig.database.client("127.0.0.1", "admin")];
       const session = new Session(command, ANSWER_MS);
-      return { machine, session, reading: undefined, primary: undefined, brokenSinceMs: undefined };
+      return { machine, session, reading: undefined, askedMs: 0, primary: undefined, brokenSinceMs: undefined };
     });
     this.#running = Promise.all([...this.#servers.map((server) => this.#poll(server)), this.#checkStatus()]);
   }
@@ -69,6 +71,7 @@ export class Observer {
       const askedMs = performance.now();
       const reading = machine.state === "off" ? undefined : await this.#rig.database.read(session);
       server.reading = reading;
+      server.askedMs = askedMs;
       const due = this.#writer.before(askedMs - BEHIND_MS)?.number ?? 0;
       const isBroken = reading === undefined || reading.newest < due || this.#rig.cut.has(machine);
       server.brokenSinceMs = isBroken ? (server.brokenSinceMs ?? askedMs) : undefined;
@@ -100,10 +103,13 @@ export class Observer {
       const limitMs = performance.now() - GREEN_LIMIT_MS;
       const overdue = () => this.#servers.find(({ brokenSinceMs = limitMs }) => brokenSinceMs < limitMs);
       if (overdue() === undefined) continue;
-      const isGreen = await this.#rig.isGreen();
       this.statusChecks += 1;
+      if (!(await this.#rig.isGreen())) continue;
+      // The server may have caught up since its last reading, and the cluster may have seen that first.
+      const greenMs = performance.now();
+      while (!this.#isStopped && (overdue()?.askedMs ?? greenMs) < greenMs) await sleep(20);
       const name = overdue()?.machine.node.name;
-      if (!isGreen || name === undefined) continue;
+      if (name === undefined || this.#isStopped) continue;
       this.#rig.journal.finding(`green, though ${name} has not replicated for ${GREEN_LIMIT_MS / 1_000} s`);
       this.#rig.journal.note(`${this.describe()}\n${(await this.#rig.operate("systole status")).out}`);
     }
