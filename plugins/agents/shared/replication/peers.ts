@@ -72,6 +72,11 @@ export async function publishGeneration(ctx: Instance, generation: number, offse
   await ctx.attributes.set(`data-of-${resourceId(ctx)}`, `${generation}:${offset}`);
 }
 
+/** 0 if this instance has published none. */
+export async function publishedGeneration(ctx: Instance): Promise<number> {
+  return Number.parseInt((await ctx.attributes.get(`data-of-${resourceId(ctx)}`)) ?? "", 10) || 0;
+}
+
 /** After the server has ended. Does not wait for the cluster, because a stop must work without quorum. */
 export async function withdraw(ctx: Instance): Promise<void> {
   await ctx.attributes.remove(`replication-${resourceId(ctx)}`);

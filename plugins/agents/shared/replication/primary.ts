@@ -2,7 +2,15 @@
 
 import type { ResourceReport } from "systole/sdk";
 import { SCORES, termOf } from "./election.ts";
-import { type Instance, mayFollow, type Peer, publish, publishGeneration, readPeers } from "./peers.ts";
+import {
+  type Instance,
+  mayFollow,
+  type Peer,
+  publish,
+  publishedGeneration,
+  publishGeneration,
+  readPeers,
+} from "./peers.ts";
 import { nodeSet, type Position, type ReplicationRecord, updateRecord } from "./record.ts";
 
 /** A connected replica, as the primary sees it. */
@@ -83,7 +91,8 @@ export function withFollowers(
 async function adopted(ctx: Instance, record: ReplicationRecord | undefined, { database, history, offset }: Position) {
   const promoted = (await ctx.cluster.instances()).filter(({ role }) => role === "promoted");
   if (promoted.length !== 1 || promoted[0]?.node !== ctx.node) return undefined;
-  const term = (await termOf(ctx, record)) + (record === undefined ? 0 : 1);
+  // A coordinator of 5ee2072 can drop the record or roll it back, and the term must never fall.
+  const term = Math.max(await publishedGeneration(ctx), (await termOf(ctx, record)) + (record === undefined ? 0 : 1));
   await publishGeneration(ctx, term, offset);
   const office = { term, primary: ctx.node, database, history, floor: offset, isClosed: false };
   return { ...office, inSync: [], acks: 0, followers: [], joins: 0 };
