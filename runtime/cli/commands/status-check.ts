@@ -23,7 +23,7 @@ interface Verdict {
 async function judge(client: ApiClient): Promise<Verdict> {
   const status = await readStatus(client, TIMEOUT_MS);
   const findings = findingsOf(status);
-  if (findings.length > 0 || silentSlots(status).length === 0) return { status, findings };
+  if (findings[0]?.level === 2 || silentSlots(status).length === 0) return { status, findings };
   // The whole CIB and the scheduler are costly, and most checks need neither.
   const { dueReplicas } = await import("./due-replicas.ts");
   const report = await client.call("status", {}, { timeoutMs: TIMEOUT_MS });

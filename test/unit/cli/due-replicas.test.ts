@@ -6,12 +6,13 @@ import { md5Hex } from "../../../runtime/host/md5.ts";
 import { reportAttribute, reportText } from "../../../runtime/model/resource-report.ts";
 import { findingsOf } from "../../../runtime/model/status/check.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
+import { digestText } from "../../../runtime/services/scheduler/action/digests.ts";
 
 const AGENT = 'class="ocf" provider="systole" type="stateful"';
 const digest = (intervalMs: number): string =>
-  md5Hex(intervalMs === 0 ? "<parameters/>" : '<parameters CRM_meta_timeout="20000"/>');
+  md5Hex(digestText(new Map(intervalMs === 0 ? [] : [["CRM_meta_timeout", "20000"]])));
 const operation = (name: string, call: number, rc: number, intervalMs = 0): string =>
-  `<lrm_rsc_op id="db_${name}_${intervalMs}" operation="${name}" interval="${intervalMs}" op-digest="${digest(intervalMs)}" call-id="${call}" rc-code="${rc}" op-status="${call < 0 ? -1 : 0}"/>`;
+  `<lrm_rsc_op id="db_${name}_${intervalMs}" operation="${name}" interval="${intervalMs}" transition-key="1:1:${rc === 7 ? 7 : 0}:00000000-0000-0000-0000-000000000000" op-digest="${digest(intervalMs)}" call-id="${call}" rc-code="${rc}" op-status="${call < 0 ? -1 : 0}"/>`;
 const STARTED = operation("start", 2, 0);
 const MONITORED = STARTED + operation("monitor", 3, 0, 10_000);
 
