@@ -14,7 +14,14 @@ import {
 } from "./shared/postgresql/copy.ts";
 import { hasData } from "./shared/postgresql/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
-import { measurePrimary, prepareShutdown, promote, shutDown, watchPrimary } from "./shared/postgresql/primary.ts";
+import {
+  checkpoint,
+  disconnectSilentStandbys,
+  measurePrimary,
+  promote,
+  shutDown,
+  watchPrimary,
+} from "./shared/postgresql/primary.ts";
 import { isStandby, type Reading, read, readIfReady } from "./shared/postgresql/server.ts";
 import { follow, watchCandidate, watchFollower } from "./shared/postgresql/standby.ts";
 import { endStrayServer, hasStrayServer } from "./shared/postgresql/stray.ts";
@@ -125,15 +132,20 @@ export default defineResourceAgent({
       await bringUp(ctx);
     },
     async veto(ctx, { target }) {
+      // A restart in place hands nothing over.
+      if (target === ctx.node) return undefined;
+      // A notification would come too late for this: the virtual IP stops first.
+      if (target !== undefined) await checkpoint(ctx);
       return switchoverProblem(await measurePrimary(ctx, await read(ctx)), target);
     },
   },
   async notify(ctx, { type, operation, promoting, demoting }) {
-    await ctx.schedule.recheck(100);
+    // A promotion usually follows a demotion, and a monitor in between would delay it.
+    if (type === "post") await ctx.schedule.recheck(operation === "demote" ? CONNECT_MS : 100);
     if (!(await isServing(ctx))) return;
     if (!(await isStandby(ctx))) {
       if (type === "pre" && operation === "demote" && demoting.some(({ node }) => node === ctx.node))
-        await prepareShutdown(ctx);
+        await disconnectSilentStandbys(ctx);
       return;
     }
     if (operation !== "promote") return;

@@ -23,8 +23,8 @@ export function postgresWorld(): FakeWorld {
   const answer = (text: string): string => {
     if (text.includes("'isPrimary'")) return JSON.stringify(reading());
     if (text.includes("pg_promote") && world.files.delete(SIGNAL)) timeline += 1;
-    if (text.includes("pg_is_in_recovery")) return world.files.has(SIGNAL) ? "t" : "f";
-    return text.includes("pg_last_wal_replay_lsn") ? "500" : "0";
+    if (text.includes("pg_is_in_recovery")) return world.files.has(SIGNAL) ? "" : `500|${reading().history}`;
+    return "0";
   };
   const write = (path: string, text: string) => {
     world.files.set(path, text);

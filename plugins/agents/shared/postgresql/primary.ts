@@ -17,7 +17,10 @@ import { slotsSql } from "./upstream.ts";
 const SLOT_WAL_BOUND = "4GB";
 const FULL_BELOW_BYTES = 1024 * 1024;
 const POLL_MS = 10;
+const WAKE_AFTER_MS = 5 * POLL_MS;
 const LAST_HISTORY_FILE = `SELECT coalesce(max(left(name, 8)), '0') FROM pg_ls_dir('pg_wal') name WHERE name ~ '^[0-9A-F]{8}.history$'`;
+/** No row until recovery has ended. */
+const NEW_TIMELINE = `SELECT pg_last_wal_replay_lsn() - '0/0', left(pg_walfile_name(pg_current_wal_lsn()), 8) WHERE NOT pg_is_in_recovery()`;
 
 function waitsFor({ params }: Ctx, inSync: readonly string[]): boolean {
   return params.synchronous === "on" || (params.synchronous === "preferred" && inSync.length > 0);
@@ -46,6 +49,17 @@ export async function watchPrimary(ctx: Ctx, reading: Reading): Promise<Resource
   return report;
 }
 
+/** Resolves with the new timeline and where it begins. */
+async function untilPromoted(ctx: Ctx): Promise<{ readonly fork: number; readonly timeline: string }> {
+  for (let waitedMs = 0; ; waitedMs += POLL_MS) {
+    // A standby whose connection has just failed sleeps out wal_retrieve_retry_interval, even after it has seen the request.
+    if (waitedMs === WAKE_AFTER_MS) await ctx.daemon.signal("SIGHUP");
+    const [fork, timeline] = (await isStandby(ctx)) ? [] : (await sql(ctx, NEW_TIMELINE)).split("|");
+    if (timeline !== undefined) return { fork: Number(fork), timeline };
+    await ctx.sleep(POLL_MS);
+  }
+}
+
 /** Promotes a standby that has read all of its WAL. */
 export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
   const { dataDirectory, user } = ctx.params;
@@ -58,18 +72,15 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
   const acks = synchronous === undefined ? acksOf(reading.standbyNames) : Number(waitsFor(ctx, []));
   const { history, followers, inSync, term } = await claimPrimary(ctx, positionOf(reading), { nextHistory, acks });
   // PostgreSQL takes the first timeline without a history file. A lost primary may have used one that never arrived here.
-  for (let timeline = known + 1; historyOf(timeline) < history; timeline += 1)
-    await ctx.run("touch", [`${dataDirectory}/pg_wal/${historyOf(timeline)}.history`], { user });
+  for (let used = known + 1; historyOf(used) < history; used += 1)
+    await ctx.run("touch", [`${dataDirectory}/pg_wal/${historyOf(used)}.history`], { user });
   await sql(ctx, slotsSql(followers)).catch((error: unknown) => ctx.log.warn(`Slots are missing: ${String(error)}`));
   await sql(ctx, "SELECT pg_promote(false)");
-  while (await isStandby(ctx)) await ctx.sleep(POLL_MS);
-  while ((await sql(ctx, "SELECT pg_is_in_recovery()")) !== "f") await ctx.sleep(POLL_MS);
   // The standby may have received half a record, so the fork can lie before the position that was claimed.
-  const fork = Number(await sql(ctx, "SELECT pg_last_wal_replay_lsn() - '0/0'"));
-  const now = await read(ctx);
+  const { fork, timeline } = await untilPromoted(ctx);
   await updateRecord(ctx.record, (record) => {
     if (record?.term !== term) throw new AgentError("generic", "Another node was promoted meanwhile.");
-    return { ...record, history: now.history, floor: fork, parent: { history: reading.history, offset: fork } };
+    return { ...record, history: timeline, floor: fork, parent: { history: reading.history, offset: fork } };
   });
   await noteCaughtUp(ctx, inSync);
   if (await isRestored(ctx)) await trustData(ctx);
@@ -78,10 +89,15 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
   await publish(ctx, { role: "primary" });
 }
 
-/** Before a demotion, while clients are still served: does what the shutdown would spend its time on. */
-export async function prepareShutdown(ctx: Ctx): Promise<void> {
-  await sql(ctx, "SET statement_timeout = '10s'; CHECKPOINT");
-  // The shutdown waits for each connected standby, also for one that is cut off. That one can get the rest from the successor.
+/** What this writes while clients are still served, the shutdown need not write. It only saves time, so it may fail. */
+export async function checkpoint(ctx: Ctx): Promise<void> {
+  await sql(ctx, "SET statement_timeout = '15s'; CHECKPOINT").catch((error: unknown) =>
+    ctx.log.warn(`The checkpoint before the switchover has not finished: ${String(error)}`),
+  );
+}
+
+/** A shutdown waits for each connected standby, also for one that is cut off. That one can get the rest from the successor. */
+export async function disconnectSilentStandbys(ctx: Ctx): Promise<void> {
   const { last, caughtUp } = await measurePrimary(ctx, await read(ctx));
   const nodes = (await ctx.cluster.nodes()).map(({ name }) => name);
   const silent = nodes.filter((node) => !caughtUp.includes(node) && last.links.some((link) => link.node === node));
@@ -97,8 +113,8 @@ export async function shutDown(ctx: Ctx): Promise<void> {
   await endServer(ctx);
   try {
     if (!wasRunning || (await readRecord(ctx.record))?.primary !== ctx.node || !(await hasData(ctx))) return;
-    const { isShutDown, checkpoint } = await readControl(ctx);
-    if (isShutDown && !(await isStandby(ctx))) await closeRecord(ctx, checkpoint.history, checkpoint.offset + 1);
+    const { isShutDown, checkpoint: last } = await readControl(ctx);
+    if (isShutDown && !(await isStandby(ctx))) await closeRecord(ctx, last.history, last.offset + 1);
   } catch (error) {
     // The server has ended, and a failed stop would fence the node.
     ctx.log.warn(`The end of the WAL is not known: ${String(error)}`);
