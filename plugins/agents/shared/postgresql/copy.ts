@@ -3,9 +3,19 @@
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { isAccepted, SCORES } from "../replication/election.ts";
 import { isAdmitted, noteHighWater, registerFollower } from "../replication/follower.ts";
+import { matches, parseJson } from "../replication/json.ts";
 import { type Peer, primaryOf, publish, readPeers, resourceId, withdraw } from "../replication/peers.ts";
 import { NotCommitted, readRecord } from "../replication/record.ts";
 import { freeBytes, HALF_COPIED, hasData, readControl } from "./files.ts";
+import {
+  CopyPlan,
+  copyOptions,
+  directoriesOf,
+  installCopy,
+  linkedPaths,
+  missingTablespace,
+  planCopy,
+} from "./layout.ts";
 import type { Ctx } from "./parameters.ts";
 import { checkForRestore, trustData } from "./restored.ts";
 import { configurationFile, connectionTo, endServer, isStandby, sql, startStandby } from "./server.ts";
@@ -16,7 +26,7 @@ const JOBS = ["waiting", "rewinding", "copying"] as const;
 type Job = (typeof JOBS)[number];
 
 /** State keys. `job` has the boot id too, since no job survives a reboot. `replace`: the data is to be replaced by a copy. */
-const KEYS = { job: "job", replace: "replace", total: "copy-bytes", retry: "retry-at", problem: "problem" } as const;
+const KEYS = { job: "job", replace: "replace", plan: "copy-plan", retry: "retry-at", problem: "problem" } as const;
 /** The state key that marks a copy which has not streamed yet. If it cannot start, another copy would not help. */
 export const UNPROVEN = "unproven-copy";
 const RECHECK_MS = 500;
@@ -62,11 +72,14 @@ async function retryLater(ctx: Ctx, problem: string): Promise<ResourceReport> {
   return await wait(ctx, problem);
 }
 
+function reinitCommand(ctx: Ctx): string {
+  return `systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
+}
+
 export async function waitAsForeign(ctx: Ctx): Promise<ResourceReport> {
-  const command = `systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
   return await wait(
     ctx,
-    `${ctx.params.dataDirectory} holds another database. To set it aside and copy the primary: ${command}`,
+    `${ctx.params.dataDirectory} holds another database. To set it aside and copy the primary: ${reinitCommand(ctx)}`,
   );
 }
 
@@ -78,9 +91,17 @@ export async function replaceData(ctx: Ctx, why: string): Promise<ResourceReport
   return await wait(ctx, `The data is about to be copied again: ${why}`);
 }
 
+/** The operator's action. A standby that runs is not given up for a copy that cannot be made. */
+export async function reinit(ctx: Ctx, primary: string): Promise<void> {
+  if ((await currentJob(ctx)) === undefined) await planCopy(ctx, primary);
+  await replaceData(ctx, "an operator asked for it.");
+}
+
 /** Replaces the data of a standby that has ended because it cannot replay its WAL. Undefined for any other end. */
 export async function replaceIfBroken(ctx: Ctx, ended = ""): Promise<ResourceReport | undefined> {
-  if (!/due to startup process failure/.test(ended) || (await freeBytes(ctx)) < MIB) return undefined;
+  if (!/due to startup process failure/.test(ended)) return undefined;
+  for (const path of [ctx.params.dataDirectory, ...(await linkedPaths(ctx)).values()])
+    if ((await freeBytes(ctx, [path])) < MIB) return undefined;
   const primary = primaryOf(await readPeers(ctx));
   if (primary === undefined || !isAdmitted(await readRecord(ctx.record), primary)) return undefined;
   if (!(await isStandby(ctx)) || (await ctx.state.get(UNPROVEN)) !== undefined) return undefined;
@@ -103,53 +124,52 @@ export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceRe
 }
 
 async function beginCopy(ctx: Ctx, primary: Peer): Promise<ResourceReport> {
-  const { binaries, dataDirectory, user } = ctx.params;
-  const fresh = `${dataDirectory}.new`;
-  const totalBytes = Number(await sql(ctx, "SELECT sum(pg_database_size(oid)) FROM pg_database", primary.node));
-  await ctx.run("rm", ["-rf", fresh], { user });
-  await ctx.run("mkdir", ["-m", "700", fresh], { user });
-  const free = await freeBytes(ctx, [fresh]);
-  if (free < totalBytes * 1.1) {
-    const sizes = `${Math.ceil((totalBytes * 1.1) / MIB)} MiB are needed and ${Math.floor(free / MIB)} are free`;
-    throw new AgentError("generic", `${sizes} beside ${dataDirectory}. Old data is never deleted: make room`);
-  }
+  const plan = await planCopy(ctx, primary.node);
   if (primary.notice !== undefined) await sql(ctx, slotsSql([ctx.node]), primary.node);
-  await ctx.state.set(KEYS.total, `${totalBytes}`);
+  await ctx.state.set(KEYS.plan, JSON.stringify(plan));
+  // The old data may have a link to that directory.
+  if (plan.linked.some(({ path, target }) => path === target)) await ctx.state.set(HALF_COPIED, "yes");
   ctx.log.info(`Copying all data from ${primary.node}.`);
-  const words = ["-d", connectionTo(ctx, primary.node), "-D", fresh, "-X", "stream", "-c", "fast"];
-  await begin(ctx, "copying", `${binaries}/pg_basebackup`, words);
+  const words = ["-d", connectionTo(ctx, primary.node), "-X", "stream", "-c", "fast", ...copyOptions(plan)];
+  await begin(ctx, "copying", `${ctx.params.binaries}/pg_basebackup`, words);
   return await progress(ctx, "copying");
 }
 
-/** Puts a complete copy in place, and keeps what was there. pg_basebackup names the manifest last, after its fsync. */
+async function currentPlan({ state }: Ctx): Promise<CopyPlan | undefined> {
+  const plan = parseJson(await state.get(KEYS.plan));
+  return matches(CopyPlan, plan) ? plan : undefined;
+}
+
+/** pg_basebackup names the manifest last, after its fsync. */
 async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<void> {
-  const { dataDirectory, user } = ctx.params;
-  const attempt = (program: string, ...words: readonly string[]) =>
-    ctx.run(program, words, { user, allowFailure: true });
-  if ((await attempt("test", "-f", `${dataDirectory}.new/backup_manifest`)).code !== 0)
+  const plan = await currentPlan(ctx);
+  const isComplete = async ({ data }: CopyPlan) =>
+    (await ctx.run("test", ["-e", `${data.target}/backup_manifest`], { user: ctx.params.user, allowFailure: true }))
+      .code === 0;
+  if (plan === undefined || !(await isComplete(plan)))
     throw new AgentError("generic", ended ?? "pg_basebackup has ended early");
-  await attempt("rmdir", dataDirectory);
-  const kept = `${dataDirectory}.kept-${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}`;
-  if ((await attempt("mv", "-T", dataDirectory, kept)).code === 0)
-    ctx.log.warn(`The replaced data is kept in ${kept}. Delete it when you do not need it.`);
-  await ctx.run("mv", ["-T", `${dataDirectory}.new`, dataDirectory], { user });
+  await installCopy(ctx, plan);
   await noteHighWater(ctx, undefined);
   await trustData(ctx);
   await ctx.state.set(UNPROVEN, "yes");
-  for (const key of [HALF_COPIED, KEYS.replace]) await ctx.state.remove(key);
+  for (const key of [HALF_COPIED, KEYS.replace, KEYS.plan]) await ctx.state.remove(key);
 }
 
 /** Reports on a job, and changes nothing. */
 export async function progress(ctx: Ctx, job: Job): Promise<ResourceReport> {
-  const { dataDirectory, user } = ctx.params;
   await ctx.schedule.recheck(RECHECK_MS);
   if (job === "waiting")
     return { state: "running", detail: job, degraded: (await ctx.state.get(KEYS.problem)) ?? "It has no data." };
   const degraded = `It is ${job}, and cannot take over yet.`;
-  if (job === "rewinding") return { state: "running", detail: job, degraded };
-  const { stdout } = await ctx.run("du", ["-sb", `${dataDirectory}.new`], { user, allowFailure: true });
-  const copiedBytes = Number.parseInt(stdout, 10) || 0;
-  const percent = Math.min(99, Math.floor((100 * copiedBytes) / Number(await ctx.state.get(KEYS.total))));
+  const plan = job === "copying" ? await currentPlan(ctx) : undefined;
+  if (plan === undefined) return { state: "running", detail: job, degraded };
+  let [copiedBytes, totalBytes] = [0, 0];
+  for (const { target, bytes } of directoriesOf(plan)) {
+    const { stdout } = await ctx.run("du", ["-sb", target], { user: ctx.params.user, allowFailure: true });
+    copiedBytes += Number.parseInt(stdout, 10) || 0;
+    totalBytes += bytes;
+  }
+  const percent = Math.min(99, Math.floor((100 * copiedBytes) / totalBytes));
   return { state: "running", detail: `copying, ${percent}%`, degraded, figures: { copiedBytes } };
 }
 
@@ -167,6 +187,12 @@ export async function bringUp(ctx: Ctx): Promise<ResourceReport | undefined> {
   }
   const isForeign = record !== undefined && (await readControl(ctx)).database !== record.database;
   if (isForeign && !(await isAccepted(ctx, record))) return await waitAsForeign(ctx);
+  const missing = await missingTablespace(ctx);
+  if (missing !== undefined)
+    return await wait(
+      ctx,
+      `The tablespace in ${missing} is missing. Mount its disk. If it is lost: ${reinitCommand(ctx)}`,
+    );
   await checkForRestore(ctx);
   // Without a primary, data that was to be replaced may be the best that is left.
   await ctx.state.remove(KEYS.replace);

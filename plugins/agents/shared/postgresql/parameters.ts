@@ -6,6 +6,7 @@ import { REPLICATION_PERMISSIONS, type ReplicationParameters } from "../replicat
 
 export interface Parameters extends ReplicationParameters {
   readonly dataDirectory: string;
+  readonly walDirectory?: string;
   readonly binaries: string;
   readonly configuration?: string;
   readonly port: number;
@@ -29,6 +30,12 @@ export const parameters = Type.Object({
   dataDirectory: path(
     "Its data. Where there is none, the primary's data is copied. The folder above it must belong to the user",
     "/var/lib/postgresql/15/main",
+  ),
+  walDirectory: Type.Optional(
+    path(
+      "Where a copy puts the WAL, with `pg_wal` as a symbolic link to it. Without it, the WAL stays where this node has it",
+      "/srv/wal/main",
+    ),
   ),
   binaries: path("The folder with its programs", "/usr/lib/postgresql/15/bin", "/usr/lib/postgresql/15/bin"),
   configuration: Type.Optional(
@@ -74,26 +81,33 @@ export const permissions = {
     "rm -f {dataDirectory}/standby.signal",
     "dd of={dataDirectory}/postgresql.auto.conf.new conv=fsync status=none",
     "mv -T {dataDirectory}/postgresql.auto.conf.new {dataDirectory}/postgresql.auto.conf",
-    "df --output=avail -B1 {dataDirectory} {dataDirectory}/pg_wal",
-    "df --output=avail -B1 {dataDirectory}.new",
+    "df --output=avail -B1 * ...",
+    "df --output=avail,target -B1 *",
     "stat -c %i:%W {dataDirectory}/global/pg_control",
     "stat -L -c %d:%i /proc/*/cwd {dataDirectory}",
     "rm -f {dataDirectory}/postmaster.pid",
     "{binaries}/pg_ctl stop -D {dataDirectory} -m * -t *",
-    "du -sb {dataDirectory}.new",
-    "rm -rf {dataDirectory}.new",
-    "mkdir -m 700 {dataDirectory}.new",
-    "test -f {dataDirectory}.new/backup_manifest",
-    "rmdir {dataDirectory}",
-    "mv -T {dataDirectory} {dataDirectory}.kept-*",
-    "mv -T {dataDirectory}.new {dataDirectory}",
+    "find -L {dataDirectory}/pg_tblspc -mindepth 1 -maxdepth 1 ( -type l -o -empty )",
+    "realpath -m *",
+    "mountpoint -q *",
+    "test -e *",
+    "test -w *",
+    "ls -A *",
+    "du -sb *",
+    "rm -rf *.systole-copy",
+    "rmdir *",
+    "mv -T * *.kept-*",
+    "mv -T *.systole-copy *",
+    "ln -sfT *.kept-* *.kept-*/pg_*",
+    "ln -sfT * *.systole-copy/pg_*",
+    "sync *",
   ],
   daemon: [
     "{binaries}/postgres -D {dataDirectory} -p {port}",
     "{binaries}/postgres -D {dataDirectory} -p {port} -c config_file={configuration}",
     "{binaries}/pg_rewind -R --target-pgdata={dataDirectory} --source-server=*",
     "{binaries}/pg_rewind -R --target-pgdata={dataDirectory} --source-server=* --config-file={configuration}",
-    "{binaries}/pg_basebackup -d * -D {dataDirectory}.new -X stream -c fast",
+    "{binaries}/pg_basebackup -d * -X stream -c fast -D *.systole-copy ...",
     "sleep infinity",
   ],
   user: ["{user}"],

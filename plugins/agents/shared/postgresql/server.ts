@@ -14,6 +14,8 @@ const LOCAL_TIMEOUT_S = 10;
 const SHORT_TIMEOUT_S = 2;
 /** The state key that marks a hung postmaster: it would ignore a request to stop. */
 const HUNG = "hung";
+/** One that recovers from the crash of a child, as with a full disk, ignores that request too. */
+const HUNG_SIGNS = /timeout expired|crash of another server process|is in recovery mode/;
 const HUNG_GRACE_MS = 3_000;
 /** So much of an operation's time may pass before the server is killed. */
 const GRACE_SHARE = 0.8;
@@ -69,6 +71,7 @@ export async function sql(ctx: Ctx, text: string, node?: string): Promise<string
   const remote = node === undefined ? local : `${connectionTo(ctx, node)} tcp_user_timeout=${SHORT_TIMEOUT_S * 1_000}`;
   const words = ["-XAtq", "-d", `${remote} dbname=postgres`, "-c", text];
   const { code, stdout, stderr } = await ctx.run(`${binaries}/psql`, words, { user, env: ENGLISH, allowFailure: true });
+  if (code !== 0 && node === undefined && HUNG_SIGNS.test(stderr)) await ctx.state.set(HUNG, "yes");
   if (code !== 0)
     throw new AgentError(
       "generic",
@@ -94,7 +97,6 @@ export async function readIfReady(ctx: Ctx): Promise<Reading | undefined> {
     return reading;
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
-    if (/timeout expired/.test(error.message)) await ctx.state.set(HUNG, "yes");
     const isStarting = /starting up|not yet accepting|No such file|refused/.test(error.message);
     if (isStarting && (await isStandby(ctx))) return undefined;
     throw error;

@@ -1,0 +1,63 @@
+// PostgreSQL as operators have it: with a tablespace, with its WAL on another disk, and started by hand during maintenance.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { eventually } from "../eventually.ts";
+import type { FieldNode } from "../process/field.ts";
+import { missing } from "./agent-at-work.ts";
+import { recipeCluster, recipesMissing } from "./recipe.ts";
+import { promotedOn } from "./replicated.ts";
+
+const skip = recipesMissing() || missing({ pg_ctlcluster: "postgresql", arping: "iputils-arping" });
+const DATA = "/var/lib/postgresql/15/main";
+const SPACE = "/srv/disk/space";
+const WAL = "/srv/disk/wal";
+
+test("a copy keeps tablespaces and linked WAL in their places, and a server started by hand is noticed", {
+  skip,
+}, async (t) => {
+  const { field, follow, sh, attempt } = await recipeCluster(t, 2, { quorum: { twoNode: true } });
+  const [one, two] = [field.node("n1"), field.node("n2")];
+  const sql = (node: FieldNode, text: string) => sh(node, `runuser -u postgres -- psql -XAtqc "${text}"`);
+  const shows = (pattern: RegExp) =>
+    eventually(async () => assert.match(await sh(one, "systole status"), pattern) ?? true, `status shows ${pattern}`);
+  const hasRows = async (node: FieldNode) => {
+    await promotedOn(field, one, 2);
+    await eventually(async () => (await sql(node, "SELECT count(*) FROM scans")) === "100", `rows on ${node.name}`);
+  };
+  const whileStopped = (script: string) => sh(two, `systole standby n2 --wait; ${script}; systole online n2`);
+  await follow("docs/agents/postgresql.md");
+  await promotedOn(field, one, 2);
+  for (const node of field.nodes) await sh(node, `install -d -o postgres /srv/disk ${SPACE}`);
+  await sql(one, `CREATE TABLESPACE space LOCATION '${SPACE}'`);
+  await sql(one, "CREATE TABLE scans TABLESPACE space AS SELECT generate_series(1, 100)");
+
+  await whileStopped(`mv ${DATA}/pg_wal ${WAL}; ln -s ${WAL} ${DATA}/pg_wal; mv ${SPACE} ${SPACE}.unmounted`);
+  await shows(/tablespace in \/srv\/disk\/space is missing/);
+  await sh(two, `mv ${SPACE}.unmounted ${SPACE}`);
+  await hasRows(two);
+
+  const postmaster = await sh(two, `mkdir ${SPACE}/PG_14_other; head -1 ${DATA}/postmaster.pid`);
+  const refused = await attempt(one, "systole resource reinit db --node n2 --yes");
+  assert.match(refused.err, /not part of this database/);
+  assert.equal(await sh(two, `rmdir ${SPACE}/PG_14_other; head -1 ${DATA}/postmaster.pid`), postmaster);
+
+  await sh(two, `touch ${WAL}/mine; cd ${SPACE}/PG_15_*; touch mine; systole resource reinit db --node n2 --yes`);
+  await eventually(() => sh(two, `test -d ${DATA}.kept-*; test -d ${DATA}`), "the copy");
+  await hasRows(two);
+  assert.equal(await sh(two, `readlink ${DATA}/pg_wal ${DATA}/pg_tblspc/*`), `${WAL}\n${SPACE}`);
+  await sh(two, `ls ${DATA}.kept-*/pg_wal/mine ${DATA}.kept-*/pg_tblspc/*/*/mine`);
+  assert.equal(await sh(two, `find ${WAL} ${SPACE} -name mine`), "");
+
+  // A new node, where only the empty directories belong to the user.
+  await whileStopped(`rm -r ${DATA} ${SPACE}/*; chown root /srv/disk`);
+  await eventually(() => sh(two, `test -d ${DATA}`), "the first copy");
+  await hasRows(two);
+
+  const byHand = "pg_ctlcluster --skip-systemctl-redirect 15 main start";
+  await sh(one, "systole maintenance on --yes --wait");
+  await sh(one, `runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl -D ${DATA} stop; ${byHand} >/dev/null 2>&1`);
+  const stray = await sh(one, `head -1 ${DATA}/postmaster.pid; systole maintenance off --yes >/dev/null`);
+  await eventually(async () => (await attempt(one, `test -e /proc/${stray}/cwd`)).code !== 0, "the server's end");
+  for (const node of field.nodes) await hasRows(node);
+});
