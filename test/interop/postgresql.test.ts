@@ -7,6 +7,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { eventually } from "../eventually.ts";
 import { configuration, Field, type FieldNode, PROGRAM } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { releaseMissing, unpackRelease } from "./release.ts";
@@ -142,7 +143,21 @@ test("PostgreSQL is upgraded from 5ee2072 without a restart, and fails over betw
   field.start(one, {}, first);
   await field.together(one, two, three);
   await promotedOn(field, two, 3);
-  for (const node of [two, three, two, three]) await prefer(node);
+  for (const node of [two, three, two]) await prefer(node);
+
+  // A coordinator of 5ee2072 does not guard the record. The primary writes it again, and the term does not fall.
+  assert.equal(field.status(two)?.coordinator, "n3");
+  const query = async () => (await field.systole(two, "cib", "query")).out;
+  const termIn = (cib: string) => /term&quot;:(\d+)/.exec(cib)?.[1];
+  const term = termIn(await query());
+  await eventually(async () => {
+    const input = (await query()).replace(/<nvpair [^>]*systole-record-db[^>]*>/, "");
+    const env = { ...process.env, SYSTOLE_SOCKET: three.socketPath };
+    return spawnSync(process.execPath, [first, "cib", "apply", "-", "--yes"], { input, env }).status === 0;
+  }, "a configuration without the record");
+  assert.equal(await eventually(async () => termIn(await query()), "the record"), term);
+  await promotedOn(field, two, 3);
+  await prefer(three);
 
   await upgrade(three);
   await upgrade(one);
