@@ -3,15 +3,7 @@
 // Each start makes a standby; shared/replication/ decides who may be promoted. Needs PostgreSQL 13, which takes another primary without a restart.
 
 import { AgentError, defineResourceAgent, type ResourceReport, type ResourceState } from "systole/sdk";
-import {
-  advance,
-  bringUp,
-  clearJob,
-  currentJob,
-  progress,
-  replaceData,
-  replaceIfBroken,
-} from "./shared/postgresql/copy.ts";
+import { advance, bringUp, clearJob, currentJob, progress, reinit, replaceIfBroken } from "./shared/postgresql/copy.ts";
 import { hasData } from "./shared/postgresql/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
 import {
@@ -134,9 +126,13 @@ export default defineResourceAgent({
     async veto(ctx, { target }) {
       // A restart in place hands nothing over.
       if (target === ctx.node) return undefined;
-      // A notification would come too late for this: the virtual IP stops first.
-      if (target !== undefined) await checkpoint(ctx);
-      return switchoverProblem(await measurePrimary(ctx, await read(ctx)), target);
+      // A notification would come too late for these preparations: the virtual IP stops first.
+      const isPlanned = target !== undefined;
+      if (isPlanned) await checkpoint(ctx);
+      const measurement = await measurePrimary(ctx, await read(ctx));
+      const problem = switchoverProblem(measurement, target);
+      if (isPlanned && problem === undefined) await disconnectSilentStandbys(ctx, measurement);
+      return problem;
     },
   },
   async notify(ctx, { type, operation, promoting, demoting }) {
@@ -145,7 +141,7 @@ export default defineResourceAgent({
     if (!(await isServing(ctx))) return;
     if (!(await isStandby(ctx))) {
       if (type === "pre" && operation === "demote" && demoting.some(({ node }) => node === ctx.node))
-        await disconnectSilentStandbys(ctx);
+        await disconnectSilentStandbys(ctx, await measurePrimary(ctx, await read(ctx)));
       return;
     }
     if (operation !== "promote") return;
@@ -166,7 +162,7 @@ export default defineResourceAgent({
             "generic",
             `There is nothing to copy from: ${ctx.node} is the primary itself, or there is none.`,
           );
-        await replaceData(ctx, "an operator asked for it.");
+        await reinit(ctx, primary.node);
         return `${ctx.node} is being copied from ${primary.node}. "systole status" shows the progress.`;
       },
     },

@@ -135,6 +135,16 @@ test("before a demotion, a silent standby is disconnected, unless it is the only
   assert.deepEqual(await notify({ node2: 500, node3: 400 }), [["node3"]]);
 });
 
+test("a switchover begins with a checkpoint, but not on a full disk", async () => {
+  const { answers, context, promote, ran } = instance();
+  await promote();
+  await spec.promotion?.veto?.(context(), { target: "node2" });
+  assert.equal(ran("CHECKPOINT").length, 1);
+  answers.set("df ", { stdout: "Avail\n0\n" });
+  await spec.promotion?.veto?.(context(), { target: "node2" });
+  assert.equal(ran("CHECKPOINT").length, 1);
+});
+
 test("postmaster.pid: a server that the cluster has not started is a failure, and a reused pid is not", async () => {
   const { world, answers, context, ran } = instance();
   world.files.set("/data/postmaster.pid", "4711\n/data\n");

@@ -91,14 +91,15 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
 
 /** What this writes while clients are still served, the shutdown need not write. It only saves time, so it may fail. */
 export async function checkpoint(ctx: Ctx): Promise<void> {
+  // On a full disk it would crash the server.
+  if ((await freeBytes(ctx)) < FULL_BELOW_BYTES) return;
   await sql(ctx, "SET statement_timeout = '15s'; CHECKPOINT").catch((error: unknown) =>
     ctx.log.warn(`The checkpoint before the switchover has not finished: ${String(error)}`),
   );
 }
 
 /** A shutdown waits for each connected standby, also for one that is cut off. That one can get the rest from the successor. */
-export async function disconnectSilentStandbys(ctx: Ctx): Promise<void> {
-  const { last, caughtUp } = await measurePrimary(ctx, await read(ctx));
+export async function disconnectSilentStandbys(ctx: Ctx, { last, caughtUp }: Measurement): Promise<void> {
   const nodes = (await ctx.cluster.nodes()).map(({ name }) => name);
   const silent = nodes.filter((node) => !caughtUp.includes(node) && last.links.some((link) => link.node === node));
   if (silent.length === 0 || !nodes.some((node) => caughtUp.includes(node))) return;
