@@ -37,8 +37,10 @@ export interface OperatorAction<Ctx> {
 
 /** A change that an operator asked for, and that would demote this instance although the clone goes on running. */
 export interface Switchover {
-  /** The node that would be promoted, or that the operator named; undefined if no other instance would be promoted. */
+  /** The node that would be promoted, or that the operator named; undefined if none would be. It is this node if the instance is only restarted. */
   readonly target: string | undefined;
+  /** No change follows, as with `--plan`. Otherwise the agent may prepare in ways that are harmless if no switchover follows, such as a checkpoint. */
+  readonly isPreview: boolean;
 }
 
 /** Why a resource may run on only one node at a time. */
@@ -107,7 +109,7 @@ export interface ResourceAgentSpec<
     promote(ctx: Context<Static<Schema>, P>): Promise<void>;
     /** Leads to running, unpromoted. */
     demote(ctx: Context<Static<Schema>, P>): Promise<void>;
-    /** Called on the promoted instance before a planned switchover begins. Resolves with a reason to refuse it, or undefined. Changes nothing. */
+    /** Called on the promoted instance before a planned switchover begins. Resolves with a reason to refuse it, or undefined. Changes no state. */
     veto?(ctx: Context<Static<Schema>, P>, switchover: Switchover): Promise<string | undefined>;
   };
   /** For services that move without a stop: `to` on the source, then `from` on the target, then `stop` on the source. */

@@ -5,7 +5,7 @@ import type { ApiParams, ApiResult } from "../api/schema.ts";
 import { SystoleError } from "../host/errors.ts";
 import { given } from "../kernel/members.ts";
 import type { CliIo } from "./io.ts";
-import { whoAsks } from "./session.ts";
+import { whoAsks } from "./who-asks.ts";
 
 const DESCRIBE_TIMEOUT_MS = 30_000;
 /** The node answers shortly after the request's own timeout at the latest. */

@@ -33,14 +33,33 @@ export function changeVerb(name: string, description: string, examples: readonly
 }
 
 /** The same for one that can show before what would follow. */
-export function planVerb(name: string, description: string, examples: readonly string[]): Command {
+export function previewVerb(name: string, description: string, examples: readonly string[]): Command {
   return changeVerb(name, description, examples)
     .option("--plan", "only show what would change, and what the cluster would do then")
     .option("--yes", "do not ask before services stop or move");
 }
 
-/** What --force does behind a command that may demote an instance. */
-export const FORCE_SWITCHOVER = "do not ask the promoted instance whether a switchover is safe";
+/** The same for one whose plan may demote an instance. */
+export function planVerb(name: string, description: string, examples: readonly string[]): Command {
+  return previewVerb(name, description, examples).addOption(forceSwitchover());
+}
+
+export const FORCE_SWITCHOVER = "--force-switchover";
+
+/** The option of every command that an agent may veto. */
+export function forceSwitchover(): Option {
+  return new Option(FORCE_SWITCHOVER, "do not ask the promoted instance whether a switchover is safe");
+}
+
+/** Offers that option as --force, unless --force has another meaning: who overrides a check of names does not accept a loss of data. */
+export function offerForce(command: Command): void {
+  const named = (flag: string) => command.options.find(({ long }) => long === flag);
+  const option = named(FORCE_SWITCHOVER);
+  if (option === undefined || named("--force") !== undefined) return;
+  option.hideHelp();
+  command.addOption(new Option("--force", option.description).implies({ forceSwitchover: true }));
+  command.setOptionValue("forceFlag", "--force");
+}
 
 /** What --wait does behind a change that may concern any resource. */
 export const WAIT_FOR_REST = "return when the cluster has done all that follows";

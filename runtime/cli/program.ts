@@ -34,7 +34,7 @@ import { explainCommand } from "./explain/command.ts";
 import { exitCodesText, type FailureReport, reportOf } from "./failure.ts";
 import { importCommand } from "./import/command.ts";
 import type { CliIo } from "./io.ts";
-import { acceptWait, configureHelp } from "./options.ts";
+import { acceptWait, configureHelp, offerForce } from "./options.ts";
 import { reportCommand } from "./report/command.ts";
 
 /** Help is no wider than this, whatever the terminal. */
@@ -87,6 +87,7 @@ export function createProgram(io: CliIo): Command {
       "after",
       `\nExamples:\n  systole demo\n  systole status --watch\n  systole resource move web node2\n\n${exitCodesText()}`,
     );
+  for (const command of withMembers(program)) offerForce(command);
   return program;
 }
 

@@ -1,22 +1,23 @@
 // One command's conversation with a node: connect, ask, change, say what came of it.
 
 import { randomUUID } from "node:crypto";
-import { hostname } from "node:os";
 import { type ApiClient, connectApi } from "../api/client.ts";
 import type { ApiParams } from "../api/schema.ts";
-import { thisUser } from "../api/who.ts";
 import { EXIT, SystoleError } from "../host/errors.ts";
 import { lastWords } from "../host/last-words.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
-import type { Element } from "../kernel/cib/element.ts";
+import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { given } from "../kernel/members.ts";
 import type { ChangeOutcome, CibEdit, CibVersion } from "../kernel/messages.ts";
 import type { EditResult } from "../model/edits/plan.ts";
 import { joinLines } from "../model/one-line.ts";
+import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../model/safety-state.ts";
+import { refuseIfVetoed, type VetoOptions, warnIfVetoed } from "./commands/veto.ts";
 import { askerFor } from "./confirm.ts";
 import { CliFailure, refused } from "./failure.ts";
 import type { CliIo } from "./io.ts";
 import { socketPath } from "./options.ts";
+import { whoAsks } from "./who-asks.ts";
 
 /** How long a question about the present state may take. */
 const QUERY_TIMEOUT_MS = 10_000;
@@ -24,6 +25,11 @@ const QUERY_TIMEOUT_MS = 10_000;
 const CHANGE_TIMEOUT_MS = 60_000;
 /** How often a change is made anew because the configuration changed under it. */
 const STALE_ATTEMPTS = 5;
+/** How often a change is sent again because only the cluster's own records have changed. */
+const REBASE_ATTEMPTS = 20;
+/** The coordinator refuses for a version that this node may not have committed yet: how often it is polled for that, and the pause. */
+const CATCH_UP_POLLS = 40;
+const CATCH_UP_PAUSE_MS = 50;
 /** Longest reason that is sent along with a change. */
 const WHY_CHARACTERS = 500;
 /** How often a change of unknown outcome is asked again, under the same id. */
@@ -37,7 +43,7 @@ export interface SessionOptions {
 }
 
 /** Options of the commands that change the configuration. */
-export interface ChangeOptions extends SessionOptions {
+export interface ChangeOptions extends SessionOptions, VetoOptions {
   /** Why, in the operator's words: stands in the history. */
   readonly reason?: string;
   /** Only show what would change, and what the cluster would do then. */
@@ -54,12 +60,19 @@ export interface Author {
   readonly reason?: string;
   /** Sees what would follow before it is done. @throws CliFailure unless a person agrees */
   readonly agree?: (client: ApiClient, now: Element, next: Element) => Promise<void>;
+  /** Asks the promoted instances that the change would demote. @throws CliFailure unless they agree */
+  readonly checkVetoes: (client: ApiClient, now: Element, next: Element) => Promise<void>;
 }
 
 /** The author of what a command line asks for. A person at a terminal is asked; scripts are not. */
-export function authorOf(io: CliIo, { reason, yes, json }: ChangeOptions): Author {
+export function authorOf(io: CliIo, options: ChangeOptions): Author {
+  const { reason, yes, json } = options;
   const isAsked = io.inIsTerminal && io.outIsTerminal && !yes && !json;
-  return { who: whoAsks(io), ...given({ reason, agree: isAsked ? askerFor(io) : undefined }) };
+  return {
+    who: whoAsks(io),
+    checkVetoes: (client, now, next) => refuseIfVetoed(io, options, client, now, next),
+    ...given({ reason, agree: isAsked ? askerFor(io) : undefined }),
+  };
 }
 
 /** Connects, does the work, and ends the connection whatever happens. */
@@ -90,14 +103,13 @@ function withLastWords(error: unknown, path: string): unknown {
   );
 }
 
-/** Who asks, for the record: user and machine; behind sudo the one who called it. */
-export function whoAsks(io: CliIo): string {
-  const caller = io.env["SUDO_USER"];
-  return caller ? `${caller}@${hostname()}` : thisUser();
+export interface VersionedCib {
+  readonly version: CibVersion;
+  readonly cib: Element;
 }
 
 /** The running CIB. */
-export async function queryCib(client: ApiClient): Promise<{ version: CibVersion; cib: Element }> {
+export async function queryCib(client: ApiClient): Promise<VersionedCib> {
   const { version, element } = await client.call("cib-query", {}, { timeoutMs: QUERY_TIMEOUT_MS });
   return { version, cib: element };
 }
@@ -123,20 +135,30 @@ export async function change(
   make: (cib: Element) => EditResult,
   check?: Check,
 ): Promise<Changed> {
+  return (await changeCib(client, author, make, check)).done;
+}
+
+/** As `change`, and with the CIB as the change has left it, before the cluster has acted on it. */
+export async function changeCib(
+  client: ApiClient,
+  author: Author,
+  make: (cib: Element) => EditResult,
+  check?: Check,
+): Promise<{ readonly done: Changed; readonly changed: Element }> {
   for (let attempt = 1; ; attempt += 1) {
-    const { version, cib } = await queryCib(client);
+    const base = await queryCib(client);
+    const { version, cib } = base;
     const made = make(cib);
     if ("refused" in made) throw refused(made.code ?? "not-found", made.refused);
     const { edits, summary, notes } = made;
-    if (edits.length === 0) return { changed: false, summary, notes, version };
-    if (check !== undefined || author.agree !== undefined) {
-      const edited = applyEdits(cib, edits);
-      if (!edited.ok) throw refused(edited.code, edited.reason);
-      await check?.(cib, edited.cib);
-      await author.agree?.(client, cib, edited.cib);
-    }
-    const outcome = await requestChange(client, edits, version, { author, summary });
-    if (outcome.outcome === "done") return { changed: true, summary, notes, version: outcome.version };
+    if (edits.length === 0) return { done: { changed: false, summary, notes, version }, changed: cib };
+    const edited = applyEdits(cib, edits);
+    if (!edited.ok) throw refused(edited.code, edited.reason);
+    await check?.(cib, edited.cib);
+    await author.agree?.(client, cib, edited.cib);
+    const outcome = await requestChange(client, edits, base, { author, summary });
+    if (outcome.outcome === "done")
+      return { done: { changed: true, summary, notes, version: outcome.version }, changed: edited.cib };
     if (outcome.outcome === "refused" && outcome.code === "stale" && attempt < STALE_ATTEMPTS) continue;
     throw changeFailure(outcome);
   }
@@ -145,17 +167,54 @@ export async function change(
 /** Refusals of a node that can ask nobody: they speak of one asking only (`ChangeOutcome`). */
 const OF_ONE_ASKING: ReadonlySet<string> = new Set(["no-quorum", "unavailable"]);
 
-/** Asks for a change; one whose outcome is unknown is asked again under the same id, so it is never made twice. */
+/**
+ * Requests a change of `base`. All commands come through here, so this is where agents may veto. The cluster's own records, which change at any time,
+ * do not make it stale.
+ */
 export async function requestChange(
   client: ApiClient,
   edits: readonly CibEdit[],
-  base: CibVersion | undefined,
+  base: VersionedCib,
   { author, summary }: { readonly author: Author; readonly summary: string },
 ): Promise<ChangeOutcome> {
+  // A person may have taken minutes to agree.
+  const { cib } = author.agree === undefined ? base : await queryCib(client);
+  const edited = applyEdits(cib, edits);
+  if (!edited.ok) return { outcome: "refused", code: cib === base.cib ? edited.code : "stale", reason: edited.reason };
+  await author.checkVetoes(client, cib, edited.cib);
   const why = author.reason === undefined ? summary : `${author.reason} (${summary})`;
   // A value may be as long as it likes; its record in the log need not tell it whole.
   const record = { who: author.who, why: why.length > WHY_CHARACTERS ? `${why.slice(0, WHY_CHARACTERS)}…` : why };
-  const request = { id: randomUUID(), edits: [...edits], ...given({ base }), ...record };
+  let current = base;
+  for (let attempt = 1; ; attempt += 1) {
+    const rebased = edits.map((edit) => (current === base ? edit : withRecordsOf(current.cib, edit)));
+    const outcome = await sendChange(client, { id: randomUUID(), edits: rebased, base: current.version, ...record });
+    if (outcome.outcome !== "refused" || outcome.code !== "stale" || attempt >= REBASE_ATTEMPTS) return outcome;
+    const next = await cibAfter(client, current.version);
+    if (next === undefined || !differsOnlyInRecords(base.cib, next.cib)) return outcome;
+    current = next;
+  }
+}
+
+/** A coordinator of an older release would take the outdated records in a whole configuration. */
+function withRecordsOf(cib: Element, edit: CibEdit): CibEdit {
+  if (edit.edit !== "replace-configuration") return edit;
+  const kept = keepSafetyState(withChildren(cib, [edit.element]), cib, ({ kind }) => kind === PLUGIN_LOCK).cib;
+  return { ...edit, element: childNamed(kept, "configuration") ?? edit.element };
+}
+
+/** The CIB once its configuration is no longer that version; undefined if this node does not get that far in time. */
+async function cibAfter(client: ApiClient, { adminEpoch, epoch }: CibVersion): Promise<VersionedCib | undefined> {
+  for (let poll = 1; poll <= CATCH_UP_POLLS; poll += 1) {
+    const now = await queryCib(client);
+    if (now.version.adminEpoch !== adminEpoch || now.version.epoch !== epoch) return now;
+    await new Promise((resolve) => setTimeout(resolve, CATCH_UP_PAUSE_MS));
+  }
+  return undefined;
+}
+
+/** A request whose outcome is unknown is repeated under the same id, so it is never made twice. */
+async function sendChange(client: ApiClient, request: ApiParams<"cib-change">["change"]): Promise<ChangeOutcome> {
   for (let attempt = 1; ; attempt += 1) {
     const outcome = await client.call("cib-change", { change: request }, { timeoutMs: CHANGE_TIMEOUT_MS });
     // What was unknown stays unknown when a node then refuses only for itself.
@@ -208,6 +267,7 @@ export async function preview(
   const edited = applyEdits(cib, made.edits);
   if (!edited.ok) throw refused(edited.code, edited.reason);
   await check?.(cib, edited.cib);
+  await warnIfVetoed(io, options, client, cib, edited.cib);
   // The scheduler is large.
   const { previewOf } = await import("./commands/cib-plan.ts");
   const { lines, data } = previewOf(io, cib, edited.cib);

@@ -4,7 +4,7 @@ import type { ApiClient } from "../api/client.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { EditResult } from "../model/edits/plan.ts";
 import type { CliIo } from "./io.ts";
-import { authorOf, type ChangeOptions, type Check, change, preview, queryCib, tell, withClient } from "./session.ts";
+import { authorOf, type ChangeOptions, type Check, changeCib, preview, queryCib, tell, withClient } from "./session.ts";
 
 /** Changes, and prints what came of it. `check` may add to the warnings. */
 export async function changeAndTell(
@@ -17,11 +17,7 @@ export async function changeAndTell(
     const makeHere = (cib: Element): EditResult => make(cib, client);
     const warnings: string[] = [];
     if (options.plan) return preview(io, options, client, makeHere, check?.(client, warnings), warnings);
-    let changed: Element | undefined;
-    const done = await change(client, authorOf(io, options), makeHere, async (now, next) => {
-      changed = next;
-      await check?.(client, warnings)(now, next);
-    });
+    const { done, changed } = await changeCib(client, authorOf(io, options), makeHere, check?.(client, warnings));
     await tellAndWait(io, options, client, {
       data: warnings.length === 0 ? done : { ...done, warnings },
       lines: [...warnings, done.summary, ...done.notes],

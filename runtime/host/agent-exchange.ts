@@ -43,7 +43,10 @@ export class AgentExchange {
   }
 
   #askHere({ resource, call, timeoutMs }: AgentQuestion): Promise<RequestOutcome> {
-    const meta = call.verb === "action" ? { action: call.action } : given({ target: call.target });
+    const meta =
+      call.verb === "action"
+        ? { action: call.action }
+        : given({ target: call.target, preview: call.isPreview && "true" });
     return this.#options.askAgent({ id: randomUUID(), resource, verb: call.verb, meta, timeoutMs });
   }
 }

@@ -1,6 +1,7 @@
 // The state in the configuration that safety depends on. It describes the cluster as it is now, so an older configuration must not bring back an older
 // value: not `cib apply`, `config apply`, `undo` or `restore`. This is the one list of such state. services/guard.ts enforces it for every change.
 
+import { diffElements } from "../kernel/cib/diff.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { stepOf } from "../kernel/cib/version.ts";
@@ -162,6 +163,13 @@ export function keepSafetyState(
   // The records were in a CIB, so they fit into one; if they do not, nothing of `wanted` is taken.
   const cib = edited.ok ? edited.cib : running;
   return { cib, kept: [...new Set([...unwanted, ...restored].map(recordName))].sort() };
+}
+
+/** Whether two configurations differ in nothing but what the cluster records by itself. */
+export function differsOnlyInRecords(earlier: Element, now: Element): boolean {
+  const { cib } = keepSafetyState(earlier, now, ({ kind }) => kind === PLUGIN_LOCK);
+  const [was, is] = [cib, now].map((document) => childNamed(document, "configuration"));
+  return was !== undefined && is !== undefined && diffElements(was, is).length === 0;
 }
 
 /** For people. */

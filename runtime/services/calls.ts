@@ -45,7 +45,8 @@ export type AgentVerb =
 /**
  * What an operator asks of an agent. Neither is an operation: it is not in the history, and its failure is no failure of the resource.
  * - `action`: the meta attribute `action` names it. "done" has the sentence for the operator as its `reason`.
- * - `veto`: the meta attribute `target` names the node that would be promoted, if any. "done" allows the switchover, also for an agent without a veto
+ * - `veto`: the meta attribute `target` names the node that would be promoted, if any; `preview` is set if no change follows.
+ *   "done" allows the switchover, also for an agent without a veto
  *   and for a script; "error" refuses it.
  */
 export type RequestVerb = "action" | "veto";

@@ -12,7 +12,7 @@ export interface Promoted {
 }
 
 export interface Switchover extends Promoted {
-  /** Undefined if no other instance would be promoted. */
+  /** Undefined if no instance would be promoted; the same node if this one would be promoted again, as in a restart. */
   readonly target: string | undefined;
 }
 
@@ -30,26 +30,37 @@ export function switchoversOf(
   plan: (cib: Element) => Schedule,
   namedTarget?: NamedTarget,
 ): Switchover[] {
-  const { placements: before, quorate } = plan(cib);
+  const running = plan(cib);
   // Nothing is promoted without quorum, and such a node must remain stoppable.
-  if (!quorate) return [];
-  const after = plan(next).placements;
+  if (!running.quorate) return [];
+  const changed = plan(next);
   return promoted.flatMap(({ resource, node }) => {
     const instancesIn = (all: readonly Placement[]) => all.filter((one) => baseId(one.resource) === resource);
-    const promotedBefore = promotedNodes(instancesIn(before));
+    const promotedBefore = promotedNodes(instancesIn(running.placements));
     if (!promotedBefore.includes(node)) return [];
-    const instances = instancesIn(after);
+    const instances = instancesIn(changed.placements);
     const promotedAfter = promotedNodes(instances);
     const named = namedTarget && namedFor(cib, resource, namedTarget);
     // The constraint outlives the command: it would start the switchover later, unchecked, once the named node can be promoted.
     const postponed = named === undefined || named === node || promotedAfter.includes(named) ? undefined : named;
-    if (promotedAfter.includes(node)) return postponed === undefined ? [] : [{ resource, node, target: postponed }];
+    if (promotedAfter.includes(node)) {
+      const isRestarted = demotes(changed, resource, node) && !demotes(running, resource, node);
+      const target = postponed ?? (isRestarted ? node : undefined);
+      return target === undefined ? [] : [{ resource, node, target }];
+    }
     const runsElsewhere = instances.some((one) => one.node !== node && one.activeOn.some((on) => on === one.node));
-    if (!runsElsewhere) return [];
     const successors = promotedAfter.filter((other) => !promotedBefore.includes(other));
+    if (!runsElsewhere && successors.length === 0) return [];
     const targets = successors.length === 0 ? [postponed] : successors;
     return targets.map((target) => ({ resource, node, target }));
   });
+}
+
+function demotes({ graph }: Schedule, resource: string, node: string): boolean {
+  return graph.synapses.some(
+    ({ action }) =>
+      action.operation === "demote" && action.node === node && baseId(action.primitive?.id ?? "") === resource,
+  );
 }
 
 function promotedNodes(instances: readonly Placement[]): string[] {

@@ -126,28 +126,28 @@ class StagedCluster implements TestCluster {
     await this.#change(`promote ${resource} on ${node}`, edits, { ...options, named: { resource, node } });
   }
 
-  async stop(resource: string): Promise<void> {
+  async stop(resource: string, options: SwitchoverOptions = {}): Promise<void> {
     const whole = this.#whole(resource);
-    await this.#change(`stop ${resource}`, (cib) => stopEdits(cib, whole));
+    await this.#change(`stop ${resource}`, (cib) => stopEdits(cib, whole), options);
   }
 
-  async start(resource: string): Promise<void> {
+  async start(resource: string, options: SwitchoverOptions = {}): Promise<void> {
     const whole = this.#whole(resource);
-    await this.#change(`start ${resource}`, (cib) => startEdits(cib, whole));
+    await this.#change(`start ${resource}`, (cib) => startEdits(cib, whole), options);
   }
 
-  async reload(resource: string): Promise<void> {
+  async reload(resource: string, options: SwitchoverOptions = {}): Promise<void> {
     // Only the scheduler sees this parameter: agents get those of the setup.
     const params = [["story-revision", String(this.#changes)]] as const;
-    await this.#change(`reload ${resource}`, (cib) => updateEdits(cib, resource, { params }));
+    await this.#change(`reload ${resource}`, (cib) => updateEdits(cib, resource, { params }), options);
   }
 
   async standby(node: string, options: SwitchoverOptions = {}): Promise<void> {
     await this.#change(`standby ${node}`, (cib) => standbyEdits(cib, node), options);
   }
 
-  async online(node: string): Promise<void> {
-    await this.#change(`online ${node}`, (cib) => onlineEdits(cib, node));
+  async online(node: string, options: SwitchoverOptions = {}): Promise<void> {
+    await this.#change(`online ${node}`, (cib) => onlineEdits(cib, node), options);
   }
 
   async action(resource: string, name: string, node: string): Promise<string> {
@@ -273,11 +273,10 @@ class StagedCluster implements TestCluster {
     return undefined;
   }
 
-  /** `vetoable`: of a command that agents may veto. */
   async #change(
     why: string,
     edits: (cib: Element) => EditResult,
-    vetoable?: SwitchoverOptions & { readonly named?: Promoted },
+    options: SwitchoverOptions & { readonly named?: Promoted },
   ): Promise<void> {
     this.#changes += 1;
     const id = `change-${this.#changes}`;
@@ -288,8 +287,8 @@ class StagedCluster implements TestCluster {
     if ("refused" in result) throw new Error(result.refused);
     this.#stage.tell(`Somebody asks: ${why}`);
     const edited = applyEdits(brain.cib, result.edits);
-    if (edited.ok && vetoable !== undefined && vetoable.force !== true) {
-      const change = { at: speaker, cib: brain.cib, next: edited.cib, named: vetoable.named };
+    if (edited.ok && options.force !== true) {
+      const change = { at: speaker, cib: brain.cib, next: edited.cib, named: options.named };
       await refuseIfVetoed(this.#stage, this.#promotedWithVeto(), change);
     }
     speaker.life?.input({ type: "change", request: { id, edits: result.edits, who: "story", why } });

@@ -216,7 +216,7 @@ async function invoke({ agent }: Service, call: AgentCall, ctx: Invoked): Promis
     case "reload":
       return await spec.reload?.(ctx);
     case "veto":
-      return await spec.promotion?.veto?.(ctx, { target: call.meta["target"] });
+      return await spec.promotion?.veto?.(ctx, { target: call.meta["target"], isPreview: false });
     case "action": {
       const name = call.meta["action"] ?? "";
       const action = new Map(Object.entries(spec.actions ?? {})).get(name);

@@ -120,15 +120,15 @@ export interface TestCluster {
   /** As `systole resource move --promoted`: the promoted instance goes to that node. */
   promote(resource: string, node: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole resource stop`. */
-  stop(resource: string): Promise<void>;
+  stop(resource: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole resource start`. */
-  start(resource: string): Promise<void>;
+  start(resource: string, options?: SwitchoverOptions): Promise<void>;
   /** As a change of a parameter, though the values stay: the agent reloads, or is restarted if it cannot. A failed reload shows in `report`. */
-  reload(resource: string): Promise<void>;
+  reload(resource: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole standby`: all services leave the node. */
   standby(node: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole online`. */
-  online(node: string): Promise<void>;
+  online(node: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole resource action`. Resolves with the agent's sentence, and rejects if the action fails. */
   action(resource: string, name: string, node: string): Promise<string>;
 

@@ -74,7 +74,7 @@ test("a veto keeps the primary, and actions run on the named node", async (t) =>
 
   await run("standby n2 --force --wait");
   await promotedOn("n3");
-  await run("online n2 --wait");
+  await run("online n2 --force --wait");
   await promotedOn("n2");
   rmSync(join(directory, "lag"));
   await run("stop", 0, two);

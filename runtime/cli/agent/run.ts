@@ -204,7 +204,7 @@ function operationOf(
 }
 
 function requestMeta({ manifest }: LoneAgent, verb: RequestVerb, { name, on }: RunFlags): AgentCall["meta"] {
-  if (verb === "veto") return given({ target: on });
+  if (verb === "veto") return given({ target: on, preview: "true" });
   const names = (manifest.actions ?? []).map((action) => action.name);
   if (name !== undefined && names.includes(name)) return { action: name };
   const text = names.length === 0 ? "has no actions" : `has these actions: ${names.join(", ")}. Name one with --name`;

@@ -3,7 +3,7 @@
 import { type Command, Option } from "commander";
 import { ALERT_KINDS } from "../../model/edits/alert.ts";
 import type { CliIo } from "../io.ts";
-import { family, nodeVerb, planVerb } from "../options.ts";
+import { family, nodeVerb, previewVerb } from "../options.ts";
 import { collect } from "../pairs.ts";
 import type { ChangeOptions, SessionOptions } from "../session.ts";
 import type { AlertFlags } from "./alert-work.ts";
@@ -15,7 +15,7 @@ export function alertCommand(io: CliIo): Command {
     nodeVerb("list", "show who is told of what", ["systole alert list"]).action(async (options: SessionOptions) =>
       (await work()).listAlerts(io, options),
     ),
-    planVerb("add", "have somebody told", [
+    previewVerb("add", "have somebody told", [
       "systole alert add ops systole:webhook --to https://hooks.example.net/systole --about nodes fencing",
       "systole alert add file /var/lib/pacemaker/alert_file.sh --to /var/log/cluster-alerts",
     ])
@@ -28,7 +28,7 @@ export function alertCommand(io: CliIo): Command {
       .action(async (id: string, path: string, options: AlertFlags) =>
         (await work()).createAlert(io, options, id, path),
       ),
-    planVerb("remove", "tell them no longer", ["systole alert remove ops"])
+    previewVerb("remove", "tell them no longer", ["systole alert remove ops"])
       .argument("<alert>", "its id")
       .action(async (id: string, options: ChangeOptions) => (await work()).dropAlert(io, options, id)),
     nodeVerb("test", "send a test to all recipients of an alert, from the node that answers", [

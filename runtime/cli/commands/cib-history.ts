@@ -10,14 +10,23 @@ import { formatVersion } from "../../kernel/cib/version.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { undoEdits } from "../../model/edits/undo.ts";
 import { formatInstant } from "../../model/iso8601.ts";
-import { keepSafetyState, PLUGIN_LOCK } from "../../model/safety-state.ts";
+import { differsOnlyInRecords } from "../../model/safety-state.ts";
 import { CliFailure, refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { describeChanges } from "../render/changes.ts";
-import { authorOf, type ChangeOptions, change, queryCib, type SessionOptions, tell, withClient } from "../session.ts";
+import {
+  authorOf,
+  type ChangeOptions,
+  changeCib,
+  queryCib,
+  type SessionOptions,
+  tell,
+  withClient,
+} from "../session.ts";
 import { tellAndWait } from "../tell-change.ts";
-import { planAfter } from "./cib-plan.ts";
+import { planAfter, withConfiguration } from "./cib-plan.ts";
 import { interruptionsOf, interruptionText } from "./interruption.ts";
+import { warnIfVetoed } from "./veto.ts";
 
 const QUERY_TIMEOUT_MS = 10_000;
 
@@ -83,10 +92,7 @@ export async function onlyRecordsChangedSince(client: ApiClient, base: CibVersio
   if (next === undefined) return false;
   // A change that was too long to be remembered hides what was before it.
   const then = await documentOf(client, next.number - 1).catch(() => undefined);
-  if (then === undefined) return false;
-  const { cib } = keepSafetyState(then, now, ({ kind }) => kind === PLUGIN_LOCK);
-  const [was, is] = [cib, now].map((document) => childNamed(document, "configuration"));
-  return was !== undefined && is !== undefined && diffElements(was, is).length === 0;
+  return then !== undefined && differsOnlyInRecords(then, now);
 }
 
 /** A change and the documents around it. */
@@ -148,10 +154,7 @@ export async function undoChange(io: CliIo, options: UndoFlags, word: string): P
       const made = undoEdits(number, { before, after, now: cib });
       return "refused" in made || made.edits.length === 0 ? made : { ...made, summary };
     };
-    let changed: Element | undefined;
-    const done = await change(client, authorOf(io, options), make, async (_now, next) => {
-      changed = next;
-    });
+    const { done, changed } = await changeCib(client, authorOf(io, options), make);
     const text = done.changed
       ? `Change ${number} is taken back; the configuration is now ${formatVersion(done.version)}.`
       : done.summary;
@@ -171,6 +174,7 @@ async function preview(
   if (configuration === undefined || running === undefined) return { data: { changes: [] }, lines: [] };
   const words = describeChanges(diffElements(running, configuration), running, renderOptions(io));
   if (!options.plan) return { data: { changes: words.plain }, lines: words.lines };
+  await warnIfVetoed(io, options, client, cib, withConfiguration(cib, configuration));
   const planned = planAfter(cib, configuration);
   const interruptions = await interruptionsOf(client, planned.data.actions);
   return {

@@ -28,8 +28,11 @@ export interface PlanAfter {
 
 /** The plan for a running CIB with another configuration. */
 export function planAfter(cib: Element, configuration: Element): PlanAfter {
-  const children = cib.children.map((child) => (child.name === "configuration" ? configuration : child));
-  return planFor(cib, { ...cib, children });
+  return planFor(cib, withConfiguration(cib, configuration));
+}
+
+export function withConfiguration(cib: Element, configuration: Element): Element {
+  return { ...cib, children: cib.children.map((child) => (child.name === "configuration" ? configuration : child)) };
 }
 
 /** The services that another CIB would stop or move, and the lines that say so. Nobody misses a fence device. */

@@ -32,14 +32,15 @@ import {
   requestChange,
   type SessionOptions,
   tell,
-  whoAsks,
   withClient,
 } from "../session.ts";
 import { tellAndWait } from "../tell-change.ts";
+import { whoAsks } from "../who-asks.ts";
 import { isNumber, numberedDocument, onlyRecordsChangedSince } from "./cib-history.ts";
-import { planAfter } from "./cib-plan.ts";
+import { planAfter, withConfiguration } from "./cib-plan.ts";
 import { refuseBlotted, refuseUnusable } from "./cib-use.ts";
 import { interruptionsOf, interruptionText } from "./interruption.ts";
+import { warnIfVetoed } from "./veto.ts";
 
 const INDENT = { indent: "  " };
 
@@ -100,6 +101,7 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
     if (!isCurrent && !(await onlyRecordsChangedSince(client, base, cib))) throw stale(base, version);
     warnings.push(...(await refuseUnusable(client, configuration, running, { force: options.force === true })));
     if (options.plan) {
+      await warnIfVetoed(io, options, client, cib, withConfiguration(cib, configuration));
       const planned = planAfter(cib, configuration);
       const interruptions = await interruptionsOf(client, planned.data.actions);
       const lines = [...warnings, ...words.lines, ...planned.lines, ...interruptions.map(interruptionText)];
@@ -122,7 +124,7 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
     const next = applyEdits(cib, edits);
     if (next.ok) await author.agree?.(client, cib, next.cib);
     const record = { author, summary: `cib apply ${file}` };
-    const outcome = await requestChange(client, edits, version, record);
+    const outcome = await requestChange(client, edits, { version, cib }, record);
     if (outcome.outcome !== "done") throw changeFailure(outcome);
     const done = `Applied; the configuration is now ${formatVersion(outcome.version)}.`;
     await tellAndWait(io, options, client, {

@@ -14,10 +14,11 @@ import { askForName } from "../confirm.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
-import { authorOf, type ChangeOptions, change, preview, queryCib, tell, withClient } from "../session.ts";
+import { authorOf, type ChangeOptions, change, changeCib, preview, queryCib, tell, withClient } from "../session.ts";
 import { scheduleNow } from "./cib-plan.ts";
 import { isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "./left-running.ts";
-import { awaitRunning, awaitStopped, isRunning } from "./run-wait.ts";
+import { awaitRunning, awaitStopped } from "./run-wait.ts";
+import { isRunning } from "./wait-outcome.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
 const LOOK_EVERY_MS = 500;
@@ -47,7 +48,9 @@ export async function stopCluster(io: CliIo, options: StopFlags): Promise<void> 
   }
   await withClient(io, options, async (client) => {
     const make = (cib: Element) => holdEdits(cib, startAgain);
-    if (options.plan) return preview(io, options, client, make);
+    // No agent may veto this, and who types the cluster's name below agrees to everything that follows.
+    const agreed = { ...options, yes: true, forceSwitchover: true } as const;
+    if (options.plan) return preview(io, agreed, client, make);
     refuseOlderNodes(await firstReleaseMembers(client), "stop the whole cluster", "Upgrade all nodes first.");
     const { cib: before } = await queryCib(client);
     const left = leftRunning(before);
@@ -58,16 +61,14 @@ export async function stopCluster(io: CliIo, options: StopFlags): Promise<void> 
     const { cluster, node } = client.hello;
     const effect = `${ids.length} services of the cluster ${cluster} stop${keepNodes ? "" : ", and all nodes end"}.`;
     if (!options.yes) await askForName(io, "the cluster's name", cluster, effect, "nothing was stopped");
-    // Who has typed the name has agreed to everything that follows.
-    const agreed = { ...options, yes: true } as const;
     // Maintenance may have begun while the question was open.
-    const held = await change(client, authorOf(io, agreed), (cib) => {
+    const { done: held, changed } = await changeCib(client, authorOf(io, agreed), (cib) => {
       refuseUnmanaged(leftRunning(cib), options);
       return make(cib);
     });
     if (!options.json && left.length === 0) io.out(`${held.summary}\n`);
     const otherwise = 'the nodes run on. "systole cluster start" starts everything again';
-    if (ids.length > 0) await awaitStopped(io, options, client, ids, otherwise, left);
+    if (ids.length > 0) await awaitStopped(io, options, client, changed, ids, otherwise, left);
     const stopped = stoppedText(ids, left);
     const result = { services: ids, leftRunning: left };
     if (keepNodes) {
@@ -156,10 +157,10 @@ export async function startCluster(io: CliIo, options: StartFlags): Promise<void
     if (options.plan) return preview(io, options, client, make);
     const resources = ranBefore(cib);
     if (holdOf(cib) !== undefined) await awaitNodes(io, options, client, spared);
-    const done = await change(client, authorOf(io, options), make);
+    const { done, changed } = await changeCib(client, authorOf(io, options), make);
     if (!done.changed || !options.wait || resources.length === 0) return tell(io, options, done, done.summary);
     if (!options.json) io.out(`${done.summary}\n`);
-    const runs = await awaitRunning(io, options, client, resources, "The services may start");
+    const runs = await awaitRunning(io, options, client, changed, resources, "The services may start");
     tell(io, options, { ...done, runs }, runs);
   });
 }

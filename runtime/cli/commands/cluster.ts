@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
-import { family, planVerb } from "../options.ts";
+import { family, planVerb, previewVerb } from "../options.ts";
 import { setupVerbs } from "./cluster-setup.ts";
 import type { StartFlags, StopFlags } from "./cluster-work.ts";
 
@@ -16,7 +16,7 @@ export function clusterCommand(io: CliIo): Command {
 }
 
 function stopVerb(io: CliIo): Command {
-  return planVerb("stop", "stop all services in their order, then all nodes; no service moves", [
+  return previewVerb("stop", "stop all services in their order, then all nodes; no service moves", [
     "systole cluster stop",
     "systole cluster stop --keep-nodes",
   ])

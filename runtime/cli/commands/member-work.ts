@@ -6,7 +6,8 @@ import { given } from "../../kernel/members.ts";
 import { CliFailure } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { columns, span } from "../render/text.ts";
-import { type SessionOptions, tell, whoAsks, withClient } from "../session.ts";
+import { type SessionOptions, tell, withClient } from "../session.ts";
+import { whoAsks } from "../who-asks.ts";
 
 /** What is said of a new node. */
 export interface AddFlags extends SessionOptions {

@@ -12,7 +12,8 @@ import { reportOn } from "../explain/explain.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
-import { type Activities, awaitDone, type Look } from "./wait.ts";
+import { awaitDone, type Look } from "./wait.ts";
+import { type Activities, Outcome } from "./wait-outcome.ts";
 
 /** What was asked for: a resource, and the node that it shall run on or leave. */
 export interface MoveWish {
@@ -24,9 +25,15 @@ export interface MoveWish {
 }
 
 /** Waits until a move has come true; the sentence that says so. */
-export function awaitMove(io: CliIo, options: SessionOptions, client: ApiClient, wish: MoveWish): Promise<string> {
+export function awaitMove(
+  io: CliIo,
+  options: SessionOptions,
+  client: ApiClient,
+  changed: Element,
+  wish: MoveWish,
+): Promise<string> {
   const text = `"${wish.resource}" is still moving, and this command has stopped waiting. "systole resource why ${wish.resource}" shows how it is.`;
-  return awaitDone(io, options, client, {
+  return awaitDone(io, options, client, new Outcome(changed), {
     resources: [wish.resource],
     done: ({ found }) => (isDone(found, wish) ? doneText(found, wish) : undefined),
     isPlanned: (look) => isPlanned(look, wish),
@@ -64,11 +71,8 @@ function isPlanned(look: Look, { resource, node, goal, promoted }: MoveWish): bo
   );
 }
 
-/**
- * What is to be said of a resource that does not move.
- * @throws CliFailure unless it is stopped because somebody wants that: then the move counts from its next start on.
- */
-function heldText(cib: Element, { resource, node, goal }: MoveWish): string {
+/** A resource that does not move is a failure, unless it was stopped on purpose: then the move counts from its next start on. */
+function heldText(cib: Element, { resource, node, goal }: MoveWish): string | CliFailure {
   const report = reportOn(cib, Math.floor(Date.now() / 1000), { resource, node });
   const [instance] = report.instances;
   const [there] = instance?.nodes ?? [];
@@ -81,7 +85,7 @@ function heldText(cib: Element, { resource, node, goal }: MoveWish): string {
   const next = commands.length === 0 ? "" : ` This would let it: ${commands.join("; ")}.`;
   const what = goal === "absent" ? `does not leave ${node}` : `does not move to ${node}`;
   const text = `"${resource}" ${what}${because}.${next} The move stays in force until "systole resource clear ${resource}".`;
-  throw new CliFailure("held", EXIT.failed, text);
+  return new CliFailure("held", EXIT.failed, text);
 }
 
 /** The wish behind the words of the command line; undefined when nobody can tell which node is meant. */

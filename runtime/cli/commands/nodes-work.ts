@@ -21,19 +21,12 @@ import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { printOne, printPairs } from "../render/pairs.ts";
-import {
-  type ChangeOptions,
-  change,
-  queryCib,
-  requestAndTell,
-  type SessionOptions,
-  tell,
-  whoAsks,
-  withClient,
-} from "../session.ts";
-import { changeAndTell, tellAndWait } from "../tell-change.ts";
+import { type ChangeOptions, queryCib, requestAndTell, type SessionOptions, tell, withClient } from "../session.ts";
+import { editNodeState, withTransientAttribute } from "../simulate/status-edit.ts";
+import { changeAndTell } from "../tell-change.ts";
+import { whoAsks } from "../who-asks.ts";
 import { leftRunning } from "./left-running.ts";
-import { authorWithVeto, previewWithVeto, refuseIfStopIsVetoed, type VetoFlags } from "./veto.ts";
+import { refuseIfVetoed, type VetoOptions } from "./veto.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
 /** While something is waited for: a person sees what at least so often. */
@@ -46,16 +39,8 @@ function nodeMeant(client: ApiClient, node: string | undefined): string {
 }
 
 /** Empties a node. */
-export async function standby(io: CliIo, options: ChangeOptions & VetoFlags, node: string | undefined): Promise<void> {
-  await withClient(io, options, async (client) => {
-    const make = (cib: Element) => standbyEdits(cib, nodeMeant(client, node));
-    if (options.plan) return previewWithVeto(io, options, client, make);
-    let changed: Element | undefined;
-    const done = await change(client, authorWithVeto(io, options), make, async (_, next) => {
-      changed = next;
-    });
-    await tellAndWait(io, options, client, { data: done, lines: [done.summary, ...done.notes], changed });
-  });
+export async function standby(io: CliIo, options: ChangeOptions, node: string | undefined): Promise<void> {
+  await changeAndTell(io, options, (cib, client) => standbyEdits(cib, nodeMeant(client, node)));
 }
 
 /** Gives a node back. */
@@ -76,7 +61,7 @@ export async function maintenance(
 }
 
 /** How a node stops. */
-export interface StopNodeFlags extends SessionOptions, VetoFlags {
+export interface StopNodeFlags extends SessionOptions, VetoOptions {
   readonly wait: boolean;
   readonly keepServices?: true;
 }
@@ -100,6 +85,12 @@ async function leaveServicesAlone(io: CliIo, client: ApiClient): Promise<void> {
   if (outcome.outcome === "refused") throw refused(outcome.code, `The node runs on as before: ${outcome.reason}`);
 }
 
+/** The CIB as it will be when the node has asked to leave. */
+function withShutdown(cib: Element, node: string): Element {
+  const since = `${Math.floor(Date.now() / 1000)}`;
+  return editNodeState(cib, node, (state) => withTransientAttribute(state, "shutdown", since));
+}
+
 /** Stops the node that answers. */
 export async function stopNode(io: CliIo, options: StopNodeFlags): Promise<void> {
   await withClient(io, options, async (client) => {
@@ -107,7 +98,8 @@ export async function stopNode(io: CliIo, options: StopNodeFlags): Promise<void>
     if (options.keepServices) await leaveServicesAlone(io, client);
     // A node that cannot even show its CIB must still be stoppable.
     const cib = (await queryCib(client).catch(() => undefined))?.cib;
-    if (cib !== undefined && !options.keepServices && !options.force) await refuseIfStopIsVetoed(io, client, cib);
+    if (cib !== undefined && !options.keepServices)
+      await refuseIfVetoed(io, options, client, cib, withShutdown(cib, node));
     const kept = (cib && leftRunning(cib))?.find((left) => left.node === node)?.resources ?? [];
     await client.call("shutdown", { who: whoAsks(io) }, { timeoutMs: STATUS_TIMEOUT_MS });
     const keeps = `${kept.join(", ")} ${kept.length === 1 ? "keeps" : "keep"} running, unmanaged`;

@@ -3,7 +3,7 @@
 
 import { type Command, Option } from "commander";
 import type { CliIo } from "../io.ts";
-import { FORCE_SWITCHOVER, family, nodeVerb, planVerb, waitVerb } from "../options.ts";
+import { family, forceSwitchover, nodeVerb, planVerb, waitVerb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
 import { levelCommand } from "./fence-device.ts";
 
@@ -16,7 +16,6 @@ export function nodeCommands(io: CliIo): Command[] {
   return [
     waitVerb("standby", "move everything off a node and keep it empty", ["systole standby node2"])
       .argument("[node]", "name of the node; by default the one that answers")
-      .option("--force", FORCE_SWITCHOVER)
       .action(async (node: string | undefined, options: SessionOptions) => (await work()).standby(io, options, node)),
     waitVerb("online", "let a node run resources again", ["systole online node2"])
       .argument("[node]", "name of the node; by default the one that answers")
@@ -35,7 +34,7 @@ export function nodeCommands(io: CliIo): Command[] {
       "systole stop --keep-services",
     ])
       .option("--keep-services", "the services run on, and nobody manages them until the node is back")
-      .option("--force", FORCE_SWITCHOVER)
+      .addOption(forceSwitchover())
       .option("--no-wait", "return at once instead of when the process has ended")
       .action(async (options: StopNodeFlags) => (await work()).stopNode(io, options)),
   ];

@@ -16,7 +16,7 @@ import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { readInterval, readPairs } from "../pairs.ts";
 import { chosenNow, type SelectionFlags, selectionOf } from "../selection.ts";
-import { authorOf, type ChangeOptions, change, preview, tell, withClient } from "../session.ts";
+import { authorOf, type ChangeOptions, change, changeCib, preview, tell, withClient } from "../session.ts";
 import { checkTyped } from "./cib-use.ts";
 import { awaitRunning, awaitStopped } from "./run-wait.ts";
 
@@ -79,7 +79,7 @@ async function create(io: CliIo, options: CreateFlags, id: string, agentName: st
     const warnings: string[] = [];
     const check = checkTyped(client, options.force === true, warnings);
     if (options.plan) return preview(io, options, client, (cib) => createEdits(cib, wish), check, warnings);
-    const done = await change(client, authorOf(io, options), (cib) => createEdits(cib, wish), check);
+    const { done, changed } = await changeCib(client, authorOf(io, options), (cib) => createEdits(cib, wish), check);
     const text = [...warnings, done.summary, ...done.notes].join("\n");
     const result = { ...done, warnings };
     if (options.disabled) {
@@ -88,7 +88,7 @@ async function create(io: CliIo, options: CreateFlags, id: string, agentName: st
     }
     if (!options.wait) return tell(io, options, result, text);
     if (!options.json) io.out(`${text}\n`);
-    const runs = await awaitRunning(io, options, client, [id], `"${id}" is added`);
+    const runs = await awaitRunning(io, options, client, changed, [id], `"${id}" is added`);
     tell(io, options, { ...result, runs }, kind.next === undefined ? runs : `${runs}\n${kind.next}`);
   });
 }
@@ -129,13 +129,13 @@ export async function deleteResources(io: CliIo, options: DeleteFlags, ids: read
     if (options.plan) return preview(io, options, client, make);
     const author = authorOf(io, options);
     if (options.wait) {
-      const stopped = await change(client, author, (cib) => {
+      const { done: stopped, changed } = await changeCib(client, author, (cib) => {
         const deletion = make(cib);
         return "refused" in deletion ? deletion : editEach(cib, { ids: chosen }, stopFirst);
       });
       if (stopped.changed && !options.json) io.out(`${stopped.summary}\n`);
       const otherwise = chosen.length === 1 ? "it was not deleted" : "nothing was deleted";
-      await awaitStopped(io, options, client, chosen, otherwise);
+      await awaitStopped(io, options, client, changed, chosen, otherwise);
     }
     const done = await change(client, author, make);
     tell(io, options, done, [done.summary, ...done.notes].join("\n"));

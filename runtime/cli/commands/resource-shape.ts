@@ -20,7 +20,7 @@ import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { readInterval, readPairs } from "../pairs.ts";
 import { chosenNow, type SelectionFlags, selectionOf } from "../selection.ts";
-import { authorOf, type ChangeOptions, change, preview, queryCib, tell, withClient } from "../session.ts";
+import { authorOf, type ChangeOptions, change, changeCib, preview, queryCib, tell, withClient } from "../session.ts";
 import { changeAndTell } from "../tell-change.ts";
 import { checkClones, checkTyped } from "./cib-use.ts";
 import { isActive, isManaged } from "./resource-create.ts";
@@ -90,11 +90,11 @@ export async function restartResources(io: CliIo, options: RestartFlags, ids: re
     if (chosen.length === 0) throw refused("stopped", "None of these resources runs. Nothing was restarted.");
     const make = (cib: Element) => editEach(cib, { ids: chosen }, restart);
     if (options.plan) return preview(io, options, client, make);
-    const done = await change(client, authorOf(io, options), make);
+    const { done, changed } = await changeCib(client, authorOf(io, options), make);
     if (!options.wait) return tell(io, options, done, done.summary);
     if (!options.json) io.out(`${done.summary}\n`);
     const said = `${chosen.map((id) => `"${id}"`).join(", ")} ${chosen.length === 1 ? "was" : "were"} to be restarted`;
-    const now = await awaitRunning(io, options, client, chosen, said, ({ cib, found }) =>
+    const now = await awaitRunning(io, options, client, changed, chosen, said, ({ cib, found }) =>
       isRestartDue(cib, new Set(found.keys())),
     );
     tell(io, options, { ...done, runs: now }, now);
@@ -166,13 +166,13 @@ export async function uncloneResource(io: CliIo, options: ChangeOptions, id: str
   await withClient(io, options, async (client) => {
     if (options.plan) return preview(io, options, client, (cib) => uncloneEdits(cib, id));
     const author = authorOf(io, options);
-    const fewer = await change(client, author, (cib) => {
+    const fewer = await changeCib(client, author, (cib) => {
       const whole = cloneAround(cib, id);
       const status = whole === undefined ? undefined : findStatus(clusterStatus(cib).resources, whole);
       if (whole === undefined || status === undefined || !isActive(status)) return plan([], "");
       return metaEdits(cib, whole, [["clone-max", "1"]]);
     });
-    if (fewer.changed) await awaitRunning(io, options, client, [id], `"${id}" is still cloned`);
+    if (fewer.done.changed) await awaitRunning(io, options, client, fewer.changed, [id], `"${id}" is still cloned`);
     const done = await change(client, author, (cib) => uncloneEdits(cib, id));
     tell(io, options, done, done.summary);
   });

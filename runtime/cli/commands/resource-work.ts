@@ -18,7 +18,8 @@ import { type SelectionFlags, selectionOf } from "../selection.ts";
 import {
   authorOf,
   type ChangeOptions,
-  change,
+  changeCib,
+  preview,
   queryCib,
   requestAndTell,
   type SessionOptions,
@@ -28,7 +29,6 @@ import {
 import { changeAndTell } from "../tell-change.ts";
 import { awaitMove, type MoveWish, moveMeant } from "./move-wait.ts";
 import { awaitRunning, awaitStopped } from "./run-wait.ts";
-import { authorWithVeto, previewWithVeto, type VetoFlags } from "./veto.ts";
 
 /** Prints the tree of resources. */
 export async function listResources(io: CliIo, options: SessionOptions): Promise<void> {
@@ -44,15 +44,15 @@ export interface ManyFlags extends ChangeOptions, SelectionFlags {
 
 /** Lets them run. */
 export async function startResources(io: CliIo, options: ManyFlags, ids: readonly string[]): Promise<void> {
-  await changeMany(io, options, ids, startEdits, (client, chosen) =>
-    awaitRunning(io, options, client, chosen, "It may start"),
+  await changeMany(io, options, ids, startEdits, (client, changed, chosen) =>
+    awaitRunning(io, options, client, changed, chosen, "It may start"),
   );
 }
 
 /** Keeps them stopped. */
 export async function stopResources(io: CliIo, options: ManyFlags, ids: readonly string[]): Promise<void> {
-  await changeMany(io, options, ids, stopEdits, (client, chosen) =>
-    awaitStopped(io, options, client, chosen, "it may still run"),
+  await changeMany(io, options, ids, stopEdits, (client, changed, chosen) =>
+    awaitStopped(io, options, client, changed, chosen, "it may still run"),
   );
 }
 
@@ -61,7 +61,7 @@ async function changeMany(
   options: ManyFlags,
   ids: readonly string[],
   make: (cib: Element, id: string) => EditResult,
-  wait: (client: ApiClient, ids: readonly string[]) => Promise<string>,
+  wait: (client: ApiClient, changed: Element, ids: readonly string[]) => Promise<string>,
 ): Promise<void> {
   const selection = selectionOf(ids, options);
   const makeAll = (cib: Element): EditResult => editEach(cib, selection, make);
@@ -70,9 +70,11 @@ async function changeMany(
     // What runs where may differ afterwards, so what is meant is settled before.
     const chosen = selectResources((await queryCib(client)).cib, selection);
     if ("refused" in chosen) throw refused(chosen.code ?? "not-found", chosen.refused);
-    const done = await change(client, authorOf(io, options), (cib) => editEach(cib, { ids: chosen }, make));
+    const { done, changed } = await changeCib(client, authorOf(io, options), (cib) =>
+      editEach(cib, { ids: chosen }, make),
+    );
     if (!options.json) io.out(`${[done.summary, ...done.notes].join("\n")}\n`);
-    const now = await wait(client, chosen);
+    const now = await wait(client, changed, chosen);
     tell(io, options, { ...done, now }, now);
   });
 }
@@ -80,13 +82,12 @@ async function changeMany(
 /** Moves it, and waits until it is there. */
 export async function moveResource(
   io: CliIo,
-  options: ChangeOptions &
-    VetoFlags & {
-      readonly from?: string;
-      readonly promoted?: true;
-      readonly lifetime?: string;
-      readonly wait: boolean;
-    },
+  options: ChangeOptions & {
+    readonly from?: string;
+    readonly promoted?: true;
+    readonly lifetime?: string;
+    readonly wait: boolean;
+  },
   id: string,
   to: string | undefined,
 ): Promise<void> {
@@ -98,13 +99,13 @@ export async function moveResource(
       wish = moveMeant(cib, id, given({ to, from, promoted }));
       return moveEdits(cib, id, given({ to, from, promoted, until }));
     };
-    const named = () => (wish?.goal === "promoted" ? wish : undefined);
-    if (options.plan) return previewWithVeto(io, options, client, make, named);
-    const done = await change(client, authorWithVeto(io, options, named), make);
+    const aimed = { ...options, namedTarget: () => (wish?.goal === "promoted" ? wish : undefined) };
+    if (options.plan) return preview(io, aimed, client, make);
+    const { done, changed } = await changeCib(client, authorOf(io, aimed), make);
     const text = [done.summary, ...done.notes].join("\n");
     if (!options.wait || wish === undefined) return tell(io, options, done, text);
     if (!options.json) io.out(`${text}\n`);
-    const there = await awaitMove(io, options, client, wish);
+    const there = await awaitMove(io, options, client, changed, wish);
     tell(io, options, { ...done, there }, there);
   });
 }

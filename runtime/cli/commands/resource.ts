@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
-import { FORCE_SWITCHOVER, family, nodeVerb, planVerb, waitVerb } from "../options.ts";
+import { family, nodeVerb, planVerb, waitVerb } from "../options.ts";
 import { type SelectionFlags, selecting } from "../selection.ts";
 import type { SessionOptions } from "../session.ts";
 import { actionVerbs } from "./resource-action.ts";
@@ -13,7 +13,6 @@ interface MoveFlags extends SessionOptions {
   readonly from?: string;
   readonly promoted?: true;
   readonly lifetime?: string;
-  readonly force?: true;
   readonly wait: boolean;
 }
 
@@ -51,7 +50,6 @@ export function resourceCommand(io: CliIo): Command {
       .option("--from <node>", "the node it shall leave, where it runs on several")
       .option("--promoted", "of a promotable clone: move its promoted instance")
       .option("--lifetime <duration>", "end of the move, after a time such as 30min or PT1H")
-      .option("--force", FORCE_SWITCHOVER)
       .option("--no-wait", "return at once instead of when the resource is there")
       .action(async (id: string, node: string | undefined, options: MoveFlags) =>
         (await work()).moveResource(io, options, id, node),

@@ -13,8 +13,8 @@ import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
 import { scheduleNow } from "./cib-plan.ts";
-import { isRunning, MOVING } from "./run-wait.ts";
-import { awaitDone, type Look } from "./wait.ts";
+import { awaitDone, type Look, MOVING, NOT_REACHED } from "./wait.ts";
+import { isRunning, Outcome } from "./wait-outcome.ts";
 
 const WORK = [...MOVING, "reload", "reload-agent"];
 
@@ -23,7 +23,8 @@ const WORK = [...MOVING, "reload", "reload-agent"];
  * @throws CliFailure when something that was to start does not run, something that was to stop cannot, or a reload has failed
  */
 export function awaitRest(io: CliIo, options: SessionOptions, client: ApiClient, changed: Element): Promise<string> {
-  const plan = scheduleNow(changed);
+  const outcome = new Outcome(changed);
+  const { plan } = outcome;
   const [starting, stopping] = [plannedTo(plan, ["start", "migrate_from"]), plannedTo(plan, ["stop"])];
   const failed = ({ found }: Look): ReadonlySet<string> =>
     new Set([
@@ -35,7 +36,7 @@ export function awaitRest(io: CliIo, options: SessionOptions, client: ApiClient,
     failedReloads(cib)
       .filter(({ transitionKey }) => !earlier.has(transitionKey))
       .map(({ resource, node, reason }) => `Reload of ${resource} failed on ${node}, and it keeps running: ${reason}`);
-  return awaitDone(io, options, client, {
+  return awaitDone(io, options, client, outcome, {
     resources: [...resourcePlaces(changed).keys()],
     done: (look) =>
       isAtWork(look) || failed(look).size > 0 || reloadErrors(look).length > 0
@@ -47,7 +48,7 @@ export function awaitRest(io: CliIo, options: SessionOptions, client: ApiClient,
         ...reloadErrors(look),
         ...[...failed(look)].flatMap((id) => whyLines(look.cib, look.status, id)),
       ];
-      throw new CliFailure("held", EXIT.failed, "The change is made, but not all that follows has worked:", reasons);
+      return new CliFailure("held", EXIT.failed, NOT_REACHED, reasons);
     },
     unfinished: {
       code: "still-working",

@@ -2,24 +2,17 @@
 
 import type { ApiClient } from "../../api/client.ts";
 import { EXIT } from "../../host/errors.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import type { Activity } from "../../model/status/schema.ts";
-import { byPrimitive, primitiveIds } from "../../services/scheduler/explain/goal.ts";
+import { primitiveIds } from "../../services/scheduler/explain/goal.ts";
 import { whyLines } from "../explain/explain.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
 import { isLeftOn, type LeftRunning } from "./left-running.ts";
-import { type Activities, awaitDone, isBusy, type Look, whereText } from "./wait.ts";
-
-/** What changes where a resource runs, and as what. */
-export const MOVING = ["start", "stop", "promote", "demote", "migrate_to", "migrate_from"];
-
-/** Whether the cluster is about to start, stop or promote some of it. */
-function isMoving({ found, plan }: Look): boolean {
-  const plans = byPrimitive(plan());
-  return [...found.keys()].some((id) => plans.get(id)?.actions.some(({ operation }) => MOVING.includes(operation)));
-}
+import { awaitDone, isBusy, isChanging, type Look, whereText } from "./wait.ts";
+import { type Activities, isRunning, Outcome } from "./wait-outcome.ts";
 
 /** What is said of the resources that are waited for. */
 function named(resources: readonly string[]): string {
@@ -34,9 +27,6 @@ function notRunning({ cib, found }: Look, resources: readonly string[]): string[
     return parts.length === 0 || !parts.every((part) => found.get(part)?.some(isRunning) === true);
   });
 }
-
-/** Whether it is known to run there, and has not failed. On an unclean node the role is only the last that was known. */
-export const isRunning = ({ role, failed, unclean }: Activity): boolean => role !== "Stopped" && !failed && !unclean;
 
 function filtered(found: Activities, keep: (activity: Activity, id: string) => boolean): Activities {
   return new Map([...found].map(([id, activities]) => [id, activities.filter((one) => keep(one, id))]));
@@ -57,28 +47,29 @@ export function awaitRunning(
   io: CliIo,
   options: SessionOptions,
   client: ApiClient,
+  changed: Element,
   resources: readonly string[],
   said: string,
   isDue: (look: Look) => boolean = () => false,
 ): Promise<string> {
   const [first = ""] = resources;
   const isOne = resources.length === 1;
-  return awaitDone(io, options, client, {
+  return awaitDone(io, options, client, new Outcome(changed), {
     resources,
     done(look) {
       const { found } = look;
-      if (notRunning(look, resources).length > 0 || isDue(look) || isBusy(found) || isMoving(look)) return undefined;
+      if (notRunning(look, resources).length > 0 || isDue(look) || isChanging(look)) return undefined;
       const where = whereText(filtered(found, isRunning));
       return isOne ? `"${first}" runs on ${where} now.` : `All ${resources.length} run now, on ${where}.`;
     },
-    isPlanned: (look) => isBusy(look.found) || isMoving(look),
+    isPlanned: isChanging,
     held(look) {
       const { cib, status } = look;
       const unclean = uncleanLines(look.found);
       const reasons = [...unclean, ...notRunning(look, resources).flatMap((id) => whyLines(cib, status, id))];
       const unknown = isOne ? "it is not known to run" : "not all are known to run";
       const stopped = isOne ? "it does not run" : "not all run";
-      throw new CliFailure("held", EXIT.failed, `${said}, but ${unclean.length > 0 ? unknown : stopped}:`, reasons);
+      return new CliFailure("held", EXIT.failed, `${said}, but ${unclean.length > 0 ? unknown : stopped}:`, reasons);
     },
     unfinished: {
       code: "still-starting",
@@ -92,26 +83,27 @@ export function awaitStopped(
   io: CliIo,
   options: SessionOptions,
   client: ApiClient,
+  changed: Element,
   resources: readonly string[],
   otherwise: string,
   left: readonly LeftRunning[] = [],
 ): Promise<string> {
   const isOne = resources.length === 1;
   const toStop = (found: Activities) => filtered(found, ({ node }, id) => !isLeftOn(left, id, node));
-  return awaitDone(io, options, client, {
+  return awaitDone(io, options, client, new Outcome(changed), {
     resources,
     done: ({ found }) =>
       !isBusy(toStop(found)) && whereText(toStop(found)) === ""
         ? `${isOne ? named(resources) : `All ${resources.length}`} ${isOne ? "is" : "are"} stopped.`
         : undefined,
-    isPlanned: (look) => isBusy(look.found) || isMoving(look),
+    isPlanned: isChanging,
     held({ cib, status, found }) {
       const active = filtered(toStop(found), ({ role, failed }) => role !== "Stopped" && !failed);
       const running = resources.filter((id) => {
         const place = findResource(cib, id);
         return !("refused" in place) && primitiveIds(place.element).some((part) => active.get(part)?.length);
       });
-      throw new CliFailure(
+      return new CliFailure(
         "held",
         EXIT.failed,
         `${named(running)} ${running.length === 1 ? "does" : "do"} not stop, so ${otherwise}:`,

@@ -10,12 +10,14 @@ import { localZone } from "../../host/time-zone.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
-import { primitiveIds } from "../../services/scheduler/explain/goal.ts";
+import { byPrimitive, primitiveIds } from "../../services/scheduler/explain/goal.ts";
 import type { Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
-import { CliFailure } from "../failure.ts";
+import { whyLines } from "../explain/explain.ts";
+import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
+import type { Activities, Outcome, Shortfall } from "./wait-outcome.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
 /** As long as the operations of a move may take. */
@@ -23,9 +25,11 @@ const WAIT_TIMEOUT_MS = 10 * 60_000;
 const LOOK_EVERY_MS = 250;
 /** A plan that does not lead there is believed when it has been the same for so many looks. */
 const LOOKS_HELD = 4;
+/** The same for a planned promotion that is missing although nothing has failed: agents may take seconds to choose an instance. */
+const LOOKS_FOR_PROMOTION = 120;
 
-/** Of each primitive of a resource, what it does where. */
-export type Activities = ReadonlyMap<string, readonly Activity[]>;
+/** What changes where a resource runs, and as what. */
+export const MOVING = ["start", "stop", "promote", "demote", "migrate_to", "migrate_from"];
 
 /** The cluster at one moment. */
 export interface Look {
@@ -43,38 +47,67 @@ export interface Wait {
   readonly done: (look: Look) => string | undefined;
   /** Whether the cluster is about to do it. */
   readonly isPlanned: (look: Look) => boolean;
-  /** What is to be said when nothing leads there. @throws CliFailure when that is a failure */
-  readonly held: (look: Look) => string;
+  /** What is to be said when nothing leads there. */
+  readonly held: (look: Look) => string | CliFailure;
   /** Why it stays unknown when nobody waits any more. */
   readonly unfinished: { readonly code: string; readonly text: string };
 }
 
-/** Waits until it is so; the sentence that says so. */
-export async function awaitDone(io: CliIo, options: SessionOptions, client: ApiClient, wait: Wait): Promise<string> {
+/** Begins the failure of a command whose change is in force. */
+export const NOT_REACHED = "The change is made, but not all that follows has worked:";
+
+/**
+ * Waits until it is so, with as many running and promoted instances as were planned; the sentence that says so.
+ * @throws CliFailure otherwise, with the operations that have failed
+ */
+export async function awaitDone(
+  io: CliIo,
+  options: SessionOptions,
+  client: ApiClient,
+  outcome: Outcome,
+  wait: Wait,
+): Promise<string> {
   const untilMs = performance.now() + WAIT_TIMEOUT_MS;
+  const fail = ({ code, exitCode, message, details }: CliFailure): never => {
+    throw new CliFailure(code, exitCode, message, [...outcome.failureLines, ...details]);
+  };
+  const progress = (line: string): void => {
+    if (!options.json) io.err(`${line}\n`);
+  };
   let told = "";
   const troubles = new Set<string>();
   let held = 0;
   for (;;) {
     const askedMs = performance.now();
     const look = lookAt(await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS }), wait.resources);
+    outcome.observe(look.status, look.found).forEach(progress);
     const done = wait.done(look);
-    if (done !== undefined) return done;
-    held = wait.isPlanned(look) ? 0 : held + 1;
-    if (held >= LOOKS_HELD) return wait.held(look);
-    const waits = waitText(look.found);
-    if (waits !== told && waits !== "" && !options.json) io.err(`${waits}\n`);
+    const missing = done === undefined ? [] : outcome.shortfalls(look.found);
+    if (done !== undefined && missing.length === 0) return done;
+    if (outcome.keepsFailing) fail(refused("held", "The change is made, but an operation has failed again:"));
+    held = (done === undefined ? wait.isPlanned(look) : isChanging(look)) ? 0 : held + 1;
+    const mayResolve = missing.length > 0 && missing.every((one) => one.mayResolve);
+    if (held >= (mayResolve ? LOOKS_FOR_PROMOTION : LOOKS_HELD)) {
+      const verdict = done === undefined ? wait.held(look) : shortfallFailure(look, missing);
+      return typeof verdict === "string" ? verdict : fail(verdict);
+    }
+    const waits = waitText(look.found) || (mayResolve ? `Waiting for the promotion of ${missing[0]?.resource}` : "");
+    if (waits !== told && waits !== "") progress(waits);
     told = waits;
     for (const trouble of failedFences(look.status)) {
-      if (!troubles.has(trouble) && !options.json) io.err(`${trouble}\n`);
+      if (!troubles.has(trouble)) progress(trouble);
       troubles.add(trouble);
     }
-    if (io.interrupted().aborted || performance.now() > untilMs) {
-      throw new CliFailure(wait.unfinished.code, EXIT.unavailable, wait.unfinished.text);
-    }
+    if (io.interrupted().aborted || performance.now() > untilMs)
+      fail(new CliFailure(wait.unfinished.code, EXIT.unavailable, wait.unfinished.text));
     // A look at a large CIB costs the node time that it needs for the work.
     await new Promise((resolve) => setTimeout(resolve, Math.max(LOOK_EVERY_MS, performance.now() - askedMs)));
   }
+}
+
+function shortfallFailure({ cib, status }: Look, missing: readonly Shortfall[]): CliFailure {
+  const reasons = missing.flatMap(({ resource, text }) => [text, ...whyLines(cib, status, resource)]);
+  return new CliFailure("held", EXIT.failed, NOT_REACHED, reasons);
 }
 
 function lookAt(report: StatusReport, resources: readonly string[]): Look {
@@ -106,6 +139,13 @@ function activitiesOf(status: ClusterStatus, cib: Element, wanted: readonly stri
 /** Whether something is being done with any of it. */
 export function isBusy(found: Activities): boolean {
   return [...found.values()].flat().some(({ pending }) => pending !== undefined);
+}
+
+/** Whether the cluster starts, stops or promotes some of it, or is about to. */
+export function isChanging({ found, plan }: Look): boolean {
+  if (isBusy(found)) return true;
+  const plans = byPrimitive(plan());
+  return [...found.keys()].some((id) => plans.get(id)?.actions.some(({ operation }) => MOVING.includes(operation)));
 }
 
 /** The nodes where any of it is, in words. */

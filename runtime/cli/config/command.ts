@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
-import { changeVerb, family, nodeVerb, WAIT_FOR_REST } from "../options.ts";
+import { changeVerb, family, forceSwitchover, nodeVerb, WAIT_FOR_REST } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
 import type { ApplyFlags } from "./work.ts";
 
@@ -32,6 +32,7 @@ export function configCommand(io: CliIo): Command {
       .option("--yes", "do not ask")
       .option("--wait", WAIT_FOR_REST)
       .option("--force", "also when agents cannot run it")
+      .addOption(forceSwitchover())
       .action(async (file: string, options: ApplyFlags) => (await work()).applyConfiguration(io, options, file)),
     nodeVerb(
       "types",

@@ -17,6 +17,7 @@ import { type Problem, problemText, validateCib } from "../../model/validate.ts"
 import { interruptedBy, type Preview, previewOf } from "../commands/cib-plan.ts";
 import { refuseBlotted, refuseUnusable } from "../commands/cib-use.ts";
 import { interruptionsOf, interruptionText } from "../commands/interruption.ts";
+import { warnIfVetoed } from "../commands/veto.ts";
 import { askYes } from "../confirm.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
@@ -58,6 +59,8 @@ interface Prepared {
   readonly configuration: Element;
   /** The whole CIB with that configuration. */
   readonly next: Element;
+  /** The CIB that runs. */
+  readonly cib: Element;
   /** What would change and follow, without secrets. */
   readonly preview: Preview;
   readonly warnings: readonly string[];
@@ -89,7 +92,7 @@ async function prepare(io: CliIo, client: ApiClient, file: string, force: boolea
     lines: [...clean(lines), ...times.map(interruptionText)],
     data: { ...data, changes: clean(data.changes) },
   };
-  return { version, configuration, next, preview, warnings: [...read.notes, ...warnings] };
+  return { version, cib, configuration, next, preview, warnings: [...read.notes, ...warnings] };
 }
 
 function invalid(message: string, details: readonly string[] = []): CliFailure {
@@ -129,7 +132,11 @@ function wantedOf({ document, located }: ReadConfiguration, cib: Element, agents
 
 /** Shows where the cluster differs from the file. */
 export async function planConfiguration(io: CliIo, options: SessionOptions, file: string): Promise<void> {
-  const { preview, warnings, version } = await withClient(io, options, (client) => prepare(io, client, file, false));
+  const { preview, warnings, version } = await withClient(io, options, async (client) => {
+    const prepared = await prepare(io, client, file, false);
+    await warnIfVetoed(io, {}, client, prepared.cib, prepared.next);
+    return prepared;
+  });
   const isSame = preview.data.changes.length === 0;
   const text = isSame
     ? `The cluster is as ${file} says.`
@@ -147,7 +154,8 @@ export interface ApplyFlags extends ChangeOptions {
 /** Makes the cluster what the file says. */
 export async function applyConfiguration(io: CliIo, options: ApplyFlags, file: string): Promise<void> {
   await withClient(io, options, async (client) => {
-    const { preview, warnings, version, configuration, next } = await prepare(io, client, file, options.force === true);
+    const prepared = await prepare(io, client, file, options.force === true);
+    const { preview, warnings, version, configuration, next } = prepared;
     const report = { ...preview.data, warnings };
     if (preview.data.changes.length === 0) {
       const text = `Nothing to change: the cluster is as ${file} says.`;
@@ -160,7 +168,7 @@ export async function applyConfiguration(io: CliIo, options: ApplyFlags, file: s
     await askAbout(io, options, interruptedBy(preview.data.actions));
     const edits = [{ edit: "replace-configuration", element: configuration } as const];
     const record = { author: authorOf(io, options), summary: `config apply ${file}` };
-    const outcome = await requestChange(client, edits, version, record);
+    const outcome = await requestChange(client, edits, prepared, record);
     if (outcome.outcome !== "done") throw changeFailure(outcome);
     const done = `Applied; the configuration is now ${formatVersion(outcome.version)}.`;
     const data = { ...report, changed: true, version: outcome.version };

@@ -17,7 +17,10 @@ export const agentQuestionSchema = Type.Object(
     resource: id,
     call: Type.Union([
       Type.Object({ verb: Type.Literal("action"), action: id }, closed),
-      Type.Object({ verb: Type.Literal("veto"), target: Type.Optional(id) }, closed),
+      Type.Object(
+        { verb: Type.Literal("veto"), target: Type.Optional(id), isPreview: Type.Optional(Type.Literal(true)) },
+        closed,
+      ),
     ]),
     /** Includes the wait behind other calls of the instance. */
     timeoutMs: Type.Integer({ minimum: 1, maximum: MAX_AGENT_REQUEST_MS }),

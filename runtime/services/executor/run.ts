@@ -1,7 +1,8 @@
 // One operation, from its start to its result, as steps that each end in a single call of the agent.
 //
 // A native agent observes and acts; whether the act worked is read, not believed. `start` is: call start, then monitor, at once and
-// then with a growing pause, until it is read as running or the time is over; `stop`, `promote` and `demote` likewise.
+// then with a growing pause, until it is read as running or the time is over; `stop`, `promote` and `demote` likewise. A service that
+// is starting or stopping may be read as failed on the way. One that changes its role ran before, so there "failed" ends the operation at once.
 //
 // Before a start, the agent is asked first whether the service runs already, because `start` is only called when it is stopped. That
 // call is saved where it would tell nothing new: when the last thing read in this life of the node was "stopped" and nothing has been
@@ -206,11 +207,10 @@ export class Run {
     if (this.#failedStop !== undefined && outcome.outcome !== "unknown")
       return { next: "end", ending: this.#failedStop };
     if (isLasting(outcome)) return { next: "end", ending: endingOf(outcome, this.#wasPromoted) };
-    const isFailed = outcome.outcome === "state" && outcome.state === "failed";
-    if (action === "demote" && isFailed && this.#rcBefore === OCF_FAILED_PROMOTED)
-      return { next: "end", ending: this.#stillFailed() };
     this.#lastRead = outcome.outcome === "state" ? outcome.state : (outcome.reason ?? outcome.outcome);
     if (outcome.outcome === "state" && outcome.reason) this.#lastRead += ` (${outcome.reason})`;
+    if (outcome.outcome === "state" && isFinalFailure(action, outcome.state))
+      return { next: "end", ending: this.#readAsFailed() };
     if (this.#isUnanswered && outcome.outcome === "state") {
       if (action !== "stop" && this.#unansweredActs > 1) return { next: "end", ending: this.#diedTwice() };
       this.#phase = "act";
@@ -226,9 +226,9 @@ export class Run {
     );
   }
 
-  /** What had failed before its demotion, and has failed after it, is stopped at once. */
-  #stillFailed(): Ending {
-    const reason = `${this.operation.resource.id} is still read as failed after its demotion`;
+  #readAsFailed(): Ending {
+    const { action, resource } = this.operation;
+    const reason = `after the ${action}, the monitor of ${resource.id} reports: ${this.#lastRead}`;
     return { rc: OCF_GENERIC_ERROR, status: "error", reason };
   }
 
@@ -244,6 +244,11 @@ export class Run {
     this.#pauseMs = Math.min(this.#pauseMs * 2, READ_BACK_MAX_MS);
     return { next: "pause", untilMs };
   }
+}
+
+/** Whether no further reading can be expected to show the action done. A demotion may restart the service, so it may be stopped for a moment. */
+function isFinalFailure(action: string, state: AgentState): boolean {
+  return action === "promote" ? state === "failed" || state === "stopped" : action === "demote" && state === "failed";
 }
 
 /** What is known of the resource after an operation ended so; undefined when it has to be looked at again. */

@@ -32,7 +32,9 @@ export const VETO_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
     await agent.succeeds("promote-works", "promote");
     for (const target of ["node2", undefined]) {
       const before = snapshot(agent);
-      const { outcome } = await agent.bench.call("veto", work, (ctx) => promotion?.veto?.(ctx, { target }));
+      const { outcome } = await agent.bench.call("veto", work, (ctx) =>
+        promotion?.veto?.(ctx, { target, isPreview: true }),
+      );
       const [changed] = [...snapshot(agent)].find(([name, part]) => before.get(name) !== part) ?? [];
       if (changed !== undefined) throw new Broken("veto-changes-nothing", `\`veto\` changed ${changed}`, { work });
       if (outcome.answer !== undefined && !isSentence(outcome.answer))

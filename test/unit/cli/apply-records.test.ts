@@ -14,3 +14,39 @@ test("cib apply takes a file from before a change of a shared record, but not fr
   assert.deepEqual([applied.code, sharedRecord(node.cib, "db")], [0, "new"], applied.err);
   assert.match((await node.run("cib apply - --json", { stdin: second })).out, /"code": ?"stale"/);
 });
+
+for (const command of ["standby n2", "cib apply -", "cib undo 1"]) {
+  test(`"${command}" succeeds while an agent keeps writing its record, and keeps the last one`, async (t) => {
+    const node = await FakeNode.start();
+    t.after(() => node.stop());
+    await node.run("property set batch-limit 3");
+    const stdin = (await node.run("cib query")).out.replace("<primitive ", '<primitive description="new" ');
+    let writes = 0;
+    node.beforeChange = () => {
+      if (writes < 7) node.setProperty("systole-record-db", `${++writes}`);
+    };
+    const { code, err } = await node.run(command, { stdin });
+    assert.deepEqual([code, sharedRecord(node.cib, "db"), node.history.length], [0, "7", 2], err);
+  });
+}
+
+test("a change that is refused for a version which this node has yet to commit waits for it", async (t) => {
+  const node = await FakeNode.start();
+  t.after(() => node.stop());
+  node.outcomes.push({ outcome: "refused", code: "stale", reason: "It has changed." });
+  node.beforeChange = () => {
+    node.beforeChange = () => {};
+    setTimeout(() => node.setProperty("systole-record-db", "new"), 100);
+  };
+  assert.equal((await node.run("standby n2")).code, 0);
+  assert.equal(sharedRecord(node.cib, "db"), "new");
+});
+
+test("cib apply is still refused if somebody else's change comes in between", async (t) => {
+  const node = await FakeNode.start();
+  t.after(() => node.stop());
+  const stdin = (await node.run("cib query")).out.replace("<primitive ", '<primitive description="new" ');
+  node.beforeChange = () => node.setProperty("batch-limit", "3");
+  assert.match((await node.run("cib apply - --json", { stdin })).out, /"code":"stale"/);
+  assert.equal(node.history.length, 0);
+});

@@ -241,6 +241,15 @@ export class FakeNode {
     return systole(words, { ...options, env: { SYSTOLE_SOCKET: this.socket, ...options.env } });
   }
 
+  /** Somebody else sets a property, which raises the epoch. */
+  setProperty(name: string, value: string): void {
+    const set = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
+    const path = [...set, { name: "nvpair", id: name }];
+    const edited = applyEdits(this.cib, [{ edit: "set", path, attributes: { name, value } }]);
+    if (!edited.ok) throw new Error(edited.reason);
+    this.cib = withAttributes(edited.cib, { epoch: `${versionOf(this.cib).epoch + 1}` });
+  }
+
   get stored(): LogSnapshot {
     const lives = [1, 2].map((id) => ({ id, incarnation: 1 }));
     const numbers = { primaryNumber: 4, adoptedPrimary: 4, promisedPrimary: 4, index: this.history.length };

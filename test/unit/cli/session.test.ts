@@ -3,7 +3,6 @@ import { afterEach, beforeEach, describe, test } from "node:test";
 import { Compile } from "typebox/schema";
 import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
 import { leaveLastWords } from "../../../runtime/host/last-words.ts";
-import { withAttributes } from "../../../runtime/kernel/cib/element.ts";
 import { ClusterStatusSchema } from "../../../runtime/model/status/schema.ts";
 import { FakeNode, NOON_EPOCH_MS } from "./fake-node.ts";
 
@@ -14,7 +13,7 @@ beforeEach(async () => {
 afterEach(() => node.stop());
 
 function bump(): void {
-  node.cib = withAttributes(node.cib, { epoch: `${Number(node.cib.attributes["epoch"]) + 1}` });
+  node.setProperty("batch-limit", `${node.requests.length}`);
 }
 
 describe("changes", () => {

@@ -71,6 +71,10 @@ const ASKED: readonly (readonly [command: string, setup: Setup, target: string |
   ["resource move address n2", {}, "n2"],
   ["standby n1", STALE, undefined],
   ["stop", STALE, undefined],
+  ["constraint add dbs avoids n1", {}, "n3"],
+  ["attribute set n1 standby on", {}, "n3"],
+  ["resource update dbs --meta target-role=Unpromoted", {}, undefined],
+  ["resource restart dbs", {}, "n1"],
 ];
 
 for (const [command, setup, target] of ASKED) {
@@ -98,6 +102,13 @@ const NOT_ASKED: readonly (readonly [command: string, setup: Setup])[] = [
   ["standby n2", {}],
   ["resource move dbs n1 --promoted --no-wait", {}],
   ["resource stop dbs", {}],
+  ["resource restart dbs --no-wait --force", {}],
+  ["resource update dbs --meta target-role=Unpromoted --force-switchover", {}],
+  ["constraint add dbs avoids n1 --force", {}],
+  ["constraint add dbs avoids n1 --force-switchover", {}],
+  ["constraint add dbs avoids n2", {}],
+  ["maintenance on", {}],
+  ["cluster stop --plan", {}],
   ["standby n1", { verbs: ["promote"] }],
   ["standby n1", { hasFailed: true }],
   ["stop", { scores: ["100", undefined, undefined] }],
@@ -110,6 +121,41 @@ for (const [command, setup] of NOT_ASKED) {
     assert.deepEqual([code, asked], [0, []], err);
   });
 }
+
+/** Each after a change that was harmless then. The flag is the one that the refusal names. */
+const LATER: readonly (readonly [before: string, command: string, flag: string])[] = [
+  ["resource move dbs n1 --promoted --no-wait", "resource clear dbs", "--force"],
+  ["resource move dbs n1 --promoted --no-wait", "cib undo 1", "--force"],
+  ["constraint add dbs avoids n3", "constraint remove dbs avoids n3", "--force"],
+  ["standby n3", "online n3", "--force"],
+  ["maintenance on", "maintenance off", "--force"],
+  ["standby n3", "cib apply - --force", "--force-switchover"],
+];
+
+for (const [before, command, flag] of LATER) {
+  test(`"${command}" is vetoed, also in its --plan, unless ${flag} is added`, async (t) => {
+    const { node, asked } = await cluster(t, { scores: ["100", "10", "200"] });
+    const stdin = (await node.run("cib query")).out;
+    assert.equal((await node.run(before)).code, 0);
+    const planned = await node.run(`${command} --plan`, { stdin });
+    assert.deepEqual([planned.code, planned.err.includes("it lags")], [0, true]);
+    const { code, err } = await node.run(command, { stdin });
+    assert.deepEqual([code, node.history.length, err.endsWith(` ${flag}.\n`)], [1, 1, true], err);
+    assert.equal((await node.run(`${command} ${flag}`, { stdin })).code, 0);
+    const veto = { verb: "veto", target: "n3" };
+    assert.deepEqual(
+      asked.map(({ call }) => call),
+      [{ ...veto, isPreview: true }, veto],
+    );
+  });
+}
+
+test("the agent is asked after the person, and about the restart that was agreed to", async (t) => {
+  const { node, asked } = await cluster(t);
+  assert.equal((await node.run("resource restart dbs", { terminal: true, answer: "no" })).code, 1);
+  assert.equal(asked.length, 0);
+  assert.match((await node.run("resource restart dbs", { terminal: true, answer: "yes" })).err, /it lags/);
+});
 
 const ANSWERS = [
   ["timeout", 69, 0],

@@ -41,7 +41,7 @@ function functionOf(call: AgentCall): {
     case "demote":
       return { path: `promotion.${verb}`, args: [], what: "promoted role" };
     case "veto":
-      return { path: "promotion.veto", args: [{ target: meta["target"] }], what: verb };
+      return { path: "promotion.veto", args: [{ target: meta["target"], isPreview: "preview" in meta }], what: verb };
     case "action":
       return {
         path: actionPath(meta["action"] ?? ""),
