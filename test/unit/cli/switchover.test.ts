@@ -12,6 +12,8 @@ const ONLINE = 'in_ccm="true" crmd="online" join="member" expected="member"';
 const RESOURCES = `<clone id="dbs"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes><primitive id="db" ${AGENT}/></clone>
 <primitive id="address" class="ocf" provider="systole" type="dummy"/>`;
 const WITH_PRIMARY = `<constraints><rsc_colocation id="c" rsc="address" with-rsc="dbs" with-rsc-role="Promoted" score="INFINITY"/></constraints>`;
+/** Without this digest in their history, the instances would be restarted anyway. */
+const NO_PARAMETERS = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
 const VETO = { outcome: "refused", code: "agent-refused", reason: "it lags" } as const;
 
 interface Setup {
@@ -27,7 +29,7 @@ function nodeState(id: number, score: string | undefined, hasFailed: boolean): s
   if (score === undefined)
     return `<node_state id="${id}" uname="n${id}" in_ccm="false" crmd="offline" join="down" expected="down"/>`;
   const operation = (name: string, rc = 0) =>
-    `<lrm_rsc_op id="db_${name}" operation="${name}" interval="${rc === 0 ? 0 : 1000}" call-id="${4 + rc}" rc-code="${rc}" op-status="0" transition-key="3:1:${rc === 0 ? 0 : 8}:x"/>`;
+    `<lrm_rsc_op id="db_${name}" operation="${name}" interval="${rc === 0 ? 0 : 1000}" call-id="${4 + rc}" rc-code="${rc}" op-status="0" op-digest="${NO_PARAMETERS}" transition-key="3:1:${rc === 0 ? 0 : 8}:x"/>`;
   const history = id === 1 ? operation("promote") + (hasFailed ? operation("monitor", 9) : "") : operation("start");
   return `<node_state id="${id}" uname="n${id}" ${ONLINE}>
 <transient_attributes id="${id}"><instance_attributes id="s${id}"><nvpair id="s${id}-m" name="master-db" value="${score}"/></instance_attributes></transient_attributes>
