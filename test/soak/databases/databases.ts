@@ -3,6 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../../runtime/sim/random.ts";
 import { numberOption, textOption } from "../../bench/options.ts";
 import { missing } from "../../interop/agent-at-work.ts";
@@ -20,6 +21,7 @@ import { Writer } from "./writer.ts";
 const USAGE = `usage: npm run soak -- databases [--kind ${Object.keys(KINDS).join("|")}] [--minutes N] [--seed N] [--round FIRST] [--faults ${Object.keys(FAULTS)}] [--keep]`;
 const WRITE_TIMEOUT_MS = 3_000;
 const WRITE_PAUSE_MS = 50;
+const MAX_SETUPS = 3;
 
 interface Plan {
   readonly database: Database;
@@ -46,7 +48,9 @@ export async function databases(options: readonly string[]): Promise<boolean> {
     const journal = new Journal();
     journal.note(`${name}, seed ${seed}, logs in ${journal.directory}`);
     const plan = { database, minutes, seed, firstRound, faults };
-    const figures = await withScope((scope) => run(scope, plan, journal));
+    let figures: string | undefined;
+    for (let attempt = 1; figures === undefined; attempt += 1)
+      figures = await withScope((scope) => run(scope, plan, journal, attempt < MAX_SETUPS));
     for (const finding of journal.findings) journal.note(finding);
     journal.note(`${name}, seed ${seed}: ${figures}, ${journal.findings.size} findings`);
     if (journal.findings.size > 0) isClean = false;
@@ -60,11 +64,24 @@ function refuse(reason: string): false {
   return false;
 }
 
-async function run(scope: Scope, plan: Plan, journal: Journal): Promise<string> {
+/** Resolves with the run's figures; undefined if it has to start over. */
+async function run(scope: Scope, plan: Plan, journal: Journal, mayStartOver: boolean): Promise<string | undefined> {
   const { database } = plan;
   const rig = await Rig.create(scope, database, journal);
   scope.after(() => saveLogs(rig, journal));
-  await rig.install();
+  let hasLostNode = false;
+  rig.onCrash = () => {
+    hasLostNode = true;
+  };
+  try {
+    await rig.install();
+  } catch (error) {
+    // On an overloaded machine a node can miss its heartbeats. The recipe's commands cannot be repeated.
+    await sleep(1_000);
+    if (!hasLostNode || !mayStartOver) throw error;
+    journal.note("a node was lost during the recipe; starting over");
+    return undefined;
+  }
   const client = [...rig.cluster.enter("client"), ...database.client(VIRTUAL_IP, "application")];
   const writer = new Writer(database, [new Session(client, WRITE_TIMEOUT_MS)], WRITE_PAUSE_MS);
   const observer = new Observer(rig, writer);
