@@ -251,6 +251,8 @@ export interface ClusterNode {
   readonly name: string;
   /** It takes part in the cluster now. */
   readonly online: boolean;
+  /** Present while the node itself is in maintenance, also after `stop --keep-services`: what runs there is not monitored. */
+  readonly maintenance?: true;
 }
 
 /** An instance of a clone, and where it is. */

@@ -15,6 +15,7 @@ export function postgresWorld(): FakeWorld {
     applied: 500,
     isSettled: true,
     isStreaming: false,
+    silenceMs: 0,
     standbyNames: "",
     isSlotWalUnbounded: false,
     hasSlots: false,

@@ -7,6 +7,7 @@ export interface FakeRedis {
   /** Host and port; undefined for a primary. */
   upstream: string | undefined;
   isStreaming: boolean;
+  silenceSeconds: number;
   isLoading: boolean;
   replicationId: string;
   offset: number;
@@ -44,6 +45,7 @@ function info(redis: FakeRedis): string {
     `master_host:${host}`,
     `master_port:${port}`,
     `master_link_status:${redis.isStreaming ? "up" : "down"}`,
+    `master_last_io_seconds_ago:${redis.silenceSeconds}`,
     `slave_repl_offset:${redis.offset}`,
     ...replicas,
     `master_replid:${redis.replicationId}`,
@@ -74,6 +76,7 @@ export function redisWorld(options: FakeWorldOptions = {}): { readonly world: Fa
   const redis: FakeRedis = {
     upstream: undefined,
     isStreaming: false,
+    silenceSeconds: 0,
     isLoading: false,
     replicationId: newReplicationId(),
     offset: 0,

@@ -1,7 +1,7 @@
 // Which Redis server may be promoted or overwritten, on two nodes in memory.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { exampleNotification } from "systole/sdk/testing";
 import agent from "../../plugins/agents/redis.ts";
 import type { Parameters } from "../../plugins/agents/shared/redis/parameters.ts";
@@ -23,9 +23,22 @@ const NOBODY = "127.0.0.1 1";
 
 function twoNodes() {
   const record = {};
+  const inMaintenance = new Set<string>();
+  const params: { takeDataOf?: string } = {};
   const nodeOf = (node: string) => {
     const { world, redis } = redisWorld({ node, record, commands: { stat: () => ({ stdout: "0" }) } });
-    const context = () => world.context(PARAMS, { intervalMs: 10_000 });
+    const context = () => {
+      const ctx = world.context({ ...PARAMS, ...params }, { intervalMs: 10_000 });
+      const nodes = async () =>
+        (await ctx.cluster.nodes()).map((one) =>
+          inMaintenance.has(one.name) ? { ...one, maintenance: true as const } : one,
+        );
+      return { ...ctx, cluster: { ...ctx.cluster, nodes } };
+    };
+    const degraded = async (): Promise<string> => {
+      const report = await spec.monitor(context());
+      return (typeof report === "object" && "state" in report && report.degraded) || "";
+    };
     const isEligible = async (): Promise<boolean> => {
       await spec.monitor(context());
       return (world.promotionScores.at(-1) ?? 0) > 0;
@@ -36,7 +49,7 @@ function twoNodes() {
       Object.assign(redis, { replicationId: newReplicationId(), offset: 0, replicas: {} }, data);
       await spec.start(context());
     };
-    return { node, world, redis, context, isEligible, restart };
+    return { node, world, redis, context, degraded, isEligible, restart };
   };
   const [one, two] = [nodeOf("node1"), nodeOf("node2")];
   one.world.others.set(two.node, two.world.attributes);
@@ -60,7 +73,13 @@ function twoNodes() {
     Object.assign(two.redis, { replicationId, library, keys, offset, isStreaming: true });
     await spec.monitor(two.context());
   };
-  return { one, two, setPrimary, promote, replicate };
+  const losePrimary = (): void => {
+    setPrimary();
+    two.world.instances.shift();
+    two.world.others.delete(one.node);
+    two.redis.isStreaming = false;
+  };
+  return { one, two, params, inMaintenance, setPrimary, losePrimary, promote, replicate };
 }
 
 async function replicating(renamed: readonly string[] = []) {
@@ -125,7 +144,7 @@ test("after a restart of all servers from their append-only files, the marker sh
 
 test("a switchover to a replica that lacks writes is vetoed; if it is forced, only the old primary qualifies", async () => {
   const { one, two, setPrimary } = await replicating();
-  const veto = async () => await spec.promotion?.veto?.(one.context(), { target: two.node });
+  const veto = async () => await spec.promotion?.veto?.(one.context(), { target: two.node, isPreview: false });
   assert.equal(await veto(), undefined);
   one.redis.offset = 510;
   assert.notEqual(await veto(), undefined);
@@ -172,4 +191,93 @@ test("a replica follows a primary of 5ee2072 that has dropped the record", async
   one.world.record.value = undefined;
   await two.restart();
   assert.equal(two.redis.upstream, "192.0.2.1 6379");
+});
+
+test("takeDataOf promotes a copy that lacks writes, and counts once", async () => {
+  const { one, two, params, setPrimary, losePrimary, promote } = await replicating();
+  one.redis.offset = 5_000;
+  await spec.monitor(one.context());
+  losePrimary();
+  params.takeDataOf = one.node;
+  assert.equal(await two.isEligible(), false);
+  params.takeDataOf = two.node;
+  assert.equal(await two.isEligible(), true);
+  await promote(two);
+  await spec.monitor(two.context());
+  setPrimary();
+  await two.restart({ keys: 0, library: "" });
+  assert.equal(await two.isEligible(), false);
+});
+
+/** Returns a function that advances the wall clock. */
+function useClock(t: TestContext): (seconds: number) => void {
+  let nowMs = Date.parse("2030-01-01T00:00:00Z");
+  t.mock.method(Date, "now", () => nowMs);
+  return (seconds) => {
+    nowMs += 1_000 * seconds;
+  };
+}
+
+test("a copy that is out of sync says what it lacks; a loss is advised only when no copy can qualify", async (t) => {
+  const pass = useClock(t);
+  const { one, two, setPrimary, losePrimary } = await replicating();
+  pass(10);
+  Object.assign(one.redis, { offset: 800, replicas: {} });
+  await spec.monitor(one.context());
+  setPrimary();
+  const lastingAdvice = async (): Promise<string> => {
+    assert.doesNotMatch(await two.degraded(), /accept-loss/);
+    pass(60);
+    return await two.degraded();
+  };
+  await one.restart({ isLoading: true });
+  assert.doesNotMatch(await lastingAdvice(), /accept-loss/, "while the primary's data is loading");
+  one.redis.isLoading = false;
+  assert.equal(await one.isEligible(), true);
+  assert.doesNotMatch(await lastingAdvice(), /accept-loss/, "while another copy qualifies");
+  losePrimary();
+  assert.match(await lastingAdvice(), /\b300 bytes.*2030-01-01T00:00:00Z.*accept-loss --node node2/);
+});
+
+test("nobody waits for a copy that has restarted from an old snapshot", async (t) => {
+  const pass = useClock(t);
+  const { one, two, setPrimary, replicate } = await replicating();
+  const { replicationId, offset, library } = one.redis;
+  for (const later of [600, 700]) await replicate(later);
+  setPrimary();
+  for (const { restart } of [one, two]) await restart({ replicationId, offset, library });
+  await two.degraded();
+  pass(60);
+  assert.match(await two.degraded(), /accept-loss/);
+});
+
+for (const [situation, isInMaintenance, isMonitored, isHeard, isEligible] of [
+  ["fencing takes a minute", false, true, false, true],
+  ["its node is in maintenance, and it is heard to the end", true, true, true, true],
+  ["its node is in maintenance, and the link is silent", true, true, false, false],
+  ["no monitor runs anywhere", false, false, false, false],
+] as const) {
+  test(`the primary's last monitor is a minute old, ${situation}: ${isEligible ? "failover" : "no failover"}`, async (t) => {
+    const pass = useClock(t);
+    const { one, two, inMaintenance, losePrimary, promote } = await replicating();
+    if (isInMaintenance) inMaintenance.add(one.node);
+    for (let seconds = 10; seconds <= 60; seconds += 10) {
+      pass(10);
+      two.redis.silenceSeconds = isHeard ? 0 : seconds;
+      if (isMonitored) await spec.monitor(two.context());
+    }
+    losePrimary();
+    assert.equal(await two.isEligible(), isEligible);
+    pass(60);
+    await (isEligible ? promote(two) : assert.rejects(promote(two)));
+  });
+}
+
+test("the time without power does not count as maintenance", async (t) => {
+  const pass = useClock(t);
+  const { two, losePrimary } = await replicating();
+  losePrimary();
+  pass(3_600);
+  await two.restart();
+  assert.equal(await two.isEligible(), true);
 });

@@ -9,6 +9,7 @@ import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten, type Moment } from "../cib/moment.ts";
 import { propertiesIn } from "../cib/properties.ts";
 import { baseId } from "../cib/resources.ts";
+import { isTrue } from "../text.ts";
 import { historiesOf, readHistory } from "./history.ts";
 import { type NodeFacts, readNodes } from "./nodes.ts";
 
@@ -27,7 +28,11 @@ function membersOf(
 
 /** All nodes, sorted by name. */
 export function clusterNodes(cib: Element, standing?: Standing, moment = lastWritten(cib)): ClusterNode[] {
-  return membersOf(cib, standing, moment).nodes.map(({ name, state }) => ({ name, online: state === "online" }));
+  return membersOf(cib, standing, moment).nodes.map(({ name, state, attributes }) => ({
+    name,
+    online: state === "online",
+    ...(isTrue(attributes.get("maintenance")) ? { maintenance: true } : {}),
+  }));
 }
 
 /** An attribute of a node, set for good or until it leaves; undefined if it is not set, or there is no such node. */

@@ -1,6 +1,7 @@
 // One PostgreSQL server: its process, and what it reports over its local socket.
 
 import { AgentError, type Static, Type } from "systole/sdk";
+import { noteRestart } from "../replication/contact.ts";
 import { matches, parseJson } from "../replication/json.ts";
 import { addressOf } from "../replication/parameters.ts";
 import type { Sample } from "../replication/primary.ts";
@@ -31,6 +32,8 @@ const Reading = Type.Object({
   /** A standby has read all of its own WAL, so `offset` is the end of it. */
   isSettled: Type.Boolean(),
   isStreaming: Type.Boolean(),
+  /** Since the primary's last message, while it streams. */
+  silenceMs: Type.Number(),
   /** `synchronous_standby_names`; empty if `synchronous_commit` does not wait for standbys. */
   standbyNames: Type.String(),
   isSlotWalUnbounded: Type.Boolean(),
@@ -49,6 +52,7 @@ const READING = `SELECT json_build_object('isPrimary', NOT r, 'database', (pg_co
 'isSettled', pg_last_wal_receive_lsn() IS NOT NULL OR EXISTS (SELECT FROM pg_stat_activity
   WHERE backend_type = 'startup' AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')),
 'isStreaming', EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming' AND latest_end_lsn >= pg_last_wal_replay_lsn()),
+'silenceMs', coalesce((SELECT round(1000 * extract(epoch FROM now() - last_msg_receipt_time)) FROM pg_stat_wal_receiver), 0),
 'standbyNames', CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN '' ELSE current_setting('synchronous_standby_names') END,
 'isSlotWalUnbounded', current_setting('max_slot_wal_keep_size') = '-1',
 'hasSlots', EXISTS (SELECT FROM pg_replication_slots WHERE starts_with(slot_name, 'systole_')),
@@ -130,6 +134,7 @@ export async function startStandby(ctx: Ctx): Promise<void> {
   const { binaries, dataDirectory, port, user } = ctx.params;
   await ctx.run("touch", [`${dataDirectory}/standby.signal`], { user });
   const words = ["-D", dataDirectory, "-p", `${port}`, ...configurationFile(ctx, ["-c"], "config_file")];
+  await noteRestart(ctx);
   await ctx.daemon.start(`${binaries}/postgres`, words, { user });
 }
 

@@ -1,7 +1,9 @@
 // A standby whose server runs: it follows the primary and repairs its replication, or stands for election.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
-import { isAccepted, publishPosition, refusalText, SCORES, standForElection } from "../replication/election.ts";
+import { refusalAdvice } from "../replication/advice.ts";
+import { noteContact } from "../replication/contact.ts";
+import { isAccepted, publishPosition, publishUnfit, SCORES, standForElection } from "../replication/election.ts";
 import {
   hasRegressed,
   isAdmitted,
@@ -98,6 +100,7 @@ export async function watchFollower(
   if (reading.hasSlots) await sql(ctx, DROP_SLOTS);
   const replayed = { ...positionOf(reading), offset: reading.applied };
   const isStreaming = reading.isStreaming && !isNew;
+  await noteContact(ctx, primary, isStreaming ? reading.silenceMs : undefined);
   if (primary.notice === undefined)
     await recordForLegacy(ctx, primary, isStreaming ? replayed : undefined, acksOf(reading.standbyNames));
   if (isStreaming) {
@@ -123,17 +126,17 @@ export async function watchCandidate(
   const own = reading?.isSettled === true ? positionOf(reading) : undefined;
   if (own === undefined || !(await isVouchedFor(ctx, own))) {
     await ctx.promotionScore(SCORES.never);
-    await publishPosition(ctx, undefined);
+    await (own === undefined ? publishPosition(ctx, undefined) : publishUnfit(ctx));
     const reason = "its data was restored from a backup, and may lack writes that it had";
     return own === undefined
       ? RECOVERING
-      : { state: "running", degraded: refusalText(ctx, { code: "behind", reason }) };
+      : { state: "running", degraded: await refusalAdvice(ctx, { code: "behind", reason }) };
   }
   const isFull = (await freeBytes(ctx)) < ROOM_TO_PROMOTE_BYTES;
   const { refusal, newer } = await standForElection(ctx, own, { isImminent, isAble: !isFull });
   // The newest copy may be barred from promotion. The others fetch its WAL, and qualify by that.
   if (newer !== undefined) await reconfigure(ctx, upstreamSettings(ctx, newer, false));
   const report = { state: "running", detail: "no primary" } as const;
-  if (refusal !== undefined) return { ...report, degraded: refusalText(ctx, refusal) };
+  if (refusal !== undefined) return { ...report, degraded: await refusalAdvice(ctx, refusal) };
   return isFull ? { ...report, degraded: "It cannot be promoted, because its disk is full. Make room." } : report;
 }

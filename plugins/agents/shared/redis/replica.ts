@@ -1,7 +1,16 @@
 // A replica: it follows the primary, or stands for election. Following can replace all its data, so a foreign database follows nobody.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
-import { isAccepted, publishPosition, refusalText, SCORES, standForElection } from "../replication/election.ts";
+import { refusalAdvice } from "../replication/advice.ts";
+import { noteContact } from "../replication/contact.ts";
+import {
+  isAccepted,
+  publishPosition,
+  publishUnfit,
+  refusalText,
+  SCORES,
+  standForElection,
+} from "../replication/election.ts";
 import {
   hasRegressed,
   isAdmitted,
@@ -69,6 +78,7 @@ export async function watchFollower(
     await follow(ctx, redis, primary.node);
   }
   const own = reading.isStreaming && !isNew ? currentPosition(reading, await readRecord(ctx.record)) : undefined;
+  await noteContact(ctx, primary, own === undefined ? undefined : reading.silenceMs);
   if (primary.notice === undefined) await recordForLegacy(ctx, primary, own, 0);
   const { marker, copiedBytes } = reading;
   if (own !== undefined) {
@@ -122,7 +132,7 @@ export async function detach(ctx: Ctx, redis: Connection, reading: Reading): Pro
 export async function positionToPromote(ctx: Ctx, reading: Reading): Promise<Position> {
   if (reading.loadedPercent !== undefined) throw new AgentError("generic", "Not promoted: Redis is loading its data.");
   const { own, refusal } = await candidacy(ctx, reading);
-  if (refusal !== undefined) throw new AgentError("generic", refusalText(ctx, refusal));
+  if (refusal !== undefined) throw new AgentError("generic", refusalText(refusal));
   return own ?? unknownPosition(reading);
 }
 
@@ -135,9 +145,9 @@ export async function watchCandidate(ctx: Ctx, reading: Reading, isImminent: boo
     ({ refusal } = await standForElection(ctx, own, { isImminent, isAble: true }));
   } else {
     await ctx.promotionScore(refusal === undefined ? SCORES.older : SCORES.never);
-    await (own === undefined ? publish(ctx, { role: "empty" }) : publishPosition(ctx, undefined));
+    await (own === undefined ? publish(ctx, { role: "empty" }) : publishUnfit(ctx));
   }
   const degraded =
-    refusal === undefined ? "There is no primary. This copy can be promoted." : refusalText(ctx, refusal);
+    refusal === undefined ? "There is no primary. This copy can be promoted." : await refusalAdvice(ctx, refusal);
   return { state: "running", detail: "no primary", degraded };
 }

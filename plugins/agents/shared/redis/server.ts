@@ -1,6 +1,7 @@
 // The local Redis server: its process, what it says about itself, and whom it follows.
 
 import { AgentError } from "systole/sdk";
+import { noteRestart } from "../replication/contact.ts";
 import { addressOf } from "../replication/parameters.ts";
 import { type Position, readRecord } from "../replication/record.ts";
 import { type Command, type Connection, withConnection } from "./client.ts";
@@ -19,6 +20,8 @@ export interface Reading extends Data {
   /** Of a replica: host and port, with a blank between them. */
   readonly upstream: string;
   readonly isStreaming: boolean;
+  /** Since the primary's last message. Redis calls a silent link up for a minute. */
+  readonly silenceMs: number;
   /** Defined while it receives a full copy. */
   readonly copiedBytes: number | undefined;
   /** Without one, the offset stands still, and the first replica that connects changes the replication id. */
@@ -28,11 +31,13 @@ export interface Reading extends Data {
   readonly replicas: readonly { readonly address: string; readonly offset: number }[];
 }
 
-export async function launch({ daemon, params, node }: Ctx): Promise<void> {
+export async function launch(ctx: Ctx): Promise<void> {
+  const { daemon, params, node } = ctx;
   const { program, configuration, port, tlsCa, addresses, user } = params;
   const ports = tlsCa === undefined ? [`${port}`] : ["0", "--tls-port", `${port}`, "--tls-replication", "yes"];
   const foreground = ["--daemonize", "no", "--supervised", "no"];
   const replica = ["--replica-announce-ip", addressOf(addresses, node), "--replicaof", ...NOBODY];
+  await noteRestart(ctx);
   await daemon.start(program, [configuration, "--port", ...ports, ...foreground, ...replica], { user });
 }
 
@@ -73,6 +78,7 @@ export async function read(redis: Connection): Promise<Reading> {
     loadedPercent: isLoading ? Math.floor(Number(value("loading_loaded_perc"))) : undefined,
     upstream: `${value("master_host")} ${value("master_port")}`,
     isStreaming: value("master_link_status") === "up",
+    silenceMs: 1_000 * Number(value("master_last_io_seconds_ago")),
     copiedBytes: value("master_sync_in_progress") === "1" ? Number(value("master_sync_read_bytes")) : undefined,
     hasBacklog: value("repl_backlog_active") === "1",
     hasAppendOnlyFile: value("aof_enabled") === "1",

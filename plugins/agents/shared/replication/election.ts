@@ -1,15 +1,17 @@
 // A replica while there is no primary: it publishes its position, finds out whether it may be promoted, and claims the role in the record.
 
 import { AgentError } from "systole/sdk";
+import { endContact } from "./contact.ts";
 import {
   type Instance,
   mayFollow,
+  type Notice,
   type Peer,
   pollUntil,
   publish,
   publishGeneration,
+  readNotice,
   readPeers,
-  resourceId,
 } from "./peers.ts";
 import { nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
 import { firstRefusalOf, newerThan, type Positions, type Refusal, reachOf, refusalOf } from "./rules.ts";
@@ -33,9 +35,17 @@ export async function termOf(ctx: Instance, record: ReplicationRecord | undefine
   return record?.term ?? Number((await ctx.state.get(LEGACY_GENERATION)) ?? 0);
 }
 
+function finalPosition(notice: Notice, term: number, hasRecord: boolean): Position | undefined {
+  return !hasRecord || notice.term === term ? notice.position : undefined;
+}
+
+async function offlineNodes({ cluster }: Instance): Promise<readonly string[]> {
+  return (await cluster.nodes()).filter(({ online }) => !online).map(({ name }) => name);
+}
+
 /** `base`: a position in the history that `term` stands for. */
 function positionOf({ notice, legacy }: Peer, term: number, base: Position, hasRecord: boolean): Position | undefined {
-  if (notice !== undefined) return !hasRecord || notice.term === term ? notice.position : undefined;
+  if (notice !== undefined) return finalPosition(notice, term, hasRecord);
   if (legacy === undefined) return undefined;
   return { database: base.database, history: legacy.generation === term ? base.history : "", offset: legacy.offset };
 }
@@ -72,7 +82,7 @@ async function verdictOf(ctx: Instance, record: ReplicationRecord | undefined, o
   if (ahead !== undefined)
     return { refusal: { code: "old-history", reason: `the data on ${ahead.node} is newer` }, newer: undefined };
   if (record !== undefined) return { refusal: refusalOf(record, ctx.node, all), newer };
-  const offline = (await ctx.cluster.nodes()).filter(({ online }) => !online).map(({ name }) => name);
+  const offline = await offlineNodes(ctx);
   const silent = peers.filter(({ node, notice }) => notice?.role === "replica" && !all.has(node));
   return { refusal: firstRefusalOf(own, all, nodeSet([...offline, ...silent.map(({ node }) => node)])), newer };
 }
@@ -94,12 +104,18 @@ export async function publishPosition(ctx: Instance, own: Position | undefined):
   await publishGeneration(ctx, record === undefined || own.history === record.history ? term : term - 1, own.offset);
 }
 
+/** Publishes that this copy has no position that counts, so that nobody waits for one. */
+export async function publishUnfit(ctx: Instance): Promise<void> {
+  await publish(ctx, { role: "replica", term: await termOf(ctx, await readRecord(ctx.record)), isUnfit: true });
+}
+
 /** Publishes the position, judges it and sets the score. `isImminent`: a promotion is about to begin. `isAble`: the server could be promoted. */
 export async function standForElection(
   ctx: Instance,
   own: Position,
   { isImminent, isAble }: { readonly isImminent: boolean; readonly isAble: boolean },
 ): Promise<Verdict> {
+  await endContact(ctx);
   await publishPosition(ctx, own);
   const record = await readRecord(ctx.record);
   const term = await termOf(ctx, record);
@@ -113,10 +129,32 @@ export async function standForElection(
   return verdict;
 }
 
-/** For `status`: why this copy is not promoted, and what to do. */
-export function refusalText(ctx: Instance, { reason }: Refusal): string {
-  const command = `systole resource action ${resourceId(ctx)} accept-loss --node ${ctx.node}`;
-  return `There is no primary, and this copy is not promoted: ${reason}. Start a node that has the data. To accept the loss instead: ${command}`;
+/** The other copies that may be promoted, and those whose position is still to come. */
+export async function prospects(
+  ctx: Instance,
+): Promise<Readonly<Record<"qualified" | "undecided", readonly string[]>>> {
+  const record = await readRecord(ctx.record);
+  const term = await termOf(ctx, record);
+  const self = { node: ctx.node, notice: await readNotice(ctx, ctx.node) };
+  const replicas = [self, ...(await readPeers(ctx))].filter(({ notice }) => notice?.role === "replica");
+  const all = new Map(
+    replicas.flatMap(({ node, notice }) => {
+      const position = notice && finalPosition(notice, term, record !== undefined);
+      return position === undefined ? [] : [[node, position] as const];
+    }),
+  );
+  const others = replicas.filter(({ node, notice }) => node !== ctx.node && !notice?.isUnfit).map(({ node }) => node);
+  const offline = await offlineNodes(ctx);
+  const qualifies = (node: string, position: Position): boolean =>
+    (record === undefined ? firstRefusalOf(position, all, offline) : refusalOf(record, node, all)) === undefined;
+  return {
+    qualified: [...all].filter(([node, own]) => others.includes(node) && qualifies(node, own)).map(([node]) => node),
+    undecided: others.filter((node) => !all.has(node)),
+  };
+}
+
+export function refusalText({ reason }: Refusal): string {
+  return `There is no primary, and this copy is not promoted: ${reason}.`;
 }
 
 /** What a promotion begins. */
@@ -128,9 +166,10 @@ export interface Office {
 
 /** Records this node as the primary, before it takes a write. Rejects if it may not be promoted. */
 export async function claimPrimary(ctx: Instance, own: Position, office: Office): Promise<ReplicationRecord> {
+  await endContact(ctx);
   const claimed = await updateRecord(ctx.record, async (record) => {
     const { refusal } = await verdictOf(ctx, record, own);
-    if (refusal !== undefined) throw new AgentError("generic", refusalText(ctx, refusal));
+    if (refusal !== undefined) throw new AgentError("generic", refusalText(refusal));
     const peers = await readPeers(ctx);
     const followers = nodeSet(peers.filter(mayFollow).map(({ node }) => node));
     return {

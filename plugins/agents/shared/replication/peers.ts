@@ -26,6 +26,8 @@ const Notice = Type.Object({
   /** Read after the primary of `term` had ended, so it is final. */
   position: Type.Optional(Position),
   term: Type.Optional(Type.Integer()),
+  /** Instead of a position: its data is older than it has been. */
+  isUnfit: Type.Optional(Type.Boolean()),
   /** Of a primary: bytes and milliseconds by which replicas lag, if they do. */
   lags: Type.Optional(Type.Array(Type.Object({ node: Type.String(), bytes: Type.Number(), ms: Type.Number() }))),
   /** Attributes are committed in order, so this shows when the cluster has the promotion score. */
@@ -83,13 +85,17 @@ export async function withdraw(ctx: Instance): Promise<void> {
   await ctx.attributes.remove(`data-of-${resourceId(ctx)}`);
 }
 
+export async function readNotice(ctx: Instance, node: string): Promise<Notice | undefined> {
+  const value = parseJson(await ctx.attributes.get(`replication-${resourceId(ctx)}`, node));
+  return matches(Notice, value) ? value : undefined;
+}
+
 /** The instances on other nodes, those that are being started included. */
 export async function readPeers(ctx: Instance): Promise<readonly Peer[]> {
   const roles = new Map((await ctx.cluster.instances()).map(({ node, role }) => [node, role]));
   const others = (await ctx.cluster.nodes()).filter(({ name }) => name !== ctx.node);
   const peers = others.map(async ({ name: node, online }): Promise<Peer[]> => {
-    const value = parseJson(await ctx.attributes.get(`replication-${resourceId(ctx)}`, node));
-    const notice = matches(Notice, value) ? value : undefined;
+    const notice = await readNotice(ctx, node);
     if (!roles.has(node) && (notice === undefined || !online)) return [];
     const text = notice === undefined ? await ctx.attributes.get(`data-of-${resourceId(ctx)}`, node) : undefined;
     const [, generation, offset] = /^(\d+):(\d+)$/.exec(text ?? "") ?? [];

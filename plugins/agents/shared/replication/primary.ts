@@ -122,7 +122,12 @@ export async function supervise(
     const inSync = nodeSet([...caughtUp, ...current.inSync.filter(isRecent)]).filter(
       (node) => running.includes(node) && lagBytes(node) <= ctx.params.maxLagBytes,
     );
-    const { accepted: _, taken, ...next } = withFollowers(current, measurement, running);
+    const leaving = current.inSync.flatMap((node) => {
+      const ageMs = agesMs.get(node);
+      return ageMs === undefined ? [] : [{ node, sinceMs: Date.now() - ageMs, offset: last.position.offset }];
+    });
+    const outOfSync = [...(current.outOfSync ?? []), ...leaving].filter(({ node }) => !inSync.includes(node));
+    const { accepted: _, taken, ...next } = withFollowers({ ...current, outOfSync }, measurement, running);
     const isTaken = taken !== undefined && taken === ctx.params.takeDataOf;
     return { ...next, isClosed: false, inSync, ...(mayWait(inSync) ? {} : { acks: 0 }), ...(isTaken ? { taken } : {}) };
   });

@@ -30,6 +30,10 @@ const ReplicationRecord = Type.Object({
   isClosed: Type.Boolean(),
   /** The replicas that are within the lag limits. */
   inSync: Nodes,
+  /** Those that have left `inSync` in this term: when each last had everything, and an offset that the primary had reached when it left. */
+  outOfSync: Type.Optional(
+    Type.Array(Type.Object({ node: Type.String(), sinceMs: Type.Number(), offset: Type.Number() })),
+  ),
   /** Each acknowledged commit after `floor` is on this many `followers`; 0 for asynchronous replication. */
   acks: Type.Integer(),
   /** Whoever may have acknowledged a commit after `floor`. */

@@ -30,6 +30,16 @@ export function newerThan(record: ReplicationRecord | undefined, own: Position, 
   return newest !== undefined && compare(record, newest[1], own) > 0 ? newest[0] : undefined;
 }
 
+/** The bytes are a lower bound: nobody knows where the primary's log ends. */
+function outOfSyncReason(record: ReplicationRecord, node: string, all: Positions): string {
+  const left = record.outOfSync?.find((one) => one.node === node);
+  const known = Math.max(left?.offset ?? 0, ...[...all.values()].map((position) => reachOf(record, position)));
+  const bytes = known - reachOf(record, all.get(node));
+  const since = left === undefined ? "its promotion" : new Date(left.sinceMs).toISOString().replace(/\.\d+Z$/, "Z");
+  const atLeast = bytes > 0 ? `lacks at least ${bytes} bytes, and ` : "";
+  return `it ${atLeast}may lack all that ${record.primary} wrote after ${since}`;
+}
+
 /** Why the copy on `node` may not follow the last primary in office; undefined if it may. `all` includes its own position. */
 export function refusalOf(record: ReplicationRecord, node: string, all: Positions): Refusal | undefined {
   const { primary, floor, acks, followers } = record;
@@ -47,8 +57,7 @@ export function refusalOf(record: ReplicationRecord, node: string, all: Position
   if (record.isClosed || (reachOn(primary) >= floor && reach >= reachOn(primary))) return undefined;
   if (acks === 0 && record.inSync.includes(node)) return undefined;
   if (reachOn(primary) > reach) return lacks(reachOn(primary));
-  if (acks === 0)
-    return { code: "out-of-sync", reason: `it had fallen behind ${primary}, and lacks all that was written since` };
+  if (acks === 0) return { code: "out-of-sync", reason: outOfSyncReason(record, node, all) };
   const absent = followers.filter((name) => !all.has(name));
   if (absent.length >= acks)
     return {

@@ -34,6 +34,15 @@ test("nodes, sorted by name, with whether they take part", () => {
   );
 });
 
+test("a node that has stopped with --keep-services is in maintenance", () => {
+  const kept = node(1, "", '<nvpair id="m" name="maintenance" value="true"/>', { crmd: "offline", join: "down" });
+  const nodes = clusterNodes(parseXml(`<cib><configuration/><status>${kept}${node(2, "")}</status></cib>`));
+  assert.deepEqual(
+    nodes.map(({ maintenance }) => maintenance),
+    [true, undefined],
+  );
+});
+
 test("an attribute: that of this life of the node before the permanent one", () => {
   assert.equal(nodeAttribute(cib, "n1", "lag"), "0");
   assert.equal(nodeAttribute(cib, "n1", "site"), "north");

@@ -1,0 +1,35 @@
+// What `status` says of a copy that is not promoted. Accepting a loss is advised only when the cluster cannot go on by itself.
+
+import { prospects, refusalText, termOf } from "./election.ts";
+import { type Instance, readPeers, resourceId } from "./peers.ts";
+import { readRecord } from "./record.ts";
+import type { Refusal } from "./rules.ts";
+
+/** An instance that is about to start, as after a failed monitor, shows itself within this time. */
+const SETTLE_MS = 5_000;
+/** The state key for the situation in which no copy qualifies, and since when: `MILLISECONDS SITUATION`. */
+const STUCK = "stuck";
+
+/** Whether the term, the nodes and the instances have stayed the same for a while. */
+async function hasSettled(ctx: Instance): Promise<boolean> {
+  const online = (await ctx.cluster.nodes()).filter((node) => node.online).map(({ name }) => name);
+  const peers = (await readPeers(ctx)).map(({ node }) => node);
+  const situation = `${await termOf(ctx, await readRecord(ctx.record))}/${online}/${peers}`;
+  const [sinceMs, noted] = (await ctx.state.get(STUCK))?.split(" ") ?? [];
+  if (noted === situation) return Math.abs(Date.now() - Number(sinceMs)) >= SETTLE_MS;
+  await ctx.state.set(STUCK, `${Date.now()} ${situation}`);
+  return false;
+}
+
+export async function refusalAdvice(ctx: Instance, refusal: Refusal): Promise<string> {
+  const text = refusalText(refusal);
+  const { qualified, undecided } = await prospects(ctx);
+  if (qualified.length + undecided.length > 0 && (await ctx.state.get(STUCK)) !== undefined)
+    await ctx.state.remove(STUCK);
+  if (qualified.length > 0) return `${text} The copy on ${qualified.join(", ")} qualifies.`;
+  if (undecided.length > 0)
+    return `${text} The position of ${undecided.join(", ")} is not known yet. If that lasts, see its server's log, or put it in standby.`;
+  if (!(await hasSettled(ctx))) return text;
+  const command = `systole resource action ${resourceId(ctx)} accept-loss --node ${ctx.node}`;
+  return `${text} Start a node that has the data. To accept the loss instead: ${command}`;
+}

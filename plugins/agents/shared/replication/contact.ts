@@ -1,0 +1,65 @@
+// The record is only as true as the primary's last monitor, and in maintenance none runs. So each replica notes when it last heard from the primary,
+// and takes itself out of sync if the primary may have written, unmonitored, for longer than `maxLag` since.
+
+import { type Static, Type } from "systole/sdk";
+import { matches, parseJson } from "./json.ts";
+import type { Instance, Peer } from "./peers.ts";
+import { readRecord, updateRecord } from "./record.ts";
+
+const Contact = Type.Object({
+  term: Type.Integer(),
+  heardMs: Type.Number(),
+  /** The primary's node was in maintenance, as after `stop --keep-services`. */
+  isInMaintenance: Type.Boolean(),
+  /** A later monitor means that monitors were suspended, so probably the primary's too. */
+  dueMs: Type.Optional(Type.Number()),
+});
+type Contact = Static<typeof Contact>;
+
+const CONTACT = "contact";
+const RECHECK_MS = 1_000;
+
+async function readContact({ state }: Instance): Promise<Contact | undefined> {
+  const value = parseJson(await state.get(CONTACT));
+  return matches(Contact, value) ? value : undefined;
+}
+
+async function leaveSyncIfUnheard(ctx: Instance, { term, heardMs, isInMaintenance, dueMs }: Contact): Promise<void> {
+  const nowMs = Date.now();
+  const isUnmonitored = isInMaintenance || nowMs > (dueMs ?? nowMs);
+  if (!isUnmonitored || Math.abs(nowMs - heardMs) <= ctx.params.maxLag) return;
+  await updateRecord(ctx.record, (record) => {
+    if (record?.term !== term || record.acks > 0 || !record.inSync.includes(ctx.node)) return undefined;
+    const outOfSync = [...(record.outOfSync ?? []), { node: ctx.node, sinceMs: heardMs, offset: record.floor }];
+    return { ...record, inSync: record.inSync.filter((node) => node !== ctx.node), outOfSync };
+  });
+}
+
+/** At each monitor of a follower. `silenceMs`: since the primary's last message; undefined unless it streams. */
+export async function noteContact(ctx: Instance, primary: Peer, silenceMs: number | undefined): Promise<void> {
+  const term = (await readRecord(ctx.record))?.term;
+  if (term === undefined) return;
+  const nowMs = Date.now();
+  const stored = await readContact(ctx);
+  const last = stored?.term === term ? stored : { term, heardMs: nowMs, isInMaintenance: false };
+  const heardMs = silenceMs === undefined ? last.heardMs : nowMs - silenceMs;
+  const isInMaintenance = (await ctx.cluster.nodes()).some((node) => node.name === primary.node && node.maintenance);
+  await leaveSyncIfUnheard(ctx, { ...last, heardMs, isInMaintenance: isInMaintenance || last.isInMaintenance });
+  const dueMs = nowMs + Math.max(ctx.params.maxLag, 2 * (await ctx.schedule.intervalMs()));
+  await ctx.state.set(CONTACT, JSON.stringify({ term, heardMs, isInMaintenance, dueMs } satisfies Contact));
+  if (isInMaintenance) await ctx.schedule.recheck(RECHECK_MS);
+}
+
+/** When the server starts: while it was down, no monitor was due. */
+export async function noteRestart(ctx: Instance): Promise<void> {
+  const { dueMs, ...contact } = (await readContact(ctx)) ?? {};
+  if (dueMs !== undefined) await ctx.state.set(CONTACT, JSON.stringify(contact));
+}
+
+/** When the primary has ended. It writes no more, so this is judged only once. */
+export async function endContact(ctx: Instance): Promise<void> {
+  const contact = await readContact(ctx);
+  if (contact === undefined) return;
+  await leaveSyncIfUnheard(ctx, contact);
+  await ctx.state.remove(CONTACT);
+}
