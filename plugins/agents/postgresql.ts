@@ -123,11 +123,11 @@ export default defineResourceAgent({
       await shutDown(ctx);
       await bringUp(ctx);
     },
-    async veto(ctx, { target }) {
+    async veto(ctx, { target, isPreview }) {
       // A restart in place hands nothing over.
       if (target === ctx.node) return undefined;
       // A notification would come too late for these preparations: the virtual IP stops first.
-      const isPlanned = target !== undefined;
+      const isPlanned = !isPreview && target !== undefined;
       if (isPlanned) await checkpoint(ctx);
       const measurement = await measurePrimary(ctx, await read(ctx));
       const problem = switchoverProblem(measurement, target);

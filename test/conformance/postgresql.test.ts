@@ -135,13 +135,13 @@ test("before a demotion, a silent standby is disconnected, unless it is the only
   assert.deepEqual(await notify({ node2: 500, node3: 400 }), [["node3"]]);
 });
 
-test("a switchover begins with a checkpoint, but not on a full disk", async () => {
+test("a switchover begins with a checkpoint, but not in a preview or on a full disk", async () => {
   const { answers, context, promote, ran } = instance();
   await promote();
-  await spec.promotion?.veto?.(context(), { target: "node2" });
+  for (const isPreview of [true, false]) await spec.promotion?.veto?.(context(), { target: "node2", isPreview });
   assert.equal(ran("CHECKPOINT").length, 1);
   answers.set("df ", { stdout: "Avail\n0\n" });
-  await spec.promotion?.veto?.(context(), { target: "node2" });
+  await spec.promotion?.veto?.(context(), { target: "node2", isPreview: false });
   assert.equal(ran("CHECKPOINT").length, 1);
 });
 
@@ -150,6 +150,9 @@ test("postmaster.pid: a server that the cluster has not started is a failure, an
   world.files.set("/data/postmaster.pid", "4711\n/data\n");
   answers.set("/proc/4711/cwd", { stdout: "8:1\n8:1\n" });
   assert.match(JSON.stringify(await spec.monitor(context())), /^{"failed"/);
+  world.files.set("/data/postmaster.pid", "-4711\n/data\n");
+  assert.equal(await spec.monitor(context()), "stopped");
+  world.files.set("/data/postmaster.pid", "4711\n/data\n");
 
   answers.set("/proc/4711/cwd", { stdout: "8:2\n8:1\n" }).set("rm -f", {});
   assert.equal(await spec.monitor(context()), "stopped");

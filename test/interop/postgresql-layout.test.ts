@@ -50,9 +50,11 @@ test("a copy keeps tablespaces and linked WAL in their places, and a server star
   assert.equal(await sh(two, `find ${WAL} ${SPACE} -name mine`), "");
 
   // A new node, where only the empty directories belong to the user.
-  await whileStopped(`rm -r ${DATA} ${SPACE}/*; chown root /srv/disk`);
+  const update = `systole resource update db --param walDirectory=${WAL} --yes --wait`;
+  await whileStopped(`rm -r ${DATA} ${SPACE}/* ${WAL}/*; chown root /srv/disk; ${update}`);
   await eventually(() => sh(two, `test -d ${DATA}`), "the first copy");
   await hasRows(two);
+  assert.equal(await sh(two, `readlink ${DATA}/pg_wal`), WAL);
 
   const byHand = "pg_ctlcluster --skip-systemctl-redirect 15 main start";
   await sh(one, "systole maintenance on --yes --wait");

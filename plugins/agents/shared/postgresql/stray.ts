@@ -7,7 +7,8 @@ async function lockHolder({ fs, params, run }: Ctx): Promise<"server" | "reused"
   const { dataDirectory, user } = params;
   // A stop has to succeed on a disk that cannot be read.
   const text = await fs.readText(`${dataDirectory}/postmaster.pid`).catch(() => undefined);
-  const [pid] = /\d+/.exec(text ?? "") ?? [];
+  // A negative pid is a single-user server: it has no clients, and pg_ctl cannot stop it.
+  const [pid] = /^\d+/.exec(text ?? "") ?? [];
   if (pid === undefined) return "nobody";
   // A server works in its data directory.
   const words = ["-L", "-c", "%d:%i", `/proc/${pid}/cwd`, dataDirectory];
