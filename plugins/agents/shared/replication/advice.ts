@@ -26,7 +26,7 @@ export async function refusalAdvice(ctx: Instance, refusal: Refusal): Promise<st
   const { qualified, undecided } = await prospects(ctx);
   if (qualified.length + undecided.length > 0 && (await ctx.state.get(STUCK)) !== undefined)
     await ctx.state.remove(STUCK);
-  if (qualified.length > 0) return `${text} The copy on ${qualified.join(", ")} qualifies.`;
+  if (qualified.length > 0) return `${text} The data on ${qualified.join(", ")} qualifies.`;
   if (undecided.length > 0)
     return `${text} The position of ${undecided.join(", ")} is not known yet. If that lasts, see its server's log, or put it in standby.`;
   if (!(await hasSettled(ctx))) return text;
