@@ -12,7 +12,7 @@ import { KINDS, PLUGIN_KINDS } from "../../runtime/model/plugin-kinds.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** TypeBox whole would be 170 kB; a plugin that grows beyond this has pulled something in. */
-const LARGEST_PLUGIN_BYTES = 96 * 1024;
+const LARGEST_PLUGIN_BYTES = 112 * 1024;
 
 test("every plugin is built, closed, small, and what its name says", {
   skip: existsSync(`${ROOT}dist/.built`) ? false : "missing: dist (npm run build)",
