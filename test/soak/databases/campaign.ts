@@ -114,7 +114,8 @@ export class Campaign {
   /** Does what the status advises, but never accepts a loss. Resolves with the status. */
   async #operate(mayCleanUp: boolean): Promise<string> {
     const { out } = await this.#rig.operate("systole status");
-    const reinits = new Set(out.match(/systole resource reinit \S+ --node n\d/g));
+    // The status wraps long lines.
+    const reinits = new Set(out.replace(/\s+/g, " ").match(/systole resource reinit \S+ --node n\d/g));
     const commands = this.#observer.primary() === undefined ? [] : [...reinits].map((command) => `${command} --yes`);
     if (mayCleanUp) commands.push("systole resource cleanup");
     for (const command of commands) {
