@@ -71,6 +71,14 @@ function rulesOf(spec: AnyResourceAgentSpec): Readonly<Record<string, Rule>> {
   );
 }
 
+/** No rule: an agent that works without its notifications may leave the choice to its users. */
+function adviceFor({ notify, cloneMeta }: AnyResourceAgentSpec): string[] {
+  if (notify === undefined || cloneMeta?.["notify"] !== undefined) return [];
+  return [
+    '`notify` is only called in a clone with notify=true. Declare `cloneMeta: { notify: "true" }`: commands then set it, and `status` flags a clone without it.',
+  ];
+}
+
 function isAgent(value: unknown, name: string): value is Agent {
   if (typeof value !== "object" || value === null) return false;
   const spec: unknown = Reflect.get(value, "spec");
@@ -94,11 +102,13 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
     canBeAnew: url !== undefined,
     notifications: notifications(),
   };
-  return await judge(`resource agent ${spec.name}`, AGENT_RULES, [
+  const report = await judge(`resource agent ${spec.name}`, AGENT_RULES, [
     ["is-well-defined", async () => checkDefinition(agent, "resource-agent", { monitor, start, stop })],
     ["promotion-is-whole", async () => checkPromotion(spec.promotion)],
     ...Object.entries(scenariosOf(spec)).map(([rule, prove]) => [rule, async () => await prove(stage)] as const),
   ]);
+  const advice = adviceFor(spec);
+  return advice.length === 0 ? report : { ...report, advice };
 }
 
 /** Checks every rule that applies to the agent, each in a world of its own. */

@@ -27,7 +27,11 @@ const Verdict = Type.Union([
     }),
   }),
 ]);
-const Report = Type.Object({ plugin: Type.String(), verdicts: Type.Array(Verdict) });
+const Report = Type.Object({
+  plugin: Type.String(),
+  verdicts: Type.Array(Verdict),
+  advice: Type.Optional(Type.Array(Type.String())),
+});
 const Answer = Type.Union([
   Type.Object({ reports: Type.Array(Report), note: Type.Optional(Type.String()) }),
   Type.Object({ problem: Type.String() }),
@@ -45,7 +49,8 @@ export async function conform(io: CliIo, { json }: { readonly json?: true }, fil
   if (json) io.out(`${JSON.stringify({ ok: isGood, reports: answer.reports })}\n`);
   else {
     const note = isGood || answer.note === undefined ? [] : [answer.note];
-    io.out(`${[...answer.reports.map(reportText), ...note].join("\n\n")}\n`);
+    const advice = answer.reports.flatMap((report) => report.advice ?? []).map((text) => `Advice: ${text}`);
+    io.out(`${[...answer.reports.map(reportText), ...new Set(advice), ...note].join("\n\n")}\n`);
   }
   if (!isGood) process.exitCode = EXIT.failed;
 }

@@ -5,7 +5,7 @@ import { given } from "../../kernel/members.ts";
 import type { DepartureCause } from "../../kernel/membership/view.ts";
 import { degradationText } from "../../model/status/reports.ts";
 import { resultWords } from "../controller/words.ts";
-import { expectedRc, isFailure } from "../executor/history.ts";
+import { expectedRc, isFailure, isFoundActive } from "../executor/history.ts";
 import type { FenceRecord } from "../fencer/terms.ts";
 import type { OperationResult } from "../messages.ts";
 import type { HealthChange } from "./degradations.ts";
@@ -101,7 +101,7 @@ export function operationEnded(result: OperationResult, node: string): AlertEven
     rc,
     targetRc: expectedRc(operation),
     status,
-    ok: !failed,
+    ok: !failed || isFoundActive(result),
     execTimeMs,
     reason,
     text: words ?? `${action} of ${operation.resource.id} on ${node} found what was expected`,

@@ -8,7 +8,7 @@ import { earliest } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeLife } from "../../kernel/messages.ts";
 import { faultPlanted } from "../../kernel/planted-fault.ts";
-import { isFailure } from "../executor/history.ts";
+import { isFailure, isFoundActive } from "../executor/history.ts";
 import { isSurvivedReload } from "../executor/run.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import type { Operation, OperationResult } from "../messages.ts";
@@ -31,7 +31,7 @@ import { RollCall } from "./roll-call.ts";
 import { Seen } from "./seen.ts";
 import { Announced, Unfinished } from "./unfinished.ts";
 import { Walk } from "./walk.ts";
-import { actionWords, resultWords } from "./words.ts";
+import { actionWords, resultWords, surpriseWords } from "./words.ts";
 
 /** Actions that only a primary view may do: they make something active. */
 const ACTIVATING = new Set(["start", "promote", "migrate_to", "migrate_from"]);
@@ -419,7 +419,7 @@ export class Conductor {
     writer.report([...history, ...failure], receipt);
     const text = resultWords(result, node.name, failed);
     const { action, resource } = result.operation;
-    const isBad = failed || isSurvivedReload(result);
+    const isBad = (failed && !isFoundActive(result)) || isSurvivedReload(result);
     const code = isBad ? `${action}-failed` : `${action}-done`;
     const severity = isBad && !isProbed ? "warning" : "info";
     const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
@@ -436,7 +436,7 @@ export class Conductor {
     } else if (walk !== undefined && flight.transition === walk.number) {
       if (failed && !faultPlanted(desk.config, "failed-action-confirmed")) {
         walk.fail(flight.actionId);
-        desk.replan(`${action} of ${resource.id} on ${nodeName(desk.config, result.node)} failed`);
+        desk.replan(surpriseWords(result, nodeName(desk.config, result.node)));
       } else {
         walk.confirm(flight.actionId);
       }

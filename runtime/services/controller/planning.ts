@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { Properties } from "../../model/cib/properties.ts";
 import { nodeState } from "../attributes/edits.ts";
-import type { Plan } from "../messages.ts";
+import type { DisturbingPlan, Plan } from "../messages.ts";
 import { admittedNodes } from "../roster/admission.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../transition.ts";
 import type { Conductor } from "./conductor.ts";
@@ -54,6 +54,8 @@ export class Planning {
   #againMs: number | undefined;
   #waitsForNodes = false;
   #toldProblems = new Set<string>();
+  /** The present plan, until the first of its actions that stop something has begun. */
+  #unexplained: { readonly plan: DisturbingPlan; readonly actionIds: readonly number[] } | undefined;
 
   constructor(parts: PlanningParts) {
     this.#parts = parts;
@@ -178,6 +180,15 @@ export class Planning {
     // A plan that is due may have further probes.
     const mayStart = despiteReturning(desk, ({ id }) => this.#pace.reason !== undefined || conductor.isProbing(id));
     conductor.advance(desk, (action) => isWanted(action) && mayStart(action));
+    this.#explainIfBegun(desk);
+  }
+
+  /** A plan that waits for probes takes what they look for as stopped. It is replaced if they find it running, and then has disturbed nothing. */
+  #explainIfBegun(desk: Desk): void {
+    const { walk } = this.#parts.conductor;
+    if (walk === undefined || !this.#unexplained?.actionIds.some((id) => walk.hasBegun(id))) return;
+    desk.emit(this.#unexplained.plan);
+    this.#unexplained = undefined;
   }
 
   /** Nodes that were never seen may run something: they get some time to appear before anything is decided about them. */
@@ -216,7 +227,9 @@ export class Planning {
       const text = `transition ${this.#count}: ${graph.synapses.length} actions, because ${reason}`;
       desk.tell({ kind: "transition", code: "begins", text, severity: "info" });
     }
-    if (disturbs(graph)) desk.emit({ type: "disturbing-plan", cib, epochMs: Math.round(epochMs) });
+    const actionIds = disturbingActions(graph);
+    const disturbing = { type: "disturbing-plan", cib, epochMs: Math.round(epochMs) } as const;
+    this.#unexplained = actionIds.length === 0 ? undefined : { plan: disturbing, actionIds };
   }
 
   #planRecheck(atEpochSeconds: number | undefined, { nowMs, epochMs }: Desk): void {
@@ -258,9 +271,11 @@ function withoutDone(graph: TransitionGraph, cib: Element): TransitionGraph {
   return graph.synapses.every(isDone) ? { ...graph, synapses: [] } : graph;
 }
 
-/** Whether anything that runs is stopped. */
-function disturbs(graph: TransitionGraph): boolean {
-  return graph.synapses.some(({ action }) => DISTURBING.has(action.operation));
+/** The ids of the actions that stop something that runs. */
+function disturbingActions({ synapses }: TransitionGraph): number[] {
+  return synapses.flatMap(({ action }) =>
+    action.kind !== "pseudo" && DISTURBING.has(action.operation) ? action.id : [],
+  );
 }
 
 const DISTURBING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to", "stonith"]);

@@ -96,6 +96,11 @@ export class Walk {
     return this.#steps.get(id)?.state;
   }
 
+  hasBegun(id: number): boolean {
+    const state = this.stateOf(id);
+    return state === "started" || state === "confirmed" || state === "failed";
+  }
+
   /** Nothing stands before the action, and it has no result yet. */
   isOpen(id: number): boolean {
     const state = this.#steps.get(id)?.state;

@@ -1,6 +1,8 @@
 // What the controller does, in sentences: what happens, to what, because of what.
 
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
+import { isFoundActive } from "../executor/history.ts";
+import { OCF_OK, withoutDegradation } from "../executor/ocf.ts";
 import { isSurvivedReload } from "../executor/run.ts";
 import type { OperationResult } from "../messages.ts";
 import type { GraphAction } from "../transition.ts";
@@ -52,11 +54,23 @@ export function resultWords(result: OperationResult, node: string, failed: boole
     const done = DONE[operation.action];
     return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;
   }
+  if (isFoundActive(result)) return probeWords(result, node);
   if (operation.action === "monitor" && operation.intervalMs === 0) {
     return `check of ${subject} on ${node}: ${foundWords(result)}`;
   }
   const what = result.status === "timeout" ? "was not done in time" : `failed: ${foundWords(result)}`;
   return `${operation.action} of ${subject} on ${node} ${what}${detail(result)}`;
+}
+
+/** Why a result that the plan did not expect calls for a new plan. */
+export function surpriseWords(result: OperationResult, node: string): string {
+  const { action, resource } = result.operation;
+  return isFoundActive(result) ? probeWords(result, node) : `${action} of ${resource.id} on ${node} failed`;
+}
+
+function probeWords({ operation, rc }: OperationResult, node: string): string {
+  const state = withoutDegradation(rc) === OCF_OK ? "running" : "promoted";
+  return `a probe found ${operation.resource.id} ${state} on ${node}`;
 }
 
 function foundWords(result: OperationResult): string {

@@ -8,7 +8,7 @@ import { isReload } from "../../model/failed-reload.ts";
 import type { ParameterNotes } from "../calls.ts";
 import type { Operation, OperationResult, OperationStatus } from "../messages.ts";
 import { operationKey, parseTransitionKey } from "../scheduler/state/operation-key.ts";
-import { withoutDegradation } from "./ocf.ts";
+import { OCF_OK, OCF_RUNNING_PROMOTED, withoutDegradation } from "./ocf.ts";
 import { isSurvivedReload } from "./run.ts";
 
 /** The feature set of Pacemaker 2.1.5, whose form the history has. */
@@ -36,6 +36,12 @@ export function expectedRc(operation: Operation): number {
 export function isFailure(result: OperationResult): boolean {
   if (result.status === "cancelled") return false;
   return result.status !== "done" || withoutDegradation(result.rc) !== expectedRc(result.operation);
+}
+
+/** A probe has found the resource running or promoted. The plan and the history take that as unexpected, as Pacemaker's do, but nothing has failed. */
+export function isFoundActive({ operation, status, rc }: OperationResult): boolean {
+  const isProbe = operation.action === "monitor" && operation.intervalMs === 0;
+  return isProbe && status === "done" && [OCF_OK, OCF_RUNNING_PROMOTED].includes(withoutDegradation(rc));
 }
 
 /** Recurring monitors end when the state is changed on purpose; probes and notifications change nothing. */

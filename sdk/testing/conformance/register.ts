@@ -27,10 +27,12 @@ export function registerReport(plugin: string, rules: Readonly<Record<string, Ru
   }
   let report: Promise<ConformanceReport> | undefined;
   describe(plugin, () => {
-    for (const [rule, { law }] of Object.entries({ ...rules, ...CALL_RULES })) {
+    for (const [at, [rule, { law }]] of Object.entries({ ...rules, ...CALL_RULES }).entries()) {
       test(`${rule}: ${law}`, async (t) => {
         report ??= make();
-        const verdict = (await report).verdicts.find((one) => one.rule === rule);
+        const { verdicts, advice = [] } = await report;
+        if (at === 0) for (const text of advice) t.diagnostic(`Advice: ${text}`);
+        const verdict = verdicts.find((one) => one.rule === rule);
         if (verdict?.is === "broken") throw new NotConforming(verdict.finding);
         if (verdict?.is === "unchecked") t.skip(`not checked, because ${verdict.because} is broken`);
       });

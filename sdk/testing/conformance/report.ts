@@ -18,6 +18,8 @@ export interface ConformanceReport {
   /** `resource agent my-agent`. */
   readonly plugin: string;
   readonly verdicts: readonly Verdict[];
+  /** What is probably a mistake, but breaks no rule. Absent if there is none. */
+  readonly advice?: readonly string[];
 }
 
 /** One rule with what proves it. */

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { given } from "../../../runtime/kernel/members.ts";
 import { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3000;
@@ -49,3 +50,44 @@ test("a start that ends while a cleanup is under way is not made a second time w
   assert.ok(found, "it was found where it runs, and moved from there");
   assert.deepEqual(cluster.where("web"), ["n2"]);
 });
+
+const DATABASE = `<resources><primitive id="power" class="stonith" type="systole:dummy"/>${WEB}
+<clone id="dbs"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/><nvpair id="n" name="notify" value="true"/></meta_attributes>
+<primitive id="db" class="ocf" provider="systole" type="stateful"/></clone></resources>
+<constraints><rsc_location id="primary" rsc="dbs" role="Promoted" node="n2" score="100"/>
+<rsc_colocation id="with" rsc="web" with-rsc="dbs" with-rsc-role="Promoted" score="INFINITY"/>
+<rsc_order id="after" first="dbs" first-action="promote" then="web" then-action="start"/></constraints>`;
+
+for (const resource of ["db", "dbs", "web", undefined]) {
+  test(`a cleanup of ${resource ?? "everything"} finds what runs: no failure, no restart, and no word of either`, () => {
+    const cluster = new Cluster(3, OPTIONS + DATABASE);
+    cluster.start(1, 2, 3);
+    cluster.view([1, 2, 3]);
+    cluster.run(SETTLE_MS);
+    for (const node of ["n1", "n2", "n3"]) {
+      const score = { node, name: "master-db", value: "10", dampeningMs: 0 };
+      cluster.input(1, { type: "request", request: { id: node, request: "attribute", who: "test", ...score } });
+    }
+    cluster.run(SETTLE_MS);
+    const before = { actions: cluster.actions.length, events: cluster.events.length, web: cluster.where("web") };
+    assert.equal(before.web.length, 1);
+    let explained = 0;
+    cluster.beforeEffect = (_, { type }) => {
+      if (type === "disturbing-plan") explained += 1;
+      return false;
+    };
+    cluster.input(1, {
+      type: "request",
+      request: { id: "r", request: "cleanup", who: "test", ...given({ resource }) },
+    });
+    cluster.run(SETTLE_MS);
+    const events = cluster.events.slice(before.events);
+    assert.ok(events.some(({ code }) => code === "monitor-done"));
+    assert.deepEqual(
+      events.filter(({ code, text }) => /fail/.test(code) || /failed/.test(text)),
+      [],
+    );
+    const disturbed = cluster.actions.slice(before.actions).filter(({ action }) => action !== "notify");
+    assert.deepEqual([disturbed, explained, cluster.where("web")], [[], 0, before.web]);
+  });
+}

@@ -1,10 +1,13 @@
 // It waits by computing.
 
+import { readFileSync } from "node:fs";
 import { defineResourceAgent, Type } from "systole/sdk";
 import { machine } from "../machine.ts";
 
 export const breaks = "lets-others-run";
 export const setup = { world: machine };
+
+const cpuTimeMs = () => Number(readFileSync("/proc/thread-self/schedstat", "utf8").split(" ")[0]) / 1e6;
 
 export default defineResourceAgent({
   name: "computes-for-long",
@@ -19,9 +22,8 @@ export default defineResourceAgent({
   async start({ run }) {
     const { code } = await run("serverctl", ["status"], { allowFailure: true });
     if (code !== 0) await run("serverctl", ["start"]);
-    let sum = 0;
-    for (let turn = 0; turn < 400_000_000; turn += 1) sum = (sum + turn) | 0;
-    if (sum === 17) throw new Error("The sum is wrong.");
+    // By this thread's CPU time: a count of turns is over too soon on a fast machine, and the clock on a busy one.
+    for (const endMs = cpuTimeMs() + 400; cpuTimeMs() < endMs; );
   },
   async stop({ run }) {
     const { code } = await run("serverctl", ["status"], { allowFailure: true });

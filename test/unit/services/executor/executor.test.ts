@@ -148,6 +148,23 @@ test("a promoted service that has ended, or failed, is demoted without waiting f
   }
 });
 
+for (const [action, before, after] of [
+  ["promote", "running", "failed"],
+  ["promote", "running", "stopped"],
+  ["demote", "promoted", "failed"],
+] as const) {
+  test(`a ${action} that is read back as ${after} fails at once, with the monitor's reason`, () => {
+    const bench = new Bench();
+    bench.run(operation("monitor", { expected: before === "promoted" ? 8 : 0 }));
+    bench.state(before);
+    bench.run(operation(action));
+    bench.answer({ outcome: "done" });
+    bench.answer({ outcome: "state", state: after, reason: "disk full" });
+    assert.deepEqual([bench.last.operation.action, bench.last.rc, bench.last.status], [action, 1, "error"]);
+    assert.match(bench.last.reason, /disk full/);
+  });
+}
+
 test("where nothing is known of a service, it is looked at before its demotion", () => {
   const bench = new Bench();
   bench.run(operation("demote"));

@@ -1,0 +1,21 @@
+// Advice of the agent kit: it is given, and breaks no rule.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { defineResourceAgent } from "systole/sdk";
+import { conformResourceAgent, findingsIn } from "systole/sdk/testing";
+import dummy from "../../plugins/agents/dummy.ts";
+
+const notify = async () => {};
+
+for (const [what, more, count] of [
+  ["notify and no cloneMeta", { notify }, 1],
+  ["notify and another cloneMeta", { notify, cloneMeta: { ordered: "true" } }, 1],
+  ["notify and its cloneMeta", { notify, cloneMeta: { notify: "true" } }, 0],
+  ["neither", {}, 0],
+] as const) {
+  test(`an agent with ${what} passes, with ${count} advice`, async () => {
+    const report = await conformResourceAgent(defineResourceAgent({ ...dummy.spec, ...more }));
+    assert.deepEqual([findingsIn(report), report.advice?.length ?? 0], [[], count]);
+  });
+}
