@@ -13,7 +13,6 @@ import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status
 import { byPrimitive, primitiveIds } from "../../services/scheduler/explain/goal.ts";
 import type { Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
-import { whyLines } from "../explain/explain.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
@@ -88,7 +87,7 @@ export async function awaitDone(
     held = (done === undefined ? wait.isPlanned(look) : isChanging(look)) ? 0 : held + 1;
     const mayResolve = missing.length > 0 && missing.every((one) => one.mayResolve);
     if (held >= (mayResolve ? LOOKS_FOR_PROMOTION : LOOKS_HELD)) {
-      const verdict = done === undefined ? wait.held(look) : shortfallFailure(look, missing);
+      const verdict = done === undefined ? wait.held(look) : shortfallFailure(missing);
       return typeof verdict === "string" ? verdict : fail(verdict);
     }
     const waits = waitText(look.found) || (mayResolve ? `Waiting for the promotion of ${missing[0]?.resource}` : "");
@@ -105,8 +104,8 @@ export async function awaitDone(
   }
 }
 
-function shortfallFailure({ cib, status }: Look, missing: readonly Shortfall[]): CliFailure {
-  const reasons = missing.flatMap(({ resource, text }) => [text, ...whyLines(cib, status, resource)]);
+function shortfallFailure(missing: readonly Shortfall[]): CliFailure {
+  const reasons = missing.map(({ resource, text }) => `${text} "systole resource why ${resource}" says why.`);
   return new CliFailure("held", EXIT.failed, NOT_REACHED, reasons);
 }
 
