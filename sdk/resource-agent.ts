@@ -102,7 +102,7 @@ export interface ResourceAgentSpec<
   monitor(ctx: Context<Static<Schema>, P>): Promise<Answer>;
   /** Resolves when the service works. A promotable service ends unpromoted. */
   start(ctx: Context<Static<Schema>, P>): Promise<void>;
-  /** Resolves when nothing of it is left, by force if need be. If this rejects or is late, the node is fenced. */
+  /** Resolves when nothing of it is left, by force if need be. If this is late, or rejects and `monitor` does not then say `stopped`, the node is fenced. */
   stop(ctx: Context<Static<Schema>, P>): Promise<void>;
   /** For services with a promoted role. */
   readonly promotion?: {

@@ -30,14 +30,16 @@ function ours(agents: AgentsAtWork, scene: Scene, { directory = "data", ...rest 
     agents.said.push(`${verb}: ${outcome} ${reason ?? ""}`);
     return outcome === "done";
   };
+  const monitor = async (timeoutMs = CALL_MS): Promise<string> => {
+    const seen = await resource.call("monitor", { timeoutMs, intervalMs: 1_000 });
+    if (seen.outcome !== "state") return `${seen.outcome}: ${seen.reason}`;
+    return agents.attributes.get(reportAttribute(directory))?.includes("degraded") ? "degraded" : seen.state;
+  };
   return {
     start: () => succeeds("start"),
-    stop: (timeoutMs) => succeeds("stop", timeoutMs),
-    async monitor(timeoutMs = CALL_MS) {
-      const seen = await resource.call("monitor", { timeoutMs, intervalMs: 1_000 });
-      if (seen.outcome !== "state") return `${seen.outcome}: ${seen.reason}`;
-      return agents.attributes.get(reportAttribute(directory))?.includes("degraded") ? "degraded" : seen.state;
-    },
+    // As in a cluster, a failed stop counts as done if the monitor then finds nothing.
+    stop: async (timeoutMs) => (await succeeds("stop", timeoutMs)) || (await monitor()) === "stopped",
+    monitor,
   };
 }
 

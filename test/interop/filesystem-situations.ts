@@ -90,6 +90,21 @@ function foreign(name: string, prepare: (scene: Scene) => Parameters): Situation
   };
 }
 
+/** What is mounted gets another name in its filesystem, as in a rollback to a snapshot. */
+function renamed(name: string, prepare: (scene: Scene) => { parameters: Parameters; rename: string }): Situation {
+  return {
+    name,
+    async play(scene, resource) {
+      const { parameters, rename } = prepare(scene);
+      const data = await started(resource(parameters));
+      scene.sh(rename);
+      return { state: await data.monitor(), stop: await data.stop(), mounted: scene.isMounted("data") };
+    },
+    expected: { state: "degraded", stop: true, mounted: false },
+    debian: { state: "running" },
+  };
+}
+
 /** A process that the stop must end, or must spare. */
 function occupied(
   name: string,
@@ -249,8 +264,8 @@ const OTHER_MOUNTS: readonly Situation[] = [
       scene.sh("mkdir view; mount --bind data view; umount data");
       return { state: await data.monitor(), stop: await data.stop(), view: scene.isMounted("view") };
     },
-    expected: { state: "stopped", stop: true, view: false },
-    debian: { view: true },
+    expected: { state: "failed", stop: true, view: false },
+    debian: { state: "stopped", view: true },
   },
   {
     name: "The disk was unmounted lazily and is still in use",
@@ -262,6 +277,58 @@ const OTHER_MOUNTS: readonly Situation[] = [
     },
     expected: { stop: false },
     debian: { stop: true },
+  },
+  {
+    name: "An overlay has its upper directory on the disk",
+    async play(scene, resource) {
+      const data = await started(resource(ext4(scene)));
+      scene.sh("mkdir lower merged data/upper data/work");
+      scene.sh("mount -t overlay -o lowerdir=lower,upperdir=data/upper,workdir=data/work overlay merged");
+      const stop = await data.stop(4_000);
+      scene.sh("umount merged");
+      return { stop, again: await data.stop() };
+    },
+    expected: { stop: false, again: true },
+    debian: { stop: true },
+  },
+  {
+    name: "The disk was unmounted by hand",
+    async play(scene, resource) {
+      const data = await started(resource(ext4(scene)));
+      scene.sh("umount data");
+      return { state: await data.monitor(), stop: await data.stop() };
+    },
+    expected: { state: "stopped", stop: true },
+  },
+  renamed("The subvolume was renamed", (scene) => {
+    const parameters = { ...subvolumes(scene)("one"), directory: "data" };
+    return { parameters, rename: `mount ${parameters.device} top; mv top/one top/old; umount top` };
+  }),
+  renamed("The source of a bind mount was renamed", (scene) => {
+    scene.sh("mkdir source");
+    return { parameters: bind(scene, "source"), rename: "mv source old; mkdir source" };
+  }),
+  {
+    name: "The bind mount was swapped by hand",
+    async play(scene, resource) {
+      scene.sh("mkdir source other");
+      const data = await started(resource(bind(scene, "source")));
+      scene.sh("umount data; mount --bind other data");
+      return { state: await data.monitor(), stop: await data.stop(), mounted: scene.isMounted("data") };
+    },
+    expected: { state: "stopped", stop: true, mounted: true },
+    debian: { state: "running", mounted: false },
+  },
+  {
+    name: "The subvolume was swapped by hand",
+    async play(scene, resource) {
+      const parameters = { ...subvolumes(scene)("one"), directory: "data" };
+      const data = await started(resource(parameters));
+      scene.sh(`umount data; mount -o subvol=two ${parameters.device} data`);
+      return { state: await data.monitor(), stop: await data.stop(), mounted: scene.isMounted("data") };
+    },
+    expected: { state: "stopped", stop: true, mounted: true },
+    debian: { state: "running", mounted: false },
   },
 ];
 

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 
 const INSIDE = "SYSTOLE_TEST_OWN_MOUNTS";
 const NAMESPACES = ["--mount", "--propagation", "private", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
-const TIME_MS = 240_000;
+const TIME_MS = 480_000;
 
 /** Why no such namespace can be made here; undefined if it can. */
 export function ownMountsMissing(): string | undefined {

@@ -134,20 +134,31 @@ async function scopeOf({ fs, params }: Ctx): Promise<string> {
 const escaped = (field: string): string =>
   field.replace(/[ \t\n\\]/g, (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, "0")}`);
 
-/** Records the mount as the resource's own: the scope, the medium, and a line in the format of mountinfo. */
+/** What identifies a mounted subvolume or directory under any name; empty for a whole filesystem. It asks no server. */
+async function rootIdOf({ run }: Ctx, { root, directory, options }: Mount): Promise<string> {
+  if (root === "/") return "";
+  const { stdout } = await run("stat", ["-L", "--cached=always", "-c", "%i", directory], TOLERANT);
+  return [stdout.trim(), ...options.filter((option) => option.startsWith("subvolid="))].join(" ");
+}
+
+/** Records the mount as the resource's own: the scope, the medium, a line in the format of mountinfo, and the id of its root. */
 export async function record(ctx: Ctx, mount: Mount): Promise<void> {
-  const { id, parent, device, root, directory, type, source } = mount;
+  const { id, parent, device, root, directory, options, type, source } = mount;
   const medium = await mediumOf(ctx, mount);
-  const line = [id, parent, device, root, directory, "rw", "-", type, source].map(escaped).join(" ");
-  await ctx.state.set(RECORD, [await scopeOf(ctx), medium, line].join("\n"));
+  const line = [id, parent, device, root, directory, options.join(","), "-", type, source].map(escaped).join(" ");
+  await ctx.state.set(RECORD, [await scopeOf(ctx), medium, line, await rootIdOf(ctx, mount)].join("\n"));
+}
+
+interface Recorded extends Identified {
+  readonly rootId: string;
 }
 
 /** The recorded mount, whether or not it is still there; undefined if its device has become another one. */
-async function recorded(ctx: Ctx): Promise<Identified | undefined> {
-  const [scope, medium = "", line = ""] = (await ctx.state.get(RECORD))?.split("\n") ?? [];
+async function recorded(ctx: Ctx): Promise<Recorded | undefined> {
+  const [scope, medium = "", line = "", rootId = ""] = (await ctx.state.get(RECORD))?.split("\n") ?? [];
   const [mount] = parseMounts(line);
   if (mount === undefined || scope !== (await scopeOf(ctx))) return undefined;
-  return medium === (await mediumOf(ctx, mount)) ? { mount, medium } : undefined;
+  return medium === (await mediumOf(ctx, mount)) ? { mount, medium, rootId } : undefined;
 }
 
 export async function forget({ state }: Ctx): Promise<void> {
@@ -163,14 +174,26 @@ export interface Located {
   /** The configured directory without symbolic links. */
   readonly directory: string;
   readonly own: Mount | undefined;
+  /** The former root of the mount, if its subvolume or source directory was renamed. */
+  readonly renamedFrom?: string;
+}
+
+/** The recorded mount, if it is still there. The next mount gets the same id as soon as it is free, so another root may be a rename or a swap. */
+async function findRecorded(ctx: Ctx, mounts: readonly Mount[]): Promise<Located | undefined> {
+  const known = await recorded(ctx);
+  if (known === undefined) return undefined;
+  const { root, directory } = known.mount;
+  const own = mounts.find((one) => isSameMount({ ...one, root }, known.mount));
+  if (own === undefined) return undefined;
+  if (own.root === root) return { mounts, directory, own };
+  return (await rootIdOf(ctx, own)) === known.rootId ? { mounts, directory, own, renamedFrom: root } : undefined;
 }
 
 /** Finds the resource's mount. Where it can, it does so without touching the filesystem, which may hang. */
 export async function locate(ctx: Ctx): Promise<Located> {
   const mounts = await mountTable(ctx);
-  const known = await recorded(ctx);
-  const same = known && mounts.find((one) => isSameMount(one, known.mount));
-  if (same !== undefined) return { mounts, directory: same.directory, own: same };
+  const known = await findRecorded(ctx, mounts);
+  if (known !== undefined) return known;
   const isReal = mounts.some((one) => one.directory === ctx.params.directory);
   const directory = isReal ? ctx.params.directory : await realPath(ctx, ctx.params.directory);
   for (const mount of mounts.filter((one) => one.directory === directory)) {
@@ -181,11 +204,15 @@ export async function locate(ctx: Ctx): Promise<Located> {
   return { mounts, directory, own: undefined };
 }
 
-/** What a stop has to remove. After an unmount by hand, a bind mount or a container may still hold the disk. */
-export async function locateForStop(ctx: Ctx): Promise<Identified | undefined> {
-  const { own } = await locate(ctx);
-  if (own !== undefined) return { mount: own, medium: await mediumOf(ctx, own) };
+/** The disk that was mounted for the resource and not released by a stop. After an unmount by hand, something else may still hold it. */
+export async function unreleasedDisk(ctx: Ctx): Promise<Identified | undefined> {
   const known = await recorded(ctx);
   if (known === undefined || isBind(ctx.params) || !isOnDisk(known.mount)) return undefined;
   return (await isConfiguredDisk(ctx, known.mount)) ? known : undefined;
+}
+
+/** What a stop has to remove. */
+export async function locateForStop(ctx: Ctx): Promise<Identified | undefined> {
+  const { own } = await locate(ctx);
+  return own === undefined ? await unreleasedDisk(ctx) : { mount: own, medium: await mediumOf(ctx, own) };
 }

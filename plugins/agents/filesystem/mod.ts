@@ -1,8 +1,18 @@
 // Mounts a filesystem: a disk, an image file, a share, a directory (`bind`), or memory (`tmpfs`). Needs root.
 
-import { AgentError, defineResourceAgent } from "systole/sdk";
+import { AgentError, defineResourceAgent, type ResourceState } from "systole/sdk";
 import { healthOf } from "./health.ts";
-import { configuredDisk, forget, type Located, locate, locateForStop, mountTable, record } from "./identity.ts";
+import { holdOn } from "./holders.ts";
+import {
+  configuredDisk,
+  forget,
+  type Located,
+  locate,
+  locateForStop,
+  mountTable,
+  record,
+  unreleasedDisk,
+} from "./identity.ts";
 import { type Ctx, exclusive, type Parameters, parameters, permissions, TOLERANT } from "./manifest.ts";
 import { isWithin, type Mount, mountOf } from "./mounts.ts";
 import { unmount } from "./unmount.ts";
@@ -48,6 +58,13 @@ async function mountDevice(ctx: Ctx, located: Located): Promise<Mount> {
   return mount;
 }
 
+async function stateWithoutMount(ctx: Ctx): Promise<ResourceState> {
+  const disk = await unreleasedDisk(ctx);
+  const hold = disk && (await holdOn(ctx, disk));
+  const { device, directory } = ctx.params;
+  return hold === undefined ? "stopped" : { failed: `${device} is not on ${directory}, but ${hold.why}.` };
+}
+
 export default defineResourceAgent({
   name: "filesystem",
   summary: "Mounts a disk, an image file, a share, a directory or memory",
@@ -56,8 +73,12 @@ export default defineResourceAgent({
   exclusive,
   timeouts: { monitor: "20s", start: "60s", stop: "60s" },
   async monitor(ctx) {
-    const { mounts, own } = await locate(ctx);
-    return own === undefined ? "stopped" : await healthOf(ctx, mounts, own);
+    const { mounts, own, renamedFrom } = await locate(ctx);
+    if (own === undefined) return await stateWithoutMount(ctx);
+    const health = await healthOf(ctx, mounts, own);
+    if (health !== "running" || renamedFrom === undefined) return health;
+    const what = `${renamedFrom} of ${own.source}, which is mounted on ${own.directory}, was renamed to ${own.root}`;
+    return { state: "running", degraded: `${what}. The next start will not mount it. Rename it back, or restart.` };
   },
   async start(ctx) {
     const located = await locate(ctx);

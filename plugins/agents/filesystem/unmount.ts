@@ -3,10 +3,11 @@
 
 import { AgentError } from "systole/sdk";
 import { askServer, hasServer } from "./health.ts";
-import { driverEntry, type Identified, isBind, isSameMount, mediumOf, mountTable } from "./identity.ts";
+import { holdOn, ownsDisk, siblingOf } from "./holders.ts";
+import { type Identified, isSameMount, mediumOf, mountTable } from "./identity.ts";
 import { type Ctx, TOLERANT } from "./manifest.ts";
-import { isOnDisk, isSystemDisk, isViewOf, type Mount, mountOf, subtree } from "./mounts.ts";
-import { describeProcesses, namespaceHolders, usersOf } from "./users.ts";
+import { isViewOf, type Mount, mountOf, subtree } from "./mounts.ts";
+import { describeProcesses, usersOf } from "./users.ts";
 
 /** Between two attempts to unmount what is in use. */
 const RETRY_MS = 50;
@@ -106,32 +107,23 @@ async function unmountAll(ctx: Ctx, eviction: Eviction, select: (mount: Mount) =
 }
 
 /** Waits until the disk is free for another node, and ends the containers that still have it. */
-async function releaseDisk(ctx: Ctx, eviction: Eviction, { mount, medium }: Identified): Promise<void> {
-  const whole = { ...mount, root: "/" };
-  while ((await mediumOf(ctx, mount)) === medium) {
-    const sibling = (await mountTable(ctx)).find((one) => isViewOf(one, whole));
-    const holders = await namespaceHolders(ctx, sibling === undefined ? whole : mount);
-    if (holders.length > 0) {
-      await eviction.turn(holders, "it is still mounted in a container or another mount namespace");
-    } else if (sibling !== undefined) {
-      ctx.log.warn(
-        `Another subvolume of ${mount.source} stays mounted on ${sibling.directory}. No other node may mount the disk.`,
-      );
-      return;
-    } else if ((await driverEntry(ctx, mount.source)) === undefined) {
-      return;
-    } else {
-      await eviction.turn([], `the kernel still has ${mount.source} mounted, as after "umount --lazy"`);
-    }
-  }
+async function releaseDisk(ctx: Ctx, eviction: Eviction, identified: Identified): Promise<void> {
+  for (let hold = await holdOn(ctx, identified); hold !== undefined; hold = await holdOn(ctx, identified))
+    await eviction.turn(hold.pids, hold.why);
+  const { mount, medium } = identified;
+  const sibling = siblingOf(await mountTable(ctx), mount);
+  if (sibling !== undefined && (await mediumOf(ctx, mount)) === medium)
+    ctx.log.warn(
+      `Another subvolume of ${mount.source} stays mounted on ${sibling.directory}. No other node may mount the disk.`,
+    );
 }
 
 /** Removes the resource's mount, which may be gone already. Of a disk, it also removes every other mount of the same files. */
 export async function unmount(ctx: Ctx, identified: Identified): Promise<void> {
   const { mount } = identified;
   const eviction = new Eviction(ctx);
-  const ownsDisk = !isBind(ctx.params) && isOnDisk(mount) && !isSystemDisk(await mountTable(ctx), mount);
+  const isOwner = ownsDisk(ctx.params, await mountTable(ctx), mount);
   const isStacked = (one: Mount): boolean => isSameMount({ ...one, id: mount.id }, mount);
-  await unmountAll(ctx, eviction, (one) => (ownsDisk ? isViewOf(one, mount) : isStacked(one)));
-  if (ownsDisk) await releaseDisk(ctx, eviction, identified);
+  await unmountAll(ctx, eviction, (one) => (isOwner ? isViewOf(one, mount) : isStacked(one)));
+  if (isOwner) await releaseDisk(ctx, eviction, identified);
 }

@@ -1,0 +1,37 @@
+// What keeps a disk in use on this node when it is no longer mounted on the resource's directory. The stop waits for it, and the monitor reports it:
+// the cluster takes a failed stop for done if the monitor then says "stopped".
+
+import { driverEntry, type Identified, isBind, mediumOf, mountTable } from "./identity.ts";
+import type { Ctx, Parameters } from "./manifest.ts";
+import { isOnDisk, isSystemDisk, isViewOf, type Mount } from "./mounts.ts";
+import { namespaceHolders } from "./users.ts";
+
+/** Whether the resource answers for the whole disk of its mount. */
+export function ownsDisk(params: Parameters, mounts: readonly Mount[], mount: Mount): boolean {
+  return !isBind(params) && isOnDisk(mount) && !isSystemDisk(mounts, mount);
+}
+
+/** The mount of another subvolume of the same disk. It may be a resource of its own. */
+export function siblingOf(mounts: readonly Mount[], mount: Mount): Mount | undefined {
+  return mounts.find((one) => isViewOf(one, { ...mount, root: "/" }));
+}
+
+export interface Hold {
+  readonly why: string;
+  /** The processes whose end releases the disk, if they can be found. */
+  readonly pids: readonly string[];
+}
+
+/** Undefined if nothing on this node has the files of the mount any more. */
+export async function holdOn(ctx: Ctx, { mount, medium }: Identified): Promise<Hold | undefined> {
+  const mounts = await mountTable(ctx);
+  if (!ownsDisk(ctx.params, mounts, mount) || (await mediumOf(ctx, mount)) !== medium) return undefined;
+  const view = mounts.find((one) => isViewOf(one, mount));
+  if (view !== undefined) return { why: `it is still mounted on ${view.directory}`, pids: [] };
+  const hasSibling = siblingOf(mounts, mount) !== undefined;
+  const pids = await namespaceHolders(ctx, hasSibling ? mount : { ...mount, root: "/" });
+  if (pids.length > 0) return { why: "it is still mounted in a container or another mount namespace", pids };
+  if (hasSibling || (await driverEntry(ctx, mount.source)) === undefined) return undefined;
+  const why = `the kernel still uses ${mount.source}, as after "umount --lazy", for an overlay, or while it is frozen`;
+  return { why, pids: [] };
+}
