@@ -14,6 +14,7 @@ import {
   shutDown,
   watchPrimary,
 } from "./shared/postgresql/primary.ts";
+import { checkForRival } from "./shared/postgresql/rival.ts";
 import { isStandby, type Reading, read, readIfReady } from "./shared/postgresql/server.ts";
 import { follow, watchCandidate, watchFollower } from "./shared/postgresql/standby.ts";
 import { endStrayServer, hasStrayServer } from "./shared/postgresql/stray.ts";
@@ -112,6 +113,8 @@ export default defineResourceAgent({
     async promote(ctx) {
       if (!(await isServing(ctx))) throw new AgentError("generic", "Not promoted: PostgreSQL does not run here.");
       const reading = await read(ctx);
+      if (reading.isPrimary && (await checkForRival(ctx)))
+        throw new AgentError("generic", "Not promoted: PostgreSQL was promoted by hand, and may lack commits.");
       if (reading.isPrimary) return;
       if (!reading.isSettled) throw new AgentError("generic", "Not promoted: PostgreSQL is still replaying its WAL.");
       await promote(ctx, reading);
@@ -119,6 +122,7 @@ export default defineResourceAgent({
     async demote(ctx) {
       if (!(await isServing(ctx))) return await endStrayServer(ctx, ctx.params.killAfter);
       if (await isStandby(ctx)) return;
+      await checkForRival(ctx);
       // A primary becomes a standby only by a restart.
       await shutDown(ctx);
       await bringUp(ctx);
@@ -140,6 +144,7 @@ export default defineResourceAgent({
     if (type === "post") await ctx.schedule.recheck(operation === "demote" ? CONNECT_MS : 100);
     if (!(await isServing(ctx))) return;
     if (!(await isStandby(ctx))) {
+      if (type === "pre" && operation === "promote") await checkForRival(ctx);
       if (type === "pre" && operation === "demote" && demoting.some(({ node }) => node === ctx.node))
         await disconnectSilentStandbys(ctx, await measurePrimary(ctx, await read(ctx)));
       return;

@@ -5,10 +5,11 @@
 import { AgentError, defineResourceAgent, type ResourceReport, type ResourceState } from "systole/sdk";
 import type { Connection } from "./shared/redis/client.ts";
 import { type Ctx, parameters, permissions } from "./shared/redis/parameters.ts";
-import { demote, measurePrimary, promote, watchPrimary } from "./shared/redis/primary.ts";
+import { demote, measurePrimary, promote, undoManualPromotion, watchPrimary } from "./shared/redis/primary.ts";
 import { reinit } from "./shared/redis/reinit.ts";
 import { detach, positionToPromote, reportLoading, watchCandidate, watchFollower } from "./shared/redis/replica.ts";
-import { launch, type Reading, read, withServer } from "./shared/redis/server.ts";
+import { endReason, launch, type Reading, read, withServer } from "./shared/redis/server.ts";
+import { endStrayServer, refuseHeldPort, strayServer } from "./shared/redis/stray.ts";
 import { acceptLoss, SCORES } from "./shared/replication/election.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
 import { switchoverProblem } from "./shared/replication/primary.ts";
@@ -31,7 +32,7 @@ async function untilAnswering(ctx: Ctx): Promise<void> {
       if (loadedPercent === undefined || waitedMs >= SHORT_LOAD_MS) return;
     } catch (error) {
       const { identity, ended } = await ctx.daemon.adopt();
-      if (identity === undefined) throw new AgentError("generic", `${ended ?? "Redis ended"}.`);
+      if (identity === undefined) throw new AgentError("generic", await endReason(ctx, ended));
       if (waitedMs >= SHORT_LOAD_MS && !/ECONNREFUSED/.test(String(error))) throw error;
     }
     await ctx.sleep(POLL_MS);
@@ -53,8 +54,11 @@ async function watch(ctx: Ctx, redis: Connection, reading: Reading): Promise<Res
 
 async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   const { identity, leftBehind, ended } = await ctx.daemon.adopt();
-  if (identity === undefined)
-    return leftBehind.length === 0 ? "stopped" : { failed: `${ended ?? "Redis ended"}, and left processes behind` };
+  if (identity === undefined) {
+    if (leftBehind.length > 0) return { failed: `${ended ?? "Redis ended"}, and left processes behind` };
+    const pid = await strayServer(ctx);
+    return pid === undefined ? "stopped" : { failed: `A server that the cluster has not started runs (pid ${pid})` };
+  }
   return await withServer(ctx, async (redis) => {
     const reading = await read(redis);
     try {
@@ -76,26 +80,33 @@ export default defineResourceAgent({
   timeouts: { monitor: "20s", start: "120s", stop: "60s", promote: "30s", demote: "30s", notify: "20s" },
   monitor,
   async start(ctx) {
-    if (!(await isAlive(ctx))) await launch(ctx);
+    if (!(await isAlive(ctx))) {
+      await refuseHeldPort(ctx);
+      await launch(ctx);
+    }
     await untilAnswering(ctx);
     await monitor(ctx);
   },
   async stop(ctx) {
     await ctx.daemon.stop({ to: "leader", graceMs: ctx.params.killAfter });
+    await endStrayServer(ctx);
     await withdraw(ctx);
   },
   promotion: {
     async promote(ctx) {
       if (!(await isAlive(ctx))) throw new AgentError("generic", "Not promoted: Redis does not run here.");
       await withServer(ctx, async (redis) => {
-        const reading = await read(redis);
+        const reading = await undoManualPromotion(ctx, redis, await read(redis));
         if (reading.isPrimary) return;
         const detached = await detach(ctx, redis, reading);
         await promote(ctx, redis, detached, await positionToPromote(ctx, detached));
       });
     },
     async demote(ctx) {
-      if (!(await isAlive(ctx))) return await withdraw(ctx);
+      if (!(await isAlive(ctx))) {
+        await endStrayServer(ctx);
+        return await withdraw(ctx);
+      }
       await withServer(ctx, async (redis) => {
         const reading = await read(redis);
         if (!reading.isPrimary) return;
@@ -115,7 +126,8 @@ export default defineResourceAgent({
     await ctx.schedule.recheck(100);
     if (operation !== "promote" || !(await isAlive(ctx))) return;
     await withServer(ctx, async (redis) => {
-      const reading = await read(redis);
+      const found = await read(redis);
+      const reading = type === "pre" ? await undoManualPromotion(ctx, redis, found) : found;
       if (reading.isPrimary || reading.loadedPercent !== undefined) return;
       if (type === "pre") return void (await watchCandidate(ctx, await detach(ctx, redis, reading), true));
       const chosen = (await readPeers(ctx)).find(({ node }) => promoting.some((one) => one.node === node));

@@ -11,6 +11,10 @@ export interface FakeRedis {
   isLoading: boolean;
   replicationId: string;
   offset: number;
+  /** The offset at its last promotion. */
+  forkOffset: number;
+  /** Unless it is "0", the memory is full. */
+  maxMemory: string;
   keys: number;
   /** The code of the function library. */
   library: string;
@@ -50,6 +54,8 @@ function info(redis: FakeRedis): string {
     ...replicas,
     `master_replid:${redis.replicationId}`,
     `master_repl_offset:${redis.offset}`,
+    `second_repl_offset:${redis.forkOffset + 1}`,
+    `maxmemory:${redis.maxMemory}`,
     `repl_backlog_active:${Number(redis.offset > 0)}`,
     `db0:keys=${redis.keys},expires=0`,
   ].join("\r\n");
@@ -61,6 +67,8 @@ function execute(redis: FakeRedis, [name = "", ...words]: readonly string[]): st
   if (name === "AUTH") return "+OK\r\n";
   if (redis.isLoading) return "-LOADING Redis is loading the dataset in memory\r\n";
   if (name === "FUNCTION" && words[0] === "LIST") return `*1\r\n*2\r\n${bulk("library_code")}${bulk(redis.library)}`;
+  if (name === "FUNCTION" && redis.maxMemory !== "0") return "-OOM command not allowed\r\n";
+  if (name === "CONFIG" && words[1] === "maxmemory") redis.maxMemory = words[2] ?? "";
   redis.commands.push([name, ...words].join(" "));
   if (name === "FUNCTION") redis.library = words.at(-1) ?? "";
   if (name === "REPLICAOF") {
@@ -80,6 +88,8 @@ export function redisWorld(options: FakeWorldOptions = {}): { readonly world: Fa
     isLoading: false,
     replicationId: newReplicationId(),
     offset: 0,
+    forkOffset: -2,
+    maxMemory: "0",
     keys: 0,
     library: "",
     replicas: {},

@@ -5,7 +5,7 @@ import { type TestContext, test } from "node:test";
 import { exampleNotification } from "systole/sdk/testing";
 import agent from "../../plugins/agents/redis.ts";
 import type { Parameters } from "../../plugins/agents/shared/redis/parameters.ts";
-import { newReplicationId, redisWorld } from "./redis-fake.ts";
+import { type FakeRedis, newReplicationId, redisWorld } from "./redis-fake.ts";
 
 const { spec } = agent;
 const PARAMS: Parameters = {
@@ -279,5 +279,83 @@ test("the time without power does not count as maintenance", async (t) => {
   losePrimary();
   pass(3_600);
   await two.restart();
+  assert.equal(await two.isEligible(), true);
+});
+
+/** As after `REPLICAOF NO ONE` by hand, and `bytes` of writes. */
+function promoteByHand(redis: FakeRedis, bytes: number): void {
+  const [replicationId, forkOffset] = [newReplicationId(), redis.offset];
+  Object.assign(redis, { upstream: undefined, isStreaming: false, replicationId, forkOffset });
+  redis.offset += bytes;
+}
+
+test("a replica that took writes by hand is not promoted when the primary is lost", async () => {
+  for (const isNotified of [true, false]) {
+    const { two, losePrimary, promote } = await replicating();
+    promoteByHand(two.redis, 30);
+    losePrimary();
+    if (isNotified) await spec.notify?.(two.context(), exampleNotification("pre", "promote"));
+    else await assert.rejects(promote(two), { code: "generic" });
+    assert.equal(two.redis.upstream, NOBODY);
+    assert.equal(await two.isEligible(), false);
+  }
+});
+
+test("a replica that was detached by hand follows again, unless it has taken writes", async () => {
+  for (const [bytes, upstream] of [
+    [0, "192.0.2.1 6379"],
+    [30, NOBODY],
+  ] as const) {
+    const { two } = await replicating();
+    promoteByHand(two.redis, bytes);
+    await spec.promotion?.demote(two.context());
+    await two.restart();
+    assert.equal(two.redis.upstream, upstream);
+  }
+});
+
+test("an adopted primary that was promoted by hand overwrites no other copy, also after its next promotion", async () => {
+  const { one, two, setPrimary, promote } = await replicating();
+  await spec.stop(one.context());
+  promoteByHand(two.redis, 30);
+  setPrimary(two.node);
+  await spec.monitor(two.context());
+  await spec.promotion?.demote(two.context());
+  setPrimary();
+  await promote(two);
+  await one.restart();
+  assert.match(await one.degraded(), /systole resource reinit resource1 --node node1/);
+  assert.equal(one.redis.upstream, NOBODY);
+});
+
+test("a primary at its memory limit is promoted again after a clean restart, and keeps the limit", async () => {
+  const { one, setPrimary, replicate } = await replicating();
+  one.redis.maxMemory = "8000";
+  await replicate(900);
+  await spec.promotion?.demote(one.context());
+  assert.equal(one.redis.maxMemory, "8000");
+  setPrimary();
+  await one.restart();
+  assert.equal(await one.isEligible(), true);
+});
+
+test("a replica stays eligible when its primary was restarted by hand", async () => {
+  const { two, losePrimary } = await replicating();
+  Object.assign(two.redis, { replicationId: newReplicationId(), offset: 70 });
+  await spec.monitor(two.context());
+  losePrimary();
+  assert.equal(await two.isEligible(), true);
+});
+
+test("after a failover by hand nobody is promoted, unless the old primary has followed", async () => {
+  const { one, two, setPrimary } = await replicating();
+  await spec.stop(one.context());
+  promoteByHand(two.redis, 30);
+  setPrimary(two.node);
+  await spec.promotion?.demote(two.context());
+  setPrimary();
+  await one.restart();
+  assert.deepEqual([await two.isEligible(), await one.isEligible()], [false, false]);
+  await one.restart({ library: two.redis.library });
   assert.equal(await two.isEligible(), true);
 });

@@ -18,6 +18,7 @@ import {
 } from "./layout.ts";
 import type { Ctx } from "./parameters.ts";
 import { checkForRestore, trustData } from "./restored.ts";
+import { clearRivalData, hasRivalData } from "./rival.ts";
 import { configurationFile, connectionTo, endServer, isStandby, sql, startStandby } from "./server.ts";
 import { configure, upstreamSettings } from "./settings.ts";
 import { slotsSql } from "./upstream.ts";
@@ -151,6 +152,7 @@ async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<void> {
   await installCopy(ctx, plan);
   await noteHighWater(ctx, undefined);
   await trustData(ctx);
+  await clearRivalData(ctx);
   await ctx.state.set(UNPROVEN, "yes");
   for (const key of [HALF_COPIED, KEYS.replace, KEYS.plan]) await ctx.state.remove(key);
 }
@@ -177,7 +179,8 @@ export async function progress(ctx: Ctx, job: Job): Promise<ResourceReport> {
 export async function bringUp(ctx: Ctx): Promise<ResourceReport | undefined> {
   const primary = primaryOf(await readPeers(ctx));
   const record = await readRecord(ctx.record);
-  const isReplaced = primary !== undefined && (await ctx.state.get(KEYS.replace)) !== undefined;
+  const isReplaced =
+    primary !== undefined && ((await ctx.state.get(KEYS.replace)) !== undefined || (await hasRivalData(ctx)));
   if (isReplaced || !(await hasData(ctx))) {
     if (primary === undefined || !isAdmitted(record, primary))
       return await wait(ctx, `There is no database in ${ctx.params.dataDirectory}, and no primary to copy it from.`);

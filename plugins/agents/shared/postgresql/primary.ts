@@ -9,6 +9,7 @@ import { readRecord, updateRecord } from "../replication/record.ts";
 import { freeBytes, hasData, historyOf, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { isRestored, trustData } from "./restored.ts";
+import { clearRivalData } from "./rival.ts";
 import { acksOf, endServer, isStandby, positionOf, type Reading, read, sampleOf, sql } from "./server.ts";
 import { reconfigure, synchronousSettings } from "./settings.ts";
 import { slotsSql } from "./upstream.ts";
@@ -39,6 +40,7 @@ export async function watchPrimary(ctx: Ctx, reading: Reading): Promise<Resource
   const mayWait = (inSync: readonly string[]) => ctx.params.synchronous === undefined || waitsFor(ctx, inSync);
   const { report, record } = await supervise(ctx, await measurePrimary(ctx, reading), mayWait);
   if (record?.primary !== ctx.node) return report;
+  await clearRivalData(ctx);
   if ((await freeBytes(ctx)) < FULL_BELOW_BYTES) {
     const problem = `The disk of ${ctx.params.dataDirectory} is full`;
     return record.inSync.length > 0 ? { failed: problem } : { ...report, degraded: `${problem}. Make room.` };
@@ -82,6 +84,7 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
     if (record?.term !== term) throw new AgentError("generic", "Another node was promoted meanwhile.");
     return { ...record, history: timeline, floor: fork, parent: { history: reading.history, offset: fork } };
   });
+  await clearRivalData(ctx);
   await noteCaughtUp(ctx, inSync);
   if (await isRestored(ctx)) await trustData(ctx);
   await publishGeneration(ctx, term, fork);

@@ -8,6 +8,7 @@ import {
   hasRegressed,
   isAdmitted,
   noteHighWater,
+  predatesManualPromotion,
   recordForLegacy,
   registerFollower,
   reportFollower,
@@ -19,6 +20,7 @@ import { beginRewind, replaceData, UNPROVEN, waitAsForeign } from "./copy.ts";
 import { freeBytes, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { isRestored, trustData } from "./restored.ts";
+import { hasRivalData } from "./rival.ts";
 import { acksOf, positionOf, type Reading, sql } from "./server.ts";
 import { isConfigured, reconfigure, upstreamSettings } from "./settings.ts";
 import { DROP_SLOTS, diagnose, slotsSql } from "./upstream.ts";
@@ -49,9 +51,12 @@ async function repair(ctx: Ctx, primary: Peer, own: Position, isReady: boolean):
     if (primary.notice !== undefined) await sql(ctx, slotsSql([ctx.node]), primary.node);
     if (diagnosis === "compatible" || (diagnosis === "wal-removed" && !isReady))
       return `It is not streaming from ${primary.node} yet. If this lasts, see the server's log.`;
-    if (!isAdmitted(await readRecord(ctx.record), primary))
+    const record = await readRecord(ctx.record);
+    if (!isAdmitted(record, primary))
       return `Its data differs from that of ${primary.node}, which the cluster has not admitted as the primary.`;
-    if (diagnosis === "diverged" && isReady) return await beginRewind(ctx, primary.node);
+    // A rewind discards what a copy keeps.
+    if (diagnosis === "diverged" && isReady && !predatesManualPromotion(record, own))
+      return await beginRewind(ctx, primary.node);
     const why = diagnosis === "diverged" ? "has another history" : "has removed WAL that this standby needs";
     return await replaceData(ctx, `${primary.node} ${why}.`);
   } catch (error) {
@@ -91,6 +96,8 @@ export async function watchFollower(
   primary: Peer,
   mayRepair: boolean,
 ): Promise<ResourceReport> {
+  if (mayRepair && (await hasRivalData(ctx)) && isAdmitted(await readRecord(ctx.record), primary))
+    return await replaceData(ctx, `this server was promoted by hand, and may have commits that ${primary.node} lacks.`);
   const isNew = await follow(ctx, primary);
   if (reading?.isSettled !== true) {
     await ctx.promotionScore(SCORES.never);

@@ -38,6 +38,11 @@ export function historyAfter(earlier: readonly (string | undefined)[], replicati
   return historyName(Math.max(...earlier.map((name) => Number.parseInt(name || "0", 10))) + 1, replicationId);
 }
 
+/** Whether a history began beside the other or after it, so that the other cannot contain it. */
+export function isOutside(history: string, other: string): boolean {
+  return history !== other && Number.parseInt(history, 10) >= Number.parseInt(other, 10);
+}
+
 export function isHistoryOf({ replicationId }: Data, history: string): boolean {
   return history.endsWith(`-${replicationId}`);
 }

@@ -1,7 +1,7 @@
 // The primary: its promotion, its monitor and its handover.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
-import { claimPrimary, SCORES } from "../replication/election.ts";
+import { claimPrimary, isPromotedByHand, noteRival, SCORES } from "../replication/election.ts";
 import { noteHighWater } from "../replication/follower.ts";
 import { addressOf } from "../replication/parameters.ts";
 import { publish, publishGeneration, readPeers } from "../replication/peers.ts";
@@ -14,7 +14,7 @@ import {
   supervise,
 } from "../replication/primary.ts";
 import { type Position, readRecord, updateRecord } from "../replication/record.ts";
-import type { Command, Connection } from "./client.ts";
+import type { Command, Connection, Reply } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 import { currentPosition, historyAfter, isHistoryOf, UNNAMED, writeMarker } from "./position.ts";
 import { noteMembership, type Reading, read, replicaOf } from "./server.ts";
@@ -58,9 +58,25 @@ function nextMarker({ marker }: Reading, position: Position): Position {
   };
 }
 
-/** Redis 6 has no functions, and a server that refuses writes refuses this one too. */
+/** Resolves with whether it was written. Redis 6 has no functions, and a server with a full disk refuses every write. */
+async function storeMarker(
+  redis: Connection,
+  { maxMemory }: Reading,
+  marker: Position,
+  around: { readonly before: readonly Command[]; readonly after: readonly Command[] } = { before: [], after: [] },
+): Promise<boolean> {
+  const send = async (before: readonly Command[], after: readonly Command[]): Promise<Reply | undefined> =>
+    (await redis.pipeline(...before, writeMarker(marker), ...after))[before.length];
+  const { before, after } = around;
+  const reply = await send(before, after);
+  if (reply?.isError !== true || !reply.text.startsWith("OOM")) return reply?.isError === false;
+  // The marker replaces one of its own size, and no client is served while the limit is lifted.
+  const limit = (bytes: string): Command => ["CONFIG", "SET", "maxmemory", bytes];
+  return (await send([...before, limit("0")], [limit(maxMemory), ...after]))?.isError === false;
+}
+
 async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Position): Promise<void> {
-  const { isError } = await redis.attempt(...writeMarker(nextMarker(reading, position)));
+  const isError = !(await storeMarker(redis, reading, nextMarker(reading, position)));
   const { marker, hasKeys, hasAppendOnlyFile } = reading;
   // After a crash, a snapshot without a marker would count as a foreign database.
   if (!isError && marker === undefined && hasKeys && !hasAppendOnlyFile) await redis.attempt("BGSAVE", "SCHEDULE");
@@ -74,7 +90,8 @@ export async function watchPrimary(ctx: Ctx, redis: Connection, reading: Reading
   const { report, record } = await supervise(ctx, measurement, () => false);
   if (record?.primary === ctx.node) await mark(ctx, redis, reading, measurement.first.position);
   if (reading.canPersist) return report;
-  return { ...report, degraded: "Redis cannot write to its disk, and may refuse writes. See its log." };
+  const advice = "Make room, or move the primary to another node. See the server's log.";
+  return { ...report, degraded: `Redis cannot write to its disk, and by default it refuses writes then. ${advice}` };
 }
 
 export async function promote(ctx: Ctx, redis: Connection, before: Reading, own: Position): Promise<void> {
@@ -103,19 +120,36 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
   await publish(ctx, { role: "primary" });
 }
 
-/** Stops the writes, lets the replicas have the last ones, and records where they end. */
 export async function demote(ctx: Ctx, redis: Connection, reading: Reading): Promise<void> {
   const record = await readRecord(ctx.record);
-  if (record === undefined || !isHistoryOf(reading, record.history))
+  const isRecorded = record !== undefined && isHistoryOf(reading, record.history);
+  if (!isRecorded && !(await isPromotedByHand(ctx, record)))
     // Without quorum this fails, and the demotion must go on.
     await watchPrimary(ctx, redis, reading).catch((error: unknown) => ctx.log.warn(String(error)));
+  await stepDown(ctx, redis);
+}
+
+/** Before a promotion: a server that was made a primary by hand becomes a replica again, and is judged as one. */
+export async function undoManualPromotion(ctx: Ctx, redis: Connection, reading: Reading): Promise<Reading> {
+  if (!reading.isPrimary || !(await isPromotedByHand(ctx, await readRecord(ctx.record)))) return reading;
+  await stepDown(ctx, redis);
+  return await read(redis);
+}
+
+/** Stops the writes, lets the replicas have the last ones, and records where they end. */
+async function stepDown(ctx: Ctx, redis: Connection): Promise<void> {
   const pause: Command = ["CLIENT", "PAUSE", `${Math.ceil(Math.min(ctx.remainingMs(), 60_000))}`, "WRITE"];
   await redis.call(...pause);
   const paused = await read(redis);
-  const position = currentPosition(paused, await readRecord(ctx.record));
+  const record = await readRecord(ctx.record);
+  const position = currentPosition(paused, record);
   const marker = nextMarker(paused, position);
-  const [, marked] = await redis.pipeline(["CLIENT", "UNPAUSE"], writeMarker(marker), pause);
-  const end = marked?.isError === false ? marker : position;
+  const isByHand = await isPromotedByHand(ctx, record);
+  // The marker of its own history would set a mere copy apart.
+  const isCopy = isByHand && paused.isUnwritten;
+  if (isByHand && !isCopy) await noteRival(ctx);
+  const around = { before: [["CLIENT", "UNPAUSE"]], after: [pause] };
+  const end = !isCopy && (await storeMarker(redis, paused, marker, around)) ? marker : position;
   await measurePrimary(ctx, redis, await read(redis));
   await redis.call(...replicaOf(ctx, undefined));
   await redis.call("CLIENT", "UNPAUSE");

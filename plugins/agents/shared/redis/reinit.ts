@@ -8,14 +8,12 @@ import { readRecord } from "../replication/record.ts";
 import type { Connection } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 import { follow } from "./replica.ts";
-import { read, withServer } from "./server.ts";
+import { configured, read, withServer } from "./server.ts";
 
 /** From the server, or from its configuration file where CONFIG is renamed. */
-async function setting({ fs, params }: Ctx, redis: Connection, name: string): Promise<string | undefined> {
+async function setting(ctx: Ctx, redis: Connection, name: string): Promise<string | undefined> {
   const { isError, text } = await redis.attempt("CONFIG", "GET", name);
-  if (!isError) return text.split("\n")[1];
-  const file = (await fs.readText(params.configuration)) ?? "";
-  return [...file.matchAll(new RegExp(`^\\s*${name}\\s+["']?(.*?)["']?\\s*$`, "gim"))].at(-1)?.[1];
+  return isError ? await configured(ctx, name) : text.split("\n")[1];
 }
 
 /** Resolves with the name of the kept file. A hard link suffices, because Redis replaces its snapshot by renaming. */

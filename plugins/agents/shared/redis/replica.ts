@@ -15,6 +15,7 @@ import {
   hasRegressed,
   isAdmitted,
   noteHighWater,
+  predatesManualPromotion,
   recordForLegacy,
   registerFollower,
   reportFollower,
@@ -25,7 +26,7 @@ import { type Position, readRecord } from "../replication/record.ts";
 import type { Refusal } from "../replication/rules.ts";
 import { type Command, type Connection, expectSuccess } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
-import { currentPosition, UNNAMED, unknownPosition } from "./position.ts";
+import { currentPosition, isOutside, UNNAMED, unknownPosition } from "./position.ts";
 import { isFollowing, isMarkedMember, noteMembership, ownPosition, type Reading, read, replicaOf } from "./server.ts";
 
 const RECHECK_MS = 500;
@@ -53,11 +54,17 @@ async function obstacle(ctx: Ctx, reading: Reading, primary: Peer): Promise<stri
   const record = await readRecord(ctx.record);
   if (!isAdmitted(record, primary)) return `The cluster has not admitted ${primary.node} as the primary.`;
   const own = await ownPosition(ctx, reading);
-  if (!reading.hasKeys || own?.database === (record?.database ?? UNNAMED)) return undefined;
+  if (!reading.hasKeys) return undefined;
+  const advice = `To replace it, and keep a copy: systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
+  if (own?.database === (record?.database ?? UNNAMED)) {
+    if (record?.primary === primary.node && isOutside(own.history, record.history))
+      return `Its data has writes that ${primary.node} lacks, as after "REPLICAOF NO ONE" by hand. ${advice}`;
+    if (!predatesManualPromotion(record, own)) return undefined;
+    return `Its data may have writes that ${primary.node} lacks, because a server was promoted by hand. ${advice}`;
+  }
   // A node of release 5ee2072 drops the record when it replaces the configuration.
   if (record === undefined && primary.notice === undefined && (await isMarkedMember(ctx, reading))) return undefined;
-  const command = `systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
-  return `It holds another database than ${primary.node}. To replace it, and keep a copy: ${command}`;
+  return `It holds another database than ${primary.node}. ${advice}`;
 }
 
 export async function watchFollower(
@@ -77,14 +84,17 @@ export async function watchFollower(
     }
     await follow(ctx, redis, primary.node);
   }
-  const own = reading.isStreaming && !isNew ? currentPosition(reading, await readRecord(ctx.record)) : undefined;
+  const record = await readRecord(ctx.record);
+  const own = reading.isStreaming && !isNew ? currentPosition(reading, record) : undefined;
   await noteContact(ctx, primary, own === undefined ? undefined : reading.silenceMs);
   if (primary.notice === undefined) await recordForLegacy(ctx, primary, own, 0);
   const { marker, copiedBytes } = reading;
   if (own !== undefined) {
     await noteMembership(ctx, marker !== undefined);
     const durable = marker?.history === own.history ? marker : own;
-    if (!(await hasRegressed(ctx, durable))) await noteHighWater(ctx, durable);
+    // A history that nobody has named, as that of a primary restarted by hand, is not recognized later.
+    const isNamed = durable === marker || primary.notice === undefined || own.history === record?.history;
+    if (isNamed && !(await hasRegressed(ctx, durable))) await noteHighWater(ctx, durable);
     return await reportFollower(ctx, primary);
   }
   if (copiedBytes === undefined) {

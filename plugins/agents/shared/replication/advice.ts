@@ -23,7 +23,7 @@ async function hasSettled(ctx: Instance): Promise<boolean> {
 
 export async function refusalAdvice(ctx: Instance, refusal: Refusal): Promise<string> {
   const text = refusalText(refusal);
-  const { qualified, undecided } = await prospects(ctx);
+  const { qualified, undecided, newer } = await prospects(ctx);
   if (qualified.length + undecided.length > 0 && (await ctx.state.get(STUCK)) !== undefined)
     await ctx.state.remove(STUCK);
   if (qualified.length > 0) return `${text} The data on ${qualified.join(", ")} qualifies.`;
@@ -31,5 +31,7 @@ export async function refusalAdvice(ctx: Instance, refusal: Refusal): Promise<st
     return `${text} The position of ${undecided.join(", ")} is not known yet. If that lasts, see its server's log, or put it in standby.`;
   if (!(await hasSettled(ctx))) return text;
   const command = `systole resource action ${resourceId(ctx)} accept-loss --node ${ctx.node}`;
-  return `${text} Start a node that has the data. To accept the loss instead: ${command}`;
+  if (refusal.code === "rival") return `${text} Compare the copies. To choose this one: ${command}`;
+  const better = newer === undefined ? "" : ` The data on ${newer} is newer.`;
+  return `${text}${better} Start a node that has the data. To accept the loss instead: ${command}`;
 }

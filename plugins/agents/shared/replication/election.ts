@@ -9,6 +9,7 @@ import {
   type Peer,
   pollUntil,
   publish,
+  publishedGeneration,
   publishGeneration,
   readNotice,
   readPeers,
@@ -33,6 +34,19 @@ export interface Verdict {
 
 export async function termOf(ctx: Instance, record: ReplicationRecord | undefined): Promise<number> {
   return record?.term ?? Number((await ctx.state.get(LEGACY_GENERATION)) ?? 0);
+}
+
+/** Of a server that is a primary: whether neither this release nor 5ee2072, which counts a generation, has promoted it. */
+export async function isPromotedByHand(ctx: Instance, record: ReplicationRecord | undefined): Promise<boolean> {
+  if (record === undefined || record.primary === ctx.node) return false;
+  return Math.max(await publishedGeneration(ctx), await termOf(ctx, undefined)) <= record.term;
+}
+
+/** When such a server is demoted, or another is about to be promoted. A demotion must go on without quorum. */
+export async function noteRival(ctx: Instance): Promise<void> {
+  await updateRecord(ctx.record, (record) => record && { ...record, rival: ctx.node }).catch((error: unknown) =>
+    ctx.log.warn(`The promotion by hand was not recorded: ${String(error)}`),
+  );
 }
 
 function finalPosition(notice: Notice, term: number, hasRecord: boolean): Position | undefined {
@@ -129,10 +143,16 @@ export async function standForElection(
   return verdict;
 }
 
-/** The other copies that may be promoted, and those whose position is still to come. */
-export async function prospects(
-  ctx: Instance,
-): Promise<Readonly<Record<"qualified" | "undecided", readonly string[]>>> {
+export interface Prospects {
+  /** The other copies that may be promoted. */
+  readonly qualified: readonly string[];
+  /** Those whose position is still to come. */
+  readonly undecided: readonly string[];
+  /** A node with newer data than this one. */
+  readonly newer: string | undefined;
+}
+
+export async function prospects(ctx: Instance): Promise<Prospects> {
   const record = await readRecord(ctx.record);
   const term = await termOf(ctx, record);
   const self = { node: ctx.node, notice: await readNotice(ctx, ctx.node) };
@@ -147,7 +167,9 @@ export async function prospects(
   const offline = await offlineNodes(ctx);
   const qualifies = (node: string, position: Position): boolean =>
     (record === undefined ? firstRefusalOf(position, all, offline) : refusalOf(record, node, all)) === undefined;
+  const position = record?.rival === undefined ? all.get(ctx.node) : undefined;
   return {
+    newer: position && newerThan(record, position, all),
     qualified: [...all].filter(([node, own]) => others.includes(node) && qualifies(node, own)).map(([node]) => node),
     undecided: others.filter((node) => !all.has(node)),
   };
@@ -172,11 +194,17 @@ export async function claimPrimary(ctx: Instance, own: Position, office: Office)
     if (refusal !== undefined) throw new AgentError("generic", refusalText(refusal));
     const peers = await readPeers(ctx);
     const followers = nodeSet(peers.filter(mayFollow).map(({ node }) => node));
+    const lastManual = record?.rival === undefined ? record?.manualHistory : own.history;
+    const manualHistory = (await isAccepted(ctx, record)) ? undefined : lastManual;
+    // A promotion by hand has used a history that the record does not know.
+    const used = [record, ...peers.map(({ notice }) => notice?.position)].flatMap((one) =>
+      one?.database === own.database ? [one.history] : [],
+    );
     return {
       term: Math.max(await termOf(ctx, record), ...peers.map(({ legacy }) => legacy?.generation ?? 0)) + 1,
       primary: ctx.node,
       database: own.database,
-      history: office.nextHistory(record?.database === own.database ? record.history : undefined),
+      history: office.nextHistory(used.sort().at(-1)),
       parent: { history: own.history, offset: own.offset },
       floor: own.offset,
       isClosed: false,
@@ -184,6 +212,7 @@ export async function claimPrimary(ctx: Instance, own: Position, office: Office)
       acks: office.acks,
       followers,
       joins: 0,
+      ...(manualHistory === undefined ? {} : { manualHistory }),
       ...(ctx.params.takeDataOf === undefined ? {} : { taken: ctx.params.takeDataOf }),
     };
   });

@@ -25,6 +25,11 @@ export function isAdmitted(record: ReplicationRecord | undefined, primary: Peer)
   return (primary.legacy?.generation ?? 0) > record.term;
 }
 
+/** Whether this copy is from before a promotion by hand. Nobody has accepted the loss of what only it has, so it must be kept. */
+export function predatesManualPromotion(record: ReplicationRecord | undefined, own: Position): boolean {
+  return own.history < (record?.manualHistory ?? "");
+}
+
 /** Notes a position that the data can never lose by a crash; undefined before the data is replaced. */
 export async function noteHighWater({ state }: Instance, position: Position | undefined): Promise<void> {
   const text = position === undefined ? undefined : `${position.history} ${position.offset}`;

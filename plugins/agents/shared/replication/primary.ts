@@ -1,7 +1,7 @@
 // The primary keeps the record true: it measures its replicas, admits those that have caught up, and removes those that may exceed the lag limits.
 
 import type { ResourceReport } from "systole/sdk";
-import { SCORES, termOf } from "./election.ts";
+import { isPromotedByHand, SCORES, termOf } from "./election.ts";
 import {
   type Instance,
   mayFollow,
@@ -93,9 +93,17 @@ async function adopted(ctx: Instance, record: ReplicationRecord | undefined, { d
   if (promoted.length !== 1 || promoted[0]?.node !== ctx.node) return undefined;
   // A coordinator of 5ee2072 can drop the record or roll it back, and the term must never fall.
   const term = Math.max(await publishedGeneration(ctx), (await termOf(ctx, record)) + (record === undefined ? 0 : 1));
+  const manualHistory = (await isPromotedByHand(ctx, record)) ? history : record?.manualHistory;
   await publishGeneration(ctx, term, offset);
   const office = { term, primary: ctx.node, database, history, floor: offset, isClosed: false };
-  return { ...office, inSync: [], acks: 0, followers: [], joins: 0 };
+  return {
+    ...office,
+    inSync: [],
+    acks: 0,
+    followers: [],
+    joins: 0,
+    ...(manualHistory === undefined ? {} : { manualHistory }),
+  };
 }
 
 /** Brings the record up to date, and reports. `mayWait`: false if commits are about to stop waiting once no replica is in sync. */
@@ -127,7 +135,7 @@ export async function supervise(
       return ageMs === undefined ? [] : [{ node, sinceMs: Date.now() - ageMs, offset: last.position.offset }];
     });
     const outOfSync = [...(current.outOfSync ?? []), ...leaving].filter(({ node }) => !inSync.includes(node));
-    const { accepted: _, taken, ...next } = withFollowers({ ...current, outOfSync }, measurement, running);
+    const { accepted: _, rival: __, taken, ...next } = withFollowers({ ...current, outOfSync }, measurement, running);
     const isTaken = taken !== undefined && taken === ctx.params.takeDataOf;
     return { ...next, isClosed: false, inSync, ...(mayWait(inSync) ? {} : { acks: 0 }), ...(isTaken ? { taken } : {}) };
   });

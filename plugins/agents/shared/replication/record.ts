@@ -40,6 +40,10 @@ const ReplicationRecord = Type.Object({
   followers: Nodes,
   /** Counts registrations of followers, so that a registration defeats a concurrent removal. */
   joins: Type.Integer(),
+  /** A node whose server was promoted by hand and has been demoted since. It may have taken the clients' writes, unless the primary still runs. */
+  rival: Type.Optional(Type.String()),
+  /** The last history that a promotion by hand began. No rule has judged it, so copies from before it may hold writes that it lacks. */
+  manualHistory: Type.Optional(Type.String()),
   /** The node whose data an operator has accepted, whatever is lost. */
   accepted: Type.Optional(Type.String()),
   /** The value of `takeDataOf` that has been used: it counts once. */

@@ -1,0 +1,45 @@
+// A server that the cluster has not started, such as that of the distribution's unit. It may take writes beside the primary.
+
+import { AgentError } from "systole/sdk";
+import { pollUntil } from "../replication/peers.ts";
+import type { Ctx } from "./parameters.ts";
+import { hasBeenMember, infoValue, withServer } from "./server.ts";
+
+const KILL_TIMEOUT_MS = 5_000;
+
+/** Only while the instance has no server of its own. */
+async function answeringServer(ctx: Ctx): Promise<{ pid: string; configuration: string } | undefined> {
+  const info = await withServer(ctx, (redis) => redis.call("INFO")).catch(() => undefined);
+  if (info === undefined) return undefined;
+  return { pid: infoValue(info, "process_id"), configuration: infoValue(info, "config_file") };
+}
+
+/** The pid of a stray server. One with another configuration file, or on a node that has never replicated, is not the resource's to stop. */
+export async function strayServer(ctx: Ctx): Promise<string | undefined> {
+  const server = (await hasBeenMember(ctx)) ? await answeringServer(ctx) : undefined;
+  return server?.configuration === ctx.params.configuration ? server.pid : undefined;
+}
+
+/** The agent would take the answers of that server for those of its own. */
+export async function refuseHeldPort(ctx: Ctx): Promise<void> {
+  const server = await answeringServer(ctx);
+  if (server === undefined) return;
+  const what = `a server that the cluster has not started (pid ${server.pid}) holds port ${ctx.params.port}`;
+  throw new AgentError("generic", `Redis was not started: ${what}. Stop it, and disable its unit.`);
+}
+
+/** Rejects if a stray server does not end. */
+export async function endStrayServer(ctx: Ctx): Promise<void> {
+  const pid = await strayServer(ctx);
+  if (pid === undefined) return;
+  const { user, killAfter } = ctx.params;
+  ctx.log.warn(`Stopping a Redis server (pid ${pid}) that the cluster has not started.`);
+  const isGone = async (): Promise<boolean> => (await strayServer(ctx)) === undefined;
+  // The pid is only what the server says, so signals are sent without root's rights. SHUTDOWN also ends a server of another user, unless it is renamed.
+  const { code } = await ctx.run("kill", ["-TERM", pid], { user, allowFailure: true });
+  if (code !== 0) await withServer(ctx, (redis) => redis.attempt("SHUTDOWN")).catch(() => undefined);
+  if (await pollUntil(ctx, killAfter, isGone)) return;
+  await ctx.run("kill", ["-KILL", pid], { user, allowFailure: true });
+  if (!(await pollUntil(ctx, KILL_TIMEOUT_MS, isGone)))
+    throw new AgentError("generic", `The Redis server that the cluster has not started (pid ${pid}) does not end.`);
+}
