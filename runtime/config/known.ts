@@ -104,6 +104,8 @@ export interface Agents {
   readonly postgresql: {
     /** Its data. Where there is none, the primary's data is copied. The folder above it must belong to the user */
     readonly dataDirectory: string;
+    /** Where a copy puts the WAL, with `pg_wal` as a symbolic link to it. Without it, the WAL stays where this node has it */
+    readonly walDirectory?: string;
     /** The folder with its programs. Default: /usr/lib/postgresql/15/bin */
     readonly binaries?: string;
     /** Its configuration file, if it is not in the data directory (as on Debian) */
