@@ -4,11 +4,12 @@
 
 import { AgentError, defineResourceAgent, type ResourceReport, type ResourceState } from "systole/sdk";
 import type { Connection } from "./shared/redis/client.ts";
+import { lastWarnings, setDamagedDataAside } from "./shared/redis/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/redis/parameters.ts";
 import { demote, measurePrimary, promote, undoManualPromotion, watchPrimary } from "./shared/redis/primary.ts";
 import { reinit } from "./shared/redis/reinit.ts";
 import { detach, positionToPromote, reportLoading, watchCandidate, watchFollower } from "./shared/redis/replica.ts";
-import { endReason, launch, type Reading, read, withServer } from "./shared/redis/server.ts";
+import { launch, type Reading, read, withServer } from "./shared/redis/server.ts";
 import { endStrayServer, refuseHeldPort, strayServer } from "./shared/redis/stray.ts";
 import { acceptLoss, SCORES } from "./shared/replication/election.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
@@ -32,7 +33,8 @@ async function untilAnswering(ctx: Ctx): Promise<void> {
       if (loadedPercent === undefined || waitedMs >= SHORT_LOAD_MS) return;
     } catch (error) {
       const { identity, ended } = await ctx.daemon.adopt();
-      if (identity === undefined) throw new AgentError("generic", await endReason(ctx, ended));
+      if (identity === undefined)
+        throw new AgentError("generic", `${ended ?? "Redis ended"}. ${await lastWarnings(ctx)}`.trim());
       if (waitedMs >= SHORT_LOAD_MS && !/ECONNREFUSED/.test(String(error))) throw error;
     }
     await ctx.sleep(POLL_MS);
@@ -82,9 +84,15 @@ export default defineResourceAgent({
   async start(ctx) {
     if (!(await isAlive(ctx))) {
       await refuseHeldPort(ctx);
+      // A long load fails after the start has returned.
+      await setDamagedDataAside(ctx, await lastWarnings(ctx));
       await launch(ctx);
     }
-    await untilAnswering(ctx);
+    await untilAnswering(ctx).catch(async (error: unknown) => {
+      if ((await isAlive(ctx)) || !(await setDamagedDataAside(ctx, String(error)))) throw error;
+      await launch(ctx);
+      await untilAnswering(ctx);
+    });
     await monitor(ctx);
   },
   async stop(ctx) {

@@ -55,7 +55,6 @@ function info(redis: FakeRedis): string {
     `master_replid:${redis.replicationId}`,
     `master_repl_offset:${redis.offset}`,
     `second_repl_offset:${redis.forkOffset + 1}`,
-    `maxmemory:${redis.maxMemory}`,
     `repl_backlog_active:${Number(redis.offset > 0)}`,
     `db0:keys=${redis.keys},expires=0`,
   ].join("\r\n");
@@ -68,6 +67,8 @@ function execute(redis: FakeRedis, [name = "", ...words]: readonly string[]): st
   if (redis.isLoading) return "-LOADING Redis is loading the dataset in memory\r\n";
   if (name === "FUNCTION" && words[0] === "LIST") return `*1\r\n*2\r\n${bulk("library_code")}${bulk(redis.library)}`;
   if (name === "FUNCTION" && redis.maxMemory !== "0") return "-OOM command not allowed\r\n";
+  if (name === "CONFIG" && words.join() === "GET,maxmemory")
+    return `*2\r\n${bulk("maxmemory")}${bulk(redis.maxMemory)}`;
   if (name === "CONFIG" && words[1] === "maxmemory") redis.maxMemory = words[2] ?? "";
   redis.commands.push([name, ...words].join(" "));
   if (name === "FUNCTION") redis.library = words.at(-1) ?? "";

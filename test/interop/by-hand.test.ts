@@ -49,7 +49,7 @@ test("PostgreSQL: a failover by hand is adopted after a cleanup, and left to the
   await sh(one, findOnRival);
 });
 
-test("Redis: a primary that was restarted by hand is replaced, and one at its memory limit survives a restart", {
+test("Redis: a primary that was restarted by hand is replaced, and one that refuses writes survives a restart", {
   skip: skip || missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
 }, async (t) => {
   const { field, follow, sh, attempt } = await recipeCluster(t, 2, TWO_NODES);
@@ -72,12 +72,13 @@ test("Redis: a primary that was restarted by hand is replaced, and one at its me
   await set("after");
 
   const second = await primary();
-  await sh(second, `${cli} CONFIG SET maxmemory 1`);
-  assert.match((await attempt(second, `${cli} SET more refused 2>&1`)).out, /OOM/);
+  await sh(second, `${cli} CONFIG SET maxmemory 1 min-replicas-to-write 5`);
+  assert.match((await attempt(second, `${cli} SET more refused 2>&1`)).out, /OOM|NOREPLICAS/);
   const marker = () => sh(second, `${cli} FCALL_RO systole_position 0`);
   const earlier = await marker();
   await eventually(async () => (await marker()) !== earlier, "a new marker");
-  assert.equal(await sh(second, `${cli} CONFIG GET maxmemory`), "maxmemory\n1");
+  const limits = `${cli} CONFIG GET maxmemory; ${cli} CONFIG GET min-replicas-to-write`;
+  assert.equal(await sh(second, limits), "maxmemory\n1\nmin-replicas-to-write\n5");
   await sh(one, "systole resource stop kv-clone --yes --wait; systole resource start kv-clone --wait");
   await set("last");
   assert.equal(await sh("client", `${cli} -h 192.0.2.10 EXISTS before meanwhile after`), "3");

@@ -40,7 +40,9 @@ function redisIn({ field, sh, attempt }: RecipeCluster, cli = CLI) {
   return { answers, settled, others, crash };
 }
 
-test("the recipe of redis: a move under load, a restart of all servers, and a loss of power", { skip }, async (t) => {
+test("the recipe of redis: a move under load, a restart of all servers, a damaged file, and a loss of power", {
+  skip,
+}, async (t) => {
   const cluster = await recipeCluster(t);
   const { sh } = cluster;
   const { answers, settled, others } = redisIn(cluster);
@@ -50,18 +52,27 @@ test("the recipe of redis: a move under load, a restart of all servers, and a lo
 
   const [second = first] = others(first);
   const writer = cluster.attempt("client", `${CLI.replace("5", "120")} ${VIRTUAL_IP} -r -1 -i 0.002 INCR count`);
+  await answers(VIRTUAL_IP, "EXISTS count", /1/);
   await sh(
     first,
     `systole resource move kv-clone ${second.name} --promoted --yes; systole resource clear kv-clone --yes`,
   );
   const acknowledged = (await writer).out.match(/^\d+$/gm)?.at(-1);
   assert.equal(await settled(), second);
-  await answers(VIRTUAL_IP, "GET count", new RegExp(`^${acknowledged}$`));
+  // The answer to the last write may have been lost with the address.
+  await answers(VIRTUAL_IP, "GET count", new RegExp(`^(${acknowledged}|${Number(acknowledged) + 1})$`));
 
   await sh(first, "systole resource stop kv-clone --yes --wait; systole resource start kv-clone --wait");
   const third = await settled();
   await answers(VIRTUAL_IP, "SET after kept", /OK/);
   for (const { id } of others(third)) await answers(`-h 192.0.2.${id}`, "GET after", /kept/);
+
+  const [damaged = third] = others(third);
+  const damage = 'for file in /var/lib/redis/appendonlydir/*.incr.aof; do echo damage >>"$file"; done';
+  await sh(damaged, `systole standby ${damaged.name} --wait; ${damage}; systole online ${damaged.name} --wait`);
+  await answers(`-h 192.0.2.${damaged.id}`, "GET after", /kept/);
+  await sh(damaged, "grep -q damage /var/lib/redis/appendonlydir.kept-*/*.incr.aof");
+  await settled();
   await cluster.powerOff(third);
   await settled(others(third));
   await answers(VIRTUAL_IP, "MGET before after", /^kept\nkept$/);

@@ -57,7 +57,17 @@ export const parameters = Type.Object({
 });
 
 export const permissions = {
-  run: ["getent ahosts *", "stat -c %Y *", "ln -T * *.kept-*", "tail -n 2 *", "kill -TERM *", "kill -KILL *"],
+  run: [
+    "getent ahosts *",
+    "stat -c %Y *",
+    "ln -T * *.kept-*",
+    "tail -n 2 *",
+    "du -sb *",
+    "stat -f -c * *",
+    "mv -T * *.kept-*",
+    "kill -TERM *",
+    "kill -KILL *",
+  ],
   daemon: [
     "{program} {configuration} --port {port} --daemonize no --supervised no --replica-announce-ip * --replicaof 127.0.0.1 1",
     "{program} {configuration} --port 0 --tls-port {port} --tls-replication yes --daemonize no --supervised no --replica-announce-ip * --replicaof 127.0.0.1 1",

@@ -14,7 +14,7 @@ import {
   supervise,
 } from "../replication/primary.ts";
 import { type Position, readRecord, updateRecord } from "../replication/record.ts";
-import type { Command, Connection, Reply } from "./client.ts";
+import type { Command, Connection } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 import { currentPosition, historyAfter, isHistoryOf, UNNAMED, writeMarker } from "./position.ts";
 import { noteMembership, type Reading, read, replicaOf } from "./server.ts";
@@ -58,25 +58,34 @@ function nextMarker({ marker }: Reading, position: Position): Position {
   };
 }
 
-/** Resolves with whether it was written. Redis 6 has no functions, and a server with a full disk refuses every write. */
+/** The limits for which a server refuses writes, by the code of the error. */
+const WRITE_LIMITS = new Map([
+  ["OOM", "maxmemory"],
+  ["NOREPLICAS", "min-replicas-to-write"],
+]);
+
+/**
+ * Resolves with whether it was written: Redis 6 has no functions, and a full disk refuses every write. A limit is lifted for the marker, within the
+ * one packet, so for no client. `before` and `after` go into that packet too.
+ */
 async function storeMarker(
   redis: Connection,
-  { maxMemory }: Reading,
   marker: Position,
-  around: { readonly before: readonly Command[]; readonly after: readonly Command[] } = { before: [], after: [] },
+  before: readonly Command[] = [],
+  after: readonly Command[] = [],
 ): Promise<boolean> {
-  const send = async (before: readonly Command[], after: readonly Command[]): Promise<Reply | undefined> =>
-    (await redis.pipeline(...before, writeMarker(marker), ...after))[before.length];
-  const { before, after } = around;
-  const reply = await send(before, after);
-  if (reply?.isError !== true || !reply.text.startsWith("OOM")) return reply?.isError === false;
-  // The marker replaces one of its own size, and no client is served while the limit is lifted.
-  const limit = (bytes: string): Command => ["CONFIG", "SET", "maxmemory", bytes];
-  return (await send([...before, limit("0")], [limit(maxMemory), ...after]))?.isError === false;
+  const reply = (await redis.pipeline(...before, writeMarker(marker), ...after))[before.length];
+  if (reply?.isError === false) return true;
+  const limit = WRITE_LIMITS.get(reply?.text.split(" ")[0] ?? "");
+  if (limit === undefined || before.some((command) => command.includes(limit))) return false;
+  const { isError, text } = await redis.attempt("CONFIG", "GET", limit);
+  const set = (value: string): Command => ["CONFIG", "SET", limit, value];
+  const value = isError ? undefined : text.split("\n")[1];
+  return value !== undefined && (await storeMarker(redis, marker, [...before, set("0")], [set(value), ...after]));
 }
 
 async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Position): Promise<void> {
-  const isError = !(await storeMarker(redis, reading, nextMarker(reading, position)));
+  const isError = !(await storeMarker(redis, nextMarker(reading, position)));
   const { marker, hasKeys, hasAppendOnlyFile } = reading;
   // After a crash, a snapshot without a marker would count as a foreign database.
   if (!isError && marker === undefined && hasKeys && !hasAppendOnlyFile) await redis.attempt("BGSAVE", "SCHEDULE");
@@ -148,8 +157,7 @@ async function stepDown(ctx: Ctx, redis: Connection): Promise<void> {
   // The marker of its own history would set a mere copy apart.
   const isCopy = isByHand && paused.isUnwritten;
   if (isByHand && !isCopy) await noteRival(ctx);
-  const around = { before: [["CLIENT", "UNPAUSE"]], after: [pause] };
-  const end = !isCopy && (await storeMarker(redis, paused, marker, around)) ? marker : position;
+  const end = !isCopy && (await storeMarker(redis, marker, [["CLIENT", "UNPAUSE"]], [pause])) ? marker : position;
   await measurePrimary(ctx, redis, await read(redis));
   await redis.call(...replicaOf(ctx, undefined));
   await redis.call("CLIENT", "UNPAUSE");

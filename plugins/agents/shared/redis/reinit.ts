@@ -6,9 +6,10 @@ import { isAdmitted, noteHighWater } from "../replication/follower.ts";
 import { primaryOf, readPeers } from "../replication/peers.ts";
 import { readRecord } from "../replication/record.ts";
 import type { Connection } from "./client.ts";
+import { configured, keptName } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { follow } from "./replica.ts";
-import { configured, read, withServer } from "./server.ts";
+import { read, withServer } from "./server.ts";
 
 /** From the server, or from its configuration file where CONFIG is renamed. */
 async function setting(ctx: Ctx, redis: Connection, name: string): Promise<string | undefined> {
@@ -30,7 +31,7 @@ async function keepSnapshot(ctx: Ctx, redis: Connection): Promise<string> {
       "generic",
       `Nothing was replaced: the snapshot is not in ${file}. Set \`dir\` and \`dbfilename\` in ${ctx.params.configuration}.`,
     );
-  const kept = `${file}.kept-${begin.toISOString().replace(/[-:]|\.\d+/g, "")}`;
+  const kept = keptName(file, begin);
   await ctx.run("ln", ["-T", file, kept], { user });
   return kept;
 }

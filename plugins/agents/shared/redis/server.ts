@@ -28,8 +28,6 @@ export interface Reading extends Data {
   readonly hasBacklog: boolean;
   /** Of a primary: it has written nothing since it was a replica. */
   readonly isUnwritten: boolean;
-  /** In bytes; "0" without a limit. */
-  readonly maxMemory: string;
   readonly hasAppendOnlyFile: boolean;
   readonly canPersist: boolean;
   readonly replicas: readonly { readonly address: string; readonly offset: number }[];
@@ -66,22 +64,6 @@ export function infoValue(info: string, name: string): string {
   return new RegExp(`^${name}:(.*?)\\r?$`, "m").exec(info)?.[1] ?? "";
 }
 
-/** The last value of a setting in the configuration file. */
-export async function configured({ fs, params }: Ctx, name: string): Promise<string | undefined> {
-  const file = (await fs.readText(params.configuration)) ?? "";
-  return [...file.matchAll(new RegExp(`^\\s*${name}\\s+["']?(.*?)["']?\\s*$`, "gim"))].at(-1)?.[1];
-}
-
-/** Why a server has ended at its start. With a log file, it prints nothing. */
-export async function endReason(ctx: Ctx, ended = "Redis ended"): Promise<string> {
-  const [, pid] = /\(pid (\d+)\)/.exec(ended) ?? [];
-  const file = await configured(ctx, "logfile").catch(() => undefined);
-  if (!file?.startsWith("/")) return `${ended}.`;
-  const { stdout } = await ctx.run("tail", ["-n", "2", file], { user: ctx.params.user, allowFailure: true });
-  const warnings = [...stdout.matchAll(new RegExp(`^${pid}:\\w .*? # (.*)$`, "gm"))].map(([, text]) => text);
-  return warnings.length === 0 ? `${ended}. See ${file}.` : `${ended}. ${file}: ${warnings.join(" ")}`;
-}
-
 export async function read(redis: Connection): Promise<Reading> {
   // The marker comes first: if a full copy arrives in between, the older marker understates the position.
   const marker = await readMarker(redis);
@@ -107,7 +89,6 @@ export async function read(redis: Connection): Promise<Reading> {
     copiedBytes: value("master_sync_in_progress") === "1" ? Number(value("master_sync_read_bytes")) : undefined,
     hasBacklog: value("repl_backlog_active") === "1",
     isUnwritten: offset === Number(value("second_repl_offset")) - 1,
-    maxMemory: value("maxmemory"),
     hasAppendOnlyFile: value("aof_enabled") === "1",
     canPersist: value("rdb_last_bgsave_status") !== "err" && value("aof_last_write_status") !== "err",
     replicas: replicas.map(([, address = "", acknowledged]) => ({ address, offset: Number(acknowledged) })),
