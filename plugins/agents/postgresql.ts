@@ -3,7 +3,7 @@
 // Each start makes a standby; shared/replication/ decides who may be promoted. Needs PostgreSQL 13, which takes another primary without a restart.
 
 import { AgentError, defineResourceAgent, type ResourceReport, type ResourceState } from "systole/sdk";
-import { advance, bringUp, clearJob, currentJob, progress, reinit, replaceIfBroken } from "./shared/postgresql/copy.ts";
+import { advance, bringUp, clearJob, currentJob, progress, reinit, repairIfBroken } from "./shared/postgresql/copy.ts";
 import { hasData } from "./shared/postgresql/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
 import {
@@ -39,8 +39,9 @@ async function untilSettled(ctx: Ctx): Promise<void> {
   for (let waitedMs = 0; waitedMs < SHORT_RECOVERY_MS; waitedMs += POLL_MS) {
     await ctx.sleep(POLL_MS);
     const { identity, ended } = await ctx.daemon.adopt();
-    if (identity === undefined && (await replaceIfBroken(ctx, ended)) !== undefined) return;
-    if (identity === undefined) throw new AgentError("generic", `${ended ?? "PostgreSQL ended"}.`);
+    if (identity === undefined && (await repairIfBroken(ctx, ended)) === undefined)
+      throw new AgentError("generic", `${ended ?? "PostgreSQL ended"}.`);
+    if (identity === undefined && (await currentJob(ctx)) !== undefined) return;
     const reading = await readIfReady(ctx);
     // The first WAL from the primary can still end it.
     if (reading?.isSettled === true && (!hasPrimary || reading.isStreaming || waitedMs >= CONNECT_MS)) return;
@@ -75,7 +76,7 @@ async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
     const report = isRecurring ? await advance(ctx, job) : await progress(ctx, job);
     if (report !== undefined) return report;
   } else if (identity === undefined) {
-    const report = isRecurring ? await replaceIfBroken(ctx, ended) : undefined;
+    const report = isRecurring ? await repairIfBroken(ctx, ended) : undefined;
     if (report !== undefined) return report;
     return leftBehind.length === 0
       ? "stopped"

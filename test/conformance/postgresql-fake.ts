@@ -19,6 +19,8 @@ export function postgresWorld(): FakeWorld {
     standbyNames: "",
     isSlotWalUnbounded: false,
     hasSlots: false,
+    heldBytes: 0,
+    isPaused: false,
     links: [],
   });
   const answer = (text: string): string => {

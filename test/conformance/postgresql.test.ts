@@ -34,6 +34,8 @@ const RECORD: ReplicationRecord = {
   followers: [],
   joins: 0,
 };
+/** A primary whose timeline began at offset 400, in its second segment. */
+const UPSTREAM = { database: "7", history: "00000002", forks: "1\t0/190", oldest: "0".repeat(16), segmentBytes: 256 };
 
 /** node1. `answers`: by a text in the command, instead of the scripted server's. */
 function instance(record: Partial<ReplicationRecord> = {}, params: Partial<Parameters> = {}) {
@@ -67,7 +69,11 @@ function instance(record: Partial<ReplicationRecord> = {}, params: Partial<Param
   };
   const ran = (text: string) => world.commands.filter((line) => line.includes(text));
   const stored = (): ReplicationRecord => JSON.parse(world.record.value ?? "");
-  return { world, answers, stops, context, addPeer, promote, ran, stored };
+  const changeReading = async (changes: object): Promise<void> => {
+    const { stdout } = await world.context(PARAMS).run("/bin/psql", ["'isPrimary'"]);
+    answers.set("'isPrimary'", { stdout: JSON.stringify({ ...JSON.parse(stdout), ...changes }) });
+  };
+  return { world, answers, stops, context, addPeer, promote, ran, stored, changeReading };
 }
 
 test("a standby does not start until the record has it as a follower", async () => {
@@ -96,6 +102,76 @@ test("a promotion skips the timeline of a lost primary, and its commits wait fro
   assert.match(world.files.get("/data/postgresql.auto.conf") ?? "", /^synchronous_standby_names = 'ANY 1 /m);
 });
 
+test("a new primary keeps WAL for the old one, until that would fill its disk", async () => {
+  const { answers, context, promote, ran, changeReading } = instance();
+  await promote();
+  assert.match(ran("pg_create_physical_replication_slot").join(), /ARRAY\['systole_node2'\]/);
+  answers.set("df ", { stdout: "Avail\n50000000\n" });
+  for (const heldBytes of [50_000_000, 50_000_001]) {
+    await changeReading({ heldBytes });
+    await spec.monitor(context());
+  }
+  assert.equal(ran("restart_lsn > 50000000").length, 1);
+});
+
+test("a standby is rewound only if the primary still has the WAL from the fork on", async () => {
+  const jobWith = async (oldest: string) => {
+    const { world, answers, context, addPeer } = instance({ inSync: [] });
+    answers.set("'forks'", { stdout: JSON.stringify({ ...UPSTREAM, oldest }) }).set("rm -f", {});
+    addPeer("node2", "promoted");
+    await spec.start(context());
+    await spec.monitor(context());
+    return world.daemon()?.program;
+  };
+  assert.deepEqual([await jobWith("0000000000000001"), await jobWith("0000000000000002")], ["/bin/pg_rewind", "sleep"]);
+});
+
+test("a standby whose settings are lower than the primary's is started with those, and copied only if that fails", async () => {
+  const { world, answers, context, addPeer } = instance();
+  answers.set("pg_controldata", { stdout: "Database system identifier: 7\nmax_locks_per_xact setting: 128\n" });
+  answers.set("postgres -C", { stdout: "64\n" }).set("realpath", {}).set("test -e", { code: 1 });
+  addPeer("node2", "promoted");
+  await spec.start(context());
+  const afterFailure = async () => {
+    world.endDaemon("shutting down due to startup process failure");
+    await spec.monitor(context());
+    return world.daemon()?.args.at(-1);
+  };
+  assert.deepEqual([await afterFailure(), await afterFailure()], ["--max_locks_per_transaction=128", "infinity"]);
+});
+
+test("a standby with half a record of the old timeline makes the primary switch its WAL segment", async () => {
+  const { answers, context, addPeer, ran, changeReading } = instance({ history: "00000002", inSync: [] });
+  answers.set("'forks'", { stdout: JSON.stringify(UPSTREAM) });
+  addPeer("node2", "promoted");
+  await spec.start(context());
+  await changeReading({ applied: 400, offset: 512 });
+  await spec.monitor(context());
+  assert.match(ran("pg_switch_wal").join(), /host=node2 .* < 512$/);
+});
+
+test("a primary whose node is away is not taken for one of 5ee2072", async () => {
+  const { world, context, addPeer, stored, changeReading } = instance({ inSync: [] });
+  addPeer("node2", "promoted");
+  await spec.start(context());
+  await changeReading({ isStreaming: true });
+  const settings = world.files.get("/data/postgresql.auto.conf");
+  world.others.delete("node2");
+  const nodes = async () => (await context().cluster.nodes()).map((one) => ({ ...one, online: one.name !== "node2" }));
+  await spec.monitor({ ...context(), cluster: { ...context().cluster, nodes } });
+  assert.deepEqual([world.files.get("/data/postgresql.auto.conf"), stored().inSync], [settings, []]);
+});
+
+test("a standby that streams but does not replay is degraded", async () => {
+  const { context, addPeer, changeReading } = instance();
+  addPeer("node2", "promoted");
+  await spec.start(context());
+  for (const isPaused of [false, true]) {
+    await changeReading({ isStreaming: true, isPaused });
+    assert.equal(JSON.stringify(await spec.monitor(context())).includes('"degraded"'), isPaused);
+  }
+});
+
 test("a clean stop of the primary records the end of its WAL", async () => {
   const { answers, context, promote, stored } = instance();
   await promote();
@@ -120,12 +196,11 @@ test("a server is killed before the stop times out, and soon if it recovers from
 });
 
 test("before a demotion, a silent standby is disconnected, unless it is the only one", async () => {
-  const { world, answers, context, addPeer, promote, ran } = instance();
+  const { context, addPeer, promote, ran, changeReading } = instance();
   await promote();
-  const reading = JSON.parse((await world.context(PARAMS).run("/bin/psql", ["'isPrimary'"])).stdout);
   const notify = async (offsets: Readonly<Record<string, number>>) => {
     const links = Object.entries(offsets).map(([node, offset]) => ({ node, offset, isAcknowledging: true }));
-    answers.set("'isPrimary'", { stdout: JSON.stringify({ ...reading, links }) });
+    await changeReading({ links });
     const demoting = [{ instance: "resource1", node: "node1" }];
     await spec.notify?.(context(), exampleNotification("pre", "demote", { demoting }));
     return ran("pg_terminate_backend").map((line) => line.match(/node\d/g));

@@ -6,17 +6,19 @@ import { eventually } from "../eventually.ts";
 import type { FieldNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
-import { promotedOn } from "./replicated.ts";
+import { PATIENT, promotedOn } from "./replicated.ts";
 
 const skip = recipesMissing() || missing({ pg_ctlcluster: "postgresql", arping: "iputils-arping" });
 const DATA = "/var/lib/postgresql/15/main";
+const BINARIES = "/usr/lib/postgresql/15/bin";
+const SETTINGS = "/etc/postgresql/15/main/conf.d/systole.conf";
 const SPACE = "/srv/disk/space";
 const WAL = "/srv/disk/wal";
 
 test("a copy keeps tablespaces and linked WAL in their places, and a server started by hand is noticed", {
   skip,
 }, async (t) => {
-  const { field, follow, sh, attempt } = await recipeCluster(t, 2, { quorum: { twoNode: true } });
+  const { field, follow, sh, attempt } = await recipeCluster(t, 2, { ...PATIENT, quorum: { twoNode: true } });
   const [one, two] = [field.node("n1"), field.node("n2")];
   const sql = (node: FieldNode, text: string) => sh(node, `runuser -u postgres -- psql -XAtqc "${text}"`);
   const shows = (pattern: RegExp) =>
@@ -31,6 +33,7 @@ test("a copy keeps tablespaces and linked WAL in their places, and a server star
   for (const node of field.nodes) await sh(node, `install -d -o postgres /srv/disk ${SPACE}`);
   await sql(one, `CREATE TABLESPACE space LOCATION '${SPACE}'`);
   await sql(one, "CREATE TABLE scans TABLESPACE space AS SELECT generate_series(1, 100)");
+  await hasRows(two);
 
   await whileStopped(`mv ${DATA}/pg_wal ${WAL}; ln -s ${WAL} ${DATA}/pg_wal; mv ${SPACE} ${SPACE}.unmounted`);
   await shows(/tablespace in \/srv\/disk\/space is missing/);
@@ -56,10 +59,25 @@ test("a copy keeps tablespaces and linked WAL in their places, and a server star
   await hasRows(two);
   assert.equal(await sh(two, `readlink ${DATA}/pg_wal`), WAL);
 
-  const byHand = "pg_ctlcluster --skip-systemctl-redirect 15 main start";
+  // The documented way to lower a setting. Until the primary has run with it, no standby can.
+  const connections = (node: FieldNode) => sql(node, "SHOW max_connections");
+  for (const node of field.nodes) await sh(node, `echo max_connections = 50 >> ${SETTINGS}`);
+  await whileStopped("true");
+  await hasRows(two);
+  assert.equal(await connections(two), "100");
+
+  const restartByHand = async (node: FieldNode) => {
+    await sh(node, `runuser -u postgres -- ${BINARIES}/pg_ctl -D ${DATA} stop`);
+    await sh(node, "pg_ctlcluster --skip-systemctl-redirect 15 main start >/dev/null 2>&1");
+    return await sh(node, `head -1 ${DATA}/postmaster.pid`);
+  };
   await sh(one, "systole maintenance on --yes --wait");
-  await sh(one, `runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl -D ${DATA} stop; ${byHand} >/dev/null 2>&1`);
-  const stray = await sh(one, `head -1 ${DATA}/postmaster.pid; systole maintenance off --yes >/dev/null`);
-  await eventually(async () => (await attempt(one, `test -e /proc/${stray}/cwd`)).code !== 0, "the server's end");
+  const strays = new Map([[one, await restartByHand(one)]]);
+  await eventually(() => sh(two, `${BINARIES}/pg_controldata ${DATA} | grep 'max_connections.* 50$'`), "the new value");
+  strays.set(two, await restartByHand(two));
+  await sh(one, "systole maintenance off --yes");
+  for (const [node, pid] of strays)
+    await eventually(async () => (await attempt(node, `test -e /proc/${pid}/cwd`)).code !== 0, "the server's end");
   for (const node of field.nodes) await hasRows(node);
+  for (const node of field.nodes) await eventually(async () => (await connections(node)) === "50", "the lower limit");
 });

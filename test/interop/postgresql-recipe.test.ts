@@ -6,7 +6,7 @@ import { eventually } from "../eventually.ts";
 import type { FieldNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
-import { promotedOn } from "./replicated.ts";
+import { PATIENT, promotedOn } from "./replicated.ts";
 
 const skip = recipesMissing() || missing({ pg_ctlcluster: "postgresql", nft: "nftables", arping: "iputils-arping" });
 const DATA = "/var/lib/postgresql/15/main";
@@ -15,10 +15,10 @@ const CUT = `nft 'add table ip cut; add chain ip cut in { type filter hook input
 test("the recipe of postgresql, a re-created standby, a refused switchover and an accepted loss", {
   skip,
 }, async (t) => {
-  const { field, follow, sh, attempt, powerOff } = await recipeCluster(t);
+  const { field, follow, sh, attempt, powerOff } = await recipeCluster(t, 3, PATIENT);
   const [one, two, three] = [field.node("n1"), field.node("n2"), field.node("n3")];
   const sql = (text: string) =>
-    sh("client", `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=2' -c "${text}"`);
+    sh("client", `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`);
   const shows = (node: FieldNode, pattern: RegExp) =>
     eventually(async () => pattern.test(await sh(node, "systole status")), `status shows ${pattern}`);
   await follow("docs/agents/postgresql.md");
@@ -45,6 +45,8 @@ test("the recipe of postgresql, a re-created standby, a refused switchover and a
   await sh(one, "systole resource move db-clone n2 --promoted --yes; systole resource clear db-clone --yes");
   assert.equal((await promotedOn(field, one, 3)).name, "n2");
   await eventually(() => sql("INSERT INTO patients VALUES (2)").then(() => true), "a write after the switchover");
+  const lastId = `runuser -u postgres -- psql -XAtc 'SELECT max(id) FROM patients'`;
+  await eventually(async () => (await sh(three, lastId)) === "2", "that write on n3");
 
   // From here on, only n1 confirms commits.
   await sh(three, CUT);

@@ -51,7 +51,7 @@ const count = "SELECT count(*) FROM patients";
 
 /** Three nodes of that program; n1 is the primary, and all have 1,000 rows. */
 async function replicating(t: TestContext, program: (field: Field) => string) {
-  const field = await Field.create(t, { networks: true, losesNodes: true });
+  const field = await Field.create(t, { networks: true });
   const folder = mkdtempSync(join(tmpdir(), "systole-postgresql-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   chmodSync(folder, 0o755);

@@ -6,17 +6,17 @@ import { eventually } from "../eventually.ts";
 import type { FieldNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
-import { promotedOn } from "./replicated.ts";
+import { PATIENT, promotedOn } from "./replicated.ts";
 
 const skip = recipesMissing() || missing({ arping: "iputils-arping" });
 
 test("PostgreSQL loses no commit when two primaries in a row lose power with WAL that they have not sent", {
   skip: skip || missing({ pg_ctlcluster: "postgresql" }),
 }, async (t) => {
-  const { field, follow, sh, powerOff } = await recipeCluster(t);
+  const { field, follow, sh, powerOff } = await recipeCluster(t, 3, PATIENT);
   const [one, two] = [field.node("n1"), field.node("n2")];
   const sql = (text: string) =>
-    sh("client", `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=2' -c "${text}"`);
+    sh("client", `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`);
   const commit = (id: number) => eventually(() => sql(`INSERT INTO patients VALUES (${id})`), `commit ${id}`);
   const crash = async (node: FieldNode) => {
     await sh("client", `ip link set lan${node.id} down`);
@@ -51,7 +51,7 @@ test("PostgreSQL loses no commit when two primaries in a row lose power with WAL
 test("Redis keeps its keys when the server is killed just after a switchover to it, and restarts empty", {
   skip: skip || missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
 }, async (t) => {
-  const { field, follow, sh } = await recipeCluster(t);
+  const { field, follow, sh } = await recipeCluster(t, 3, PATIENT);
   const cli = "timeout 5 redis-cli -e --no-auth-warning -a my-password";
   const set = (key: string) => eventually(() => sh("client", `${cli} -h 192.0.2.10 SET ${key} kept`), key);
   const hasKey = (node: FieldNode, key: string) =>

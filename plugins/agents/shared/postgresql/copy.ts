@@ -19,9 +19,9 @@ import {
 import type { Ctx } from "./parameters.ts";
 import { checkForRestore, trustData } from "./restored.ts";
 import { clearRivalData, hasRivalData } from "./rival.ts";
-import { configurationFile, connectionTo, endServer, isStandby, sql, startStandby } from "./server.ts";
-import { configure, upstreamSettings } from "./settings.ts";
-import { slotsSql } from "./upstream.ts";
+import { configurationFile, endServer, isStandby, lastingConnectionTo, sql, startStandby } from "./server.ts";
+import { configure, raisedLimits, upstreamSettings } from "./settings.ts";
+import { ensureCheckpoint, slotsSql } from "./upstream.ts";
 
 const JOBS = ["waiting", "rewinding", "copying"] as const;
 type Job = (typeof JOBS)[number];
@@ -30,6 +30,13 @@ type Job = (typeof JOBS)[number];
 const KEYS = { job: "job", replace: "replace", plan: "copy-plan", retry: "retry-at", problem: "problem" } as const;
 /** The state key that marks a copy which has not streamed yet. If it cannot start, another copy would not help. */
 export const UNPROVEN = "unproven-copy";
+/** The state key that marks a server which was started again after a failed replay, with the options of that start. */
+const RESTARTED = "restarted";
+export const RECOVERING: ResourceReport = {
+  state: "running",
+  detail: "recovering",
+  degraded: "It is replaying its WAL, and cannot take over yet.",
+};
 const RECHECK_MS = 500;
 const RETRY_MS = 15_000;
 const MIB = 1024 * 1024;
@@ -98,27 +105,34 @@ export async function reinit(ctx: Ctx, primary: string): Promise<void> {
   await replaceData(ctx, "an operator asked for it.");
 }
 
-/** Replaces the data of a standby that has ended because it cannot replay its WAL. Undefined for any other end. */
-export async function replaceIfBroken(ctx: Ctx, ended = ""): Promise<ResourceReport | undefined> {
-  if (!/due to startup process failure/.test(ended)) return undefined;
+/** Repairs a standby that has ended because it cannot replay its WAL: by another start, or else by a copy. Undefined for any other end. */
+export async function repairIfBroken(ctx: Ctx, ended = ""): Promise<ResourceReport | undefined> {
+  if (!/due to startup process failure/.test(ended) || !(await isStandby(ctx))) return undefined;
   for (const path of [ctx.params.dataDirectory, ...(await linkedPaths(ctx)).values()])
     if ((await freeBytes(ctx, [path])) < MIB) return undefined;
+  const raised = await raisedLimits(ctx);
+  // PostgreSQL can panic when it drops half a record at a change of timeline, and then starts well.
+  if (JSON.stringify(raised) !== (await ctx.state.get(RESTARTED))) {
+    const how = raised.length === 0 ? "" : ` with ${raised.join(" ")}, since it cannot have less than its primary had`;
+    ctx.log.warn(`Starting the standby again${how}. ${ended}`);
+    await ctx.schedule.recheck(RECHECK_MS);
+    return (await bringUp(ctx, raised)) ?? RECOVERING;
+  }
   const primary = primaryOf(await readPeers(ctx));
   if (primary === undefined || !isAdmitted(await readRecord(ctx.record), primary)) return undefined;
-  if (!(await isStandby(ctx)) || (await ctx.state.get(UNPROVEN)) !== undefined) return undefined;
+  if ((await ctx.state.get(UNPROVEN)) !== undefined) return undefined;
   return await replaceData(ctx, `the standby cannot replay its WAL. ${ended}`);
 }
 
 /** Takes back what only this copy has. pg_rewind writes standby.signal when it has finished. */
 export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceReport> {
   const { binaries, dataDirectory, user } = ctx.params;
-  // Until its first checkpoint, a new primary looks to pg_rewind as if nobody had been promoted.
-  await sql(ctx, "CHECKPOINT", primary);
+  await ensureCheckpoint(ctx, primary);
   await wait(ctx, `It is about to be rewound to the history of ${primary}.`);
   await ctx.run("rm", ["-f", `${dataDirectory}/standby.signal`], { user });
   await ctx.state.set(HALF_COPIED, "yes");
   await noteHighWater(ctx, undefined);
-  const source = `--source-server=${connectionTo(ctx, primary)} dbname=postgres`;
+  const source = `--source-server=${lastingConnectionTo(ctx, primary)} dbname=postgres`;
   const words = ["-R", `--target-pgdata=${dataDirectory}`, source, ...configurationFile(ctx, [], "--config-file")];
   await begin(ctx, "rewinding", `${binaries}/pg_rewind`, words);
   return await progress(ctx, "rewinding");
@@ -131,7 +145,7 @@ async function beginCopy(ctx: Ctx, primary: Peer): Promise<ResourceReport> {
   // The old data may have a link to that directory.
   if (plan.linked.some(({ path, target }) => path === target)) await ctx.state.set(HALF_COPIED, "yes");
   ctx.log.info(`Copying all data from ${primary.node}.`);
-  const words = ["-d", connectionTo(ctx, primary.node), "-X", "stream", "-c", "fast", ...copyOptions(plan)];
+  const words = ["-d", lastingConnectionTo(ctx, primary.node), "-X", "stream", "-c", "fast", ...copyOptions(plan)];
   await begin(ctx, "copying", `${ctx.params.binaries}/pg_basebackup`, words);
   return await progress(ctx, "copying");
 }
@@ -176,7 +190,7 @@ export async function progress(ctx: Ctx, job: Job): Promise<ResourceReport> {
 }
 
 /** Starts the server if the data allows it; resolves with undefined then. Otherwise it copies, or waits and says for what. */
-export async function bringUp(ctx: Ctx): Promise<ResourceReport | undefined> {
+export async function bringUp(ctx: Ctx, restartWith?: readonly string[]): Promise<ResourceReport | undefined> {
   const primary = primaryOf(await readPeers(ctx));
   const record = await readRecord(ctx.record);
   const isReplaced =
@@ -208,7 +222,9 @@ export async function bringUp(ctx: Ctx): Promise<ResourceReport | undefined> {
   }
   await configure(ctx, upstreamSettings(ctx, primary?.node, primary?.notice !== undefined));
   await endServer(ctx);
-  await startStandby(ctx);
+  if (restartWith !== undefined) await ctx.state.set(RESTARTED, JSON.stringify(restartWith));
+  else if ((await ctx.state.get(RESTARTED)) !== undefined) await ctx.state.remove(RESTARTED);
+  await startStandby(ctx, restartWith ?? []);
   await clearJob(ctx);
   return undefined;
 }

@@ -13,7 +13,18 @@ export interface Control {
   readonly checkpoint: { readonly history: string; readonly offset: number };
   /** How far a standby has to replay before it is consistent. */
   readonly needed: { readonly history: string; readonly offset: number };
+  /** The primary's values of the settings that may not be lower on a standby, by name. */
+  readonly limits: ReadonlyMap<string, number>;
 }
+
+/** The names of those settings, and their labels in the control file. */
+const LIMITS = {
+  max_connections: "max_connections",
+  max_worker_processes: "max_worker_processes",
+  max_wal_senders: "max_wal_senders",
+  max_prepared_transactions: "max_prepared_xacts",
+  max_locks_per_transaction: "max_locks_per_xact",
+} as const;
 
 /** `16/B374D848` in bytes. */
 export function offsetOf(lsn: string): number {
@@ -44,6 +55,7 @@ export async function readControl({ params, run }: Ctx): Promise<Control> {
     isShutDown: field("Database cluster state") === "shut down",
     checkpoint: point("Latest checkpoint's TimeLineID", "Latest checkpoint location"),
     needed: point("Min recovery ending loc's timeline", "Minimum recovery ending location"),
+    limits: new Map(Object.entries(LIMITS).map(([name, label]) => [name, Number(field(`${label} setting`))])),
   };
 }
 

@@ -76,6 +76,7 @@ export const permissions = {
   run: [
     "{binaries}/psql -XAtq -d * -c *",
     "{binaries}/pg_controldata {dataDirectory}",
+    "{binaries}/postgres -C * -D {dataDirectory} ...",
     "touch {dataDirectory}/standby.signal",
     "touch {dataDirectory}/pg_wal/*",
     "rm -f {dataDirectory}/standby.signal",
@@ -103,8 +104,7 @@ export const permissions = {
     "sync *",
   ],
   daemon: [
-    "{binaries}/postgres -D {dataDirectory} -p {port}",
-    "{binaries}/postgres -D {dataDirectory} -p {port} -c config_file={configuration}",
+    "{binaries}/postgres -D {dataDirectory} -p {port} ...",
     "{binaries}/pg_rewind -R --target-pgdata={dataDirectory} --source-server=*",
     "{binaries}/pg_rewind -R --target-pgdata={dataDirectory} --source-server=* --config-file={configuration}",
     "{binaries}/pg_basebackup -d * -X stream -c fast -D *.systole-copy ...",

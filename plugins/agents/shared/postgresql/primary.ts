@@ -5,14 +5,14 @@ import { claimPrimary, SCORES } from "../replication/election.ts";
 import { noteHighWater } from "../replication/follower.ts";
 import { publish, publishGeneration } from "../replication/peers.ts";
 import { closeRecord, type Measurement, measure, noteCaughtUp, supervise } from "../replication/primary.ts";
-import { readRecord, updateRecord } from "../replication/record.ts";
+import { nodeSet, readRecord, updateRecord } from "../replication/record.ts";
 import { freeBytes, hasData, historyOf, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { isRestored, trustData } from "./restored.ts";
 import { clearRivalData } from "./rival.ts";
-import { acksOf, endServer, isStandby, positionOf, type Reading, read, sampleOf, sql } from "./server.ts";
+import { acksOf, CHECKPOINT, endServer, isStandby, positionOf, type Reading, read, sampleOf, sql } from "./server.ts";
 import { reconfigure, synchronousSettings } from "./settings.ts";
-import { slotsSql } from "./upstream.ts";
+import { dropSlotsBeyond, slotsSql } from "./upstream.ts";
 
 /** The WAL that slots may hold back for absent standbys, unless `max_slot_wal_keep_size` is set. */
 const SLOT_WAL_BOUND = "4GB";
@@ -36,11 +36,23 @@ export async function measurePrimary(ctx: Ctx, reading: Reading): Promise<Measur
   return await measure(ctx, sampleOf(reading), async () => sampleOf(await read(ctx)));
 }
 
+/** An absent standby must not fill the primary's disk. It is copied again instead. */
+async function releaseWal(ctx: Ctx, { heldBytes }: Reading): Promise<void> {
+  if (heldBytes === 0) return;
+  const roomBytes = await freeBytes(ctx, [`${ctx.params.dataDirectory}/pg_wal`]);
+  if (heldBytes <= roomBytes) return;
+  ctx.log.warn(
+    `Dropping the slot of an absent standby: it holds ${heldBytes} bytes of WAL, and ${roomBytes} are free.`,
+  );
+  await sql(ctx, dropSlotsBeyond(roomBytes)).catch((error: unknown) => ctx.log.warn(`It stays: ${String(error)}`));
+}
+
 export async function watchPrimary(ctx: Ctx, reading: Reading): Promise<ResourceReport | ResourceState> {
   const mayWait = (inSync: readonly string[]) => ctx.params.synchronous === undefined || waitsFor(ctx, inSync);
   const { report, record } = await supervise(ctx, await measurePrimary(ctx, reading), mayWait);
   if (record?.primary !== ctx.node) return report;
   await clearRivalData(ctx);
+  await releaseWal(ctx, reading);
   if ((await freeBytes(ctx)) < FULL_BELOW_BYTES) {
     const problem = `The disk of ${ctx.params.dataDirectory} is full`;
     return record.inSync.length > 0 ? { failed: problem } : { ...report, degraded: `${problem}. Make room.` };
@@ -69,14 +81,18 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
   const known = Math.max(
     ...[await sql(ctx, LAST_HISTORY_FILE), reading.history].map((one) => Number.parseInt(one, 16)),
   );
-  const nextHistory = (last = "0"): string => historyOf(Math.max(known, Number.parseInt(last, 16)) + 1);
+  const nextHistory = (used = "0"): string => historyOf(Math.max(known, Number.parseInt(used, 16)) + 1);
   const { synchronous } = ctx.params;
   const acks = synchronous === undefined ? acksOf(reading.standbyNames) : Number(waitsFor(ctx, []));
+  const last = await readRecord(ctx.record);
   const { history, followers, inSync, term } = await claimPrimary(ctx, positionOf(reading), { nextHistory, acks });
   // PostgreSQL takes the first timeline without a history file. A lost primary may have used one that never arrived here.
   for (let used = known + 1; historyOf(used) < history; used += 1)
     await ctx.run("touch", [`${dataDirectory}/pg_wal/${historyOf(used)}.history`], { user });
-  await sql(ctx, slotsSql(followers)).catch((error: unknown) => ctx.log.warn(`Slots are missing: ${String(error)}`));
+  // Without its slot, the old primary would need a full copy after a few checkpoints.
+  const expected = nodeSet([...followers, ...(last === undefined ? [] : [last.primary, ...last.followers])]);
+  const slots = slotsSql(expected.filter((node) => node !== ctx.node));
+  await sql(ctx, slots).catch((error: unknown) => ctx.log.warn(`Slots are missing: ${String(error)}`));
   await sql(ctx, "SELECT pg_promote(false)");
   // The standby may have received half a record, so the fork can lie before the position that was claimed.
   const { fork, timeline } = await untilPromoted(ctx);
@@ -96,7 +112,7 @@ export async function promote(ctx: Ctx, reading: Reading): Promise<void> {
 export async function checkpoint(ctx: Ctx): Promise<void> {
   // On a full disk it would crash the server.
   if ((await freeBytes(ctx)) < FULL_BELOW_BYTES) return;
-  await sql(ctx, "SET statement_timeout = '15s'; CHECKPOINT").catch((error: unknown) =>
+  await sql(ctx, CHECKPOINT).catch((error: unknown) =>
     ctx.log.warn(`The checkpoint before the switchover has not finished: ${String(error)}`),
   );
 }

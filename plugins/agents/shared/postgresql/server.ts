@@ -38,6 +38,10 @@ const Reading = Type.Object({
   standbyNames: Type.String(),
   isSlotWalUnbounded: Type.Boolean(),
   hasSlots: Type.Boolean(),
+  /** The most WAL that a primary's slot holds back for a standby that is not connected. */
+  heldBytes: Type.Number(),
+  /** A standby receives WAL, but does not replay it. */
+  isPaused: Type.Boolean(),
   links: Type.Array(Type.Object({ node: Type.String(), offset: Type.Number(), isAcknowledging: Type.Boolean() })),
 });
 export type Reading = Static<typeof Reading>;
@@ -56,8 +60,14 @@ const READING = `SELECT json_build_object('isPrimary', NOT r, 'database', (pg_co
 'standbyNames', CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN '' ELSE current_setting('synchronous_standby_names') END,
 'isSlotWalUnbounded', current_setting('max_slot_wal_keep_size') = '-1',
 'hasSlots', EXISTS (SELECT FROM pg_replication_slots WHERE starts_with(slot_name, 'systole_')),
+'heldBytes', coalesce((SELECT max(pg_current_wal_flush_lsn() - restart_lsn) FROM pg_replication_slots
+  WHERE NOT r AND starts_with(slot_name, 'systole_') AND NOT active), 0),
+'isPaused', CASE WHEN r THEN pg_is_wal_replay_paused() ELSE false END,
 'links', (SELECT coalesce(json_agg(json_build_object('node', application_name, 'offset', flush_lsn - '0/0',
   'isAcknowledging', sync_state <> 'async')), '[]') FROM pg_stat_replication WHERE flush_lsn IS NOT NULL)) FROM pg_is_in_recovery() r`;
+
+/** It must not outlast a monitor. */
+export const CHECKPOINT = "SET statement_timeout = '15s'; CHECKPOINT";
 
 /** Programs speak English, because their messages and labels are matched. */
 export const ENGLISH = { LC_ALL: "C" } as const;
@@ -65,6 +75,11 @@ export const ENGLISH = { LC_ALL: "C" } as const;
 /** How to reach the server on another node, as libpq reads it. */
 export function connectionTo({ params }: Ctx, node: string): string {
   return `host=${addressOf(params.addresses, node)} port=${params.port} user=${params.user} connect_timeout=${SHORT_TIMEOUT_S}`;
+}
+
+/** For a program that mostly reads. By the system's defaults, it would wait two hours for a primary that has lost power. */
+export function lastingConnectionTo(ctx: Ctx, node: string): string {
+  return `${connectionTo(ctx, node)} keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000`;
 }
 
 /** Runs SQL as the superuser, here or on another node. */
@@ -129,13 +144,13 @@ export function configurationFile({ params }: Ctx, prefix: readonly string[], op
   return params.configuration === undefined ? [] : [...prefix, `${option}=${params.configuration}`];
 }
 
-/** Starts the server as a standby. It is not ready yet. */
-export async function startStandby(ctx: Ctx): Promise<void> {
+/** Starts the server as a standby. It is not ready yet. `options`: further words of its command line. */
+export async function startStandby(ctx: Ctx, options: readonly string[]): Promise<void> {
   const { binaries, dataDirectory, port, user } = ctx.params;
   await ctx.run("touch", [`${dataDirectory}/standby.signal`], { user });
   const words = ["-D", dataDirectory, "-p", `${port}`, ...configurationFile(ctx, ["-c"], "config_file")];
   await noteRestart(ctx);
-  await ctx.daemon.start(`${binaries}/postgres`, words, { user });
+  await ctx.daemon.start(`${binaries}/postgres`, [...words, ...options], { user });
 }
 
 /** A fast shutdown: a primary sends everything to its standbys first. */

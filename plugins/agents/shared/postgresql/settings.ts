@@ -1,7 +1,8 @@
 // The settings that the agent manages, in postgresql.auto.conf. It edits the file, because a server that is stopped or recovering takes no ALTER SYSTEM.
 
+import { readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
-import { connectionTo } from "./server.ts";
+import { configurationFile, connectionTo } from "./server.ts";
 
 /** Both ends notice a dead connection after this time; a primary that stops waits as long for a standby that is cut off. */
 const LINK_TIMEOUT = "15s";
@@ -44,6 +45,18 @@ export async function configure(ctx: Ctx, settings: Settings): Promise<boolean> 
 /** The same for a server that runs. */
 export async function reconfigure(ctx: Ctx, settings: Settings): Promise<void> {
   if (await configure(ctx, settings)) await ctx.daemon.signal("SIGHUP");
+}
+
+/** Options that raise the settings which are lower than the primary's: no standby starts with those, and every start is a standby's. */
+export async function raisedLimits(ctx: Ctx): Promise<readonly string[]> {
+  const { binaries, dataDirectory, user } = ctx.params;
+  const options: string[] = [];
+  for (const [name, needed] of (await readControl(ctx)).limits) {
+    const words = ["-C", name, "-D", dataDirectory, ...configurationFile(ctx, ["-c"], "config_file")];
+    const { stdout } = await ctx.run(`${binaries}/postgres`, words, { user, allowFailure: true });
+    if (Number.parseInt(stdout, 10) < needed) options.push(`--${name}=${needed}`);
+  }
+  return options;
 }
 
 /** The replication slot of a node. Slot names allow fewer characters than node names. */

@@ -16,26 +16,25 @@ import {
 import type { Peer } from "../replication/peers.ts";
 import { type Position, readRecord } from "../replication/record.ts";
 import { reachOf } from "../replication/rules.ts";
-import { beginRewind, replaceData, UNPROVEN, waitAsForeign } from "./copy.ts";
+import { beginRewind, RECOVERING, replaceData, UNPROVEN, waitAsForeign } from "./copy.ts";
 import { freeBytes, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { isRestored, trustData } from "./restored.ts";
 import { hasRivalData } from "./rival.ts";
 import { acksOf, positionOf, type Reading, sql } from "./server.ts";
 import { isConfigured, reconfigure, upstreamSettings } from "./settings.ts";
-import { DROP_SLOTS, diagnose, slotsSql } from "./upstream.ts";
+import { advanceWal, DROP_SLOTS, diagnose, slotsSql } from "./upstream.ts";
 
 /** A promotion writes a WAL segment, and the next one follows soon. */
 const ROOM_TO_PROMOTE_BYTES = 32 * 1024 * 1024;
 const RECHECK_MS = 500;
-const RECOVERING: ResourceReport = {
-  state: "running",
-  detail: "recovering",
-  degraded: "It is replaying its WAL, and cannot take over yet.",
-};
+const PAUSED =
+  "Its replay of WAL is paused, by pg_wal_replay_pause() or by a setting that is lower than the primary's. To go on: SELECT pg_wal_replay_resume()";
 
 /** Resolves with whether it has only now begun to follow. */
-export async function follow(ctx: Ctx, { node, notice }: Peer): Promise<boolean> {
+export async function follow(ctx: Ctx, { node, notice, legacy }: Peer): Promise<boolean> {
+  // A node that is away with its services running shows no attributes. Its slots are still there.
+  if (legacy === undefined && (await isConfigured(ctx, upstreamSettings(ctx, node, true)))) return false;
   const settings = upstreamSettings(ctx, node, notice !== undefined);
   if (await isConfigured(ctx, settings)) return false;
   await registerFollower(ctx);
@@ -43,12 +42,21 @@ export async function follow(ctx: Ctx, { node, notice }: Peer): Promise<boolean>
   return true;
 }
 
-/** Begins the repair that a standby needs, or says why it does not stream. */
-async function repair(ctx: Ctx, primary: Peer, own: Position, isReady: boolean): Promise<ResourceReport | string> {
+/** Whether the primary is of release 5ee2072. The lack of a notice proves nothing while its node is away. */
+async function isLegacy({ cluster }: Ctx, { node, notice, legacy }: Peer): Promise<boolean> {
+  if (notice !== undefined || legacy !== undefined) return notice === undefined;
+  return (await cluster.nodes()).some(({ name, online, maintenance }) => name === node && online && !maintenance);
+}
+
+/** Begins the repair that a standby needs, or says why it does not stream. `received`: undefined until it takes connections. */
+async function repair(ctx: Ctx, primary: Peer, own: Position, received?: number): Promise<ResourceReport | string> {
+  const isReady = received !== undefined;
   try {
     const diagnosis = await diagnose(ctx, primary.node, own);
     if (diagnosis === "foreign") return await waitAsForeign(ctx);
     if (primary.notice !== undefined) await sql(ctx, slotsSql([ctx.node]), primary.node);
+    if (diagnosis === "compatible" && isReady && own.history !== (await readRecord(ctx.record))?.history)
+      await advanceWal(ctx, primary.node, received);
     if (diagnosis === "compatible" || (diagnosis === "wal-removed" && !isReady))
       return `It is not streaming from ${primary.node} yet. If this lasts, see the server's log.`;
     const record = await readRecord(ctx.record);
@@ -69,7 +77,7 @@ async function repair(ctx: Ctx, primary: Peer, own: Position, isReady: boolean):
 async function repairUnready(ctx: Ctx, primary: Peer): Promise<ResourceReport | undefined> {
   const { database, needed } = await readControl(ctx);
   if (needed.offset === 0 || needed.history === (await readRecord(ctx.record))?.history) return undefined;
-  const outcome = await repair(ctx, primary, { database, ...needed }, false);
+  const outcome = await repair(ctx, primary, { database, ...needed });
   return typeof outcome === "string" ? undefined : outcome;
 }
 
@@ -108,18 +116,21 @@ export async function watchFollower(
   const replayed = { ...positionOf(reading), offset: reading.applied };
   const isStreaming = reading.isStreaming && !isNew;
   await noteContact(ctx, primary, isStreaming ? reading.silenceMs : undefined);
-  if (primary.notice === undefined)
+  if (await isLegacy(ctx, primary))
     await recordForLegacy(ctx, primary, isStreaming ? replayed : undefined, acksOf(reading.standbyNames));
   if (isStreaming) {
     if ((await ctx.state.get(UNPROVEN)) !== undefined) await ctx.state.remove(UNPROVEN);
     if (await isRestored(ctx)) await setTarget(ctx, primary, replayed);
     if (!(await hasRegressed(ctx, replayed))) await noteHighWater(ctx, replayed);
-    return await reportFollower(ctx, primary);
+    const report = await reportFollower(ctx, primary);
+    return reading.isPaused ? { ...report, degraded: PAUSED } : report;
   }
   // A standby that is still in sync has probably lost the primary just now. Asking that would hold up the failover.
   const isInSync = (await readRecord(ctx.record))?.inSync.includes(ctx.node) === true;
   const outcome =
-    mayRepair && !isInSync ? await repair(ctx, primary, replayed, true) : `It is not connected to ${primary.node}.`;
+    mayRepair && !isInSync
+      ? await repair(ctx, primary, replayed, reading.offset)
+      : `It is not connected to ${primary.node}.`;
   return typeof outcome === "string" ? await reportFollower(ctx, primary, outcome) : outcome;
 }
 

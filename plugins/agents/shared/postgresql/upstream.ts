@@ -5,7 +5,7 @@ import { matches, parseJson } from "../replication/json.ts";
 import type { Position } from "../replication/record.ts";
 import { historyOf, offsetOf } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
-import { sql } from "./server.ts";
+import { CHECKPOINT, sql } from "./server.ts";
 import { slotOf } from "./settings.ts";
 
 const Upstream = Type.Object({
@@ -23,13 +23,21 @@ const UPSTREAM = `SELECT json_build_object('database', (pg_control_system()).sys
 'oldest', (SELECT min(right(name, 16)) FROM pg_ls_dir('pg_wal') name WHERE name ~ '^[0-9A-F]{24}$'),
 'segmentBytes', (pg_control_init()).bytes_per_wal_segment) FROM left(pg_walfile_name(pg_current_wal_lsn()), 8) t`;
 
-export type Diagnosis = "foreign" | "diverged" | "wal-removed" | "compatible";
+const IS_CHECKPOINTED = `SELECT left(redo_wal_file, 8) = left(pg_walfile_name(pg_current_wal_lsn()), 8) FROM pg_control_checkpoint()`;
+
+/** `diverged-long-ago`: the primary has removed the WAL after the fork. pg_rewind would succeed, but its result could never become consistent. */
+export type Diagnosis = "foreign" | "diverged" | "diverged-long-ago" | "wal-removed" | "compatible";
+
+/** Where a timeline's way left each of its ancestors, the oldest first. */
+function forksOf(forks: string): readonly Omit<Position, "database">[] {
+  const lines = [...forks.matchAll(/^(\d+)\s+([0-9A-F]+\/[0-9A-F]+)/gm)];
+  return lines.map(([, parent, lsn = ""]) => ({ history: historyOf(Number(parent)), offset: offsetOf(lsn) }));
+}
 
 /** Whether a position lies on the way to a timeline, by that timeline's history file. */
 export function isAncestor({ history, offset }: Position, timeline: string, forks: string): boolean {
   if (history === timeline) return true;
-  const lines = [...forks.matchAll(/^(\d+)\s+([0-9A-F]+\/[0-9A-F]+)/gm)];
-  return lines.some(([, parent, lsn = ""]) => historyOf(Number(parent)) === history && offset <= offsetOf(lsn));
+  return forksOf(forks).some((fork) => fork.history === history && offset <= fork.offset);
 }
 
 /** `own`: as far as the standby has replayed. Rejects if the primary cannot be asked. */
@@ -37,10 +45,27 @@ export async function diagnose(ctx: Ctx, primary: string, own: Position): Promis
   const upstream = parseJson(await sql(ctx, UPSTREAM, primary));
   if (!matches(Upstream, upstream)) throw new AgentError("generic", "it gave an unexpected answer");
   if (upstream.database !== own.database) return "foreign";
-  if (!isAncestor(own, upstream.history, upstream.forks)) return "diverged";
   const { oldest, segmentBytes } = upstream;
   const firstOffset = offsetOf(`${oldest.slice(0, 8)}/0`) + Number.parseInt(oldest.slice(8), 16) * segmentBytes;
-  return own.offset < firstOffset ? "wal-removed" : "compatible";
+  if (isAncestor(own, upstream.history, upstream.forks)) return own.offset < firstOffset ? "wal-removed" : "compatible";
+  const fork = forksOf(upstream.forks).findLast(({ history }) => history <= own.history);
+  return (fork?.offset ?? 0) < firstOffset ? "diverged-long-ago" : "diverged";
+}
+
+/** Until its first checkpoint, a new primary looks to pg_rewind as if nobody had been promoted. Rejects if that takes long; it goes on then. */
+export async function ensureCheckpoint(ctx: Ctx, primary: string): Promise<void> {
+  if ((await sql(ctx, IS_CHECKPOINTED, primary)) !== "t") await sql(ctx, CHECKPOINT, primary);
+}
+
+/**
+ * Moves the primary on by one WAL segment, if it is before `offset`. A standby with half a record of the old timeline asks for the segment with the
+ * rest, and notices the fork only when it gets that. A primary that is idle, or whose commits wait for this standby, would never get there.
+ */
+export async function advanceWal(ctx: Ctx, primary: string, offset: number): Promise<void> {
+  const isBehind = `pg_current_wal_flush_lsn() - '0/0' < ${offset}`;
+  // The commit puts a record into the new segment.
+  const text = `SET synchronous_commit = local; SELECT pg_switch_wal(), pg_current_xact_id() WHERE ${isBehind}`;
+  await sql(ctx, text, primary);
 }
 
 /** SQL that gives these nodes a slot each, and replaces those that have exceeded `max_slot_wal_keep_size`. */
@@ -52,3 +77,8 @@ SELECT pg_create_physical_replication_slot(name, true) FROM unnest(${names}) nam
 
 /** A standby's slots from its time as the primary would only hold its WAL back. */
 export const DROP_SLOTS = `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE starts_with(slot_name, 'systole_') AND NOT active`;
+
+/** SQL that drops the unused slots which hold back more WAL than this. */
+export function dropSlotsBeyond(bytes: number): string {
+  return `${DROP_SLOTS} AND pg_current_wal_flush_lsn() - restart_lsn > ${bytes}`;
+}
