@@ -46,13 +46,16 @@ const Reading = Type.Object({
 });
 export type Reading = Static<typeof Reading>;
 
-/** A receiver says that it streams before the primary has agreed, so it has to have received something too. */
+/**
+ * A receiver says that it streams before the primary has agreed, so it has to have received something too.
+ * A diverged standby confirms the end of its own WAL, so only what was sent to it counts.
+ */
 const READING = `SELECT json_build_object('isPrimary', NOT r, 'database', (pg_control_system()).system_identifier::text,
 'history', CASE WHEN r THEN (SELECT max(left(name, 8)) FROM pg_ls_dir('pg_wal') name WHERE name ~ '^[0-9A-F]{24}$')
   ELSE left(pg_walfile_name(pg_current_wal_lsn()), 8) END,
 'offset', CASE WHEN r THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) ELSE pg_current_wal_flush_lsn() END - '0/0',
 'applied', CASE WHEN r THEN pg_last_wal_replay_lsn() 
-  ELSE greatest((pg_control_checkpoint()).checkpoint_lsn, (SELECT max(replay_lsn) FROM pg_stat_replication)) END - '0/0',
+  ELSE greatest((pg_control_checkpoint()).checkpoint_lsn, (SELECT max(replay_lsn) FILTER (WHERE replay_lsn <= sent_lsn) FROM pg_stat_replication)) END - '0/0',
 'isSettled', pg_last_wal_receive_lsn() IS NOT NULL OR EXISTS (SELECT FROM pg_stat_activity
   WHERE backend_type = 'startup' AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')),
 'isStreaming', EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming' AND latest_end_lsn >= pg_last_wal_replay_lsn()),
@@ -63,8 +66,8 @@ const READING = `SELECT json_build_object('isPrimary', NOT r, 'database', (pg_co
 'heldBytes', coalesce((SELECT max(pg_current_wal_flush_lsn() - restart_lsn) FROM pg_replication_slots
   WHERE NOT r AND starts_with(slot_name, 'systole_') AND NOT active), 0),
 'isPaused', CASE WHEN r THEN pg_is_wal_replay_paused() ELSE false END,
-'links', (SELECT coalesce(json_agg(json_build_object('node', application_name, 'offset', flush_lsn - '0/0',
-  'isAcknowledging', sync_state <> 'async')), '[]') FROM pg_stat_replication WHERE flush_lsn IS NOT NULL)) FROM pg_is_in_recovery() r`;
+'links', (SELECT coalesce(json_agg(json_build_object('node', application_name, 'offset', least(flush_lsn, sent_lsn) - '0/0',
+  'isAcknowledging', sync_state <> 'async')), '[]') FROM pg_stat_replication WHERE flush_lsn IS NOT NULL AND sent_lsn IS NOT NULL)) FROM pg_is_in_recovery() r`;
 
 /** It must not outlast a monitor. */
 export const CHECKPOINT = "SET statement_timeout = '15s'; CHECKPOINT";
