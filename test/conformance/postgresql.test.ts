@@ -156,7 +156,7 @@ test("a primary whose node is away is not taken for one of 5ee2072", async () =>
   await spec.start(context());
   await changeReading({ isStreaming: true });
   const settings = world.files.get("/data/postgresql.auto.conf");
-  world.others.delete("node2");
+  world.others.set("node2", new Map());
   const nodes = async () => (await context().cluster.nodes()).map((one) => ({ ...one, online: one.name !== "node2" }));
   await spec.monitor({ ...context(), cluster: { ...context().cluster, nodes } });
   assert.deepEqual([world.files.get("/data/postgresql.auto.conf"), stored().inSync], [settings, []]);
