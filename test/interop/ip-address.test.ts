@@ -129,7 +129,7 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     ]);
     assert.equal(await resource.state(), "running");
     ip("-n", HERE, "route", "replace", "default", "via", "192.0.2.2", "metric", "7");
-    assert.equal(await resource.state(), "state: connections to default no longer come from 192.0.2.60");
+    assert.deepEqual([await resource.state(), sourceFor("198.51.100.1")], ["running", "192.0.2.60"]);
     await resource.does("stop");
     assert.deepEqual(routes(), before);
 

@@ -4,6 +4,7 @@
 import type { Run } from "systole/sdk";
 import type { Address } from "./addresses.ts";
 import { add, look, remove, sysctl, sysctlName, tryRun } from "./interface.ts";
+import { inTurn } from "./turns.ts";
 
 /** Announcements within a start. Any one packet may be lost. */
 export const BURST = 3;
@@ -78,9 +79,6 @@ async function addAgain({ run, device }: Link, addresses: readonly Version6[]): 
   }
 }
 
-/** By device, the end of the last `advertising`. Two at once would restore each other's temporary setting. */
-const queues = new Map<string, Promise<unknown>>();
-
 /**
  * Runs `perform` while the kernel advertises new addresses at once; if it cannot be made to, resolves with the reason instead. The kernel advertises
  * (`ndisc_notify`) when duplicate address detection is over, which takes a second or two: too long for a failover, and needless after fencing. With
@@ -100,7 +98,6 @@ async function advertising({ run, device }: Link, perform: () => Promise<void>):
     }
     return undefined;
   };
-  const result = (queues.get(device) ?? Promise.resolve()).then(work, work);
-  queues.set(device, result);
-  return await result;
+  // Two at once would restore each other's temporary setting.
+  return await inTurn(dad, work);
 }

@@ -112,7 +112,7 @@ export async function sysctl(run: Run, ...assignments: readonly string[]): Promi
 }
 
 /** `ip` as an error of ours: a missing right is no reason to try the same again here. */
-export async function change(run: Run, args: readonly string[]): Promise<void> {
+async function change(run: Run, args: readonly string[]): Promise<void> {
   const { code, stderr } = await run("ip", args, { allowFailure: true });
   if (code === 0) return;
   const kind = /Operation not permitted/.test(stderr) ? "privileges" : "generic";

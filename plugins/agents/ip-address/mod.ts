@@ -14,15 +14,19 @@ import {
 } from "systole/sdk";
 import { ADDRESSES_PATTERN, type Address, readAddresses } from "./addresses.ts";
 import { addVersion6, announceVersion4, announceVersion6, BURST, type Link, type Version6 } from "./announce.ts";
+import { clusterLinksAmong, LINK_PERMISSIONS, linkWarning, noteFloating } from "./cluster-link.ts";
 import { add, find, type Interface, look } from "./interface.ts";
 import { KERNEL_FILES, quickLook } from "./quick-look.ts";
 import { removeAddresses } from "./removal.ts";
-import { resetSource, routeWithoutSource, setSource, sourcesOf } from "./source.ts";
+import { type Claim, claimSource, releaseSource, sourcesOf } from "./source.ts";
+import { inTurn } from "./turns.ts";
 
 /** How things were when the neighbours were told: see whyAgain. */
 const STATE_KEY = "announced";
 /** By IP version, the warning while its last announcement has failed. */
 const UNANNOUNCED_KEYS = { 4: "unannounced-4", 6: "unannounced-6" } as const;
+/** The parameter `address` at the last stop that left the node's own address in place. */
+const SPARED_KEY = "spared";
 const REPEATS = 4;
 const REPEAT_INTERVAL_MS = 1_000;
 /** The time that a monitor gives arping to send. */
@@ -36,6 +40,10 @@ const repeats = new Map<string, number>();
 
 function ofVersion(addresses: readonly Address[], wanted: 4 | 6): readonly Address[] {
   return addresses.filter(({ version }) => version === wanted);
+}
+
+function presentOf(found: Interface | undefined, addresses: readonly Address[]): readonly Address[] {
+  return addresses.filter((address) => find(found, address) !== undefined);
 }
 
 /** What is wrong with addresses of which at least one is there; undefined if nothing is. */
@@ -71,8 +79,9 @@ const permissions = {
     "sysctl -n net.ipv6.conf.*.accept_dad",
     "sysctl -q -w net.ipv6.conf.*.ndisc_notify=1 net.ipv6.conf.*.accept_dad=0",
     "sysctl -q -w net.ipv6.conf.*.accept_dad=*",
+    LINK_PERMISSIONS.run,
   ],
-  read: KERNEL_FILES,
+  read: [...KERNEL_FILES, LINK_PERMISSIONS.read],
   cluster: true,
   schedule: true,
 } as const;
@@ -101,11 +110,25 @@ function whyAgain(now: string, told: string): string | undefined {
 
 /** The kernel takes a moment before connections can come from a new address of version 6. Without a link it never does: then the routes say so. */
 async function usable({ params, run, sleep }: Ctx, addresses: readonly Address[]): Promise<void> {
-  for (let looks = 0; looks < USABLE_LOOKS; looks += 1) {
+  for (let looks = 0; looks < USABLE_LOOKS && addresses.length > 0; looks += 1) {
     const found = await look(run, params.device);
     if (!addresses.some((address) => find(found, address)?.tentative)) return;
     await sleep(USABLE_PAUSE_MS);
   }
+}
+
+/** Runs `work` with the interface as it is, while no other resource changes the source of its routes. */
+function withRoutes<Result>({ params, run }: Ctx, work: (found: Interface) => Promise<Result>) {
+  return inTurn(`routes ${params.device}`, async () => {
+    const found = await look(run, params.device);
+    return found && (await work(found));
+  });
+}
+
+/** With `source`: resolves with a warning if connections do not come from the addresses. */
+async function keepSource(ctx: Ctx, addresses: readonly Address[], claim: Claim): Promise<string | undefined> {
+  if (!ctx.params.source) return undefined;
+  return await withRoutes(ctx, (found) => claimSource(ctx, found, addresses, claim));
 }
 
 function linkOf({ params, run, sleep }: Ctx): Link {
@@ -136,13 +159,14 @@ async function noteAnnouncement(
 
 /** Announces what is due in a monitor: everything if `isStale`, else repeats and what has failed. */
 async function announceDue(ctx: Ctx, addresses: readonly Address[], isStale: boolean): Promise<void> {
-  const { params, resource, run, schedule, state } = ctx;
+  const { params, resource, schedule, state } = ctx;
   // The start waits for its read-back, which is not a recurring monitor.
   if (!isStale && (await schedule.intervalMs()) === 0) return;
   const hasFailed = async (version: 4 | 6) => (await state.get(UNANNOUNCED_KEYS[version])) !== undefined;
   if (isStale || (await hasFailed(6))) {
     await noteAnnouncement(ctx, 6, await announceVersion6(linkOf(ctx), version6(ctx, addresses)));
-    if (params.source) await setSource(run, state, params.device, addresses);
+    if (params.source) await usable(ctx, ofVersion(addresses, 6));
+    await keepSource(ctx, addresses, "repair");
   }
   const version4 = ofVersion(addresses, 4);
   const due = isStale ? 1 + REPEATS : (repeats.get(resource) ?? 0);
@@ -160,10 +184,17 @@ async function lookClosely(
   addresses: readonly Address[],
   nodes: string,
 ): Promise<ResourceState | ResourceReport> {
-  const { log, params, run, state } = ctx;
+  const { log, params, run, schedule, state } = ctx;
   const { device } = params;
   const found = await look(run, device);
-  if (found === undefined || !addresses.some((address) => find(found, address) !== undefined)) return "stopped";
+  const present = presentOf(found, addresses);
+  if (found === undefined || present.length === 0) return "stopped";
+  const links = await clusterLinksAmong(ctx, present);
+  if (links[0] !== undefined) {
+    // Until a stop it counts as running: otherwise the cluster would start it on another node.
+    const isStopped = links.length === present.length && (await state.get(SPARED_KEY)) === params.address;
+    return isStopped ? "stopped" : { state: "running", degraded: linkWarning(links[0]) };
+  }
   const problem = problemOf(found, addresses, device);
   if (problem !== undefined) return { failed: problem };
   // Without a link nobody can be told: that is made up for.
@@ -175,12 +206,22 @@ async function lookClosely(
     if (why !== undefined) log.info(`The neighbours of ${device} are told again where ${params.address} is: ${why}.`);
     await announceDue(ctx, addresses, why !== undefined);
   }
-  for (const address of params.source ? sourcesOf(addresses) : []) {
-    const route = await routeWithoutSource(run, device, address);
-    if (route !== undefined) return { failed: `connections to ${route} no longer come from ${address.local}` };
-  }
-  const degraded = (await state.get(UNANNOUNCED_KEYS[4])) ?? (await state.get(UNANNOUNCED_KEYS[6]));
+  const ofSource = await keepSource(ctx, addresses, (await schedule.intervalMs()) === 0 ? "look" : "repair");
+  const degraded = (await state.get(UNANNOUNCED_KEYS[4])) ?? (await state.get(UNANNOUNCED_KEYS[6])) ?? ofSource;
   return degraded === undefined ? "running" : { state: "running", degraded };
+}
+
+/** Takes the addresses out of the routes and off the interface. */
+async function giveUp(ctx: Ctx, found: Interface, addresses: readonly Address[]): Promise<void> {
+  const { log, params, state } = ctx;
+  const links = await clusterLinksAmong(ctx, presentOf(found, addresses));
+  if (links[0] !== undefined) {
+    log.warn(linkWarning(links[0]));
+    await state.set(SPARED_KEY, params.address);
+  }
+  const floating = addresses.filter((address) => !links.includes(address));
+  if (params.source) await releaseSource(ctx, found, floating);
+  await removeAddresses(ctx, params.device, found, floating);
 }
 
 export default defineResourceAgent({
@@ -237,30 +278,29 @@ export default defineResourceAgent({
     if (found === undefined) throw new AgentError("arguments", `There is no interface ${device} on this node.`);
     if (!found.up)
       throw new AgentError("generic", `Interface ${device} is down: \`ip link set ${device} up\`, or repair its link.`);
+    const [link] = await clusterLinksAmong(ctx, presentOf(found, addresses));
+    if (link !== undefined) throw new AgentError("not-configured", linkWarning(link));
+    noteFloating(addresses);
     calm.delete(resource);
     const missing = addresses.filter((address) => find(found, address) === undefined);
     await state.set(STATE_KEY, `${found.carrierChanges}|${await onlineNodes(ctx)}`);
     for (const address of ofVersion(missing, 4)) await add(run, address, device);
     const problem6 = await addVersion6(linkOf(ctx), version6(ctx, addresses, missing));
-    if (params.source) {
-      await usable(ctx, ofVersion(missing, 6));
-      await setSource(run, state, device, addresses);
-    }
+    if (params.source) await usable(ctx, ofVersion(missing, 6));
+    await keepSource(ctx, addresses, "start");
     const announced = found.hasNeighbours ? ofVersion(addresses, 4) : [];
     await noteAnnouncement(ctx, 6, found.hasNeighbours ? problem6 : undefined);
     await noteAnnouncement(ctx, 4, await announceVersion4(linkOf(ctx), announced, BURST, params.announceFor));
     if (announced.length > 0) repeats.set(resource, REPEATS);
   },
   async stop(ctx) {
-    const { params, resource, run, state } = ctx;
+    const { params, resource, run } = ctx;
     if (isIncomplete(params)) return;
-    const { device } = params;
     const addresses = readAddresses(params.address, params.prefix);
-    const found = await look(run, device);
     calm.delete(resource);
     repeats.delete(resource);
-    if (found === undefined) return;
-    if (params.source) await resetSource(run, state, device, addresses);
-    await removeAddresses(ctx, device, found, addresses);
+    if (params.source) return await withRoutes(ctx, (found) => giveUp(ctx, found, addresses));
+    const found = await look(run, params.device);
+    if (found !== undefined) await giveUp(ctx, found, addresses);
   },
 });

@@ -1,50 +1,43 @@
 // Connections that this node opens come from the resource's address: the routes through its interface say so (`src`).
 //
+// A route has one source. Of several resources that want it, the first keeps the routes and the others wait. A route that lacks the source is
+// repaired or reported, and never a failure: a restart of the address would be an outage.
+//
 // The kernel drops a route together with the address that it names. So the routes get back what they said before, and only then
 // the address goes.
 
-import type { Run, State } from "systole/sdk";
-import { type Address, spelledOut } from "./addresses.ts";
-import { change } from "./interface.ts";
+import { isAgentError, type Log, type Run, type State } from "systole/sdk";
+import type { Address } from "./addresses.ts";
+import { find, type Interface } from "./interface.ts";
+import {
+  comesFrom,
+  isOfKernel,
+  kernelSourceOf,
+  keyOf,
+  type Route,
+  routesOf,
+  sourceOf,
+  versionOf,
+  writeRoute,
+} from "./routes.ts";
 
 const STATE_KEY = "routes";
-/** Words of `ip route show` that `ip route replace` does not know. */
-const SHOWN_ONLY = /^(linkdown|dead|offload|rt_offload|rt_offload_failed|trap|rt_trap)$/;
+/** With less time left in a call, further routes wait for the next monitor. */
+const RESERVE_MS = 2_000;
 
-/** A route as `ip` writes it, word by word. */
-type Route = readonly string[];
+/** By device and IP version, the address that has the routes. */
+const holders = new Map<string, string>();
 
-function wordAfter(route: Route, name: string): string | undefined {
-  const at = route.indexOf(name);
-  return at < 0 ? undefined : route[at + 1];
+interface Routing {
+  readonly run: Run;
+  readonly state: State;
+  readonly log: Log;
+  readonly remainingMs: () => number;
+  readonly params: { readonly device: string };
 }
 
-function withSource(route: Route, source: string | undefined): Route {
-  const at = route.indexOf("src");
-  const rest = at < 0 ? route : route.filter((_, index) => index !== at && index !== at + 1);
-  return source === undefined ? rest : [...rest, "src", source];
-}
-
-/** What makes two routes the same one. */
-function keyOf(route: Route): string {
-  return [route[0], wordAfter(route, "metric") ?? "", wordAfter(route, "tos") ?? ""].join(" ");
-}
-
-/** The routes through an interface that can be told a source: not those of the link itself, nor those that a router announces and renews. */
-async function routesOf(run: Run, device: string, version: 4 | 6): Promise<readonly Route[]> {
-  const { stdout } = await run("ip", [`-${version}`, "route", "show", "dev", device]);
-  return stdout
-    .split("\n")
-    .map((line) => line.trim().split(/\s+/))
-    .map((words) => words.filter((word) => word !== "" && !SHOWN_ONLY.test(word)))
-    .filter((words) => words.length > 0 && !/^(fe80:|ff|multicast|unreachable)/.test(words[0] ?? ""))
-    .filter((words) => wordAfter(words, "proto") !== "ra");
-}
-
-function comesFrom(route: Route, address: Address): boolean {
-  const source = wordAfter(route, "src");
-  return source !== undefined && spelledOut(source) === spelledOut(address.local);
-}
+/** A `start` takes all routes. A `repair` leaves out networks that the interface has got since, and a `look` changes nothing. */
+export type Claim = "start" | "repair" | "look";
 
 /** The first address of each version is the source. */
 export function sourcesOf(addresses: readonly Address[]): readonly Address[] {
@@ -52,56 +45,102 @@ export function sourcesOf(addresses: readonly Address[]): readonly Address[] {
   return first.filter((one) => one !== undefined);
 }
 
-/** A route that does not have the address as its source, by its destination; undefined if all have. */
-export async function routeWithoutSource(run: Run, device: string, address: Address): Promise<string | undefined> {
-  return (await routesOf(run, device, address.version)).find((route) => !comesFrom(route, address))?.[0];
+/** Whether the kernel made the route, and somebody has given it another source. */
+function isClaimed(route: Route, found: Interface): boolean {
+  if (!isOfKernel(route) || sourceOf(route) === undefined) return false;
+  const original = kernelSourceOf(route, found);
+  return versionOf(route) === 6 || (original !== undefined && !comesFrom(route, original));
 }
 
-/** Lets the routes say the address, and remembers what they said. */
-export async function setSource(run: Run, state: State, device: string, addresses: readonly Address[]): Promise<void> {
-  const before: Route[] = [...(await remembered(state))];
-  const changes: (() => Promise<void>)[] = [];
-  for (const address of sourcesOf(addresses)) {
-    for (const route of await routesOf(run, device, address.version)) {
-      if (comesFrom(route, address)) continue;
-      const known = before.findIndex((one) => keyOf(one) === keyOf(route));
-      before.splice(known < 0 ? before.length : known, 1, route);
-      changes.push(() => replaceRoute(run, device, address.version, withSource(route, address.local)));
-    }
-  }
-  if (changes.length === 0) return;
-  await state.set(STATE_KEY, JSON.stringify(before));
-  for (const perform of changes) await perform();
+/** Another address that has the routes. A new process knows no holder, and goes by the routes alone. */
+function rivalOf(routes: readonly Route[], found: Interface, holder: string | undefined, own: string) {
+  const isHeld = (route: Route) => isClaimed(route, found) || (holder !== undefined && comesFrom(route, holder));
+  const held = routes.find((route) => isHeld(route) && !comesFrom(route, own));
+  return held && sourceOf(held);
 }
 
-/** Gives the routes back what they said before, and brings back those that the kernel has dropped because somebody had removed the address. */
-export async function resetSource(
-  run: Run,
-  state: State,
-  device: string,
+/** Lets the routes say the addresses, and remembers what they said. Resolves with a warning if some do not. */
+export async function claimSource(
+  routing: Routing,
+  found: Interface,
   addresses: readonly Address[],
-): Promise<void> {
+  claim: Claim,
+): Promise<string | undefined> {
+  let warning: string | undefined;
+  for (const address of sourcesOf(addresses)) {
+    const problem = await claimRoutes(routing, found, address, claim).catch((error: unknown) => {
+      if (!isAgentError(error)) throw error;
+      return error.message;
+    });
+    if (problem !== undefined)
+      warning ??= `Not all connections through ${routing.params.device} come from ${address.local}: ${problem.replace(/\.?$/, ".")}`;
+  }
+  return warning;
+}
+
+async function claimRoutes(
+  { log, params: { device }, remainingMs, run, state }: Routing,
+  found: Interface,
+  { local, version }: Address,
+  claim: Claim,
+): Promise<string | undefined> {
+  const routes = await routesOf(run, device, version);
+  const rival = rivalOf(routes, found, holders.get(`${device} ${version}`), local);
+  if (rival !== undefined)
+    return `${rival} was the source first, and stays it until it stops. Set source=true for only one address of an interface.`;
+  if (claim !== "look" || routes.some((route) => comesFrom(route, local))) holders.set(`${device} ${version}`, local);
+  const before = await remembered(state);
+  const known = new Set(before.map(keyOf));
+  const isWanted = (route: Route): boolean => claim === "start" || !isOfKernel(route) || known.has(keyOf(route));
+  const wanted = routes.filter((route) => !comesFrom(route, local) && isWanted(route));
+  if (claim === "look") return wanted[0] && `the route to ${wanted[0][0]} has another source.`;
+  // A route that was deleted is forgotten, so that no stop brings it back.
+  const taken = new Set(routes.filter((route) => comesFrom(route, local)).map(keyOf));
+  const kept = before.filter((route) => versionOf(route) !== version || taken.has(keyOf(route)));
+  if (wanted.length > 0 || kept.length < before.length)
+    await state.set(STATE_KEY, JSON.stringify([...kept, ...wanted]));
+  let problem: string | undefined;
+  for (const route of wanted) {
+    const failure = remainingMs() < RESERVE_MS ? "no time was left" : await writeRoute(run, device, route, local);
+    if (failure !== undefined) problem ??= `the route to ${route[0]} was not changed: ${failure}`;
+    else if (claim === "repair")
+      log.info(`The route to ${route[0]} was new or changed. It now has the source ${local}.`);
+  }
+  return problem;
+}
+
+/**
+ * Gives the routes back what they said before, and brings back those that the kernel has dropped because somebody had removed the address.
+ * A route that refuses is a warning: a failed stop would fence the node.
+ */
+export async function releaseSource(routing: Routing, found: Interface, addresses: readonly Address[]): Promise<void> {
+  const { log, params, run, state } = routing;
+  const { device } = params;
   const before = await remembered(state);
   for (const address of sourcesOf(addresses)) {
-    for (const route of await routesOf(run, device, address.version)) {
-      if (!comesFrom(route, address)) continue;
+    const { local, version } = address;
+    if (holders.get(`${device} ${version}`) === local) holders.delete(`${device} ${version}`);
+    const routes = await routesOf(run, device, version);
+    // Of IPv6, the kernel drops no route. While the interface is down, it has no routes, and takes none.
+    const isDropped = version === 4 && found.up && find(found, address) === undefined;
+    const lost = isDropped ? missingOf(before, routes) : [];
+    for (const route of [...routes.filter((one) => comesFrom(one, local)), ...lost]) {
       const known = before.find((one) => keyOf(one) === keyOf(route));
-      const source = known === undefined ? undefined : wordAfter(known, "src");
-      await replaceRoute(run, device, address.version, withSource(route, source));
+      const source = kernelSourceOf(route, found) ?? (known && sourceOf(known));
+      let problem = await writeRoute(run, device, route, source);
+      // That address may be gone by now. Without a source, the kernel chooses one.
+      if (problem !== undefined && source !== undefined) problem = await writeRoute(run, device, route, undefined);
+      if (problem !== undefined) log.warn(`The route to ${route[0]} was not restored, and may be lost: ${problem}`);
     }
   }
-  const left = new Set((await routesOf(run, device, 4)).map(keyOf));
-  // Of IPv6, the kernel drops no route for that.
-  const lost = before.filter((route) => !route.some((word) => word.includes(":")) && !left.has(keyOf(route)));
-  // A gateway needs the route to its network first. While the interface is down, it has no routes, and takes none.
-  const isFar = (route: Route) => route.includes("via");
-  for (const route of [...lost.filter((one) => !isFar(one)), ...lost.filter(isFar)])
-    await run("ip", ["-4", "route", "replace", ...route, "dev", device], { allowFailure: true });
   await state.remove(STATE_KEY);
 }
 
-async function replaceRoute(run: Run, device: string, version: 4 | 6, route: Route): Promise<void> {
-  await change(run, [`-${version}`, "route", "replace", ...route, "dev", device]);
+/** The IPv4 routes that are gone. A gateway needs the route to its network first. */
+function missingOf(before: readonly Route[], routes: readonly Route[]): readonly Route[] {
+  const left = new Set(routes.map(keyOf));
+  const lost = before.filter((route) => versionOf(route) === 4 && !left.has(keyOf(route)));
+  return [...lost.filter((route) => !route.includes("via")), ...lost.filter((route) => route.includes("via"))];
 }
 
 async function remembered(state: State): Promise<readonly Route[]> {

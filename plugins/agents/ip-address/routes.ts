@@ -1,0 +1,80 @@
+// The routes through an interface, as `ip route` writes them, and their source address (`src`).
+
+import type { Run } from "systole/sdk";
+import { spelledOut } from "./addresses.ts";
+import { type Interface, type Present, tryRun } from "./interface.ts";
+
+/** Words of `ip route show` that `ip route replace` does not know. */
+const SHOWN_ONLY = /^(linkdown|dead|offload|rt_offload|rt_offload_failed|trap|rt_trap)$/;
+
+/** A route, word by word; the first is its destination. */
+export type Route = readonly string[];
+
+function wordAfter(route: Route, name: string): string | undefined {
+  const at = route.indexOf(name);
+  return at < 0 ? undefined : route[at + 1];
+}
+
+export function sourceOf(route: Route): string | undefined {
+  return wordAfter(route, "src");
+}
+
+export function comesFrom(route: Route, local: string): boolean {
+  const source = sourceOf(route);
+  return source !== undefined && spelledOut(source) === spelledOut(local);
+}
+
+/** Only IPv6 routes have a preference, and `default` alone does not tell. */
+export function versionOf(route: Route): 4 | 6 {
+  return route.includes("pref") || route[0]?.includes(":") ? 6 : 4;
+}
+
+/** What makes two routes the same one. */
+export function keyOf(route: Route): string {
+  return [versionOf(route), route[0], wordAfter(route, "metric") ?? "", wordAfter(route, "tos") ?? ""].join(" ");
+}
+
+/** Whether it is the route that the kernel adds with an address, to that address's network. */
+export function isOfKernel(route: Route): boolean {
+  return wordAfter(route, "proto") === "kernel";
+}
+
+function networkOf({ local, prefix }: Present): string {
+  const masks = [0, 8, 16, 24].map((bit) => 256 - 2 ** (8 - Math.min(8, Math.max(0, prefix - bit))));
+  return `${local
+    .split(".")
+    .map((byte, index) => Number(byte) & (masks[index] ?? 0))
+    .join(".")}/${prefix}`;
+}
+
+/** The source that the kernel itself gives an IPv4 route to a network: the first address in it. It removes the route only if that still stands there. */
+export function kernelSourceOf(route: Route, found: Interface): string | undefined {
+  if (!isOfKernel(route)) return undefined;
+  return found.addresses.find((one) => !one.secondary && !one.local.includes(":") && networkOf(one) === route[0])
+    ?.local;
+}
+
+/** The routes through an interface that can be told a source: not those of the link itself, nor those that a router announces and renews. */
+export async function routesOf(run: Run, device: string, version: 4 | 6): Promise<readonly Route[]> {
+  const { stdout } = await run("ip", [`-${version}`, "route", "show", "dev", device]);
+  return stdout
+    .split("\n")
+    .map((line) => line.replace(/( expires \d+)sec/, "$1").split(/\s+/))
+    .map((words) => words.filter((word) => word !== "" && !SHOWN_ONLY.test(word)))
+    .filter((words) => words.length > 0 && !/^(fe80:|ff|multicast|unreachable)/.test(words[0] ?? ""))
+    .filter((words) => wordAfter(words, "proto") !== "ra");
+}
+
+/** Adds or replaces the route, with this source or none. Resolves with the reason if that fails. */
+export async function writeRoute(
+  run: Run,
+  device: string,
+  route: Route,
+  source: string | undefined,
+): Promise<string | undefined> {
+  const at = route.indexOf("src");
+  const rest = at < 0 ? route : route.filter((_, index) => index !== at && index !== at + 1);
+  const words = source === undefined ? rest : [...rest, "src", source];
+  const result = await tryRun(run, "ip", [`-${versionOf(route)}`, "route", "replace", ...words, "dev", device]);
+  return "problem" in result ? result.problem : undefined;
+}

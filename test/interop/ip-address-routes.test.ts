@@ -1,0 +1,168 @@
+// ip-address where it could cut a node off: routes that others claim or change (`source`), and an address that is the node's own.
+
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { type TestContext, test } from "node:test";
+import { AgentsAtWork, missing } from "./agent-at-work.ts";
+import { inOwnNetwork } from "./own-network.ts";
+
+const PROBE = { intervalMs: 0 };
+
+function sh(script: string): string {
+  return execFileSync("sh", ["-ec", script], { encoding: "utf8" }).trim();
+}
+
+function routes(): readonly string[] {
+  return sh("ip -4 route show dev eth0").split(/\s*\n/).sort();
+}
+
+function sourceFor(target = "198.51.100.1"): string | undefined {
+  return / src (\S+)/.exec(sh(`ip route get ${target}`))?.[1];
+}
+
+/** A new eth0 with the node's own address and a default route. */
+function reset(own = "192.0.2.1/24"): void {
+  spawnSync("ip", ["link", "del", "eth0"]);
+  sh(`ip link add eth0 type veth peer name peer; ip link set peer up; ip link set eth0 up
+    until ip link show eth0 | grep -q 'state UP'; do sleep 0.05; done
+    ip address add ${own} dev eth0; ip route add default via 192.0.2.254 dev eth0 onlink`);
+}
+
+/** The agent in a process of its own. */
+function node(t: TestContext) {
+  const agents = new AgentsAtWork();
+  t.after(() => agents.close());
+  return (id: string, address: string, source = "true") => ({
+    ...agents.resource("ip-address", { address, device: "eth0", source }, id),
+    report: () => agents.attributes.get(`systole-report-${id}`) ?? "",
+  });
+}
+
+const skip = missing({ arping: "iputils-arping", sysctl: "procps", ss: "iproute2" });
+
+inOwnNetwork("ip-address and the node's routes", { file: import.meta.url, skip }, () => {
+  sh("mount -t sysfs sysfs /sys");
+
+  for (const [name, own, prefix, isApart] of [
+    ["in one process", "192.0.2.1/24", 24, false],
+    ["in two processes", "192.0.2.1/24", 24, true],
+    ["without a route to the network", "192.0.2.1/32", 32, false],
+  ] as const) {
+    test(`of two sources ${name}, the first keeps the routes until it stops`, async (t) => {
+      reset(own);
+      const before = routes();
+      const vip = node(t);
+      const [first, second] = [
+        vip("a", `192.0.2.10/${prefix}`),
+        (isApart ? node(t) : vip)("b", `192.0.2.11/${prefix}`),
+      ];
+      await first.does("start");
+      await second.does("start");
+      for (const one of [second, first, second]) {
+        assert.equal(await one.state(), "running");
+        assert.equal(sourceFor(), "192.0.2.10");
+      }
+      assert.equal(first.report(), "");
+      assert.match(second.report(), /degraded.*192\.0\.2\.10/);
+      await first.does("stop");
+      assert.deepEqual([await second.state(), second.report(), sourceFor()], ["running", "", "192.0.2.11"]);
+      await second.does("stop");
+      assert.deepEqual(routes(), before);
+    });
+  }
+
+  test("two sources start and stop at the same time", async (t) => {
+    reset();
+    const before = routes();
+    const vip = node(t);
+    const both = [vip("a", "192.0.2.10/24"), vip("b", "192.0.2.11/24")];
+    await Promise.all(both.map((one) => one.does("start")));
+    assert.deepEqual(await Promise.all(both.map((one) => one.state())), ["running", "running"]);
+    assert.equal(sourceFor(), sourceFor("192.0.2.2"));
+    await Promise.all(both.map((one) => one.does("stop")));
+    assert.deepEqual(routes(), before);
+  });
+
+  test("a stop keeps the routes when their previous source is gone", async (t) => {
+    reset();
+    const before = routes();
+    sh("ip address add 192.0.2.5/24 dev eth0; ip route replace default via 192.0.2.254 dev eth0 onlink src 192.0.2.5");
+    const vip = node(t)("a", "192.0.2.10/24");
+    await vip.does("start");
+    sh("ip address del 192.0.2.5/24 dev eth0");
+    await vip.does("stop");
+    assert.deepEqual([await vip.state(), routes()], ["stopped", before]);
+  });
+
+  test("a monitor takes new and rewritten routes, and a stop brings back none that was deleted", async (t) => {
+    reset();
+    const vip = node(t)("a", "192.0.2.10/24");
+    sh("ip route add 203.0.113.128/25 via 192.0.2.3");
+    await vip.does("start");
+    const renewed = "default via 192.0.2.253 proto dhcp src 192.0.2.1";
+    sh(`ip route replace ${renewed}; ip route add 203.0.113.0/25 via 192.0.2.2; ip address add 10.9.0.1/24 dev eth0`);
+    assert.deepEqual([await vip.state(PROBE), sourceFor()], ["running", "192.0.2.1"]);
+    assert.deepEqual([await vip.state(), vip.report()], ["running", ""]);
+    assert.deepEqual(["198.51.100.1", "203.0.113.1", "10.9.0.2"].map(sourceFor), [
+      "192.0.2.10",
+      "192.0.2.10",
+      "10.9.0.1",
+    ]);
+    sh("ip route del 203.0.113.128/25; ip address del 10.9.0.1/24 dev eth0");
+    await vip.does("stop");
+    assert.deepEqual(routes(), [
+      "192.0.2.0/24 proto kernel scope link src 192.0.2.1",
+      "203.0.113.0/25 via 192.0.2.2",
+      renewed,
+    ]);
+  });
+
+  test("a route that cannot be changed is a warning", async (t) => {
+    reset();
+    const vip = node(t)("a", "192.0.2.10/24");
+    await vip.does("start");
+    // Its gateway is out of reach afterwards, so the kernel takes no change of it.
+    sh("ip route add 10.9.0.1 dev eth0; ip route add 203.0.113.0/24 via 10.9.0.1; ip route del 10.9.0.1");
+    assert.equal(await vip.state(), "running");
+    assert.match(vip.report(), /degraded.*203\.0\.113\.0/);
+    await vip.does("stop");
+  });
+
+  test("the node's end of a point-to-point link is not taken for another source", async (t) => {
+    reset("192.0.2.1 peer 192.0.2.2");
+    const vip = node(t)("a", "192.0.2.10");
+    await vip.does("start");
+    assert.equal(sourceFor("192.0.2.2"), "192.0.2.10");
+  });
+
+  test("the route to the network of a source goes with its only address", async (t) => {
+    reset();
+    const before = routes();
+    const vip = node(t)("a", "203.0.113.10/24");
+    await vip.does("start");
+    await vip.does("stop");
+    assert.deepEqual(routes(), before);
+  });
+
+  test("the address of the node's cluster link is never removed, and any other that was found is", async (t) => {
+    reset();
+    sh("ip address add 192.0.2.10/24 dev eth0");
+    // This process is the node.
+    const link = createSocket("udp4").bind(7001, "192.0.2.1");
+    t.after(() => link.close());
+    await once(link, "listening");
+    const vip = node(t);
+    const [typo, found] = [vip("typo", "192.0.2.1/24", "false"), vip("found", "192.0.2.10/24", "false")];
+    assert.deepEqual([await typo.state(PROBE), await found.state(PROBE), found.report()], ["running", "running", ""]);
+    assert.match(typo.report(), /degraded.*192\.0\.2\.1 /);
+    for (const one of [typo, found]) {
+      await one.does("stop");
+      assert.equal(await one.state(PROBE), "stopped");
+    }
+    assert.deepEqual(sh("ip -4 -o address show dev eth0").match(/(?<=inet )\S+/g), ["192.0.2.1/24"]);
+    const started = await typo.call("start");
+    assert.equal(started.outcome === "error" && started.code, "not-configured");
+  });
+});
