@@ -2,11 +2,13 @@
 //
 // nginx runs in the foreground as a process of the node, so a monitor costs one read below /proc, and one request if there is a URL.
 
-import { AgentError, defineResourceAgent, type Run, Type } from "systole/sdk";
+import { defineResourceAgent, type Run, Type } from "systole/sdk";
+import { nginxBinds } from "./shared/binds.ts";
 import {
+  monitorServer,
+  refusal,
   reloadServer,
   serverParameters,
-  serverState,
   startServer,
   stopServer,
   untilServes,
@@ -22,14 +24,18 @@ interface Parameters {
 }
 
 /** Tests the configuration; returns the words that run nginx in the foreground with it. */
-async function test(run: Run, { program, configuration }: Parameters): Promise<readonly string[]> {
+async function test(
+  run: Run,
+  { program, configuration }: Parameters,
+  action: "start" | "reload",
+): Promise<readonly string[]> {
   const words = ["-c", configuration];
   const first = await run(program, ["-t", "-q", ...words, ...IN_FOREGROUND], { allowFailure: true });
   if (first.code === 0) return [...words, ...IN_FOREGROUND];
   const isSaidAlready = /"daemon" directive is duplicate/.test(first.stderr);
   const { code, stderr } = isSaidAlready ? await run(program, ["-t", "-q", ...words], { allowFailure: true }) : first;
   if (code === 0) return words;
-  throw new AgentError("arguments", `nginx refuses its configuration on this node: ${stderr.trim()}`);
+  throw refusal("nginx", stderr, action);
 }
 
 export default defineResourceAgent({
@@ -39,21 +45,33 @@ export default defineResourceAgent({
     serverParameters("nginx", "/etc/nginx/nginx.conf", "When it stops, requests have this time to finish"),
   ),
   permissions: {
-    run: ["{program} -t -q -c {configuration}", "{program} -t -q -c {configuration} -g *", WORKER_PERMISSIONS.run],
+    run: [
+      "{program} -t -q -c {configuration}",
+      "{program} -t -q -c {configuration} -g *",
+      "{program} -T -q -c {configuration}",
+      WORKER_PERMISSIONS.run,
+    ],
     read: [WORKER_PERMISSIONS.read],
     daemon: ["{program} -c {configuration}", "{program} -c {configuration} -g *"],
     net: ["{url}"],
   },
   timeouts: { monitor: "20s", start: "40s", stop: "60s" },
-  monitor: (ctx) => serverState(ctx, ctx.params.url),
+  monitor: (ctx) => monitorServer(ctx),
   async start(ctx) {
     const { daemon, params, run } = ctx;
-    if ((await daemon.adopt()).identity === undefined) await startServer(ctx, await test(run, params));
+    if ((await daemon.adopt()).identity === undefined) await startServer(ctx, await test(run, params, "start"));
     await untilServes(ctx, params.url);
   },
   stop: (ctx) => stopServer(ctx, "SIGQUIT"),
   async reload(ctx) {
-    await reloadServer(ctx, await test(ctx.run, ctx.params), { reload: "SIGHUP", stop: "SIGQUIT" });
-    await untilServes(ctx, ctx.params.url);
+    const { params, run } = ctx;
+    const words = await test(run, params, "reload");
+    // With all included files, which may be too long.
+    const dump = await run(params.program, ["-T", "-q", "-c", params.configuration]).catch(() => undefined);
+    await reloadServer(ctx, {
+      words,
+      binds: dump && nginxBinds(dump.stdout),
+      signals: { reload: "SIGHUP", stop: "SIGQUIT" },
+    });
   },
 });

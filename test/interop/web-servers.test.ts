@@ -96,7 +96,7 @@ describe("web servers under their agents", { skip }, () => {
       assert.equal(refused.outcome, "error");
       assert.match(
         refused.reason ?? "",
-        /refuses its configuration on this node: .*no configuration|unknown keyword|unexpected/,
+        /refuses its configuration on this node.*no configuration|unknown keyword|unexpected/,
       );
       assert.equal(await ask(port), "200 two");
       assert.equal(await resource.state(), "running");

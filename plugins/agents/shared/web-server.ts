@@ -1,8 +1,29 @@
 // What servers that answer over HTTP have in common as resources: parameters, how they are observed, and when they have started.
 
-import { AgentError, type Daemon, Duration, type Fetch, type ResourceState, type State, Type } from "systole/sdk";
+import {
+  AgentError,
+  type Daemon,
+  Duration,
+  type Fetch,
+  isAgentError,
+  type ResourceReport,
+  type ResourceState,
+  type State,
+  Type,
+} from "systole/sdk";
+import { type Bind, bindProblem } from "./binds.ts";
 import { untilReady, urlProblem } from "./http.ts";
-import { listeningWorkers, untilListening, untilReplaced, type Waiting } from "./workers.ts";
+import {
+  inUseText,
+  type Look,
+  listening,
+  type Sockets,
+  sharedPort,
+  socketsOf,
+  untilListening,
+  untilReplaced,
+  type Waiting,
+} from "./workers.ts";
 
 /** Where its sockets cannot be seen, a server counts as started if it lives this long. */
 const FIRST_LOOK_MS = 100;
@@ -49,10 +70,17 @@ interface Around {
 }
 
 const STATE_KEY = "runs-with";
+/** Set from a reload after which another server had one of the ports too. */
+const SHARES_KEY = "shares-port";
 
 /** A server that is to run, and with what. */
 interface Service extends Around {
-  readonly params: { readonly program: string; readonly configuration: string; readonly finishWithin: number };
+  readonly params: {
+    readonly program: string;
+    readonly configuration: string;
+    readonly finishWithin: number;
+    readonly url?: string;
+  };
   readonly state: State;
 }
 
@@ -67,23 +95,44 @@ export async function stopServer({ daemon, params }: Service, signal: string): P
   await daemon.stop({ signal, to: "leader", graceMs: params.finishWithin });
 }
 
+/** The error for a configuration that the server's own test refuses. */
+export function refusal(server: string, why: string, action: "start" | "reload"): AgentError {
+  const consequence = action === "reload" ? ", so a restart would fail too" : "";
+  return new AgentError("arguments", `${server} refuses its configuration on this node${consequence}: ${why.trim()}`);
+}
+
+/** A configuration that was tested, and how the server takes it. */
+interface Reload {
+  /** With which it would start. */
+  readonly words: readonly string[];
+  /** Undefined if the configuration cannot be read. */
+  readonly binds: readonly Bind[] | undefined;
+  readonly signals: { readonly reload: "SIGHUP" | "SIGUSR2"; readonly stop: string };
+}
+
 /**
  * Has the server read its files anew, by `signals.reload`, and waits until every new request is answered with them. Another program or another name of the
- * configuration file, it takes only by a restart. `words`: with which it would start; the configuration was tested.
+ * configuration file, it takes only by a restart.
  */
-export async function reloadServer(
-  service: Service & Waiting,
-  words: readonly string[],
-  signals: { readonly reload: "SIGHUP" | "SIGUSR2"; readonly stop: string },
-): Promise<void> {
+export async function reloadServer(service: Service & Waiting, { words, binds, signals }: Reload): Promise<void> {
   const { daemon, params, state } = service;
+  const before = await socketsOf(service);
+  const problem = before && binds && bindProblem(binds, before, params.url);
+  if (problem !== undefined) throw new AgentError("generic", problem);
   if ((await state.get(STATE_KEY)) === `${params.program} ${params.configuration}`) {
-    const old = await listeningWorkers(service);
     await daemon.signal(signals.reload);
-    return await untilReplaced(old, service);
+    await untilReplaced(before === undefined ? [] : listening(before), service);
+  } else {
+    await stopServer(service, signals.stop);
+    await startServer(service, words);
   }
-  await stopServer(service, signals.stop);
-  await startServer(service, words);
+  // The reload has happened by now, so a shared port is a warning of the monitor.
+  if (sharedPort(await untilStarted(service)) !== undefined) await state.set(SHARES_KEY, "yes");
+  if (params.url === undefined) return;
+  await untilReady(params.url, service).catch((error: unknown) => {
+    if (!isAgentError(error)) throw error;
+    throw new AgentError("generic", `It has taken the new configuration, but its url fails. ${error.message}`);
+  });
 }
 
 /** How the daemon is; with a URL, whether it answers. */
@@ -96,13 +145,30 @@ export async function serverState({ daemon, fetch }: Around, url: string | undef
   return problem === undefined ? "running" : { failed: problem };
 }
 
+/** The same for a server with workers. It warns while the server shares a port since a reload. */
+export async function monitorServer(service: Service & Look): Promise<ResourceState | ResourceReport> {
+  const { params, state } = service;
+  const [seen, shares] = await Promise.all([serverState(service, params.url), state.get(SHARES_KEY)]);
+  if (seen !== "running" || shares === undefined) return seen;
+  const other = sharedPort(await socketsOf(service));
+  if (other !== undefined) return { state: seen, degraded: `Another server gets connections: ${inUseText(other)}` };
+  await state.remove(SHARES_KEY);
+  return seen;
+}
+
+/** Waits until the server has bound its ports; resolves with its sockets where they can be seen. */
+async function untilStarted(waiting: Waiting): Promise<Sockets | undefined> {
+  const sockets = await untilListening(waiting);
+  if (sockets !== undefined && listening(sockets).length > 0) return sockets;
+  await waiting.sleep(FIRST_LOOK_MS);
+  const { identity, ended } = await waiting.daemon.adopt();
+  if (identity === undefined) throw new AgentError("generic", `${ended ?? "It ended"}.`);
+  return sockets;
+}
+
 /** Waits until the server has its ports to itself, and the URL answers. */
 export async function untilServes(around: Around & Waiting, url: string | undefined): Promise<void> {
-  const isListening = await untilListening(around);
-  if (!isListening) {
-    await around.sleep(FIRST_LOOK_MS);
-    const { identity, ended } = await around.daemon.adopt();
-    if (identity === undefined) throw new AgentError("generic", `${ended ?? "It ended"}.`);
-  }
+  const other = sharedPort(await untilStarted(around));
+  if (other !== undefined) throw new AgentError("generic", inUseText(other));
   if (url !== undefined) await untilReady(url, around);
 }

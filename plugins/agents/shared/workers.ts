@@ -14,7 +14,7 @@ const LAST_WORD_MS = 500;
 /** nginx retries a taken port for 2.5 s before it exits. A server that lives longer without a listening worker may have only Unix sockets. */
 const BIND_WAIT_MS = 10_000;
 
-interface Look {
+export interface Look {
   readonly daemon: Daemon;
   readonly fs: ReadFiles;
   readonly run: Run;
@@ -26,7 +26,7 @@ export interface Waiting extends Look {
 }
 
 /** A listening TCP socket, as `ss` shows it. */
-interface Listener {
+export interface Listener {
   /** `0.0.0.0`, `[::1]`; `*` for all addresses of both IP versions. */
   readonly host: string;
   readonly port: string;
@@ -35,7 +35,7 @@ interface Listener {
 }
 
 /** The server's processes, and all listeners of the machine. */
-interface Sockets {
+export interface Sockets {
   readonly master: string;
   readonly workers: readonly string[];
   readonly listeners: readonly Listener[];
@@ -47,7 +47,7 @@ function listenerOf(line: string): Listener {
 }
 
 /** Undefined if the server does not run, or where this cannot be seen: without the program ss, for example. */
-async function socketsOf({ daemon, fs, run }: Look): Promise<Sockets | undefined> {
+export async function socketsOf({ daemon, fs, run }: Look): Promise<Sockets | undefined> {
   const { identity } = await daemon.adopt();
   if (identity === undefined) return undefined;
   const shown = await run("ss", ["-Hltnp"]).catch(() => undefined);
@@ -58,61 +58,73 @@ async function socketsOf({ daemon, fs, run }: Look): Promise<Sockets | undefined
   return { master: String(identity.pid), workers: children.trim().split(" "), listeners };
 }
 
-function listening({ workers, listeners }: Sockets): readonly string[] {
+/** Pids of the workers that take connections over TCP. */
+export function listening({ workers, listeners }: Sockets): readonly string[] {
   return workers.filter((pid) => listeners.some(({ pids }) => pids.includes(pid)));
 }
 
-/** Pids of the workers that take connections over TCP. None where this cannot be seen. */
-export async function listeningWorkers(look: Look): Promise<ReadonlySet<string>> {
-  const sockets = await socketsOf(look);
-  return new Set(sockets === undefined ? [] : listening(sockets));
-}
-
-function covers(wide: string, narrow: string): boolean {
+export function covers(wide: string, narrow: string): boolean {
   return wide === narrow || wide === "*" || wide === (narrow.startsWith("[") ? "[::]" : "0.0.0.0");
 }
 
-/** With SO_REUSEPORT, which HAProxy sets by default, a second server binds without an error, and the two share the connections. */
-function refuseSharedPort({ master, workers, listeners }: Sockets): void {
-  const isOwn = ({ pids }: Listener): boolean => pids.some((pid) => pid === master || workers.includes(pid));
-  const own = listeners.filter(isOwn);
-  const overlaps = ({ host, port }: Listener): boolean =>
-    own.some((one) => one.port === port && (covers(one.host, host) || covers(host, one.host)));
-  const other = listeners.find((one) => !isOwn(one) && overlaps(one));
-  if (other === undefined) return;
-  const who = other.program === undefined ? "another process" : `${other.program} (pid ${other.pids[0]})`;
-  throw new AgentError(
-    "generic",
-    `${other.host}:${other.port} is already in use by ${who}, which this resource did not start. Stop that server, and disable its systemd unit.`,
+export function overlap(one: string, other: string): boolean {
+  return covers(one, other) || covers(other, one);
+}
+
+export function isOwn({ master, workers }: Sockets, { pids }: Listener): boolean {
+  return pids.some((pid) => pid === master || workers.includes(pid));
+}
+
+/** Names the server that has a port. */
+export function inUseText({ host, port, pids, program }: Listener): string {
+  const who = program === undefined ? "another process" : `${program} (pid ${pids[0]})`;
+  return `${host}:${port} is already in use by ${who}, which this resource did not start. Stop that server and disable its systemd unit, or use another port.`;
+}
+
+/** Another server's listener on a port of this one. With SO_REUSEPORT, which HAProxy sets by default, both bind without an error and share the connections. */
+export function sharedPort(sockets: Sockets | undefined): Listener | undefined {
+  if (sockets === undefined) return undefined;
+  const own = sockets.listeners.filter((one) => isOwn(sockets, one));
+  return sockets.listeners.find(
+    (other) => !own.includes(other) && own.some(({ host, port }) => port === other.port && overlap(host, other.host)),
   );
 }
 
 /**
- * Waits until a worker listens, and fails if another server has one of its ports too. A worker listens only when all ports are bound; until then an
- * answer may be another server's. False if that was not seen: the server has ended, has no such workers, or its sockets are not visible.
+ * Waits until a worker listens, which it does only when all ports are bound; until then an answer may be another server's. Resolves with the last
+ * look, in which none listens if the server has no such workers. Undefined if it has ended, or its sockets are not visible.
  */
-export async function untilListening(look: Waiting): Promise<boolean> {
+export async function untilListening(look: Waiting): Promise<Sockets | undefined> {
   let waitedMs = 0;
   for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
     const sockets = await socketsOf(look);
-    if (sockets === undefined) return false;
-    const isListening = listening(sockets).length > 0;
-    if (isListening || waitedMs >= BIND_WAIT_MS || look.remainingMs() < pauseMs + 2 * LAST_WORD_MS) {
-      refuseSharedPort(sockets);
-      return isListening;
-    }
+    if (sockets === undefined || listening(sockets).length > 0) return sockets;
+    if (waitedMs >= BIND_WAIT_MS || look.remainingMs() < pauseMs + 2 * LAST_WORD_MS) return sockets;
     await look.sleep(pauseMs);
     waitedMs += pauseMs;
   }
 }
 
-/** Waits until none of the `old` workers takes connections. */
-export async function untilReplaced(old: ReadonlySet<string>, look: Waiting): Promise<void> {
-  for (let pauseMs = FIRST_PAUSE_MS; old.size > 0; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
-    const current = await listeningWorkers(look);
-    if (![...old].some((pid) => current.has(pid))) return;
-    if (look.remainingMs() < pauseMs + LAST_WORD_MS)
-      throw new AgentError("generic", "It still runs with its old configuration. Its error log says why.");
+/**
+ * Waits until new workers take the connections, and none of the `old` ones. That the old ones have stopped is not enough: an HAProxy that cannot
+ * bind pauses them for some seconds, and then lets them go on.
+ */
+export async function untilReplaced(old: readonly string[], look: Waiting): Promise<void> {
+  let silentMs = 0;
+  for (let pauseMs = FIRST_PAUSE_MS; old.length > 0; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+    const sockets = await socketsOf(look);
+    // The caller says how it has ended.
+    if (sockets === undefined && (await look.daemon.adopt()).identity === undefined) return;
+    const current = sockets === undefined ? [] : listening(sockets);
+    const isOld = current.some((pid) => old.includes(pid));
+    const haveEnded = sockets !== undefined && !sockets.workers.some((pid) => old.includes(pid));
+    if (!isOld && (current.length > 0 || haveEnded || silentMs >= BIND_WAIT_MS)) return;
+    if ((isOld && silentMs > 0) || look.remainingMs() < pauseMs + LAST_WORD_MS)
+      throw new AgentError(
+        "generic",
+        "It still runs with its old configuration, probably because it cannot bind an address. Its error log says why.",
+      );
     await look.sleep(pauseMs);
+    if (sockets !== undefined && !isOld) silentMs += pauseMs;
   }
 }

@@ -1,0 +1,115 @@
+// The TCP addresses that a configuration of nginx or HAProxy listens on, and whether a reload to them can work. The servers' own tests pass a port
+// that is taken. This reading is not complete, so what it does not understand never refuses a reload.
+
+import { covers, inUseText, isOwn, listening, overlap, type Sockets } from "./workers.ts";
+
+/** A range of ports. */
+export interface Bind {
+  /** As `ss` shows it. Undefined: the server may listen on these ports, at any address, or not at all. */
+  readonly host: string | undefined;
+  readonly first: number;
+  readonly last: number;
+}
+
+const ANYTHING: Bind = { host: undefined, first: 0, last: 65_535 };
+const IPV4 = /^\d+\.\d+\.\d+\.\d+$/;
+
+function bindOf(host: string | undefined, ports: string): Bind {
+  const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(ports) ?? [];
+  return first === undefined ? ANYTHING : { host, first: Number(first), last: Number(last) };
+}
+
+/** Undefined for a host name. */
+function hostOf(written: string): string | undefined {
+  if (written === "" || written === "*") return "0.0.0.0";
+  if (IPV4.test(written)) return written;
+  const [, version6] = /^\[?([0-9a-f]*:[0-9a-f:]*)\]?$/.exec(written.toLowerCase()) ?? [];
+  return version6 && `[${version6}]`;
+}
+
+function nginxListen([address = "", ...options]: readonly string[]): readonly Bind[] {
+  if (address.startsWith("unix:") || options.includes("udp") || options.includes("quic")) return [];
+  if (/^[\d-]+$/.test(address)) return [bindOf("0.0.0.0", address)];
+  const [, host = "", ports = "80"] = /^(.*?)(?::([\d-]+))?$/.exec(address) ?? [];
+  return [bindOf(host === "[::]" && options.includes("ipv6only=off") ? "*" : hostOf(host), ports)];
+}
+
+/** From the output of `nginx -T`. */
+export function nginxBinds(dump: string): readonly Bind[] {
+  const binds: Bind[] = [];
+  const blocks: { readonly name: string | undefined; listens: boolean }[] = [];
+  let words: string[] = [];
+  for (const [token] of dump.matchAll(/#.*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[;{}]|[^\s;{}]+/g)) {
+    if (token.startsWith("#")) continue;
+    if (!/^[;{}]$/.test(token)) {
+      words.push(token.replace(/^["']|["']$/g, ""));
+      continue;
+    }
+    const block = token === "}" ? blocks.pop() : blocks.at(-1);
+    if (token === "{") blocks.push({ name: words[0], listens: false });
+    // A server without `listen` has a default port.
+    else if (token === "}" && block?.name === "server" && !block.listens)
+      binds.push(bindOf(undefined, "80"), bindOf(undefined, "8000"));
+    else if (token === ";" && words[0] === "listen") {
+      binds.push(...nginxListen(words.slice(1)));
+      if (block !== undefined) block.listens = true;
+    }
+    words = [];
+  }
+  return binds;
+}
+
+function haproxyBind([addresses = "", ...options]: readonly string[], isSure: boolean): readonly Bind[] {
+  const isApart = options.includes("interface") || options.includes("namespace");
+  return addresses.split(",").flatMap((address) => {
+    if (/^(\/|(unix|abns|quic[46]|udp[46]?)@)/.test(address)) return [];
+    const [, written = "", ports = ""] = /^(?:(?:ipv4|tcp4?)@)?(.*):([^:]*)$/.exec(address) ?? [];
+    const host = hostOf(written);
+    if (!isSure || isApart) return [bindOf(undefined, ports)];
+    return [bindOf(host === "[::]" && !options.includes("v6only") ? "*" : host, ports)];
+  });
+}
+
+/** From the text of HAProxy's configuration file. */
+export function haproxyBinds(text: string): readonly Bind[] {
+  const sections = text.replace(/#.*/g, "").split(/^\s*(?=(?:global|defaults|frontend|listen|backend|peers)\b)/m);
+  const isDisabled = (section: string): boolean => /^\s*disabled\s*$/m.test(section);
+  const mayBeDisabled = sections.some((section) => section.startsWith("defaults") && isDisabled(section));
+  let conditions = 0;
+  return sections.flatMap((section) =>
+    section.split("\n").flatMap((line) => {
+      const [keyword, ...words] = line.trim().split(/\s+/);
+      if (keyword === ".if") conditions += 1;
+      if (keyword === ".endif") conditions -= 1;
+      return keyword === "bind" ? haproxyBind(words, conditions === 0 && !mayBeDisabled && !isDisabled(section)) : [];
+    }),
+  );
+}
+
+function hasPort({ first, last }: Bind, port: string): boolean {
+  return first <= Number(port) && Number(port) <= last;
+}
+
+/** Whether the server has the listener that `url` leads to, and would give it up. */
+function dropsListener(binds: readonly Bind[], sockets: Sockets, url: string): boolean {
+  const [, secure, name = "", port = secure ? "443" : "80"] =
+    /^http(s)?:\/\/(?:[^/]*@)?([^/]*?)(?::(\d+))?(?:[/?]|$)/.exec(url) ?? [];
+  const serves = (host: string | undefined): boolean => host === undefined || !IPV4.test(name) || covers(host, name);
+  const has = sockets.listeners.some((one) => isOwn(sockets, one) && one.port === port && serves(one.host));
+  return has && !binds.some((bind) => hasPort(bind, port) && serves(bind.host));
+}
+
+/** Why the running server must not be reloaded to these addresses; undefined if nothing is known against it. */
+export function bindProblem(binds: readonly Bind[], sockets: Sockets, url: string | undefined): string | undefined {
+  // Then its own listeners cannot be told from others.
+  if (listening(sockets).length === 0) return undefined;
+  const taken = sockets.listeners.find(
+    (other) =>
+      !isOwn(sockets, other) &&
+      binds.some((bind) => bind.host !== undefined && hasPort(bind, other.port) && overlap(bind.host, other.host)),
+  );
+  if (taken !== undefined)
+    return `The new configuration was not loaded, and a restart would fail too: ${inUseText(taken)}`;
+  if (url === undefined || !dropsListener(binds, sockets, url)) return undefined;
+  return `The new configuration was not loaded, and a restart would fail too: it has no listener for ${url}. Keep the listener, or change the parameter url with it.`;
+}
