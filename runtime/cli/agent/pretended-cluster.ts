@@ -15,6 +15,8 @@ const nodeSchema = Type.Object({
   attributes: Type.Record(Type.String(), Type.String()),
   /** By resource. */
   roles: Type.Record(Type.String(), Type.Union([Type.Literal("running"), Type.Literal("promoted")])),
+  /** The resources that were ever stopped here. */
+  stopped: Type.Optional(Type.Array(Type.String())),
 });
 type PretendedNode = Static<typeof nodeSchema>;
 const nodeForm = Compile(nodeSchema);
@@ -83,6 +85,17 @@ export class PretendedCluster implements ClusterView {
     this.#change(({ roles }) => {
       if (role === undefined) delete roles[resource];
       else roles[resource] = role;
+    });
+  }
+
+  wasStopped(resource: string): boolean {
+    return this.#read(this.#own).stopped?.includes(resource) === true;
+  }
+
+  setStopped(resource: string): void {
+    this.#change((node) => {
+      delete node.roles[resource];
+      node.stopped = [...new Set([...(node.stopped ?? []), resource])];
     });
   }
 

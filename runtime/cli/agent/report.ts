@@ -72,11 +72,12 @@ export class Report {
 
   wish(wish: PluginWish): void {
     this.#calls.at(-1)?.wishes.push(wish);
-    const { name, args, tookMs, failure, result } = wish;
+    const { name, args, tookMs, failure, result, cutOff } = wish;
     const time = span(`${tookMs.toFixed(0)} ms  `.padStart(TIME_COLUMNS + 2), "dim");
     this.#say([time, span(`${name}(${args.map(written).join(", ")})`)]);
     const indent = span(" ".repeat(TIME_COLUMNS + 2));
-    if (failure !== undefined)
+    if (cutOff) this.#say([indent, span("ended with its call, which did not wait for it", "dim")]);
+    else if (failure !== undefined)
       this.#say([indent, span(`${failure.denied ? "denied" : "failed"}: ${failure.text}`, "bad")]);
     else if (result !== undefined && result !== null) this.#say([indent, span(`= ${written(result)}`, "dim")]);
   }

@@ -10,7 +10,7 @@ import { EXIT, SystoleError } from "../../host/errors.ts";
 import { carryOut } from "../../host/plugins/carry-out.ts";
 import type { PluginSource } from "../../host/plugins/catalogue/loader.ts";
 import type { Manifest } from "../../host/plugins/catalogue/manifest.ts";
-import { readParameters } from "../../host/plugins/catalogue/parameters.ts";
+import { missingParameters, readParameters } from "../../host/plugins/catalogue/parameters.ts";
 import { type LoneAgent, openLoneAgent } from "../../host/plugins/lone-agent.ts";
 import { PluginError } from "../../host/plugins/plugin-error.ts";
 import type { Debugging } from "../../host/plugins/sandbox/debugging.ts";
@@ -76,6 +76,8 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
       const resource = flags.resource ?? agent.manifest.name;
       report.begin({ verb, resource, agent: agent.manifest.name, node: flags.node, state: folder });
       const operation = operationOf(agent, verb, resource, parameters, flags, cluster);
+      const ended = endWithoutParameters(agent, operation, cluster);
+      if (ended !== undefined) return report.end(verb, ended);
       const perform = async (call: AgentCall): Promise<AgentOutcome> => {
         report.call(call.verb);
         const outcome = await agent.call(call);
@@ -175,6 +177,20 @@ async function validate(
   }
 }
 
+/** The host passes on a stop or demotion whatever its parameters are, for what may run. Where nothing is remembered, the agent would get none. */
+function endWithoutParameters(agent: LoneAgent, operation: Operation, cluster: PretendedCluster): Ending | undefined {
+  const { action, parameters, resource } = operation;
+  if ((action !== "stop" && action !== "demote") || agent.mayRun(resource.id)) return undefined;
+  const names = Object.keys(parameters);
+  const missing = missingParameters(agent.manifest.parameters, new Set(names));
+  if (missing.length === 0) return undefined;
+  if (action === "stop" && names.length === 0 && cluster.wasStopped(resource.id))
+    return { rc: OCF_OK, status: "done", reason: "An earlier command has stopped it." };
+  const clauses = missing.map((name) => `parameter ${name} is missing`).join("; ");
+  const reason = `${resource.id} was not started here, so it needs --params: ${clauses}.`;
+  return { rc: NOT_CONFIGURED, status: "done", reason };
+}
+
 function timeoutOf({ manifest }: LoneAgent, verb: string, { timeout }: RunFlags): number {
   const wished = timeout ?? manifest.timeouts[verb];
   if (wished === undefined) return DEFAULT_OPERATION_TIMEOUT_MS;
@@ -214,7 +230,7 @@ function requestMeta({ manifest }: LoneAgent, verb: RequestVerb, { name, on }: R
 /** Tells the other instances what was seen. */
 function remember(cluster: PretendedCluster, { action, resource: { id } }: Operation, ending: Ending): Ending {
   const { rc } = ending;
-  if (action === "stop" && rc === OCF_OK) cluster.setRole(id, undefined);
+  if (action === "stop" && rc === OCF_OK) cluster.setStopped(id);
   else if (action === "promote" && rc === OCF_OK) cluster.setRole(id, "promoted");
   else if (["start", "demote", "monitor"].includes(action) && rc === OCF_OK) cluster.setRole(id, "running");
   else if (action === "monitor" && rc === OCF_RUNNING_PROMOTED) cluster.setRole(id, "promoted");

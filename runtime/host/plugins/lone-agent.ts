@@ -7,6 +7,7 @@ import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 import { AgentCalls } from "./calls/agents.ts";
 import { createCalls } from "./calls/calls.ts";
 import type { InstanceSurroundings } from "./calls/instance.ts";
+import { StartedResources } from "./calls/started.ts";
 import type { PluginWish } from "./capabilities/wishes.ts";
 import type { PluginSource } from "./catalogue/loader.ts";
 import type { Manifest } from "./catalogue/manifest.ts";
@@ -30,6 +31,8 @@ export interface LoneAgentOptions extends Omit<SurroundingsOptions, "audit" | "c
 /** An agent in its process. */
 export interface LoneAgent {
   readonly manifest: Manifest;
+  /** Whether the resource was started or found here, and not stopped since. */
+  mayRun(resource: string): boolean;
   /** Never rejects, and takes no longer than the call's time. */
   call(call: AgentCall): Promise<AgentOutcome>;
   /** Ends the process of the agent. The services that it has started go on. */
@@ -52,15 +55,18 @@ export async function openLoneAgent(source: PluginSource, options: LoneAgentOpti
     daemons.close();
     throw error;
   });
+  const started = new StartedResources(around.states);
   const agents = new AgentCalls(
     { load: async () => running },
     { ...around, onWish: options.onWish, onReport: options.onReport },
+    started,
   );
   const calls = createCalls((_, text) =>
     options.onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning" }),
   );
   return {
     manifest: running.manifest,
+    mayRun: (resource) => started.of(resource).mayRun,
     call: (call) => calls.make("resource-agent", call, agents.plan(call)),
     async close() {
       await calls.close(CLOSE_GRACE_MS);

@@ -92,6 +92,30 @@ describe("an agent alone", { skip: process.platform === "linux" ? false : "missi
     assert.match(said, /parameter time must be >= 100; parameter word is missing\.\n$/);
   });
 
+  test("a stop of what was never started names the parameters that it lacks, and a second stop needs none", async () => {
+    const [code, said] = await run(`stop filesystem --state ${folder}/filesystem`);
+    assert.equal(code, 6, said);
+    assert.match(said, /parameter device is missing; parameter directory is missing\.\n$/);
+    assert.equal((await run(`stop ${on("n4")} --params time=100 word=x`))[0], 0);
+    assert.equal((await run(`stop ${on("n4")}`))[0], 0);
+  });
+
+  test("what a call does not wait for is not shown as failed", async () => {
+    const hasty = join(folder, "hasty.ts");
+    writeFileSync(
+      hasty,
+      `import { defineResourceAgent, Type } from "systole/sdk";
+export default defineResourceAgent({
+  name: "hasty", summary: "Does not wait", parameters: Type.Object({}), permissions: { run: ["sleep *"] },
+  async monitor({ run }) { run("sleep", ["600"]).catch(() => {}); await run("sleep", ["0"]); return "running"; },
+  async start() {}, async stop() {},
+});`,
+    );
+    const [code, said] = await run(`start ${hasty} --state ${folder}/hasty`);
+    assert.equal(code, 0, said);
+    assert.doesNotMatch(said, /failed/);
+  });
+
   test("as JSON it is one document, without secrets", async () => {
     const [code, said] = await run(`monitor ${on("n1")} --json`);
     const { exitCode, calls } = JSON.parse(said);

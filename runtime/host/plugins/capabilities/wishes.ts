@@ -2,6 +2,7 @@
 
 import { isAgentError } from "../../../../sdk/errors.ts";
 import { errorText } from "../../errors.ts";
+import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 
 /** One use of `ctx`. Secrets are blotted out. */
@@ -15,6 +16,8 @@ export interface PluginWish {
   readonly result?: unknown;
   /** Why it was refused, or failed. `denied`: a permission is missing. */
   readonly failure?: { readonly denied: boolean; readonly text: string };
+  /** Its call ended first, and that is its `failure`. */
+  readonly cutOff?: true;
 }
 
 /** The same value with other texts in it. */
@@ -25,8 +28,8 @@ function mapTexts(value: unknown, change: (text: string) => string): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, mapTexts(one, change)]));
 }
 
-/** Tells of a wish when it is answered. */
-export type TellWish = (name: string, args: readonly unknown[], answer: Promise<unknown>) => void;
+/** Tells of a wish when it is answered. `call`: the one that it belongs to. */
+export type TellWish = (name: string, args: readonly unknown[], answer: Promise<unknown>, call: Lifetime) => void;
 
 /** For one resource. `redact`: blots its secrets out of a text. */
 export function wishTeller(
@@ -34,9 +37,9 @@ export function wishTeller(
   redact: (text: string) => string,
   onWish: (wish: PluginWish) => void,
 ): TellWish {
-  return (name, args, answer) => {
+  return (name, args, answer, call) => {
     const beganMs = performance.now();
-    const tell = (outcome: Pick<PluginWish, "result" | "failure">): void =>
+    const tell = (outcome: Pick<PluginWish, "result" | "failure" | "cutOff">): void =>
       onWish({
         resource,
         name,
@@ -48,7 +51,10 @@ export function wishTeller(
       (result) => tell(result === undefined ? {} : { result: mapTexts(result, redact) }),
       (error: unknown) => {
         const denied = error instanceof PluginError || (isAgentError(error) && error.code === "privileges");
-        tell({ failure: { denied, text: redact(errorText(error)) } });
+        tell({
+          failure: { denied, text: redact(errorText(error)) },
+          ...(call.isOver && !denied ? { cutOff: true } : {}),
+        });
       },
     );
   };

@@ -267,6 +267,6 @@ export function answerQuestion(
   sockets: GuestSockets,
 ): Promise<unknown> | undefined {
   const answer = METHODS.get(name)?.(context, args, sockets);
-  if (answer !== undefined) context.tellWish?.(name, args, answer);
+  if (answer !== undefined) context.tellWish?.(name, args, answer, context.lifetime);
   return answer;
 }
