@@ -51,6 +51,14 @@ test("ip-address tells the neighbours again when a node came back, and only then
   assert.equal(await told(), 0);
 });
 
+test("ip-address does not start what another node has found to be its own address", async () => {
+  const world = createFakeWorld({ commands: fakeIp("eth0"), others: { node2: {} } });
+  const context = (address: string) => world.context({ address, device: "eth0", source: false, announceFor: 0 });
+  world.others.set("node2", new Map([[`own-address-${context("").resource}`, "192.0.2.2"]]));
+  await assert.rejects(ipAddress.spec.start(context("192.0.2.2/24")), { code: "not-configured" });
+  await ipAddress.spec.start(context("192.0.2.20/24"));
+});
+
 test("http-check takes only the answer that is wanted", async () => {
   const asked = async (answers: readonly object[], wanted: object) => {
     const left = [...answers];

@@ -14,7 +14,7 @@ import {
 } from "systole/sdk";
 import { ADDRESSES_PATTERN, type Address, readAddresses } from "./addresses.ts";
 import { addVersion6, announceVersion4, announceVersion6, BURST, type Link, type Version6 } from "./announce.ts";
-import { clusterLinksAmong, LINK_PERMISSIONS, linkWarning, noteFloating } from "./cluster-link.ts";
+import { clusterLinksAmong, LINK_PERMISSIONS, linkOfOtherNode, linkWarning, noteFloating } from "./cluster-link.ts";
 import { add, find, type Interface, look } from "./interface.ts";
 import { KERNEL_FILES, quickLook } from "./quick-look.ts";
 import { removeAddresses } from "./removal.ts";
@@ -82,6 +82,7 @@ const permissions = {
     LINK_PERMISSIONS.run,
   ],
   read: [...KERNEL_FILES, LINK_PERMISSIONS.read],
+  attributes: [LINK_PERMISSIONS.attribute],
   cluster: true,
   schedule: true,
 } as const;
@@ -193,7 +194,7 @@ async function lookClosely(
   if (links[0] !== undefined) {
     // Until a stop it counts as running: otherwise the cluster would start it on another node.
     const isStopped = links.length === present.length && (await state.get(SPARED_KEY)) === params.address;
-    return isStopped ? "stopped" : { state: "running", degraded: linkWarning(links[0]) };
+    return isStopped ? "stopped" : { state: "running", degraded: linkWarning(links[0], ctx.node) };
   }
   const problem = problemOf(found, addresses, device);
   if (problem !== undefined) return { failed: problem };
@@ -216,7 +217,7 @@ async function giveUp(ctx: Ctx, found: Interface, addresses: readonly Address[])
   const { log, params, state } = ctx;
   const links = await clusterLinksAmong(ctx, presentOf(found, addresses));
   if (links[0] !== undefined) {
-    log.warn(linkWarning(links[0]));
+    log.warn(linkWarning(links[0], ctx.node));
     await state.set(SPARED_KEY, params.address);
   }
   const floating = addresses.filter((address) => !links.includes(address));
@@ -279,7 +280,8 @@ export default defineResourceAgent({
     if (!found.up)
       throw new AgentError("generic", `Interface ${device} is down: \`ip link set ${device} up\`, or repair its link.`);
     const [link] = await clusterLinksAmong(ctx, presentOf(found, addresses));
-    if (link !== undefined) throw new AgentError("not-configured", linkWarning(link));
+    const refusal = link === undefined ? await linkOfOtherNode(ctx, addresses) : linkWarning(link, ctx.node);
+    if (refusal !== undefined) throw new AgentError("not-configured", refusal);
     noteFloating(addresses);
     calm.delete(resource);
     const missing = addresses.filter((address) => find(found, address) === undefined);
