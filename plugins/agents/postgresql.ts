@@ -18,9 +18,9 @@ import { checkForRival } from "./shared/postgresql/rival.ts";
 import { isStandby, type Reading, read, readIfReady } from "./shared/postgresql/server.ts";
 import { follow, watchCandidate, watchFollower } from "./shared/postgresql/standby.ts";
 import { endStrayServer, hasStrayServer } from "./shared/postgresql/stray.ts";
-import { acceptLoss, SCORES } from "./shared/replication/election.ts";
+import { acceptLoss } from "./shared/replication/election.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
-import { switchoverProblem } from "./shared/replication/primary.ts";
+import { noteProbedPrimary, switchoverProblem } from "./shared/replication/primary.ts";
 import { NotCommitted } from "./shared/replication/record.ts";
 
 const POLL_MS = 50;
@@ -55,7 +55,7 @@ async function watch(
 ): Promise<ResourceState | ResourceReport> {
   if (reading?.isPrimary === true) {
     if (isRecurring) return await watchPrimary(ctx, reading);
-    await ctx.promotionScore(SCORES.primary);
+    await noteProbedPrimary(ctx, reading.history);
     return "promoted";
   }
   const primary = primaryOf(await readPeers(ctx));

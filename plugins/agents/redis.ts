@@ -6,15 +6,16 @@ import { AgentError, defineResourceAgent, type ResourceReport, type ResourceStat
 import type { Connection } from "./shared/redis/client.ts";
 import { lastWarnings, setDamagedDataAside } from "./shared/redis/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/redis/parameters.ts";
+import { currentPosition } from "./shared/redis/position.ts";
 import { demote, measurePrimary, promote, undoManualPromotion, watchPrimary } from "./shared/redis/primary.ts";
 import { reinit } from "./shared/redis/reinit.ts";
 import { detach, positionToPromote, reportLoading, watchCandidate, watchFollower } from "./shared/redis/replica.ts";
 import { launch, type Reading, read, withServer } from "./shared/redis/server.ts";
 import { endStrayServer, refuseHeldPort, strayServer } from "./shared/redis/stray.ts";
-import { acceptLoss, SCORES } from "./shared/replication/election.ts";
+import { acceptLoss } from "./shared/replication/election.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
-import { switchoverProblem } from "./shared/replication/primary.ts";
-import { NotCommitted } from "./shared/replication/record.ts";
+import { noteProbedPrimary, switchoverProblem } from "./shared/replication/primary.ts";
+import { NotCommitted, readRecord } from "./shared/replication/record.ts";
 
 const POLL_MS = 20;
 const RETRY_MS = 500;
@@ -44,8 +45,7 @@ async function untilAnswering(ctx: Ctx): Promise<void> {
 async function watch(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceState | ResourceReport> {
   if (reading.isPrimary) {
     if ((await ctx.schedule.intervalMs()) > 0) return await watchPrimary(ctx, redis, reading);
-    // A probe does not know yet whether the cluster takes this server for the primary.
-    await ctx.promotionScore(SCORES.primary);
+    await noteProbedPrimary(ctx, currentPosition(reading, await readRecord(ctx.record)).history);
     return "promoted";
   }
   if (reading.loadedPercent !== undefined) return await reportLoading(ctx, reading.loadedPercent);

@@ -318,6 +318,7 @@ test("an adopted primary that was promoted by hand overwrites no other copy, als
   const { one, two, setPrimary, promote } = await replicating();
   await spec.stop(one.context());
   promoteByHand(two.redis, 30);
+  await spec.monitor(two.world.context(PARAMS));
   setPrimary(two.node);
   await spec.monitor(two.context());
   await spec.promotion?.demote(two.context());
@@ -352,6 +353,7 @@ test("after a failover by hand nobody is promoted, unless the old primary has fo
   await spec.stop(one.context());
   promoteByHand(two.redis, 30);
   setPrimary(two.node);
+  await spec.monitor(two.context());
   await spec.promotion?.demote(two.context());
   setPrimary();
   await one.restart();

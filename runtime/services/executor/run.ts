@@ -218,12 +218,11 @@ export class Run {
     return this.#pause(nowMs);
   }
 
-  /** A promoted service that has ended is demoted before it is stopped and started anew: nobody is to wait for it to run. */
+  /** A promoted service that has ended or failed is demoted before it is stopped and started anew: nobody is to wait for it to run. */
   #isReached(state: AgentState): boolean {
     const { action } = this.operation;
-    return (
-      state === stateAfter(action) || (action === "demote" && state === "stopped" && this.#rcBefore === OCF_NOT_RUNNING)
-    );
+    const wasDown = this.#rcBefore === OCF_NOT_RUNNING || this.#rcBefore === OCF_FAILED_PROMOTED;
+    return state === stateAfter(action) || (action === "demote" && state === "stopped" && wasDown);
   }
 
   #readAsFailed(): Ending {

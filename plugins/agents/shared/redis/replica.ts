@@ -124,7 +124,10 @@ async function candidacy(ctx: Ctx, reading: Reading): Promise<{ own?: Position; 
   if (await isAccepted(ctx, await readRecord(ctx.record))) return { own: own ?? unknownPosition(reading) };
   if (own === undefined) return { refusal: await refusalOfEmpty(ctx) };
   if (!(await hasRegressed(ctx, own))) return { own };
-  return { own, refusal: { code: "behind", reason: "it has restarted without the writes since its last snapshot" } };
+  return {
+    own,
+    refusal: { code: "behind", reason: "its data is older than it has been, as after a restart from a snapshot" },
+  };
 }
 
 /** Disconnects the server, which makes its position final. */

@@ -11,7 +11,7 @@ import {
   publishGeneration,
   readPeers,
 } from "./peers.ts";
-import { nodeSet, type Position, type ReplicationRecord, updateRecord } from "./record.ts";
+import { nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
 
 /** A connected replica, as the primary sees it. */
 export interface Link {
@@ -44,6 +44,8 @@ const RECHECK_MS = 1_000;
 const MAX_LAGS = 32;
 /** The state key for when each replica had last caught up: `NODE=MILLISECONDS`. */
 const CAUGHT_UP = "caught-up";
+/** The state key for the history of a primary that was promoted by hand, and that a probe has found. */
+const PROBED = "probed-primary";
 
 /** Lets the connected replicas confirm what the primary has now. A connection alone proves nothing: it outlives a cut cable. */
 export async function measure(ctx: Instance, first: Sample, sample: () => Promise<Sample>): Promise<Measurement> {
@@ -87,13 +89,22 @@ export function withFollowers(
   return { ...record, acks: Math.min(acks, record.acks), followers: all };
 }
 
+/** A probe does not know yet whether the cluster takes this server for the primary. */
+export async function noteProbedPrimary(ctx: Instance, history: string): Promise<void> {
+  await ctx.promotionScore(SCORES.primary);
+  if (await isPromotedByHand(ctx, await readRecord(ctx.record))) await ctx.state.set(PROBED, history);
+}
+
 /** A primary that the record does not name: it was promoted by release 5ee2072, or by hand during maintenance. */
 async function adopted(ctx: Instance, record: ReplicationRecord | undefined, { database, history, offset }: Position) {
   const promoted = (await ctx.cluster.instances()).filter(({ role }) => role === "promoted");
   if (promoted.length !== 1 || promoted[0]?.node !== ctx.node) return undefined;
+  const isByHand = await isPromotedByHand(ctx, record);
+  // Otherwise it counts as promoted only because its monitor has failed, and is about to be demoted.
+  if (isByHand && (await ctx.state.get(PROBED)) !== history) return undefined;
   // A coordinator of 5ee2072 can drop the record or roll it back, and the term must never fall.
   const term = Math.max(await publishedGeneration(ctx), (await termOf(ctx, record)) + (record === undefined ? 0 : 1));
-  const manualHistory = (await isPromotedByHand(ctx, record)) ? history : record?.manualHistory;
+  const manualHistory = isByHand ? history : record?.manualHistory;
   await publishGeneration(ctx, term, offset);
   const office = { term, primary: ctx.node, database, history, floor: offset, isClosed: false };
   return {

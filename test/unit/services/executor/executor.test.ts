@@ -130,16 +130,17 @@ test("a start counts only when it was read as running, however long that takes w
 });
 
 test("a promoted service that has ended, or failed, is demoted without waiting for it", () => {
-  for (const [after, rc, status] of [
-    ["stopped", 0, "done"],
-    ["failed", 1, "error"],
+  for (const [before, after, rc, status] of [
+    ["stopped", "stopped", 0, "done"],
+    ["failed", "stopped", 0, "done"],
+    ["failed", "failed", 1, "error"],
   ] as const) {
     const bench = new Bench();
     bench.run(operation("promote"));
     bench.answer({ outcome: "done" });
     bench.state("promoted");
     bench.run(operation("monitor", { expected: 8 }));
-    bench.state(after);
+    bench.state(before);
     bench.run(operation("demote"));
     bench.answer({ outcome: "done" });
     bench.state(after);
