@@ -71,6 +71,8 @@ interface MadeInstance {
   readonly instance: Instance;
   readonly manifest: Manifest;
   readonly as: RunsAs;
+  /** Why some parameters were left out. */
+  readonly problem?: string;
 }
 
 /** Where a call stands: an agent that was never asked has neither failed nor done anything. */
@@ -234,9 +236,9 @@ export class AgentCalls {
     if (isSame && !STARTING.has(call.verb)) return last.instance;
     const make = (read: typeof readParameters): Instance =>
       createInstance(withPermissions(manifest, as), id, as.parameters, this.#around, {}, read);
-    const instance = this.#mustWork(call, as) ? either(make) : make(readParameters);
-    this.#made.set(id, { instance, manifest, as });
-    return instance;
+    const made = this.#mustWork(call, as) ? either(make) : { instance: make(readParameters) };
+    this.#made.set(id, { ...made, manifest, as });
+    return made.instance;
   }
 
   /** Whether wrong parameters are no reason to refuse: what runs, or may, has to be stopped and looked at. */
@@ -285,6 +287,10 @@ export class AgentCalls {
 
   /** A refusal where nothing was ever started: nothing runs there. In OCF's words, `arguments` of a probe says so, and keeps the resource away. */
   #refused(call: AgentCall, { mayRun }: StartedResource, outcome: AgentOutcome): AgentOutcome {
+    // An agent that lacks a parameter can fail in any way, also in the monitor after the stop. That must not cost the node its power.
+    const problem = this.#made.get(call.resource.id)?.problem;
+    const stopped = problem === undefined ? undefined : this.#nothingToStop(call, problem);
+    if (stopped !== undefined) return stopped;
     if (outcome.outcome !== "error" || !isRefusal(outcome) || mayRun) return outcome;
     if (call.verb === "monitor" && call.intervalMs === 0 && outcome.code !== "not-installed")
       return { ...outcome, code: "arguments" };
@@ -293,12 +299,12 @@ export class AgentCalls {
 }
 
 /** With the parameters as they are, or with those of them that can be used. */
-function either(make: (read: typeof readParameters) => Instance): Instance {
+function either(make: (read: typeof readParameters) => Instance): Pick<MadeInstance, "instance" | "problem"> {
   try {
-    return make(readParameters);
+    return { instance: make(readParameters) };
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
-    return make(readUsableParameters);
+    return { instance: make(readUsableParameters), problem: error.message };
   }
 }
 

@@ -195,6 +195,13 @@ test("a probe that is refused is not running, and a start that was allowed nothi
   assert.ok(stop.outcome === "state" && stop.state === "stopped", JSON.stringify(stop));
 });
 
+test("a start that was refused for a parameter leaves nothing to stop, whatever the agent makes of its lack", async () => {
+  const wrong = { file: "relative" };
+  assert.equal((await call("start", "w", wrong)).outcome, "error");
+  const stop = await call("stop", "w", wrong);
+  assert.ok(stop.outcome === "state" && stop.state === "stopped", JSON.stringify(stop));
+});
+
 test("what the manifest does not declare is denied with the line that is missing", async () => {
   for (const [does, line] of Object.entries(WISHES)) {
     const outcome = await call("monitor", "u", { file: join(folder, "u"), does });
