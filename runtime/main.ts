@@ -49,6 +49,7 @@ import type { Incarnation } from "./kernel/membership/view.ts";
 import { FEATURE_LEVEL, SYSTOLE_VERSION } from "./kernel/release.ts";
 import { sharedRecord } from "./model/shared-record.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "./model/status/instances.ts";
+import { NodeLosses } from "./model/status/losses.ts";
 import { createJudge, quorumUnder, wantedVoters } from "./services/judgement.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
 
@@ -123,9 +124,9 @@ function createMachine(config: NodeConfig, life: Life, initial: StoreInitial, pl
 }
 
 /** What plugins may know of the cluster. */
-function clusterView(machine: NodeMachine): ClusterView {
+function clusterView(machine: NodeMachine, losses: NodeLosses): ClusterView {
   return {
-    nodes: () => clusterNodes(machine.cib, machine.standing, momentNow()),
+    nodes: () => clusterNodes(machine.cib, machine.standing, momentNow()).map((node) => losses.annotate(node)),
     instances: (resource) => runningInstances(machine.cib, resource, machine.standing, momentNow()),
     attribute: (node, name) => nodeAttribute(machine.cib, node, name, momentNow()),
     record: (resource) => sharedRecord(machine.cib, resource),
@@ -251,6 +252,7 @@ async function assemble(
   const pulse = await startPulse(pulseStart(config, keys.read(), life.incarnation, FEATURE_LEVEL, machine.chain));
   closers.push(() => pulse.close());
   const audit = openConfiguredAudit(config, log, closers);
+  const losses = new NodeLosses();
   const plugins = createPluginHost({
     ...pluginSettings(config),
     ...given({ audit }),
@@ -260,7 +262,7 @@ async function assemble(
     onAttribute: (name, value, dampeningMs) => host.attribute(name, value, dampeningMs),
     onRecheck: (resource, afterMs) => host.agents.recheck(resource, afterMs),
     replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
-    cluster: clusterView(machine),
+    cluster: clusterView(machine, losses),
   });
   closers.push(() => plugins.close());
   plugins.trust.lockChanged(machine.cib);
@@ -283,6 +285,7 @@ async function assemble(
   const identity = { id: self.id, name: self.name, incarnation, featureLevel: FEATURE_LEVEL, ...here };
   const hello = { cluster: config.cluster, node: self.name, ...here };
   closers.push(await answerOthers({ host, plugins, discretion, pulse, config, identity, log, audit }, hello));
+  closers.push(host.events.listen({ event: (event) => losses.note(event), changed: () => {} }));
   host.start();
   closers.push(watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }));
   const tookMs = epochMs() - startedEpochMs;

@@ -253,6 +253,8 @@ export interface ClusterNode {
   readonly online: boolean;
   /** Present while the node itself is in maintenance, also after `stop --keep-services`: what runs there is not monitored. */
   readonly maintenance?: true;
+  /** Of an offline node that did not leave on purpose: when this node lost it, as `Date.now()` counts. Absent if this node did not see that. */
+  readonly lostAtMs?: number;
 }
 
 /** An instance of a clone, and where it is. */

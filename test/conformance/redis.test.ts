@@ -24,15 +24,18 @@ const NOBODY = "127.0.0.1 1";
 function twoNodes() {
   const record = {};
   const inMaintenance = new Set<string>();
+  const lostAtMs = new Map<string, number>();
   const params: { takeDataOf?: string } = {};
   const nodeOf = (node: string) => {
     const { world, redis } = redisWorld({ node, record, commands: { stat: () => ({ stdout: "0" }) } });
     const context = () => {
       const ctx = world.context({ ...PARAMS, ...params }, { intervalMs: 10_000 });
-      const nodes = async () =>
-        (await ctx.cluster.nodes()).map((one) =>
+      const nodes = async () => [
+        ...(await ctx.cluster.nodes()).map((one) =>
           inMaintenance.has(one.name) ? { ...one, maintenance: true as const } : one,
-        );
+        ),
+        ...[...lostAtMs].map(([name, timeMs]) => ({ name, online: false, lostAtMs: timeMs })),
+      ];
       return { ...ctx, cluster: { ...ctx.cluster, nodes } };
     };
     const degraded = async (): Promise<string> => {
@@ -79,7 +82,7 @@ function twoNodes() {
     two.world.others.delete(one.node);
     two.redis.isStreaming = false;
   };
-  return { one, two, params, inMaintenance, setPrimary, losePrimary, promote, replicate };
+  return { one, two, params, inMaintenance, lostAtMs, setPrimary, losePrimary, promote, replicate };
 }
 
 async function replicating(renamed: readonly string[] = []) {
@@ -273,6 +276,21 @@ for (const [situation, isInMaintenance, isMonitored, isHeard, isEligible] of [
   });
 }
 
+test("a monitor that is cancelled for a slow fence does not count as maintenance; one that was late before does", async (t) => {
+  const pass = useClock(t);
+  for (const [secondsUntilLoss, isEligible] of [
+    [10, true],
+    [60, false],
+  ] as const) {
+    const { one, two, lostAtMs, losePrimary } = await replicating();
+    pass(secondsUntilLoss);
+    losePrimary();
+    lostAtMs.set(one.node, Date.now());
+    pass(60);
+    assert.equal(await two.isEligible(), isEligible);
+  }
+});
+
 test("the time without power does not count as maintenance", async (t) => {
   const pass = useClock(t);
   const { two, losePrimary } = await replicating();
@@ -348,7 +366,7 @@ test("a replica stays eligible when its primary was restarted by hand", async ()
   assert.equal(await two.isEligible(), true);
 });
 
-test("after a failover by hand nobody is promoted, unless the old primary has followed", async () => {
+test("after a failover by hand nobody is promoted until an operator chooses", async () => {
   const { one, two, setPrimary } = await replicating();
   await spec.stop(one.context());
   promoteByHand(two.redis, 30);
@@ -358,6 +376,6 @@ test("after a failover by hand nobody is promoted, unless the old primary has fo
   setPrimary();
   await one.restart();
   assert.deepEqual([await two.isEligible(), await one.isEligible()], [false, false]);
-  await one.restart({ library: two.redis.library });
+  await spec.actions?.["accept-loss"]?.run(two.context());
   assert.equal(await two.isEligible(), true);
 });

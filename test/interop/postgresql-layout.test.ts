@@ -6,7 +6,7 @@ import { eventually } from "../eventually.ts";
 import type { FieldNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
-import { PATIENT, promotedOn } from "./replicated.ts";
+import { promotedOn } from "./replicated.ts";
 
 const skip = recipesMissing() || missing({ pg_ctlcluster: "postgresql", arping: "iputils-arping" });
 const DATA = "/var/lib/postgresql/15/main";
@@ -18,7 +18,7 @@ const WAL = "/srv/disk/wal";
 test("a copy keeps tablespaces and linked WAL in their places, and a server started by hand is noticed", {
   skip,
 }, async (t) => {
-  const { field, follow, sh, attempt } = await recipeCluster(t, 2, { ...PATIENT, quorum: { twoNode: true } });
+  const { field, follow, sh, attempt } = await recipeCluster(t, 2, { quorum: { twoNode: true } });
   const [one, two] = [field.node("n1"), field.node("n2")];
   const sql = (node: FieldNode, text: string) => sh(node, `runuser -u postgres -- psql -XAtqc "${text}"`);
   const shows = (pattern: RegExp) =>

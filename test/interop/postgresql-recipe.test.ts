@@ -6,7 +6,7 @@ import { eventually } from "../eventually.ts";
 import type { FieldNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
-import { PATIENT, promotedOn } from "./replicated.ts";
+import { promotedOn } from "./replicated.ts";
 
 const skip = recipesMissing() || missing({ pg_ctlcluster: "postgresql", nft: "nftables", arping: "iputils-arping" });
 const DATA = "/var/lib/postgresql/15/main";
@@ -15,7 +15,7 @@ const CUT = `nft 'add table ip cut; add chain ip cut in { type filter hook input
 test("the recipe of postgresql, a re-created standby, a refused switchover and an accepted loss", {
   skip,
 }, async (t) => {
-  const { field, follow, sh, attempt, powerOff } = await recipeCluster(t, 3, PATIENT);
+  const { field, follow, sh, attempt, powerOff } = await recipeCluster(t);
   const [one, two, three] = [field.node("n1"), field.node("n2"), field.node("n3")];
   const sql = (text: string) =>
     sh("client", `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`);

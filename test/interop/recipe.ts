@@ -67,7 +67,7 @@ export async function recipeCluster(t: Scope, nodes = 3, config: FieldOptions["c
   const entries = new Map<FieldNode | "client", readonly string[]>();
   const enter: RecipeCluster["enter"] = (where) => entries.get(where) ?? [];
   const machines = (node: FieldNode, command: readonly string[]) => [...enter(node), ...command];
-  const field = await Field.create(t, { nodes, networks: true, losesNodes: true, machines, config });
+  const field = await Field.create(t, { nodes, networks: true, machines, config });
   entries.set("client", ["ip", "netns", "exec", addServiceNetwork(field)]);
   for (const node of field.nodes) entries.set(node, await startMachine(t, field, node));
   const path = `${writePrograms(field)}:${process.env["PATH"]}`;

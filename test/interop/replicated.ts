@@ -5,9 +5,6 @@ import type { ResourceStatus } from "../../runtime/model/status/schema.ts";
 import { eventually } from "../eventually.ts";
 import { type Field, type FieldNode, pairs } from "../process/field.ts";
 
-/** With a database on each node, a busy machine stalls nodes for seconds, and a short detection time would fence them. */
-export const PATIENT = { detectionTimeoutMs: 6_000 } as const;
-
 type Values = Readonly<Record<string, string>>;
 
 /** Values that hold on one node only: nodes under test share this machine's disk. */

@@ -1,4 +1,4 @@
-// A new primary is lost right after its promotion, before a monitor of the recipe's interval has run anywhere.
+// Failovers at awkward moments: right after a promotion, before a monitor of the recipe's interval has run anywhere; and after a slow fence.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,14 +6,14 @@ import { eventually } from "../eventually.ts";
 import type { FieldNode } from "../process/field.ts";
 import { missing } from "./agent-at-work.ts";
 import { recipeCluster, recipesMissing } from "./recipe.ts";
-import { PATIENT, promotedOn } from "./replicated.ts";
+import { promotedOn } from "./replicated.ts";
 
 const skip = recipesMissing() || missing({ arping: "iputils-arping" });
 
 test("PostgreSQL loses no commit when two primaries in a row lose power with WAL that they have not sent", {
   skip: skip || missing({ pg_ctlcluster: "postgresql" }),
 }, async (t) => {
-  const { field, follow, sh, powerOff } = await recipeCluster(t, 3, PATIENT);
+  const { field, follow, sh, powerOff } = await recipeCluster(t);
   const [one, two] = [field.node("n1"), field.node("n2")];
   const sql = (text: string) =>
     sh("client", `PGPASSWORD=my-password psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=9' -c "${text}"`);
@@ -51,7 +51,7 @@ test("PostgreSQL loses no commit when two primaries in a row lose power with WAL
 test("Redis keeps its keys when the server is killed just after a switchover to it, and restarts empty", {
   skip: skip || missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
 }, async (t) => {
-  const { field, follow, sh } = await recipeCluster(t, 3, PATIENT);
+  const { field, follow, sh } = await recipeCluster(t);
   const cli = "timeout 5 redis-cli -e --no-auth-warning -a my-password";
   const set = (key: string) => eventually(() => sh("client", `${cli} -h 192.0.2.10 SET ${key} kept`), key);
   const hasKey = (node: FieldNode, key: string) =>
@@ -67,4 +67,21 @@ test("Redis keeps its keys when the server is killed just after a switchover to 
   await sh(second, `kill -KILL ${pid}; rm -rf /var/lib/redis/*; systole resource clear kv-clone --yes`);
   await set("after");
   for (const node of field.nodes) for (const key of ["after", "before"]) await hasKey(node, key);
+});
+
+test("Redis fails over on two nodes although the fence takes longer than the lag limit", {
+  skip: skip || missing({ "redis-server": "redis-server", "redis-cli": "redis-tools" }),
+}, async (t) => {
+  const { field, follow, sh, powerOff } = await recipeCluster(t, 2, { quorum: { twoNode: true } });
+  const cli = "timeout 5 redis-cli -e --no-auth-warning -a my-password -h 192.0.2.10";
+  const one = field.node("n1");
+  await follow("docs/agents/redis.md");
+  await sh(one, "systole resource update power --param pcmk_delay_base=25s --yes --wait");
+  await eventually(() => sh("client", `${cli} SET before kept`), "a write");
+  await eventually(async () => /replicas in sync 1/.test(await sh(one, "systole status")), "a replica in sync");
+  const primary = field.node(await field.runs(one, "kv-ip"));
+  for (const node of field.nodes)
+    await eventually(async () => (await sh(node, `${cli.replace(/ -h .*/, "")} GET before`)) === "kept", "the key");
+  await powerOff(primary);
+  await eventually(async () => (await sh("client", `${cli} GET before`)) === "kept", "the failover");
 });

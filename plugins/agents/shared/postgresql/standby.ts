@@ -7,6 +7,7 @@ import { isAccepted, publishPosition, publishUnfit, SCORES, standForElection } f
 import {
   hasRegressed,
   isAdmitted,
+  isLegacy,
   noteHighWater,
   predatesManualPromotion,
   recordForLegacy,
@@ -40,12 +41,6 @@ export async function follow(ctx: Ctx, { node, notice, legacy }: Peer): Promise<
   await registerFollower(ctx);
   await reconfigure(ctx, settings);
   return true;
-}
-
-/** Whether the primary is of release 5ee2072. The lack of a notice proves nothing while its node is away. */
-async function isLegacy({ cluster }: Ctx, { node, notice, legacy }: Peer): Promise<boolean> {
-  if (notice !== undefined || legacy !== undefined) return notice === undefined;
-  return (await cluster.nodes()).some(({ name, online, maintenance }) => name === node && online && !maintenance);
 }
 
 /** Begins the repair that a standby needs, or says why it does not stream. `received`: undefined until it takes connections. */

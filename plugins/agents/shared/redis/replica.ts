@@ -14,6 +14,7 @@ import {
 import {
   hasRegressed,
   isAdmitted,
+  isLegacy,
   noteHighWater,
   predatesManualPromotion,
   recordForLegacy,
@@ -87,13 +88,14 @@ export async function watchFollower(
   const record = await readRecord(ctx.record);
   const own = reading.isStreaming && !isNew ? currentPosition(reading, record) : undefined;
   await noteContact(ctx, primary, own === undefined ? undefined : reading.silenceMs);
-  if (primary.notice === undefined) await recordForLegacy(ctx, primary, own, 0);
+  const hasLegacyPrimary = await isLegacy(ctx, primary);
+  if (hasLegacyPrimary) await recordForLegacy(ctx, primary, own, 0);
   const { marker, copiedBytes } = reading;
   if (own !== undefined) {
     await noteMembership(ctx, marker !== undefined);
     const durable = marker?.history === own.history ? marker : own;
     // A history that nobody has named, as that of a primary restarted by hand, is not recognized later.
-    const isNamed = durable === marker || primary.notice === undefined || own.history === record?.history;
+    const isNamed = durable === marker || hasLegacyPrimary || own.history === record?.history;
     if (isNamed && !(await hasRegressed(ctx, durable))) await noteHighWater(ctx, durable);
     return await reportFollower(ctx, primary);
   }

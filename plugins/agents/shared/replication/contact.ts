@@ -26,8 +26,12 @@ async function readContact({ state }: Instance): Promise<Contact | undefined> {
 
 async function leaveSyncIfUnheard(ctx: Instance, { term, heardMs, isInMaintenance, dueMs }: Contact): Promise<void> {
   const nowMs = Date.now();
-  const isUnmonitored = isInMaintenance || nowMs > (dueMs ?? nowMs);
-  if (!isUnmonitored || Math.abs(nowMs - heardMs) <= ctx.params.maxLag) return;
+  if (Math.abs(nowMs - heardMs) <= ctx.params.maxLag) return;
+  // The plan for a failover cancels the successor's monitor before the fence, however long that takes.
+  const primary = (await readRecord(ctx.record))?.primary;
+  const lostAtMs = (await ctx.cluster.nodes()).find(({ name }) => name === primary)?.lostAtMs;
+  const isUnmonitored = isInMaintenance || (lostAtMs ?? nowMs) > (dueMs ?? Number.POSITIVE_INFINITY);
+  if (!isUnmonitored) return;
   await updateRecord(ctx.record, (record) => {
     if (record?.term !== term || record.acks > 0 || !record.inSync.includes(ctx.node)) return undefined;
     const outOfSync = [...(record.outOfSync ?? []), { node: ctx.node, sinceMs: heardMs, offset: record.floor }];

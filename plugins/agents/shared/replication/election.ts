@@ -194,8 +194,7 @@ export async function claimPrimary(ctx: Instance, own: Position, office: Office)
     if (refusal !== undefined) throw new AgentError("generic", refusalText(refusal));
     const peers = await readPeers(ctx);
     const followers = nodeSet(peers.filter(mayFollow).map(({ node }) => node));
-    const lastManual = record?.rival === undefined ? record?.manualHistory : own.history;
-    const manualHistory = (await isAccepted(ctx, record)) ? undefined : lastManual;
+    const manualHistory = (await isAccepted(ctx, record)) ? undefined : record?.manualHistory;
     // A promotion by hand has used a history that the record does not know.
     const used = [record, ...peers.map(({ notice }) => notice?.position)].flatMap((one) =>
       one?.database === own.database ? [one.history] : [],

@@ -53,6 +53,12 @@ async function isCutOff(ctx: Instance, primary: Peer, isStreaming: boolean): Pro
   return isDown && since !== undefined && Math.abs(Date.now() - Number(since)) > ctx.params.maxLag;
 }
 
+/** Whether the primary is of release 5ee2072. The lack of a notice proves nothing while its node is away. */
+export async function isLegacy({ cluster }: Instance, { node, notice, legacy }: Peer): Promise<boolean> {
+  if (notice !== undefined || legacy !== undefined) return notice === undefined;
+  return (await cluster.nodes()).some(({ name, online, maintenance }) => name === node && online && !maintenance);
+}
+
 /** A primary of release 5ee2072 keeps no record, so its replicas do. `own`: undefined unless it streams. */
 export async function recordForLegacy(ctx: Instance, primary: Peer, own: Position | undefined, acks: number) {
   if (!(await isCutOff(ctx, primary, own !== undefined)) && own === undefined) return;

@@ -40,12 +40,8 @@ function outOfSyncReason(record: ReplicationRecord, node: string, all: Positions
   return `it ${atLeast}may lack all that ${record.primary} wrote after ${since}`;
 }
 
-/** Only an operator can choose between two histories, unless the last primary has followed the rival, as in a switchover by hand. */
-function rivalRefusal(record: ReplicationRecord, rival: string, node: string, all: Positions): Refusal | undefined {
-  const { primary } = record;
-  const [own, theirs, last] = [all.get(node), all.get(rival), all.get(primary)];
-  const isFollowed = theirs !== undefined && reachOf(record, theirs) < 0 && last?.history === theirs.history;
-  if (isFollowed && own?.history === theirs.history && own.offset >= theirs.offset) return undefined;
+/** Only an operator can choose between two histories. */
+function rivalRefusal(primary: string, rival: string, node: string): Refusal {
   const reason =
     node === rival
       ? `it was promoted by hand, and may lack writes that ${primary} took`
@@ -65,7 +61,7 @@ export function refusalOf(record: ReplicationRecord, node: string, all: Position
   if (record.accepted === node) return undefined;
   if (all.get(node)?.database !== record.database)
     return { code: "foreign", reason: `it is not the database that ${primary} served` };
-  if (record.rival !== undefined) return rivalRefusal(record, record.rival, node, all);
+  if (record.rival !== undefined) return rivalRefusal(primary, record.rival, node);
   if (reach < 0) return { code: "old-history", reason: `it lacks everything that ${primary} wrote as the primary` };
   if (reach < floor) return lacks(Math.max(floor, reachOn(primary)));
   if (record.isClosed || (reachOn(primary) >= floor && reach >= reachOn(primary))) return undefined;

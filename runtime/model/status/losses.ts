@@ -1,0 +1,26 @@
+// When this node lost each of the others. The CIB cannot say that in time: it is not written until a fence has restored quorum.
+
+import type { ClusterNode } from "../../../sdk/context.ts";
+
+interface Event {
+  readonly code: string;
+  readonly node?: string;
+  readonly severity: string;
+  readonly epochMs: number;
+}
+
+export class NodeLosses {
+  readonly #lostAtMs = new Map<string, number>();
+
+  note({ code, node, severity, epochMs }: Event): void {
+    if (code !== "departed" || node === undefined) return;
+    // A node that leaves on purpose causes no warning.
+    if (severity === "warning") this.#lostAtMs.set(node, epochMs);
+    else this.#lostAtMs.delete(node);
+  }
+
+  annotate(node: ClusterNode): ClusterNode {
+    const lostAtMs = node.online ? undefined : this.#lostAtMs.get(node.name);
+    return lostAtMs === undefined ? node : { ...node, lostAtMs };
+  }
+}
