@@ -24,7 +24,7 @@ async function afterLine(line: string): Promise<string[]> {
 describe("completion", () => {
   test("knows commands and options from the program itself", async () => {
     assert.deepEqual(await after("resource", "un"), ["unmanage", "ungroup", "unclone"]);
-    assert.deepEqual(await after("resource", "delete", "--f"), ["--force"]);
+    assert.deepEqual(await after("resource", "delete", "--f"), ["--force-switchover", "--force"]);
     assert.deepEqual(await after("completion", ""), ["bash", "zsh", "fish"]);
   });
 
