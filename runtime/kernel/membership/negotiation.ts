@@ -268,8 +268,11 @@ export class Negotiation {
   #takeProposal(peer: Peer, proposal: Propose, nowMs: number): void {
     const { id, members } = proposal;
     const { self, incarnation } = this.#config;
-    if (id.proposer !== peer.id || id.number <= this.#surroundings.view.id.number) {
-      if (id.proposer === peer.id && id.number < this.#surroundings.view.id.number) this.#refuse(id);
+    const installed = this.#surroundings.view.id;
+    if (id.proposer !== peer.id || sameId(id, installed)) return;
+    // Also when another view has taken this very number: only a refusal makes the proposer choose a higher one.
+    if (id.number <= installed.number) {
+      this.#refuse(id);
       return;
     }
     if (!members.some((member) => member.id === self && member.incarnation === incarnation)) return;

@@ -132,6 +132,37 @@ describe("membership: failures", () => {
     assertAgree(net, [1, 2, 3, 5], 200);
   });
 
+  for (const [booted, survivor, dead] of [
+    [1, 2, 3],
+    [1, 3, 2],
+    [2, 3, 1],
+    [3, 1, 2],
+  ] as const) {
+    it(`node ${booted} starts while node ${survivor} still counts on the dead node ${dead}: the two form a view`, () => {
+      const net = formed({ nodes: 3 });
+      net.crash(booted);
+      net.run(1500);
+      net.crash(dead);
+      net.run(400);
+      // If it is the lower one, it proposes the very number that the survivor then takes for its view alone.
+      net.start(booted);
+      assert.ok(net.runUntil(() => net.membersSeenBy(survivor) === `${survivor}`, 600 + AGREEMENT_MS));
+      assertAgree(net, [booted, survivor], 100 + AGREEMENT_MS);
+      for (const id of [booted, survivor]) assert.ok(!codes(net, id).includes("peer-disagrees"));
+    });
+  }
+
+  it("a late copy of the proposal of the installed view is not refused", () => {
+    const net = formed({ nodes: 2 });
+    const view = net.viewOf(2);
+    assert.ok(view !== undefined);
+    const sent: string[] = [];
+    net.filter = (_from, _to, _link, datagram) => sent.push(datagram.type) > 0;
+    const datagram = { type: "propose", incarnation: 1, id: view.id, members: view.members } as const;
+    net.input(2, { type: "datagram", from: 1, link: 0, datagram });
+    assert.ok(!sent.includes("refuse"));
+  });
+
   it("a survivor whose last heartbeat of the victim was lost answers as soon as the others know", () => {
     const net = formed({ nodes: 3 });
     net.cut(3, 2);
