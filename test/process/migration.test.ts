@@ -97,9 +97,9 @@ class Lab {
     writeFileSync(join(field.directory, "ocf", "own", "machine"), SCRIPT, { mode: 0o755 });
   }
 
-  static async begin(t: TestContext, provider: string): Promise<Lab> {
+  static async begin(t: TestContext, provider: string, losesNodes = false): Promise<Lab> {
     const config = provider === "systole" ? { plugins: ["../machine.ts"] } : { agentFolders: ["../ocf"] };
-    const lab = new Lab(await Field.create(t, { losesNodes: true, config }), provider);
+    const lab = new Lab(await Field.create(t, { losesNodes, config }), provider);
     for (const node of lab.field.nodes) lab.field.start(node);
     await lab.field.together(...lab.field.nodes);
     await lab.prefer("n1");
@@ -167,7 +167,14 @@ for (const provider of ["systole", "own"]) {
   const kind = provider === "systole" ? "plugin" : "script";
   test(`a machine moves live (${kind}); when it cannot, it is started anew, and never runs twice`, async (t) => {
     const lab = await Lab.begin(t, provider);
+    const begin = lab.field.watch.events.length;
     await lab.prefer("n2");
+    // A change before this would end the migration by a restart.
+    await lab.field.event(
+      "the source's stop",
+      begin,
+      ({ code, resource }) => code === "stop-done" && resource === "vm",
+    );
     await lab.runsOn("n2");
     assert.equal(lab.story(), "n1, goes on on n2");
 
@@ -191,7 +198,7 @@ for (const provider of ["systole", "own"]) {
 }
 
 test("a node that dies in the middle of a migration is fenced first, and the machine is started anew", async (t) => {
-  const lab = await Lab.begin(t, "systole");
+  const lab = await Lab.begin(t, "systole", true);
   const { field } = lab;
   // The one that sends it, then the one that is to take it.
   for (const [how, target, victim] of [

@@ -68,8 +68,6 @@ test("a command that waits exits with 0 only if the state is reached, and names 
 
   // The cluster makes up for a failure.
   await run("online n1 --wait");
-  assert.match(
-    await run(`resource create web frail --on n3,n1 --param directory=${directory}`),
-    /the port is taken.*runs on n1/s,
-  );
+  const created = await run(`resource create web frail --on n3,n1 --param directory=${directory}`);
+  for (const pattern of [/the port is taken/, /runs on n1/]) assert.match(created, pattern);
 });

@@ -18,6 +18,8 @@ type Contact = Static<typeof Contact>;
 
 const CONTACT = "contact";
 const RECHECK_MS = 1_000;
+/** How long ago a node is assumed to have been lost if the cluster does not say, as under Pacemaker. */
+const FENCE_ALLOWANCE_MS = 120_000;
 
 async function readContact({ state }: Instance): Promise<Contact | undefined> {
   const value = parseJson(await state.get(CONTACT));
@@ -29,8 +31,9 @@ async function leaveSyncIfUnheard(ctx: Instance, { term, heardMs, isInMaintenanc
   if (Math.abs(nowMs - heardMs) <= ctx.params.maxLag) return;
   // The plan for a failover cancels the successor's monitor before the fence, however long that takes.
   const primary = (await readRecord(ctx.record))?.primary;
-  const lostAtMs = (await ctx.cluster.nodes()).find(({ name }) => name === primary)?.lostAtMs;
-  const isUnmonitored = isInMaintenance || (lostAtMs ?? nowMs) > (dueMs ?? Number.POSITIVE_INFINITY);
+  const node = (await ctx.cluster.nodes()).find(({ name }) => name === primary);
+  const lostAtMs = node?.lostAtMs ?? (node?.online === false ? nowMs - FENCE_ALLOWANCE_MS : nowMs);
+  const isUnmonitored = isInMaintenance || lostAtMs > (dueMs ?? Number.POSITIVE_INFINITY);
   if (!isUnmonitored) return;
   await updateRecord(ctx.record, (record) => {
     if (record?.term !== term || record.acks > 0 || !record.inSync.includes(ctx.node)) return undefined;
