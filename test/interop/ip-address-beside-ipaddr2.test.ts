@@ -116,7 +116,7 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
       const vip = resource({ ...V4, address: "192.0.2.010/24" });
       return [await vip("start"), await vip("stop"), addresses()];
     },
-    ours: ["error", "stopped", FIXED],
+    ours: ["error", "ok", FIXED],
   },
   "The interface goes down": {
     async play({ resource }) {

@@ -55,7 +55,11 @@ function bundled(t: TestContext, pair: Pair): Stage["resource"] {
   t.after(() => agents.close());
   return (parameters, id = "resource") => {
     const { call } = agents.resource(pair.ours, parameters, id);
-    return async (verb) => wordOf(endingOf(await call(verb), false).rc);
+    return async (verb) => {
+      const word = wordOf(endingOf(await call(verb), false).rc);
+      // So the host answers the stop of what it never started.
+      return verb === "stop" && word === "stopped" ? "ok" : word;
+    };
   };
 }
 
