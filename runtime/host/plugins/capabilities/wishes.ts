@@ -28,7 +28,7 @@ function mapTexts(value: unknown, change: (text: string) => string): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, mapTexts(one, change)]));
 }
 
-/** Tells of a wish when it is answered. `call`: the one that it belongs to. */
+/** Reports a capability request when it is answered. `call`: the one that it belongs to. */
 export type TellWish = (name: string, args: readonly unknown[], answer: Promise<unknown>, call: Lifetime) => void;
 
 /** For one resource. `redact`: blots its secrets out of a text. */
