@@ -245,20 +245,23 @@ function signalDaemon(record: DaemonRecord, left: readonly ProcessIdentity[], si
 }
 
 async function stopDaemon(record: DaemonRecord, options: DaemonStop, abort: AbortSignal): Promise<void> {
-  const remaining = async (): Promise<ProcessIdentity[]> =>
-    lives(record.identity) ? [] : await findLeftBehind(record.identity, signsOf(record));
+  // The leader is checked once per round: it may end between two checks, and its children would then be missed.
+  const remaining = async (): Promise<{ leaderLives: boolean; left: ProcessIdentity[] }> =>
+    lives(record.identity)
+      ? { leaderLives: true, left: [] }
+      : { leaderLives: false, left: await findLeftBehind(record.identity, signsOf(record)) };
   const graceMs = options.graceMs ?? DEFAULT_GRACE_MS;
   const signal = readSignal(options.signal ?? "SIGTERM");
   const startedMs = performance.now();
   let killing = graceMs === 0;
-  // Once the leader has ended by itself, what it left behind has to be told.
+  // Once the leader has ended by itself, what it left behind gets the signal.
   let toLeader = options.to === "leader" && !killing && signalProcess(record.identity, signal);
-  if (!toLeader) signalDaemon(record, await remaining(), killing ? "SIGKILL" : signal);
+  if (!toLeader) signalDaemon(record, (await remaining()).left, killing ? "SIGKILL" : signal);
   for (let pauseMs = 1; ; pauseMs = Math.min(pauseMs * 2, LONGEST_LOOK_MS)) {
     await wait(pauseMs, undefined, { signal: abort });
-    const left = await remaining();
-    if (left.length === 0 && !lives(record.identity)) return;
-    if (toLeader && !lives(record.identity)) {
+    const { leaderLives, left } = await remaining();
+    if (!leaderLives && left.length === 0) return;
+    if (toLeader && !leaderLives) {
       toLeader = false;
       signalDaemon(record, left, signal);
     }
