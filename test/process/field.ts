@@ -37,6 +37,9 @@ const DETECTION_MS = { usual: 6_000, short: 1_200 } as const;
 /** The same in each cluster, so that they all form as quickly. */
 const HEARTBEAT_MS = 160;
 
+/** Tests share one disk: while another one fills an image or installs a package, a sync can take many seconds. */
+const PERSIST_TIMEOUT_MS = 60_000;
+
 /** Every process of a node carries this variable, as in the demonstration: what its power supply feeds. */
 const POWER_MARKER = "SYSTOLE_POWER_DOMAIN";
 
@@ -103,7 +106,7 @@ export class Field {
     const count = options.nodes ?? 3;
     this.networks = options.networks === true ? makeNetworks(count) : undefined;
     this.nodes = Array.from({ length: count }, (_, index) => describeNode(directory, options.prefix ?? "n", index + 1));
-    this.#config = { cluster: "field", ...timesOf(options), ...options.config };
+    this.#config = { cluster: "field", persistTimeoutMs: PERSIST_TIMEOUT_MS, ...timesOf(options), ...options.config };
     createKeyFile(join(directory, "cluster.key"));
     for (const node of this.nodes) this.configure(node);
     this.watch = new ClusterWatch(this.nodes);
