@@ -102,6 +102,17 @@ export interface TlsOptions {
   readonly ca?: string;
   /** SHA-256 of the server's certificate in hexadecimal (as `openssl x509 -fingerprint -sha256` prints it): this one, whoever signed it. */
   readonly pinSha256?: string;
+  /** False accepts any certificate: the connection is encrypted, but the server is not identified. */
+  readonly verify?: boolean;
+  /** The name that is sent (SNI) and that the certificate must have; the host of the connection if not given. */
+  readonly serverName?: string;
+  /** A client certificate with its chain, and its private key, in PEM. */
+  readonly cert?: string;
+  readonly key?: string;
+  /** Of an encrypted `key`. */
+  readonly passphrase?: string;
+  /** Protocols to offer by ALPN, on a TCP connection. */
+  readonly alpn?: readonly string[];
 }
 
 /** A request over HTTP. */

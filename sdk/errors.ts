@@ -27,15 +27,29 @@ export const OCF_EXIT_CODES: Readonly<Record<AgentErrorCode, number>> = {
   "not-configured": 6,
 };
 
+/** The details of an AgentError. */
+export interface AgentErrorOptions {
+  readonly cause?: unknown;
+  /** The code of the operating system or of TLS behind a failed capability: `ENOENT`, `ECONNREFUSED`, `CERT_HAS_EXPIRED`. */
+  readonly systemCode?: string | undefined;
+  /** The plugin's permissions do not allow the request. */
+  readonly denied?: boolean | undefined;
+}
+
 /** Throw this to say why; anything else that is thrown counts as `generic`. */
 export class AgentError extends Error {
   override readonly name = "AgentError";
   readonly code: AgentErrorCode;
+  /** See AgentErrorOptions. */
+  declare readonly systemCode?: string;
+  declare readonly denied?: true;
 
   /** `reason`: one sentence for the person who looks at `status`: what failed, because of what, what to do. */
-  constructor(code: AgentErrorCode, reason: string, options?: { readonly cause?: unknown }) {
+  constructor(code: AgentErrorCode, reason: string, options?: AgentErrorOptions) {
     super(reason, options);
     this.code = code;
+    if (options?.systemCode !== undefined) this.systemCode = options.systemCode;
+    if (options?.denied === true) this.denied = true;
   }
 }
 

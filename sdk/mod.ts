@@ -67,7 +67,7 @@ export {
   type DatagramPeer,
   type DatagramQuestion,
 } from "./datagrams.ts";
-export { AgentError, type AgentErrorCode, isAgentError, OCF_EXIT_CODES } from "./errors.ts";
+export { AgentError, type AgentErrorCode, type AgentErrorOptions, isAgentError, OCF_EXIT_CODES } from "./errors.ts";
 export {
   defineFenceDevice,
   type FenceDeviceSpec,
@@ -77,6 +77,7 @@ export {
   powerOfAll,
   readOffTwice,
 } from "./fence-device.ts";
+export type * from "./files.ts";
 export { Duration, Secret, Signal, Words } from "./parameters.ts";
 export type { PermissionFlag, PermissionKind, Permissions } from "./permissions.ts";
 export { API_VERSION, type Plugin } from "./plugin.ts";
@@ -92,6 +93,7 @@ export {
   type ResourceState,
   type Switchover,
 } from "./resource-agent.ts";
+export type * from "./streams.ts";
 export {
   defineTransport,
   type TransportConnection,

@@ -1,0 +1,57 @@
+// The capabilities of `ctx.fs` beyond whole text files: bytes, directories and modes.
+
+import type { ReadFiles, WriteFiles } from "./context.ts";
+
+/** What a name in the file system is. */
+export type FileType = "file" | "directory" | "symlink" | "socket" | "fifo" | "block-device" | "character-device";
+
+/** A name in a directory. */
+export interface DirectoryEntry {
+  readonly name: string;
+  readonly type: FileType;
+}
+
+/** The metadata of a file. */
+export interface FileStatus {
+  readonly type: FileType;
+  readonly sizeBytes: number;
+  /** The permission bits, such as 0o644. */
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+  /** As `Date.now()` counts. */
+  readonly modifiedAtMs: number;
+}
+
+/** Under `permissions.read`. A missing file or directory is `undefined`. */
+export interface FileReader extends ReadFiles {
+  readBytes(path: string): Promise<Uint8Array | undefined>;
+  /** Sorted by name. Needs a grant for the directory's content, and lists only the entries that may be read or that lead to such. */
+  list(path: string): Promise<readonly DirectoryEntry[] | undefined>;
+  /** Of a symbolic link itself with `followLinks: false`. */
+  stat(path: string, options?: { readonly followLinks?: boolean }): Promise<FileStatus | undefined>;
+}
+
+/** How to write a file. */
+export interface WriteOptions {
+  /** Permission bits up to 0o777: setuid, setgid and sticky are refused. Default 0o600. */
+  readonly mode?: number;
+  /** Appends to the file, or creates it, instead of replacing it atomically. An existing file keeps its mode. */
+  readonly append?: boolean;
+  /** Rejects with the system code `EEXIST` if the file exists. */
+  readonly exclusive?: boolean;
+}
+
+/** Under `permissions.write`. */
+export interface FileWriter extends WriteFiles {
+  writeText(path: string, text: string, options?: WriteOptions): Promise<void>;
+  writeBytes(path: string, bytes: Uint8Array, options?: WriteOptions): Promise<void>;
+  /** Default mode 0o700. With `recursive`, missing parents are made, and an existing directory is no error. */
+  makeDirectory(path: string, options?: { readonly mode?: number; readonly recursive?: boolean }): Promise<void>;
+  /** Removes an empty directory; a missing one is no error. */
+  removeDirectory(path: string): Promise<void>;
+  /** Both paths need the grant. */
+  rename(from: string, to: string): Promise<void>;
+  /** Permission bits up to 0o777. */
+  chmod(path: string, mode: number): Promise<void>;
+}

@@ -1,0 +1,107 @@
+// The running call, as the standard APIs find it. They have no rights of their own: each is a layer over the `ctx` of that call.
+
+import { AsyncLocalStorage } from "node:async_hooks";
+import type {
+  BaseContext,
+  FileReader,
+  FileWriter,
+  Http,
+  Shell,
+  Spawn,
+  TcpClient,
+  TcpServer,
+  Udp,
+  UnixClient,
+} from "../mod.ts";
+import { AgentError } from "../mod.ts";
+
+/** A context with every capability. Those that are not granted reject with a denial. */
+export interface StandardContext extends BaseContext<unknown> {
+  readonly spawn: Spawn;
+  readonly shell: Shell;
+  readonly fs: FileReader & FileWriter;
+  readonly http: Http;
+  readonly tcp: TcpClient & TcpServer;
+  readonly udp: Udp;
+  readonly unix: UnixClient;
+}
+
+const storage = new AsyncLocalStorage<Call | undefined>();
+
+/** One call of a plugin's function. */
+export class Call {
+  readonly context: StandardContext;
+  readonly #onFailure: (error: unknown) => void;
+  readonly #cleanups = new Set<() => void>();
+  #ended = false;
+  #usedStandardApi = false;
+
+  constructor(context: StandardContext, onFailure: (error: unknown) => void) {
+    this.context = context;
+    this.#onFailure = onFailure;
+  }
+
+  get ended(): boolean {
+    return this.#ended;
+  }
+
+  /** Whether it has used a standard API that reaches the host. */
+  get usedStandardApi(): boolean {
+    return this.#usedStandardApi;
+  }
+
+  /** Runs `work`, and all that it starts, as part of this call. */
+  run<Result>(work: () => Result): Result {
+    return storage.run(this, work);
+  }
+
+  /** Runs a callback or emits an event for this call: an exception fails the call. */
+  guard(work: () => void): void {
+    try {
+      this.run(work);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** Fails the call now, whatever its function catches or returns later. */
+  fail(error: unknown): void {
+    this.#onFailure(error);
+  }
+
+  /** Registers a cleanup for the end of the call. Returns what unregisters it. */
+  onEnd(cleanup: () => void): () => void {
+    this.#cleanups.add(cleanup);
+    return () => void this.#cleanups.delete(cleanup);
+  }
+
+  /** Marks the use of a standard API. */
+  use(): this {
+    this.#usedStandardApi = true;
+    return this;
+  }
+
+  end(): void {
+    if (this.#ended) return;
+    this.#ended = true;
+    for (const cleanup of this.#cleanups) cleanup();
+    this.#cleanups.clear();
+  }
+}
+
+/** The call that started the running code; it may have ended. Undefined at the top level of a module. */
+export function findCall(): Call | undefined {
+  return storage.getStore();
+}
+
+/** The running call. Throws a denial outside of one. `api`: what the author used, such as `fetch`. */
+export function currentCall(api: string): Call {
+  const call = storage.getStore();
+  if (call !== undefined && !call.ended) return call.use();
+  const when = call === undefined ? "outside of a call" : "after its call had ended";
+  throw new AgentError(
+    "privileges",
+    `${api} was used ${when}. Use it inside a function of the plugin, and await it there. Create clients there too: a client cannot be shared between calls.`,
+    { denied: true },
+  );
+}

@@ -1,0 +1,25 @@
+// Errors of the standard APIs, in the form that code written for Node.js expects.
+
+import { AgentError, isAgentError } from "../mod.ts";
+
+/** An error with a system code, as Node's modules throw them. Its `cause` is the error of the capability. */
+export interface SystemError extends Error {
+  readonly code: string;
+}
+
+/** `details`: further members, such as `syscall` and `path`. */
+export function systemError(code: string, message: string, details: object = {}): SystemError {
+  return Object.assign(new Error(message), details, { code });
+}
+
+/** The failure of a capability as Node would report it. A denial is `EACCES`, with the manifest line to add in its message. */
+export function toSystemError(error: unknown, details: object = {}): Error {
+  if (!isAgentError(error)) return error instanceof Error ? error : new Error(String(error));
+  const code = error.denied === true ? "EACCES" : (error.systemCode ?? "EIO");
+  return systemError(code, error.message, { ...details, cause: error });
+}
+
+/** The error of something that the sandbox does not offer. `instead`: a sentence that names what does work. */
+export function unsupported(api: string, instead: string): AgentError {
+  return new AgentError("unimplemented", `${api} is not available to plugins. ${instead}`);
+}
