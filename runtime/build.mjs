@@ -4,6 +4,7 @@
 import {
   chmodSync,
   copyFileSync,
+  cpSync,
   existsSync,
   readdirSync,
   renameSync,
@@ -170,6 +171,8 @@ if (changed >= built) {
     await writeTools();
     copyFileSync(join(ROOT, "runtime/packaging/systole.service"), join(FRESH, "systole.service"));
     await build(MODULE_OPTIONS);
+    // As sources: the bundler of plugins takes from them only what a plugin uses.
+    cpSync(join(ROOT, "sdk/standard"), join(FRESH, "standard"), { recursive: true });
     const testing = {
       "sdk-testing": join(ROOT, "sdk/testing/mod.ts"),
       testing: join(ROOT, "runtime/testing/mod.ts"),
