@@ -16,6 +16,7 @@ import {
   PROTOCOL_VERSION,
   type WireError,
 } from "../wire.ts";
+import { createConsole, formattersFor, type Level } from "./console.ts";
 import { guestContext, type HostLink, type Receive } from "./context.ts";
 import { openPipe } from "./pipe.ts";
 import { sealGlobals } from "./seal.ts";
@@ -28,8 +29,8 @@ interface Waiting {
 
 /** Of Deno's global object; Node has another way. */
 declare function addEventListener(
-  type: "unhandledrejection",
-  listener: (event: { readonly reason: unknown; preventDefault(): void }) => void,
+  type: "unhandledrejection" | "error",
+  listener: (event: { readonly reason?: unknown; readonly error?: unknown; preventDefault(): void }) => void,
 ): void;
 
 const pipe = openPipe();
@@ -79,6 +80,12 @@ const link: HostLink = {
 };
 
 const MAX_ERROR_CHARACTERS = 4_096;
+const MAX_LOG_CHARACTERS = 16_384;
+
+/** Writes to the log, one entry for each line. Without `call`, the text belongs to no call. */
+function log(level: Level, text: string, call?: number): void {
+  for (const line of text.slice(0, MAX_LOG_CHARACTERS).split("\n")) link.tell("log", { call, level, text: line });
+}
 
 function errorText(error: unknown): string {
   if (error instanceof Error) return String(error.message === "" ? error.name : error.message);
@@ -115,10 +122,7 @@ async function sha512(text: string): Promise<string> {
 async function load(id: number, request: LoadRequest): Promise<void> {
   try {
     const digest = await sha512(request.source);
-    // Deno makes these when they are first imported, from globals that are about to go.
-    if (request.source.includes("node:crypto")) await import("node:crypto");
-    if (request.source.includes("node:buffer")) await import("node:buffer");
-    sealGlobals((level, text) => link.tell("log", { level, text: text.slice(0, 16_384) }));
+    await sealGlobals(request.source, createConsole({ ...(await formattersFor(request.source)), write: log }));
     const module = await importModule(createAddress(`${request.source}${request.debugComments ?? ""}`));
     const exported = isRecord(module) ? module["default"] : undefined;
     const summary = summarize(exported, request.kinds, request.apis);
@@ -244,19 +248,25 @@ function callRequest(params: unknown): CallRequest {
   };
 }
 
-/** A promise that a plugin forgot is a line in its log, not its end. */
-function catchForgotten(): void {
-  const say = (error: unknown): void =>
-    link.tell("log", { level: "warn", text: `A promise was rejected and nobody looked: ${errorText(error)}` });
-  if ("Deno" in globalThis) {
-    addEventListener("unhandledrejection", (event) => {
-      event.preventDefault();
-      say(event.reason);
-    });
-  } else process.on("unhandledRejection", say);
+/** The last resort for errors that no call has caught. They are logged: to end the process would fail every other call. */
+function catchUncaught(): void {
+  const rejected = (error: unknown): void => log("warn", `Unhandled promise rejection: ${wireError(error).message}`);
+  const thrown = (error: unknown): void => log("error", `Uncaught exception: ${wireError(error).message}`);
+  if (!("Deno" in globalThis)) {
+    process.on("unhandledRejection", rejected).on("uncaughtException", thrown);
+    return;
+  }
+  addEventListener("unhandledrejection", (event) => {
+    event.preventDefault();
+    rejected(event.reason);
+  });
+  addEventListener("error", (event) => {
+    event.preventDefault();
+    thrown(event.error);
+  });
 }
 
-catchForgotten();
+catchUncaught();
 send({ method: "ready", params: { magic: MAGIC, protocol: PROTOCOL_VERSION, runtime: pipe.runtime } });
-await pipe.read(onLine);
-pipe.exit();
+// Without the host there is nothing left to do, also when reading fails.
+await pipe.read(onLine).finally(() => pipe.exit());

@@ -42,50 +42,11 @@ const LANGUAGE = new Set([
   ...["isNaN", "Temporal", "DisposableStack", "AsyncDisposableStack", "Atomics", "SharedArrayBuffer"],
 ]);
 
-type Level = "debug" | "info" | "warn" | "error";
-
-/** How values are written by `console`. */
-function inText(values: readonly unknown[]): string {
-  return values
-    .map((value) => {
-      if (typeof value === "string") return value;
-      if (value instanceof Error) return `${value.name}: ${value.message}`;
-      try {
-        return JSON.stringify(value) ?? String(value);
-      } catch {
-        return String(value);
-      }
-    })
-    .join(" ");
-}
-
-/** A console that writes to the log. */
-function loggingConsole(
-  log: (level: Level, text: string) => void,
-): Readonly<Record<string, (...values: unknown[]) => void>> {
-  const at =
-    (level: Level) =>
-    (...values: unknown[]): void =>
-      log(level, inText(values));
-  const nothing = (): void => undefined;
-  return {
-    ...{
-      debug: at("debug"),
-      log: at("info"),
-      info: at("info"),
-      warn: at("warn"),
-      error: at("error"),
-      trace: at("debug"),
-    },
-    ...{ dir: at("info"), table: at("info"), group: at("info"), groupEnd: nothing, time: nothing, timeEnd: nothing },
-    assert(condition: unknown, ...values: unknown[]) {
-      if (condition !== true) log("error", `Assertion failed: ${inText(values)}`);
-    },
-  };
-}
-
-/** Seals the global object of this process. `log` hears what is written to `console`. */
-export function sealGlobals(log: (level: Level, text: string) => void): void {
+/** Seals the global object of this process before the module `source` is loaded. */
+export async function sealGlobals(source: string, console: object): Promise<void> {
+  // Deno makes these when they are first imported, from globals that are about to go.
+  if (source.includes("node:crypto")) await import("node:crypto");
+  if (source.includes("node:buffer")) await import("node:buffer");
   // Deno loads much of what stays when it is first looked at, and needs the rest for it: so look now.
   for (const name of KEPT) {
     const value: unknown = Reflect.get(globalThis, name);
@@ -94,5 +55,5 @@ export function sealGlobals(log: (level: Level, text: string) => void): void {
   for (const name of Object.getOwnPropertyNames(globalThis)) {
     if (!KEPT.has(name) && !LANGUAGE.has(name)) Reflect.deleteProperty(globalThis, name);
   }
-  Reflect.defineProperty(globalThis, "console", { value: Object.freeze(loggingConsole(log)) });
+  Reflect.defineProperty(globalThis, "console", { value: Object.freeze(console) });
 }

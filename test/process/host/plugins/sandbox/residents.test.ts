@@ -190,7 +190,7 @@ for (const [title, name, sandbox] of [
       assert.equal((await bench.monitor("console")).outcome, "state");
       await bench.works();
       const texts = bench.lines.map(({ text }) => text);
-      assert.ok(texts.includes('said {"a":1} ******'));
+      assert.ok(texts.includes("said { a: 1 } ******"));
       assert.ok(texts.some((text) => text.includes("forgotten")));
     });
 
