@@ -1,0 +1,23 @@
+// The guest's side of full trust: it runs in Node.js, and its global object stays whole (sandbox/trusted-program.ts).
+
+import type { Readable, Writable } from "node:stream";
+
+/** The argument of a guest with full trust. It gives no right: those come from how the process was started. */
+export const FULL_TRUST_ARGUMENT = "--full-trust";
+
+/** Where such a guest talks to the host. Native code and child processes may then use standard input and output as they like. */
+export const HOST_INPUT_DESCRIPTOR = 3;
+export const HOST_OUTPUT_DESCRIPTOR = 4;
+
+export const hasFullTrust = !("Deno" in globalThis) && process.argv.includes(FULL_TRUST_ARGUMENT);
+
+/** The streams from and to the host, in Node.js. */
+export function hostStreams(): { readonly stdin: Readable; readonly stdout: Writable } {
+  if (!hasFullTrust) return process;
+  // Not imported: every guest in Deno would load it.
+  const { Socket } = process.getBuiltinModule("node:net");
+  return {
+    stdin: new Socket({ fd: HOST_INPUT_DESCRIPTOR, readable: true, writable: false }),
+    stdout: new Socket({ fd: HOST_OUTPUT_DESCRIPTOR, readable: false, writable: true }),
+  };
+}
