@@ -1,0 +1,213 @@
+// A started command in the shape of Node's ChildProcess, for node:child_process and for zx.
+
+import { Buffer } from "node:buffer";
+import { EventEmitter } from "node:events";
+import { Readable, Writable } from "node:stream";
+import type { ByteReader, Log } from "../../mod.ts";
+import { type Ending, isClosedInput, type Job } from "./launch.ts";
+
+/** What a child needs from the API that makes it. */
+export interface ChildOptions {
+  /** Node's option of that name. `inherit` writes output to the log. */
+  readonly stdio?: unknown;
+  readonly signal?: AbortSignal | undefined;
+  readonly killSignal?: string | number | undefined;
+  readonly log: Log;
+  /** Runs what emits an event, and handles the exception of a listener. */
+  guard(work: () => void): void;
+  /** Turns a failed capability into the error to emit, or into an exit code. */
+  translate(error: unknown): Error | number;
+}
+
+const SIGNALS: Readonly<Record<number, string>> = {
+  1: "SIGHUP",
+  2: "SIGINT",
+  3: "SIGQUIT",
+  9: "SIGKILL",
+  15: "SIGTERM",
+};
+
+/** How many bytes at the end are the beginning of a UTF-8 character. */
+function incompleteBytes(bytes: Uint8Array): number {
+  for (let count = 1; count <= Math.min(3, bytes.length); count++) {
+    const byte = bytes[bytes.length - count] ?? 0;
+    if (byte < 0x80) return 0;
+    if (byte >= 0xc0) return count < (byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : 2) ? count : 0;
+  }
+  return 0;
+}
+
+/** The chunks of a reader, none of which ends inside a character: zx decodes each chunk by itself. */
+async function* wholeCharacters(reader: ByteReader): AsyncGenerator<Buffer> {
+  let held: Buffer = Buffer.alloc(0);
+  for (let bytes = await reader.read(); bytes !== undefined; bytes = await reader.read()) {
+    const all = Buffer.concat([held, bytes]);
+    const end = all.length - incompleteBytes(all);
+    held = all.subarray(end);
+    if (end > 0) yield all.subarray(0, end);
+  }
+  if (held.length > 0) yield held;
+}
+
+/** An output stream that makes its source wait while it is full. */
+class Output extends Readable {
+  #waiting: (() => void)[] = [];
+  #draining = false;
+
+  override _read(): void {
+    for (const resume of this.#waiting.splice(0)) resume();
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this._read();
+    done(error);
+  }
+
+  /** The program has exited, so what is left is little: an unread stream must not hold back `close`. */
+  drain(): void {
+    this.#draining = true;
+    if (this.listenerCount("readable") === 0 && this.readableFlowing === null) this.resume();
+    this._read();
+  }
+
+  async fill(reader: ByteReader, guard: ChildOptions["guard"]): Promise<void> {
+    for await (const chunk of wholeCharacters(reader)) {
+      if (this.destroyed) continue;
+      guard(() => this.push(chunk));
+      const isFull = this.readableLength >= this.readableHighWaterMark && !(this.#draining && this.readableFlowing);
+      if (isFull) await new Promise<void>((resume) => this.#waiting.push(resume));
+    }
+  }
+
+  /** Resolves when its reader has got everything. */
+  finish(): Promise<void> {
+    if (this.destroyed) return Promise.resolve();
+    this.push(null);
+    this.drain();
+    return new Promise((resolve) => this.once("close", resolve));
+  }
+}
+
+/** Starting is asynchronous here: `pid` is set when `spawn` is emitted. */
+export class Child extends EventEmitter {
+  pid: number | undefined;
+  exitCode: number | null = null;
+  signalCode: string | null = null;
+  killed = false;
+  readonly connected = false;
+  readonly stdin: Writable | null;
+  readonly stdout: Readable | null;
+  readonly stderr: Readable | null;
+  readonly stdio: readonly [Writable | null, Readable | null, Readable | null];
+  /** The program that decided the exit status. */
+  program: string | undefined;
+  readonly #job: Promise<Job>;
+  readonly #options: ChildOptions;
+  readonly #stdout = new Output();
+  readonly #stderr = new Output();
+  #exited = false;
+
+  constructor(job: Promise<Job>, options: ChildOptions) {
+    super();
+    this.#job = job;
+    this.#options = options;
+    const { stdio } = options;
+    const mode = (index: number): unknown => (Array.isArray(stdio) ? stdio[index] : stdio) ?? "pipe";
+    const input = this.#input();
+    if (mode(0) !== "pipe") input.end();
+    this.stdin = mode(0) === "pipe" ? input : null;
+    this.stdout = this.#expose(this.#stdout, mode(1));
+    this.stderr = this.#expose(this.#stderr, mode(2));
+    this.stdio = [this.stdin, this.stdout, this.stderr];
+    void this.#supervise();
+  }
+
+  /** Signals the process groups of the command, as soon as it has started. */
+  kill(signal: string | number = "SIGTERM"): boolean {
+    if (this.#exited) return false;
+    if (signal === 0) return true;
+    this.killed = true;
+    const name = typeof signal === "number" ? (SIGNALS[signal] ?? String(signal)) : signal;
+    // A failed start is reported by #supervise.
+    this.#job.then((job) => job.kill(name).catch((error: unknown) => this.#report(error)), ignore);
+    return true;
+  }
+
+  /** No effect: the program ends with the call. */
+  ref(): void {}
+  unref(): void {}
+
+  #expose(output: Output, mode: unknown): Readable | null {
+    if (mode === "pipe") return output;
+    output.on("data", (chunk: Buffer) => {
+      if (mode === "inherit") this.#options.log.info(chunk.toString().trimEnd());
+    });
+    return null;
+  }
+
+  /** A program need not read its input: only its exit status says whether it failed. */
+  #input(): Writable {
+    const forward = (act: (job: Job) => Promise<void>, done: () => void): void => {
+      const failed = (error: unknown): void => {
+        if (isClosedInput(error) || this.#exited) return;
+        this.#report(error);
+        this.kill("SIGKILL");
+      };
+      void this.#job.then((job) => act(job).catch(failed), ignore).then(() => this.#options.guard(done));
+    };
+    return new Writable({
+      write: (chunk: Buffer, _encoding, done) => forward((job) => job.stdin.write(chunk), done),
+      final: (done) => forward((job) => job.stdin.end(), done),
+    });
+  }
+
+  #emit(event: string, ...args: unknown[]): void {
+    this.#options.guard(() => this.emit(event, ...args));
+  }
+
+  #report(error: unknown): void {
+    const translated = this.#options.translate(error);
+    if (typeof translated === "number") this.exitCode = translated;
+    else this.#emit("error", translated);
+  }
+
+  #exit({ code, signal, program }: Ending): void {
+    this.#exited = true;
+    this.program = program;
+    this.exitCode = signal === undefined ? code : null;
+    this.signalCode = signal ?? null;
+    this.#emit("exit", this.exitCode, this.signalCode);
+    this.#stdout.drain();
+    this.#stderr.drain();
+  }
+
+  async #supervise(): Promise<void> {
+    const { signal, killSignal, guard } = this.#options;
+    const abort = (): void => {
+      if (!this.kill(killSignal)) return;
+      const details = { name: "AbortError", code: "ABORT_ERR", cause: signal?.reason };
+      queueMicrotask(() => this.#emit("error", Object.assign(new Error("The command was aborted."), details)));
+    };
+    if (signal?.aborted === true) abort();
+    else signal?.addEventListener("abort", abort, { once: true });
+    try {
+      const job = await this.#job;
+      const exited = job.wait().then((ending) => this.#exit(ending));
+      this.pid = job.pid;
+      this.#emit("spawn");
+      const errors = job.stderr.map((reader) => this.#stderr.fill(reader, guard));
+      await Promise.all([exited, this.#stdout.fill(job.stdout, guard), ...errors]);
+    } catch (error) {
+      this.#job.then((job) => job.kill("SIGKILL")).catch(ignore);
+      this.#exited = true;
+      // Never a success, even if the program exited with 0: its output is incomplete.
+      this.exitCode = null;
+      this.#report(error);
+    }
+    signal?.removeEventListener("abort", abort);
+    await Promise.all([this.#stdout.finish(), this.#stderr.finish()]);
+    this.#emit("close", this.exitCode, this.signalCode);
+  }
+}
+
+function ignore(): void {}
