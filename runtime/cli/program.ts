@@ -17,11 +17,12 @@ import { eventsCommand } from "./commands/events.ts";
 import { exportCommand } from "./commands/export.ts";
 import { deviceCommand } from "./commands/fence-device.ts";
 import { fencingCommand } from "./commands/fencing.ts";
-import { backupCommands, keyCommand, newCommand, nodeCommand } from "./commands/files.ts";
+import { backupCommands, keyCommand, nodeCommand } from "./commands/files.ts";
 import { memberCommand } from "./commands/member.ts";
 import { attributeCommand, fenceCommand, nodeCommands } from "./commands/nodes.ts";
 import { defaultsCommand, propertyCommand } from "./commands/options.ts";
 import { pluginCommand } from "./commands/plugin.ts";
+import { newCommand, vendorCommand } from "./commands/project.ts";
 import { resourceCommand } from "./commands/resource.ts";
 import { statusCommand } from "./commands/status.ts";
 import { tagCommand } from "./commands/tag.ts";
@@ -75,6 +76,7 @@ export function createProgram(io: CliIo): Command {
   for (const command of backupCommands(io)) program.addCommand(command);
   program
     .addCommand(newCommand(io))
+    .addCommand(vendorCommand(io))
     .addCommand(agentCommand(io))
     .addCommand(conformCommand(io))
     .addCommand(devCommand(io))

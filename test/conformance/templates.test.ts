@@ -1,57 +1,78 @@
 // Each template becomes a project, as `npm run new` makes it: its own test passes, its types hold, and a node can load it.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
-import { after, describe, test } from "node:test";
+import { basename, dirname, join } from "node:path";
+import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { createProject, PROJECT_KINDS } from "../../runtime/cli/new.ts";
+import { createProject, MINIMAL_TEMPLATE, PROJECT_KINDS, templatesOf } from "../../runtime/cli/new.ts";
 import { createLoader } from "../../runtime/host/plugins/catalogue/loader.ts";
 import { describeInSandbox } from "../../runtime/host/plugins/sandbox/describe.ts";
-import { PLUGIN_KINDS } from "../../runtime/model/plugin-kinds.ts";
+import { vendorRelease } from "../../runtime/cli/project/vendor.ts";
 
 const TEMPLATES = fileURLToPath(new URL("../../templates", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "systole-new-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Runs a command in a project; the surrounding test run must not leak into it. */
-function inProject(project: string, ...args: readonly string[]): string {
-  const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: project, env, encoding: "utf8" });
-  assert.equal(status, 0, `node ${args.join(" ")} in ${project}:\n${stdout}\n${stderr}`);
-  return stdout;
+/** Runs a script of a project's package.json, as npm would; the surrounding test run must not leak into it. */
+function runScript(project: string, script: string): { readonly status: number | null; readonly printed: string } {
+  const { NODE_TEST_CONTEXT: _, ...inherited } = process.env;
+  const env = { ...inherited, PATH: `${project}/node_modules/.bin:${dirname(process.execPath)}:${inherited["PATH"]}` };
+  const command = manifestOf(project).scripts[script];
+  assert.ok(command, `${project} has no script ${script}`);
+  const { status, stdout, stderr } = spawnSync("sh", ["-c", command], { cwd: project, env, encoding: "utf8" });
+  return { status, printed: `${stdout}${stderr}` };
 }
 
-test("there is a project for each template", () => {
-  const templates = readdirSync(TEMPLATES);
-  assert.deepEqual([...PROJECT_KINDS].sort(), templates.sort());
+function passes(project: string, script: string): string {
+  const { status, printed } = runScript(project, script);
+  assert.equal(status, 0, `npm run ${script} in ${project}:\n${printed}`);
+  return printed;
+}
+
+function manifestOf(project: string): Record<"scripts" | "devDependencies", Record<string, string>> {
+  return JSON.parse(readFileSync(join(project, "package.json"), "utf8"));
+}
+
+const ALL = PROJECT_KINDS.flatMap((kind) =>
+  templatesOf(kind).map((template) => ({
+    kind,
+    template,
+    directory: template === MINIMAL_TEMPLATE ? kind : `${kind}-${template}`,
+  })),
+);
+
+test("each template can be chosen", () => {
+  assert.deepEqual(ALL.map(({ directory }) => directory).sort(), readdirSync(TEMPLATES).sort());
 });
 
-for (const kind of PLUGIN_KINDS) {
-  describe(`a new ${kind}`, () => {
-    const name = `my-${kind}`;
-    const tested = readdirSync(join(TEMPLATES, kind)).find((file) => file.endsWith(".test.ts")) ?? "";
-    const template = basename(tested, ".test.ts");
-    const project = createProject(kind, name, folder);
+for (const { kind, template, directory } of ALL) {
+  describe(`a project of templates/${directory}`, () => {
+    const name = `my-${directory}`;
+    const project = join(folder, name);
+    before(() => void createProject(kind, name, folder, template));
 
     test("bears its name everywhere", () => {
-      assert.ok(readdirSync(project).includes(`${name}.ts`));
+      const tested = readdirSync(join(TEMPLATES, directory)).find((file) => file.endsWith(".test.ts")) ?? "";
       for (const file of [`${name}.ts`, `${name}.test.ts`, "README.md", "package.json"]) {
         const text = readFileSync(join(project, file), "utf8");
         assert.ok(text.includes(name), file);
-        assert.ok(!text.includes(template), `${file} still has the template's name`);
+        assert.ok(!text.includes(basename(tested, ".test.ts")), `${file} still has the template's name`);
       }
     });
 
-    test("passes its own test, through its kit", () => {
-      const printed = inProject(project, "--import", "tsx", "--test", "--test-reporter=tap", `${name}.test.ts`);
-      assert.match(printed, new RegExp(`# Subtest: .* ${name}$`, "m"));
-      assert.match(printed, /# fail 0/);
+    test("passes its own test", () => {
+      const printed = passes(project, "test");
+      assert.match(printed, kind === "cluster" ? /when n1 dies, the shop is back/ : new RegExp(`\\w ${name}$`, "m"));
+      assert.match(printed, /fail 0/);
     });
 
-    test("is loaded by a node that names its file", async () => {
+    test("passes its type check", () => void passes(project, "types"));
+
+    if (kind === "cluster") return;
+    test("is bundled and described in the sandbox", async () => {
       const loader = createLoader({
         plugins: [`./${name}/${name}.ts`],
         pluginsBase: folder,
@@ -65,32 +86,38 @@ for (const kind of PLUGIN_KINDS) {
   });
 }
 
-test("a new cluster passes its own test", () => {
-  const project = createProject("cluster", "my-cluster", folder);
-  const printed = inProject(project, "--import", "tsx", "--test", "--test-reporter=tap", "my-cluster.test.ts");
-  assert.match(printed, /^ok 1 - when n1 dies, the shop is back within 5 s and the database is promoted on n2$/m);
+test("a project carries Systole, and names neither a registry's package of that name nor a path of this machine", () => {
+  const project = createProject("alert", "carried", folder);
+  const spec = manifestOf(project).devDependencies["systole"] ?? "";
+  assert.match(spec, /^file:vendor\/[^/]+\.tgz$/);
+  const listed = execFileSync("tar", ["-tzf", join(project, spec.slice("file:".length))], { encoding: "utf8" });
+  for (const file of ["package.json", "dist/sdk.mjs", "dist/sdk-testing.mjs", "dist/types/mod.d.ts"])
+    assert.ok(listed.split("\n").includes(`package/${file}`), file);
+  for (const file of readdirSync(project).filter((one) => one.endsWith(".json")))
+    assert.doesNotMatch(readFileSync(join(project, file), "utf8"), /\.\.\/|["':]\/\w/, file);
 });
 
-test("the types of all of them hold", () => {
-  const [first = ""] = PLUGIN_KINDS;
-  writeFileSync(
-    join(folder, "tsconfig.json"),
-    JSON.stringify({
-      extends: `./my-${first}/tsconfig.json`,
-      compilerOptions: { typeRoots: [`./my-${first}/node_modules/@types`] },
-      include: ["my-*/*.ts"],
-    }),
-  );
-  const compiler = join(folder, `my-${first}`, "node_modules/typescript/bin/tsc");
-  inProject(join(folder, `my-${first}`), compiler, "--noEmit", "-p", folder);
+test("vendoring again replaces the project's copy of Systole, and nothing else", () => {
+  const project = join(folder, "older");
+  mkdirSync(join(project, "vendor"), { recursive: true });
+  for (const file of ["systole-0.0.1-0123abcd.tgz", "other.tgz"]) writeFileSync(join(project, "vendor", file), "");
+  const dependencies = { pg: "8", systole: "file:vendor/systole-0.0.1-0123abcd.tgz" };
+  writeFileSync(join(project, "package.json"), JSON.stringify({ name: "older", dependencies }));
+  const path = vendorRelease(project);
+  assert.deepEqual(manifestOf(project), { name: "older", dependencies: { pg: "8", systole: `file:${path}` } });
+  assert.equal(vendorRelease(project), path);
+  assert.deepEqual(readdirSync(join(project, "vendor")).sort(), ["other.tgz", basename(path)]);
+  assert.throws(() => vendorRelease(join(project, "vendor")), { code: "request-invalid" });
 });
 
 test("a wrong kind, a wrong name and a folder with something in it are refused, and nothing is written", () => {
-  const before = readdirSync(folder).length;
+  const count = readdirSync(folder).length;
   assert.throws(() => createProject("agent", "x", folder), {
     code: "request-invalid",
     message: /choose one of resource-agent/,
   });
+  for (const template of ["none", "../cluster", ""])
+    assert.throws(() => createProject("alert", "x", folder, template), { code: "request-invalid" });
   for (const name of ["", "Upper", "../up", "a--b", "-a", "a b", "a".repeat(41)]) {
     assert.throws(() => createProject("transport", name, folder), {
       code: "request-invalid",
@@ -104,5 +131,5 @@ test("a wrong kind, a wrong name and a folder with something in it are refused, 
     message: /not empty/,
   });
   assert.deepEqual(readdirSync(join(folder, "taken")), ["precious"]);
-  assert.equal(readdirSync(folder).length, before + 1);
+  assert.equal(readdirSync(folder).length, count + 1);
 });

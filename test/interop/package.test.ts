@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -103,20 +103,37 @@ test("a new plugin project is where the person stands, and its test passes witho
   const project = join(here, "work/lamp-post");
   assert.ok(existsSync(join(project, "lamp-post.ts")));
   assert.match(await done(project, "npm", "test", "--offline"), /pass [1-9]/);
-  await done(project, "npm", "install", ...QUIET);
-  await done(project, "npm", "run", "types");
-  assert.match(await done(project, "npm", "test"), /pass [1-9]/);
-  assert.doesNotMatch(readFileSync(join(project, "package.json"), "utf8"), /node_modules/);
 });
 
-test("a git address installs the same", { skip }, async () => {
+test("a project installs elsewhere from its own files, and takes a new copy of Systole", { skip }, async () => {
+  await done(here, "npx", "systole", "new", "resource-agent", "traveller");
+  const project = join(here, "traveller");
+  await done(project, "npm", "install", ...QUIET);
+  assert.doesNotMatch(readFileSync(join(project, "package-lock.json"), "utf8"), /"link": true|"\.\.\//);
+  const copy = join(folder, "copy");
+  cpSync(project, copy, { recursive: true, filter: (path) => path !== join(project, "node_modules") });
+  await done(copy, "npm", "ci", ...QUIET);
+  await done(copy, "npm", "run", "types");
+  assert.match(await done(copy, "npm", "test"), /pass [1-9]/);
+
+  writeFileSync(join(here, "node_modules/systole/docs/upgraded.md"), "");
+  await done(here, "npx", "systole", "vendor", copy);
+  await done(copy, "npm", "install", ...QUIET);
+  assert.ok(existsSync(join(copy, "node_modules/systole/docs/upgraded.md")));
+});
+
+test("a git URL installs the same, in a project and globally", { skip }, async () => {
   const elsewhere = join(folder, "elsewhere");
   mkdirSync(elsewhere);
   writeFileSync(join(elsewhere, "package.json"), '{ "name": "elsewhere" }\n');
   await done(elsewhere, "npm", "install", `git+file://${ROOT}`, ...QUIET);
   assert.match(await done(elsewhere, "npx", "systole", "--version"), /^\d+\.\d+\.\d+/);
-  assert.deepEqual(
-    readdirSync(join(elsewhere, "node_modules/systole")).sort(),
-    readdirSync(join(here, "node_modules/systole")).sort(),
-  );
+  const packed = readdirSync(join(here, "node_modules/systole")).sort();
+  assert.deepEqual(readdirSync(join(elsewhere, "node_modules/systole")).sort(), packed);
+
+  const prefix = join(folder, "global");
+  await done(folder, "npm", "install", "--global", "--prefix", prefix, `git+file://${ROOT}`, ...QUIET);
+  assert.deepEqual(readdirSync(join(prefix, "lib/node_modules/systole")).sort(), packed);
+  // This needs esbuild, a dependency that is not bundled.
+  await done(folder, join(prefix, "bin/systole"), "plugin", "describe", join(here, "work/lamp-post"));
 });

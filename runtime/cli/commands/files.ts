@@ -1,8 +1,7 @@
 // Commands about files: the daemon itself, keys, backups.
 
-import { Argument, type Command } from "commander";
+import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
-import { createProject, PROJECT_KINDS } from "../new.ts";
 import { family, nodeVerb, verb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
 import type { RestoreFlags } from "./backup-work.ts";
@@ -78,31 +77,4 @@ export function keyCommand(io: CliIo): Command {
         (await import("./member-work.ts")).changeKey(io, options),
       ),
   ]);
-}
-
-/** new. */
-export function newCommand(io: CliIo): Command {
-  return verb(
-    "new",
-    "make a project of your own from a template that works, with its test: a plugin, or a cluster's configuration",
-    [
-      "systole new resource-agent my-agent",
-      "systole new resource-agent my-redis --from ocf:heartbeat:redis",
-      "cd my-agent && npm test",
-      "systole new cluster my-cluster",
-    ],
-  )
-    .addArgument(new Argument("<kind>", "what it is for").choices([...PROJECT_KINDS]))
-    .argument("<name>", "its name: lower-case words with hyphens between")
-    .option("--directory <path>", "where to put it", ".")
-    .option("--from <agent>", "for a resource-agent: take the parameters of an OCF agent that is installed here")
-    .action(async (kind: string, name: string, options: { directory: string; from?: string; json?: true }) => {
-      const { directory, from } = options;
-      const path =
-        from === undefined
-          ? createProject(kind, name, directory)
-          : await (await import("../from-ocf/work.ts")).createFromOcf(kind, name, directory, from);
-      if (options.json) io.out(`${JSON.stringify({ ok: true, path })}\n`);
-      else io.out(`${path} is a ${kind} that works already. Try it: cd ${path} && npm test\n`);
-    });
 }

@@ -1,0 +1,70 @@
+// Commands that make a project and keep its SDK up to date.
+
+import { resolve } from "node:path";
+import { Argument, type Command, Option } from "commander";
+import type { CliIo } from "../io.ts";
+import { createProject, PROJECT_KINDS, templatesOf } from "../new.ts";
+import { verb } from "../options.ts";
+import { typesWarning } from "../project/release.ts";
+import { vendorRelease } from "../project/vendor.ts";
+
+interface NewOptions {
+  readonly directory: string;
+  readonly template?: string;
+  readonly from?: string;
+  readonly json?: true;
+}
+
+function warnOfMissingTypes(io: CliIo): void {
+  const warning = typesWarning();
+  if (warning !== undefined) io.err(`${warning}\n`);
+}
+
+function templatesText(): string {
+  const lines = PROJECT_KINDS.map((kind) => `  ${kind}: ${templatesOf(kind).join(", ")}`);
+  return `\nTemplates:\n${lines.join("\n")}`;
+}
+
+/** new. */
+export function newCommand(io: CliIo): Command {
+  return verb(
+    "new",
+    "make a project of your own from a template that works, with its test: a plugin, or a cluster's configuration",
+    [
+      "systole new resource-agent my-agent",
+      "systole new resource-agent my-redis --from ocf:heartbeat:redis",
+      "cd my-agent && npm test",
+      "systole new cluster my-cluster",
+    ],
+  )
+    .addArgument(new Argument("<kind>", "what it is for").choices([...PROJECT_KINDS]))
+    .argument("<name>", "its name: lower-case words with hyphens between")
+    .option("--directory <path>", "where to put it", ".")
+    .addOption(new Option("--template <name>", "begin with a realistic example, not the minimal one").conflicts("from"))
+    .option("--from <agent>", "for a resource-agent: take the parameters of an OCF agent that is installed here")
+    .addHelpText("after", templatesText)
+    .action(async (kind: string, name: string, { directory, template, from, json }: NewOptions) => {
+      const path =
+        from === undefined
+          ? createProject(kind, name, directory, template)
+          : await (await import("../from-ocf/work.ts")).createFromOcf(kind, name, directory, from);
+      warnOfMissingTypes(io);
+      if (json) io.out(`${JSON.stringify({ ok: true, path })}\n`);
+      else io.out(`${path} is a ${kind} that works already. Try it: cd ${path} && npm test\n`);
+    });
+}
+
+/** vendor. */
+export function vendorCommand(io: CliIo): Command {
+  return verb("vendor", "copy this release of Systole into a project, for its tests and types, as after an upgrade", [
+    "systole vendor my-agent",
+    "cd my-agent && systole vendor && npm install",
+  ])
+    .argument("[project]", "the directory with its package.json", ".")
+    .action((project: string, { json }: { readonly json?: true }) => {
+      const path = resolve(project, vendorRelease(resolve(project)));
+      warnOfMissingTypes(io);
+      if (json) io.out(`${JSON.stringify({ ok: true, path })}\n`);
+      else io.out(`The project now depends on ${path}. Run "npm install" in it, and commit the changes.\n`);
+    });
+}

@@ -1,0 +1,38 @@
+// The installed files of the running release, from which projects are made.
+
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import Type, { type Static } from "typebox";
+import { Value } from "typebox/value";
+import { errorText, SystoleError } from "../../host/errors.ts";
+import { releaseFile } from "../../host/plugins/package/release-file.ts";
+
+export const RELEASE_ROOT = dirname(releaseFile("package.json", "../package.json"));
+
+const Versions = Type.Optional(Type.Record(Type.String(), Type.String()));
+/** Other members are kept as they are. */
+const Manifest = Type.Object({ dependencies: Versions, devDependencies: Versions, optionalDependencies: Versions });
+export type Manifest = Static<typeof Manifest>;
+
+/** The package.json of a directory. Throws SystoleError `request-invalid`. */
+export function readManifest(directory: string): Manifest {
+  const file = join(directory, "package.json");
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(readFileSync(file, "utf8"));
+  } catch (error) {
+    throw new SystoleError("request-invalid", `Cannot read ${file}: ${errorText(error)}. Nothing was changed.`);
+  }
+  if (Value.Check(Manifest, parsed)) return parsed;
+  throw new SystoleError("request-invalid", `${file} is not a valid package.json. Nothing was changed.`);
+}
+
+export function jsonText(content: unknown): string {
+  return `${JSON.stringify(content, null, 2)}\n`;
+}
+
+/** A release that was built without the TypeScript compiler has no types. */
+export function typesWarning(): string | undefined {
+  if (existsSync(join(RELEASE_ROOT, "dist/types"))) return undefined;
+  return `This build of Systole has no types, so "npm run types" will fail. Run "npm ci && rm -r dist && npm run build" in ${RELEASE_ROOT}, then "systole vendor" in the project.`;
+}

@@ -1,0 +1,68 @@
+// Copies the running release into a project as a tarball. Systole is in no registry: a project that asked one for "systole" would
+// get whatever a stranger has published under that name.
+
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { errorText, SystoleError } from "../../host/errors.ts";
+import { SYSTOLE_VERSION } from "../../kernel/release.ts";
+import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
+import { type TarFile, tarball } from "./tar.ts";
+
+const DIRECTORIES = ["dist", "templates", "docs"];
+/** Source maps, manual pages, the time of the build, and the pages for Systole's own developers. */
+const LEFT_OUT = /\.map$|^dist\/(man\/|\.built$)|^docs\/internals\//;
+/** Members of package.json that only concern building and packing. */
+const BUILD_MEMBERS = ["scripts", "files", "directories", "bundleDependencies"];
+const DEPENDENCY_MEMBERS = ["devDependencies", "dependencies", "optionalDependencies"] as const;
+const VENDORED = /^file:(vendor\/systole-[\w.+-]+-[0-9a-f]{8}\.tgz)$/;
+
+function releaseFiles(): TarFile[] {
+  const manifest = Object.entries(readManifest(RELEASE_ROOT)).filter(([member]) => !BUILD_MEMBERS.includes(member));
+  const paths = DIRECTORIES.filter((directory) => existsSync(join(RELEASE_ROOT, directory))).flatMap((directory) =>
+    readdirSync(join(RELEASE_ROOT, directory), { recursive: true, encoding: "utf8" }).map((path) =>
+      join(directory, path),
+    ),
+  );
+  const files = paths.sort().flatMap((path) => {
+    const file = join(RELEASE_ROOT, path);
+    const stat = statSync(file);
+    if (!stat.isFile() || LEFT_OUT.test(path)) return [];
+    return { path: `package/${path}`, bytes: readFileSync(file), isExecutable: (stat.mode & 0o100) !== 0 };
+  });
+  const bytes = Buffer.from(jsonText(Object.fromEntries(manifest)));
+  return [{ path: "package/package.json", bytes, isExecutable: false }, ...files];
+}
+
+function replaceFile(file: string, content: string | Uint8Array): void {
+  const temporary = `${file}.${process.pid}.tmp`;
+  try {
+    writeFileSync(temporary, content);
+    renameSync(temporary, file);
+  } finally {
+    rmSync(temporary, { force: true });
+  }
+}
+
+/**
+ * Makes the project depend on a copy of this release, and removes the copy that it had. Returns the path of the copy within the project.
+ * Throws SystoleError: `request-invalid` (no package.json), `directory-unwritable`.
+ */
+export function vendorRelease(project: string): string {
+  const manifest = readManifest(project);
+  const member = DEPENDENCY_MEMBERS.find((one) => manifest[one]?.["systole"] !== undefined) ?? "devDependencies";
+  const previous = VENDORED.exec(manifest[member]?.["systole"] ?? "")?.[1];
+  const bytes = tarball(releaseFiles());
+  // npm does not notice new contents under an old name.
+  const path = `vendor/systole-${SYSTOLE_VERSION}-${createHash("sha256").update(bytes).digest("hex").slice(0, 8)}.tgz`;
+  try {
+    mkdirSync(join(project, "vendor"), { recursive: true });
+    replaceFile(join(project, path), bytes);
+    const changed = { ...manifest, [member]: { ...manifest[member], systole: `file:${path}` } };
+    replaceFile(join(project, "package.json"), jsonText(changed));
+    if (previous !== undefined && previous !== path) rmSync(join(project, previous), { force: true });
+  } catch (error) {
+    throw new SystoleError("directory-unwritable", `Cannot copy Systole into ${project}: ${errorText(error)}.`);
+  }
+  return path;
+}
