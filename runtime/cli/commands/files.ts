@@ -13,12 +13,12 @@ export function nodeCommand(io: CliIo): Command {
     "systole node /etc/systole/node1.json --check",
   ])
     .argument("<config>", "its configuration, a JSON file")
-    .option("--check", "only check the configuration and the key")
+    .option("--check", "only check the configuration, the key, the transport and the plugins")
     .option("--audit <file>", "append every use of a permission by a plugin to this file, one JSON line each")
     .action(async (config: string, options: { check?: true; json?: true; audit?: string }) => {
       if (options.check) {
         const { checkConfig } = await import("./node-check.ts");
-        checkConfig(io, options, config);
+        await checkConfig(io, options, config);
         return;
       }
       const { runNode } = await import("../../run-node.ts");
