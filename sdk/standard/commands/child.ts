@@ -4,6 +4,7 @@ import { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";
 import { Readable, Writable } from "node:stream";
 import type { ByteReader, Log } from "../../mod.ts";
+import { unsupported } from "../errors.ts";
 import { type Ending, isClosedInput, type Job } from "./launch.ts";
 
 /** What a child needs from the API that makes it. */
@@ -18,6 +19,8 @@ export interface ChildOptions {
   /** Turns a failed capability into the error to emit, or into an exit code. */
   translate(error: unknown): Error | number;
 }
+
+const STDIO_MODES: readonly unknown[] = ["pipe", "ignore", "inherit", undefined, null];
 
 const SIGNALS: Readonly<Record<number, string>> = {
   1: "SIGHUP",
@@ -107,12 +110,15 @@ export class Child extends EventEmitter {
   readonly #stderr = new Output();
   #exited = false;
 
-  constructor(job: Promise<Job>, options: ChildOptions) {
+  constructor(start: () => Promise<Job>, options: ChildOptions) {
     super();
-    this.#job = job;
     this.#options = options;
     const { stdio } = options;
     const mode = (index: number): unknown => (Array.isArray(stdio) ? stdio[index] : stdio) ?? "pipe";
+    const isPossible = [stdio].flat().every((one) => STDIO_MODES.includes(one));
+    this.#job = isPossible
+      ? start()
+      : Promise.reject(unsupported("This stdio setting", 'Use "pipe", "ignore" or "inherit".'));
     const input = this.#input();
     if (mode(0) !== "pipe") input.end();
     this.stdin = mode(0) === "pipe" ? input : null;

@@ -5,6 +5,7 @@ import { Writable } from "node:stream";
 import { type LogEntry, type ProcessOutput, ProcessPromise, quote, $ as zx } from "zx/core";
 import type { FileWriter, Log } from "../../mod.ts";
 import { AgentError, isAgentError } from "../../mod.ts";
+import { findCall } from "../call.ts";
 import { Child } from "../commands/child.ts";
 import { definedVariables, type Job, type Launcher, launch, type Plan, planCommand } from "../commands/launch.ts";
 import { type Fragment, invalidCommand } from "../commands/parse.ts";
@@ -198,13 +199,18 @@ class Execution {
   }
 
   #spawn({ stdio, signal }: { stdio?: unknown; signal?: AbortSignal }): Child {
-    this.#job = this.#launch();
-    const child = new Child(this.#job, {
+    const call = findCall();
+    const start = (): Promise<Job> => {
+      this.#job = this.#launch();
+      return this.#job;
+    };
+    const child = new Child(start, {
       ...{ stdio, signal, log: this.#scope.context.log, killSignal: this.#settings.killSignal },
       translate: (error) => this.#translate(error),
       guard: (work) => {
         try {
-          work();
+          // A command that was left running is killed with its call, silently.
+          if (call?.ended !== true) work();
         } catch (error) {
           this.#scope.fail(error);
         }
