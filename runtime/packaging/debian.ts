@@ -5,7 +5,6 @@
 //   /usr/lib/systemd/system    the unit, neither enabled nor started
 //   /etc/systole               for the configuration and the key
 
-import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
   chmodSync,
@@ -20,14 +19,16 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
+import { $ } from "zx/core";
 import { licences, type Package, packages } from "./licences.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const OWN = join(ROOT, "runtime/packaging");
+$.cwd = ROOT;
 
 /** Names of processors: Node's, and Debian's. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "arm64" };
@@ -60,10 +61,9 @@ function fail(text: string): never {
 }
 
 /** The manual pages, which the program writes of itself. */
-function putManual(tree: string): void {
+async function putManual(tree: string): Promise<void> {
   const folder = join(tree, "manual");
-  const words = ["--import", "tsx", join(ROOT, "runtime/cli/docs/manual.ts"), folder];
-  execFileSync(process.execPath, words, { cwd: ROOT, stdio: "inherit" });
+  await $`${process.execPath} --import tsx runtime/cli/docs/manual.ts ${folder}`;
   for (const name of readdirSync(folder)) {
     const text = gzipSync(readFileSync(join(folder, name)), { level: 9 });
     put(tree, `usr/share/man/man${name.at(-1)}/${name}.gz`, { text });
@@ -81,17 +81,15 @@ function put(tree: string, path: string, from: string | { readonly text: string 
 }
 
 /** The program with everything that it needs to run. */
-function putProgram(tree: string, brought: readonly Package[]): void {
+async function putProgram(tree: string, brought: readonly Package[]): Promise<void> {
   const release = join(tree, "usr/lib/systole/release");
   mkdirSync(join(release, "node_modules"), { recursive: true });
-  const copy = (sources: readonly string[]) =>
-    execFileSync("cp", ["-a", "--parents", ...sources, release], { cwd: ROOT, stdio: "inherit" });
-  copy([...PROGRAM, ...brought.map(({ path }) => path)]);
+  await $`cp -a --parents ${PROGRAM} ${brought.map(({ path }) => path)} ${release}`;
   for (const file of readdirSync(join(release, "dist"), { recursive: true, encoding: "utf8" }))
     if (file.endsWith(".map")) rmSync(join(release, "dist", file));
   put(release, "bin/node", process.execPath);
   // Plugins run as another user, who has to read all this.
-  execFileSync("chmod", ["-R", "u=rwX,go=rX", release]);
+  await $`chmod -R u=rwX,go=rX ${release}`;
   chmodSync(join(release, "bin/node"), 0o755);
 }
 
@@ -137,20 +135,20 @@ function putControl(tree: string, version: string, architecture: string): void {
     put(tree, `DEBIAN/${script}`, join(OWN, "debian", script), 0o755);
 }
 
-function putTogether(tree: string, version: string, architecture: string): void {
+async function putTogether(tree: string, version: string, architecture: string): Promise<void> {
   const brought = packages(ROOT).filter(({ name }) => name !== LEFT_OUT);
-  putProgram(tree, brought);
+  await putProgram(tree, brought);
   put(tree, "usr/bin/systole", join(OWN, "debian/systole"), 0o755);
   put(tree, "usr/lib/systemd/system/systole.service", join(OWN, "systole.service"));
   for (const [path, file] of Object.entries(CONFIGURATION)) put(tree, path, join(OWN, "debian", file));
   for (const folder of PRIVATE) mkdirSync(join(tree, folder), { recursive: true });
   for (const [shell, path] of Object.entries(COMPLETIONS)) {
-    const words = [join(ROOT, "dist/systole.mjs"), "completion", shell];
-    put(tree, path, { text: execFileSync(process.execPath, words) });
+    const { stdout } = await $`${process.execPath} dist/systole.mjs completion ${shell}`;
+    put(tree, path, { text: stdout });
   }
-  putManual(tree);
+  await putManual(tree);
   put(tree, "usr/share/doc/systole/copyright", { text: licences(ROOT, brought) });
-  execFileSync("chmod", ["-R", "u=rwX,go=rX", tree]);
+  await $`chmod -R u=rwX,go=rX ${tree}`;
   for (const folder of PRIVATE) chmodSync(join(tree, folder), 0o700);
   putControl(tree, version, architecture);
 }
@@ -168,15 +166,13 @@ const manifest: { readonly version: string } = JSON.parse(readFileSync(join(ROOT
 const version = values.version ?? manifest.version;
 const tree = mkdtempSync(join(ROOT, "dist.package-"));
 try {
-  putTogether(tree, version, architecture);
-  const file = join(values.folder, `systole_${version}_${architecture}.deb`);
-  const compression = values.quick ? ["-Znone"] : ["-Zxz"];
+  await putTogether(tree, version, architecture);
+  const file = resolve(values.folder, `systole_${version}_${architecture}.deb`);
+  const compression = values.quick ? "none" : "xz";
   // Packing takes minutes: what was broken off must not look like a package.
   const unfinished = `${file}.unfinished`;
   try {
-    execFileSync("dpkg-deb", ["--root-owner-group", ...compression, "--build", tree, unfinished], {
-      stdio: ["ignore", "ignore", "inherit"],
-    });
+    await $`dpkg-deb --root-owner-group -Z${compression} --build ${tree} ${unfinished}`;
     renameSync(unfinished, file);
   } finally {
     rmSync(unfinished, { force: true });

@@ -21,6 +21,9 @@ interface Locked {
 /** Packages for one platform come without a licence of their own: it is with the package that they belong to. */
 const BELONGS_TO: Readonly<Record<string, string>> = { "@deno": "deno", "@esbuild": "esbuild", "@koromix": "koffi" };
 
+/** Packages that have others compiled into them, and the file in which they list those with their licences. */
+const THIRD_PARTIES: Readonly<Record<string, string>> = { zx: "build/3rd-party-licenses" };
+
 /** All that are installed here and are not only for work on the project. */
 export function packages(root: string): readonly Package[] {
   const lock: { readonly packages: Readonly<Record<string, Locked>> } = JSON.parse(
@@ -58,9 +61,11 @@ export function licences(root: string, brought: readonly Package[]): string {
     const [scope = ""] = name.split("/");
     const owner = BELONGS_TO[scope];
     const text = licenceIn(join(root, owner === undefined ? path : `node_modules/${owner}`));
+    const list = THIRD_PARTIES[name];
+    const included = list === undefined ? "" : `\n\n${readFileSync(join(root, path, list), "utf8").trim()}`;
     return part(
       `${name} ${version}: ${licence}`,
-      text ?? `Its author has given it the licence ${licence}, without a text.`,
+      (text ?? `Its author has given it the licence ${licence}, without a text.`) + included,
     );
   });
   return ["Systole, and what this package brings along, with their licences.\n", own, node, ...others].join("\n");

@@ -12,6 +12,7 @@ test("all that is brought along is named with its licence", () => {
   assert.ok(!brought.some(({ name }) => name === "typescript"), "what only developers need stays out");
   for (const { name, version } of brought) assert.ok(text.includes(`\n${name} ${version}: `), name);
   assert.match(text, /\nNode\.js \d[\s\S]+Permission is hereby granted[\s\S]+\n@deno\/[\s\S]+the Deno authors/);
+  assert.match(text, /\nzx [\s\S]+\nchalk@/, "also what is compiled into zx");
   const bare = text.match(/given it the licence \S+ without a text/g) ?? [];
   assert.ok(bare.length <= 2, "few authors leave the text out");
 });
