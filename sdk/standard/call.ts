@@ -13,7 +13,8 @@ import type {
   Udp,
   UnixClient,
 } from "../mod.ts";
-import { AgentError } from "../mod.ts";
+import { AgentError, isAgentError } from "../mod.ts";
+import { toSystemError } from "./errors.ts";
 
 /** A context with every capability. Those that are not granted reject with a denial. */
 export interface StandardContext extends BaseContext<unknown> {
@@ -35,6 +36,8 @@ export class Call {
   readonly #cleanups = new Set<() => void>();
   #ended = false;
   #usedStandardApi = false;
+  /** The last connection or request that was denied. Libraries tend to report such an error as something else. */
+  denial: string | undefined;
 
   constructor(context: StandardContext, onFailure: (error: unknown) => void) {
     this.context = context;
@@ -64,6 +67,17 @@ export class Call {
     }
   }
 
+  /** Emits an event of one of its streams. After the call, they are silent. Returns whether there was a listener. */
+  emit(emit: () => boolean): boolean {
+    let heard = false;
+    if (!this.#ended) {
+      this.guard(() => {
+        heard = emit();
+      });
+    }
+    return heard;
+  }
+
   /** Fails the call now, whatever its function catches or returns later. */
   fail(error: unknown): void {
     this.#onFailure(error);
@@ -73,6 +87,12 @@ export class Call {
   onEnd(cleanup: () => void): () => void {
     this.#cleanups.add(cleanup);
     return () => void this.#cleanups.delete(cleanup);
+  }
+
+  /** Converts the failure of a connection or request, and records a denial. */
+  networkError(error: unknown, details: object = {}): Error {
+    if (isAgentError(error) && error.denied === true) this.denial = error.message;
+    return toSystemError(error, details);
   }
 
   /** Marks the use of a standard API. */

@@ -23,3 +23,16 @@ export function toSystemError(error: unknown, details: object = {}): Error {
 export function unsupported(api: string, instead: string): AgentError {
   return new AgentError("unimplemented", `${api} is not available to plugins. ${instead}`);
 }
+
+/** What Node's modules report when a signal has fired. */
+export function abortError(signal: AbortSignal): SystemError {
+  return systemError("ABORT_ERR", "The operation was aborted", { name: "AbortError", cause: signal.reason });
+}
+
+/** An export that libraries import, or extend, and that throws when it is used. */
+export function unavailable(api: string, instead: string): (...args: unknown[]) => never {
+  // Not an arrow function, which could not be a base class.
+  return function refuse() {
+    throw unsupported(api, instead);
+  };
+}

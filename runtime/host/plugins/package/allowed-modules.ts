@@ -1,18 +1,10 @@
-// The modules of Node that a plugin may import: pure computation, nothing that reaches a file, a socket, a process or a thread.
+// The modules of Node that a bundle may import: pure computation, nothing that reaches a file, a socket, a process or a thread.
 
 /** By their names behind `node:`. */
 export const ALLOWED_MODULES: ReadonlySet<string> = new Set([
-  "assert",
-  "assert/strict",
-  "buffer",
-  "crypto",
-  "events",
-  "path",
-  "path/posix",
-  "querystring",
-  "string_decoder",
-  "url",
-  "util",
+  ...["assert", "assert/strict", "async_hooks", "buffer", "constants", "crypto", "diagnostics_channel", "events"],
+  ...["path", "path/posix", "path/win32", "perf_hooks", "punycode", "querystring", "readline", "stream"],
+  ...["stream/consumers", "stream/promises", "stream/web", "string_decoder", "url", "util", "util/types", "zlib"],
 ]);
 
 /** For messages. */

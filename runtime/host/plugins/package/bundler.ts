@@ -1,19 +1,21 @@
-// A package becomes one closed ES module. The same package gives the same bytes wherever it lies: nothing in them tells of a
-// folder, and no setting from outside the package has a say. What is read is decided here, before it is read.
+// A package becomes one closed ES module. The same package gives the same bytes wherever it lies: nothing in them names a
+// folder, and no setting from outside the package has a say. The standard APIs are added only where the package uses them.
 
 import { createHash } from "node:crypto";
-import { builtinModules } from "node:module";
-import { basename, relative } from "node:path";
+import { basename } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { OnLoadResult, OnResolveArgs, OnResolveResult, PartialMessage, Plugin, PluginBuild } from "esbuild";
+import type { BuildOptions, BuildResult } from "esbuild";
 import { errorText } from "../../errors.ts";
 import { PluginError } from "../plugin-error.ts";
-import { cutSourceMap, stoppingEntry } from "../sandbox/debugging.ts";
-import { ALLOWED_MODULES, ALLOWED_TEXT } from "./allowed-modules.ts";
+import { cutSourceMap } from "../sandbox/debugging.ts";
+import { WEB_GLOBALS } from "../sandbox/guest/seal.ts";
 import { refuseOpenBundle } from "./closed.ts";
-import { buildProblem, readOwnFile } from "./own-file.ts";
-import { sdkModule } from "./release-module.ts";
+import { buildProblem } from "./own-file.ts";
+import { PROVIDED } from "./provided.ts";
+import { ENTRY_FILE, isDependency, Resolver } from "./resolver.ts";
 import type { PackageSource } from "./source.ts";
+import { withSourceMap } from "./source-map.ts";
+import { INJECTED_GLOBALS } from "./standard-modules.ts";
 
 /** A bundle and its name: a plugin is its bytes. */
 export interface Bundle {
@@ -23,6 +25,35 @@ export interface Bundle {
   /** For a debugger: comments that go behind the bytes. */
   readonly debugComments?: string;
 }
+
+export interface BundleOptions {
+  /** The named exports of the entry file are kept, for its tests. */
+  readonly allExports?: boolean;
+  /** Globals are not replaced: for a transport, which has those of the node. */
+  readonly realGlobals?: boolean;
+}
+
+/** What a package needs besides its own code. */
+interface Needs {
+  readonly standardApis: boolean;
+  readonly dollar: boolean;
+}
+
+const OUTPUT_FILE = "plugin.bundle.js";
+const GLOBAL_MARKER = "systoleGlobalMarker";
+const DEFINE = {
+  "process.env.NODE_ENV": '"production"',
+  "import.meta": JSON.stringify({ url: `file:///${OUTPUT_FILE}` }),
+  __dirname: '"/"',
+  __filename: `"/${OUTPUT_FILE}"`,
+};
+/** Loads by a name that is not fixed. Libraries do that for optional parts; in an author's own file it can only fail. */
+const OPEN_LOADS = { "unsupported-dynamic-import": "warning", "unsupported-require-call": "warning" } as const;
+/** Declared at the top: see sdk/standard/real-global.ts, and `missingModule` there. */
+const BANNER = `var systoleGlobal=globalThis,require=Object.assign((name)=>{throw Object.assign(new Error("Cannot find module '"+name+"'. A plugin has only the modules that it imports by a fixed name."),{code:"MODULE_NOT_FOUND"})},{resolve:(name)=>require(name),cache:{}});`;
+
+/** The debugger stops here when all files are loaded: only then can it set breakpoints in them. */
+const DEBUGGER_STOP = "// The plugin is loaded. Set breakpoints in its files now, then let it go on.\ndebugger;\n";
 
 /** The name of bytes. */
 export function digestOf(bytes: Uint8Array): string {
@@ -34,110 +65,93 @@ export function digestOf(bytes: Uint8Array): string {
  * Throws PluginError: `plugin-outside` (an input outside of the package's folder), `plugin-closed` (it could load something),
  * `plugin-syntax`, `plugin-unreadable`.
  */
-export async function bundlePackage(source: PackageSource, forDebugger = false): Promise<Bundle> {
-  const shown = `Plugin ${source.shown}`;
-  const sdk = await sdkModule();
-  const entry = `./${source.entry}`;
-  const refusals: PluginError[] = [];
-  let outputs: readonly { readonly contents: Uint8Array }[];
+export async function bundlePackage(
+  source: PackageSource,
+  forDebugger = false,
+  options: BundleOptions = {},
+): Promise<Bundle> {
+  const needs = await survey(source, options);
+  const entry = `${forDebugger ? DEBUGGER_STOP : ""}${entryOf(source, needs, options)}`;
+  const { outputFiles = [] } = await build(source, new Resolver(source, false), entry, {
+    ...(needs.standardApis ? { banner: { js: BANNER } } : {}),
+    ...(needs.standardApis && options.realGlobals !== true ? { inject: [`${PROVIDED}:standard/globals.ts`] } : {}),
+    ...(forDebugger
+      ? { sourcemap: "inline", sourceRoot: pathToFileURL(`${source.folder}/`).href }
+      : { sourcemap: "external", minifySyntax: true }),
+  });
+  const [code = "", map = ""] = [OUTPUT_FILE, `${OUTPUT_FILE}.map`].map(
+    (name) => outputFiles.find(({ path }) => basename(path) === name)?.text,
+  );
+  if (!forDebugger) return closedBundle(withSourceMap(code, map, source.folder), source);
+  const cut = cutSourceMap(code, source.folder);
+  return { ...closedBundle(cut.code, source), debugComments: cut.comments };
+}
+
+/** Compiles the package's own code alone, to see what it refers to. */
+async function survey(source: PackageSource, options: BundleOptions): Promise<Needs> {
+  const resolver = new Resolver(source, true);
+  const watched = options.realGlobals === true ? [] : [...INJECTED_GLOBALS, ...WEB_GLOBALS];
+  const entry = entryOf(source, { standardApis: false, dollar: false }, options);
+  const { outputFiles, mangleCache, warnings } = await build(source, resolver, entry, {
+    define: { ...DEFINE, ...Object.fromEntries(watched.map((name) => [name, GLOBAL_MARKER])) },
+    // The cache lists the properties of this name that the code has.
+    ...{ mangleProps: /^\$$/, mangleQuoted: true, mangleCache: {} },
+    logOverride: OPEN_LOADS,
+  });
+  const open = warnings.find(({ id, location }) => id in OPEN_LOADS && !isDependency(location?.file ?? ""))?.location;
+  if (open) {
+    const text = `${open.file}:${open.line} loads a module by a name that is not fixed. Import it by its name.`;
+    throw new PluginError("plugin-closed", `Plugin ${source.shown} is refused: ${text}`);
+  }
+  const code = outputFiles?.[0]?.text ?? "";
+  const dollar = mangleCache?.["$"] !== undefined;
+  const requires = /\b__require\b(?!\((?:"systole:required\/|\)))(?!=)/.test(code);
+  return { dollar, standardApis: dollar || requires || resolver.usesStandardModule || code.includes(GLOBAL_MARKER) };
+}
+
+function entryOf(source: PackageSource, needs: Needs, { allExports }: BundleOptions): string {
+  const file = JSON.stringify(`./${source.entry}`);
+  const named = allExports === true ? `export * from ${file};` : "";
+  if (!needs.standardApis) return `export { default } from ${file};${named}`;
+  const dollar = `import { createDollar } from "${PROVIDED}:standard/zx/dollar.ts";`;
+  return `import { bindCalls } from "${PROVIDED}:standard/bind.ts";${needs.dollar ? dollar : ""}
+import plugin from ${file};${named}
+export default bindCalls(plugin${needs.dollar ? ", createDollar" : ""});`;
+}
+
+async function build(
+  source: PackageSource,
+  resolver: Resolver,
+  entry: string,
+  settings: BuildOptions,
+): Promise<BuildResult> {
   try {
     const esbuild = await import("esbuild");
-    const result = await esbuild.build({
-      stdin: {
-        contents: forDebugger ? stoppingEntry(entry) : `export { default } from ${JSON.stringify(entry)};`,
-        sourcefile: "entry.js",
-        resolveDir: source.folder,
-      },
+    return await esbuild.build({
+      stdin: { contents: entry, sourcefile: ENTRY_FILE, resolveDir: source.folder },
       absWorkingDir: source.folder,
-      plugins: [closedFolder(source, sdk, refusals)],
-      bundle: true,
-      write: false,
-      format: "esm",
-      platform: "node",
+      plugins: [resolver.plugin],
+      ...{ bundle: true, write: false, outfile: OUTPUT_FILE, format: "esm", platform: "node", target: "es2022" },
+      // Packages' ES modules shake better: the AWS SDK takes half the memory.
       mainFields: ["module", "main"],
-      target: "es2022",
-      charset: "utf8",
-      legalComments: "none",
-      ...(forDebugger ? { sourcemap: "inline", sourceRoot: pathToFileURL(`${source.folder}/`).href } : {}),
+      supported: { "dynamic-import": false },
+      // No comment is left, so none can decide whether the bundle loads.
+      ...{ minifyWhitespace: true, legalComments: "none", charset: "utf8" },
       // Settings of folders above, or that differ from machine to machine, would make other bytes.
       tsconfigRaw: {},
-      define: { "process.env.NODE_ENV": '"production"' },
+      define: DEFINE,
       logLevel: "silent",
+      ...settings,
     });
-    outputs = result.outputFiles;
   } catch (error) {
-    const [refused] = refusals;
-    throw refused ?? buildFailure(source, error);
+    throw resolver.refusal ?? buildFailure(source, error);
   }
-  const [output] = outputs;
-  if (output === undefined || outputs.length !== 1) {
-    throw new PluginError("plugin-syntax", `${shown} gives ${outputs.length} files; a bundle is one.`);
-  }
-  if (forDebugger) {
-    const { code, comments } = cutSourceMap(Buffer.from(output.contents).toString("utf8"), source.folder);
-    return { ...closedBundle(Buffer.from(code), shown), debugComments: comments };
-  }
-  return closedBundle(output.contents, shown);
 }
 
-function closedBundle(contents: Uint8Array, shown: string): Bundle {
-  const bytes = Uint8Array.from(contents);
-  refuseOpenBundle(bytes, shown);
+function closedBundle(code: string, source: PackageSource): Bundle {
+  const bytes = new TextEncoder().encode(code);
+  refuseOpenBundle(bytes, `Plugin ${source.shown}`);
   return { bytes, sha512: digestOf(bytes) };
-}
-
-/** What esbuild asks for before it reads anything. Refusals are kept as they are: esbuild would only hand on their text. */
-function closedFolder(source: PackageSource, sdk: string, refusals: PluginError[]): Plugin {
-  const refuse = (error: PluginError): { errors: PartialMessage[] } => {
-    refusals.push(error);
-    return { errors: [{ text: error.message }] };
-  };
-  return {
-    name: "systole-closed-folder",
-    setup(build: PluginBuild) {
-      build.onResolve({ filter: /^systole\/sdk$/ }, () => ({ path: "systole/sdk", namespace: "systole" }));
-      build.onLoad({ filter: /.*/, namespace: "systole" }, () => ({ contents: sdk, loader: "js" }));
-      build.onResolve({ filter: /.*/ }, (asked) => resolved(asked, source, refuse));
-      build.onLoad({ filter: /.*/, namespace: "builtin" }, ({ path }) => ({
-        contents: `export * from "node:${path}"; export { default } from "node:${path}";`,
-        loader: "js",
-      }));
-      build.onLoad({ filter: /.*/, namespace: "file" }, (asked) => loaded(asked.path, asked.with, source, refuse));
-    },
-  };
-}
-
-type Refuse = (error: PluginError) => { errors: PartialMessage[] };
-
-const BUILTINS: ReadonlySet<string> = new Set(builtinModules);
-
-/** Modules of Node and addresses; everything else is found by esbuild, and looked at when it is loaded. */
-function resolved(asked: OnResolveArgs, source: PackageSource, refuse: Refuse): OnResolveResult | undefined {
-  const { path, kind } = asked;
-  const bare = path.replace(/^node:/, "");
-  const importer = asked.importer === "" ? "it" : relative(source.folder, asked.importer);
-  if (ALLOWED_MODULES.has(bare)) {
-    // An ES module that re-exports it, where it is asked for by require(), which is not there when the plugin runs.
-    if (asked.namespace !== "builtin" && kind === "require-call") return { path: bare, namespace: "builtin" };
-    if (kind !== "dynamic-import") return { path: `node:${bare}`, external: true };
-  }
-  const isBuiltin = path.startsWith("node:") || (BUILTINS.has(path) && kind !== "entry-point");
-  if (!isBuiltin && !/^[A-Za-z][A-Za-z0-9+.-]*:/.test(path)) return undefined;
-  const how = kind === "dynamic-import" ? "import()" : kind === "require-call" ? "require()" : "import";
-  const text = `Plugin ${source.shown} is refused: ${importer} loads ${path} by ${how}; allowed are ${ALLOWED_TEXT}, by import at the top.`;
-  return refuse(new PluginError("plugin-closed", text));
-}
-
-function loaded(
-  path: string,
-  attributes: Readonly<Record<string, string>>,
-  source: PackageSource,
-  refuse: Refuse,
-): OnLoadResult {
-  const file = readOwnFile(path, attributes, source.folder);
-  if (!("problem" in file)) return file;
-  const code = file.isText ? "plugin-outside" : "plugin-syntax";
-  return refuse(new PluginError(code, `Plugin ${source.shown} is refused: ${file.problem}`));
 }
 
 function buildFailure({ shown }: PackageSource, error: unknown): PluginError {

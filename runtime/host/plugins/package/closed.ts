@@ -85,7 +85,7 @@ function lineOf(node: Tree, text: string): number {
 
 /** Walks the tree; bounded by its depth, as its breadth is by the size of the text. */
 class Search {
-  /** How many of the enclosing functions declare `require` themselves: then it is a name like any other. */
+  /** How many of the enclosing scopes declare `require` themselves: then it is a name like any other. */
   #ownRequire = 0;
   #depth = 0;
   readonly #text: string;
@@ -98,7 +98,7 @@ class Search {
     const found = this.#problemOf(node);
     if (found !== undefined) return `${found} (line ${lineOf(node, this.#text)})`;
     if (this.#depth >= MAX_DEPTH) return "is nested too deeply to be looked at";
-    const declares = isFunction(node) && declaresRequire(node);
+    const declares = declaresRequire(node);
     this.#depth += 1;
     if (declares) this.#ownRequire += 1;
     const inner = this.#problemInChildren(node);
@@ -155,15 +155,10 @@ function isPlainName(node: Tree, key: string): boolean {
   return key === "key" && ["Property", "MethodDefinition", "PropertyDefinition"].includes(node.type);
 }
 
-function isFunction(node: Tree): boolean {
-  return ["FunctionDeclaration", "FunctionExpression", "ArrowFunctionExpression"].includes(node.type);
-}
-
-/** As a parameter, which is how modules that were bundled before pass their own. */
+/** As a parameter, which is how modules that were bundled before pass their own; or at the top, as the bundler does. */
 function declaresRequire(node: Tree): boolean {
-  const parameters = node["params"];
-  return (
-    Array.isArray(parameters) &&
-    parameters.some((one) => isTree(one) && one.type === "Identifier" && one["name"] === "require")
-  );
+  const isRequire = (one: unknown): boolean => isTree(one) && one.type === "Identifier" && one["name"] === "require";
+  if (node.type !== "Program") return Array.isArray(node["params"]) && node["params"].some(isRequire);
+  const declarations = [node["body"]].flat().flatMap((one) => (isTree(one) ? one["declarations"] : []));
+  return declarations.some((one) => isTree(one) && isRequire(one["id"]));
 }

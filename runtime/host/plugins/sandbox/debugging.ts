@@ -35,11 +35,6 @@ export function debuggerAddress(said: string): string | undefined {
   return LISTENING.exec(said)?.[1];
 }
 
-/** An entry at which the debugger stops when all files are loaded: only then can it set breakpoints in them. */
-export function stoppingEntry(module: string): string {
-  return `// The plugin is loaded. Set breakpoints in its files now, then let it go on.\ndebugger;\nexport { default } from ${JSON.stringify(module)};\n`;
-}
-
 /** Cuts the source map off a bundle. `comments`: what tells a debugger where the author's files are. */
 export function cutSourceMap(bundle: string, folder: string): { readonly code: string; readonly comments: string } {
   const at = bundle.lastIndexOf("\n//# sourceMappingURL=") + 1;

@@ -2,8 +2,10 @@
 // do harm, since the process has no grant; but what is not there cannot be tried, cannot write to the host's pipe, and
 // gives an author who reaches for it an error that says so.
 
+import { ALLOWED_MODULES } from "../../package/allowed-modules.ts";
+
 /** What stays besides the language itself: text, bytes, addresses, streams in memory, timers, hashes. */
-const KEPT = new Set([
+export const KEPT = new Set([
   ...["AbortController", "AbortSignal", "Blob", "Buffer", "CompressionStream", "DecompressionStream", "CustomEvent"],
   ...["DOMException", "Event", "EventTarget", "TextDecoder", "TextEncoder", "TextDecoderStream", "TextEncoderStream"],
   ...["URL", "URLPattern", "URLSearchParams", "ReadableStream", "WritableStream", "TransformStream", "atob", "btoa"],
@@ -13,7 +15,7 @@ const KEPT = new Set([
 ]);
 
 /** The language itself (ECMAScript 2025 and what V8 has since), but machine code. */
-const LANGUAGE = new Set([
+export const LANGUAGE = new Set([
   ...["Object", "Function", "Array", "Number", "parseFloat", "parseInt", "Infinity", "NaN", "undefined", "Boolean"],
   ...["String", "Symbol", "Date", "Promise", "RegExp", "Error", "AggregateError", "EvalError", "RangeError"],
   ...[
@@ -42,18 +44,41 @@ const LANGUAGE = new Set([
   ...["isNaN", "Temporal", "DisposableStack", "AsyncDisposableStack", "Atomics", "SharedArrayBuffer"],
 ]);
 
+/**
+ * Kept only for a bundle with the standard APIs, which the bundler adds when a plugin names one of these: they cost memory.
+ * undici's HTTP parser is WebAssembly.
+ */
+export const WEB_GLOBALS: ReadonlySet<string> = new Set([
+  ...["Request", "Response", "Headers", "FormData", "File", "WebAssembly", "MessageChannel", "MessagePort"],
+  ...["MessageEvent", "ReadableStreamDefaultReader", "ReadableStreamDefaultController", "WritableStreamDefaultWriter"],
+]);
+
+/** Whether a plugin can have this global. */
+export function isSandboxGlobal(name: string): boolean {
+  return name === "console" || KEPT.has(name) || LANGUAGE.has(name) || WEB_GLOBALS.has(name);
+}
+
+/** Deno makes its modules when they are first imported, from globals that are about to go. */
+async function importModulesOf(source: string): Promise<void> {
+  const used = [...ALLOWED_MODULES].filter((name) => source.includes(`node:${name}`));
+  for (const name of used) await import(`node:${name}`);
+  // The warning about an eleventh listener needs the global `process`.
+  if (used.some((name) => name === "events" || name === "stream")) (await import("node:events")).default.setMaxListeners(0);
+  // So does printing a deprecation.
+  if (used.includes("async_hooks")) (await import("node:process")).default.removeAllListeners("warning");
+}
+
 /** Seals the global object of this process before the module `source` is loaded. */
 export async function sealGlobals(source: string, console: object): Promise<void> {
-  // Deno makes these when they are first imported, from globals that are about to go.
-  if (source.includes("node:crypto")) await import("node:crypto");
-  if (source.includes("node:buffer")) await import("node:buffer");
-  // Deno loads much of what stays when it is first looked at, and needs the rest for it: so look now.
-  for (const name of KEPT) {
+  await importModulesOf(source);
+  const kept = new Set([...KEPT, ...(source.includes("node:async_hooks") ? WEB_GLOBALS : [])]);
+  // Deno loads much of what stays on first access, and needs the rest for it.
+  for (const name of kept) {
     const value: unknown = Reflect.get(globalThis, name);
     if (value !== undefined) Reflect.defineProperty(globalThis, name, { value, writable: true, configurable: true });
   }
   for (const name of Object.getOwnPropertyNames(globalThis)) {
-    if (!KEPT.has(name) && !LANGUAGE.has(name)) Reflect.deleteProperty(globalThis, name);
+    if (!kept.has(name) && !LANGUAGE.has(name)) Reflect.deleteProperty(globalThis, name);
   }
   Reflect.defineProperty(globalThis, "console", { value: Object.freeze(console) });
 }

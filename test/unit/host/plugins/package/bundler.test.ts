@@ -2,9 +2,11 @@
 
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { builtinModules } from "node:module";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
+import { ALLOWED_MODULES } from "../../../../../runtime/host/plugins/package/allowed-modules.ts";
 import { type Bundle, bundlePackage } from "../../../../../runtime/host/plugins/package/bundler.ts";
 import { openPackage } from "../../../../../runtime/host/plugins/package/source.ts";
 
@@ -147,28 +149,25 @@ test("text, binary and other files are refused, by ending and by attribute", asy
 });
 
 const LOADS: readonly (readonly [string, RegExp])[] = [
-  ['import "node:fs"', /index\.ts loads node:fs by import/],
-  ['import "fs"', /index\.ts loads fs by import/],
-  ['import "node:module"', /loads node:module/],
-  ['await import("node:crypto")', /loads node:crypto|import\(\)/],
-  ['await import("node:fs")', /loads node:fs by import\(\)/],
-  ['await import("/etc/passwd")', /passwd|import\(\)/],
-  ['await import("file:///etc/passwd")', /loads file:\/\/\/etc\/passwd by import\(\)/],
-  ["await import(String(1))", /loads something by import\(\) \(line \d+\)/],
+  ['import "node:nothing"', /index\.ts loads node:nothing; there is no such module/],
+  ['await import("/etc/passwd")', /passwd/],
+  ['await import("file:///etc/passwd")', /loads file:\/\/\/etc\/passwd/],
+  ["await import(String(1))", /index\.ts:1 loads a module by a name that is not fixed/],
+  ["declare const require: any; require(String(1))", /not fixed/],
   ['await import("https://example.org/x.js")', /loads https:\/\/example\.org\/x\.js/],
   ['import "https://example.org/x.js"', /loads https:/],
-  ['import "npm:left-pad"', /loads npm:left-pad/],
-  ['import "jsr:@std/fs"', /loads jsr:/],
+  ['import "systole:standard/call.ts"', /loads systole:/],
+  ['import "npm:left-pad@1"', /has no left-pad\. Run there: npm install "left-pad@1"/],
+  ['import "npm:zx@7"', /plugins get Systole's zx/],
+  ['import "jsr:@std/fs@1"', /Use node:fs\/promises instead/],
+  ['import "jsr:@luca/flag"', /npx jsr add @luca\/flag/],
+  ['\nawait Deno.readTextFile("/a")', /index\.ts:2 uses Deno\.readTextFile.*node:fs\/promises/],
+  ['new Deno.Command("ls")', /uses Deno\.Command.*ctx\.\$/],
   ['import x from "data:text/javascript,export default 1"; console.log(x)', /loads data:/],
-  ["console.log(import.meta.url)", /uses import\.meta/],
-  ["console.log(import.meta.resolve('x'))", /uses import\.meta/],
-  ["declare const require: any; require(String(1))", /loads something by require/],
-  ["declare const require: any; require('fs')", /loads fs by require\(\)/],
-  ["declare const require: any; const r = require; r('fs')", /loads something by require/],
 ];
 
 for (const [code, message] of LOADS) {
-  test(`refused: ${code}`, async () => {
+  test(`refused: ${code.trim()}`, async () => {
     const text = await refusal(`${code}; export default 1;`);
     assert.match(text, message);
     assert.match(text, /^plugin-(closed|outside|syntax): Plugin /);
@@ -186,4 +185,86 @@ test("a dynamic import of an own file becomes part of the bundle", async () => {
 test("what does not compile says where", async () => {
   assert.match(await refusal("export default {\n name: , }"), /^plugin-syntax: .* does not compile at index\.ts:2:8: /);
   assert.match(await refusal("export const a = 1;"), /^plugin-syntax: .*No matching export/);
+});
+
+const importsOf = (bundled: Bundle): string[] =>
+  [...textOf(bundled).matchAll(/(?:from|import)\s*"(node:[^"]+)"/g)].map(([, name]) => `${name}`);
+const bundleOf = (index: string, files: Readonly<Record<string, string>> = {}) =>
+  bundle(folderOf({ ...files, "index.ts": index }));
+
+/** The default export of the bundle, loaded here. */
+async function exportOf(index: string, files: Readonly<Record<string, string>> = {}) {
+  const { bytes } = await bundleOf(index, files);
+  return (await import(`data:text/javascript;base64,${Buffer.from(bytes).toString("base64")}`)).default;
+}
+
+test("a plugin that uses no standard API gets none", async () => {
+  const plain = `import { Type } from "systole/sdk";
+export default { parameters: Type.Object({}), monitor: ({ fetch }) => fetch("process.env, setTimeout and $") };`;
+  assert.deepEqual(importsOf(await bundleOf(plain)), []);
+  assert.deepEqual([...new Set(importsOf(await bundle(folderOf(FILES))))], ["node:crypto"]);
+  for (const use of ["fetch", "globalThis", "process.env", "new Headers()", "setTimeout"])
+    assert.ok(importsOf(await bundleOf(`export default () => ${use};`)).includes("node:async_hooks"), use);
+});
+
+test("only a plugin that uses $ gets zx", async () => {
+  const hasZx = async (index: string) => textOf(await bundleOf(index)).includes("ProcessPromise");
+  assert.equal(await hasZx("export default () => fetch('');"), false);
+  assert.equal(await hasZx("export default ({ $ }) => $;"), true);
+  assert.equal(await hasZx("export default (ctx) => ctx['$'];"), true);
+});
+
+test("no module of Node that reaches the machine is ever imported", async () => {
+  const imports = builtinModules.map((name, at) => `import * as m${at} from "node:${name}";`).join("");
+  const bundled = await bundleOf(`${imports} export default [${builtinModules.map((_, at) => `m${at}`)}];`);
+  assert.deepEqual(
+    importsOf(bundled).filter((name) => !ALLOWED_MODULES.has(name.slice("node:".length))),
+    [],
+  );
+});
+
+test("a module that cannot work is imported, and throws when it is used", async () => {
+  const use = await exportOf(`import { Worker, isMainThread } from "node:worker_threads"; import vm from "vm";
+class Mine extends Worker {}
+export default { isMainThread, start: () => new Mine("x"), run: () => vm.runInThisContext("1") };`);
+  assert.equal(use.isMainThread, true);
+  assert.throws(use.start, { code: "unimplemented", message: /^Worker of node:worker_threads/ });
+  assert.throws(use.run, { code: "unimplemented" });
+});
+
+test("comments, and tests for Deno, do not decide whether a plugin loads", async () => {
+  const index = `/// <reference types="node" />
+export default {
+  // we do not import (force) the pool here, nor call Deno.exit()
+  /** @type {import("x").Y} @jsx h */
+  force: typeof Deno === "undefined" ? "Deno.env" : Deno.env,
+  /*! sourceURL=x */
+};
+//# sourceMappingURL=/etc/passwd`;
+  assert.deepEqual(await exportOf(index), { force: "Deno.env" });
+});
+
+const LIBRARY = {
+  "node_modules/library/package.json": JSON.stringify({ name: "library", version: "2.3.4" }),
+  "node_modules/library/addon.node": "",
+  "node_modules/library/index.js": `const Emitter = require("events");
+const codeOf = (load) => { try { return load(); } catch (error) { return error.code; } };
+module.exports = { emits: new (class extends Emitter {})().emit("nothing"), late: () => import("absent"),
+  loads: [() => require("absent"), () => require("./addon.node"), () => require(String(1)), () => require("bun:ffi")].map(codeOf) };`,
+};
+
+test("a library's optional modules are missing when it asks for them", async () => {
+  const library = await exportOf('export { default } from "library";', LIBRARY);
+  assert.equal(library.emits, false);
+  assert.deepEqual(library.loads, Array(4).fill("MODULE_NOT_FOUND"));
+  await assert.rejects(library.late(), { code: "MODULE_NOT_FOUND" });
+});
+
+test("npm: means the package in the plugin's folder, if its version fits", async () => {
+  for (const name of ["library", "library@2", "library@^2.1/index.js", "library@2.3.4", "library@latest"])
+    assert.equal((await exportOf(`export { default } from "npm:${name}";`, LIBRARY)).emits, false, name);
+  assert.match(
+    await refusal('export { default } from "npm:library@3";', LIBRARY),
+    /^plugin-outside: .*library 2\.3\.4/,
+  );
 });

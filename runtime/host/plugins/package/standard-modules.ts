@@ -1,0 +1,53 @@
+// What a plugin's import of a module of Node.js means: the module itself, a layer over `ctx` (sdk/standard/node/), or a stand-in that throws when it is used.
+
+import { existsSync } from "node:fs";
+import { builtinModules } from "node:module";
+import { join } from "node:path";
+import { ALLOWED_MODULES } from "./allowed-modules.ts";
+import { releaseFile } from "./release-file.ts";
+
+/** The sources of the standard APIs. */
+export const STANDARD_DIRECTORY = releaseFile("sdk/standard/", "standard/");
+
+/** The globals that the bundler replaces by those of sdk/standard/globals.ts. */
+export const INJECTED_GLOBALS = [
+  ...["fetch", "process", "global", "globalThis", "self", "queueMicrotask"],
+  ...["setTimeout", "clearTimeout", "setInterval", "clearInterval", "setImmediate"],
+] as const;
+
+const FULL_TRUST = "A plugin that needs it has to ask for full trust.";
+
+/** What to use instead of a module that cannot work. */
+export const UNAVAILABLE_MODULES: Readonly<Record<string, string>> = {
+  cluster: "Start processes with ctx.daemon.",
+  console: "Use the global console.",
+  dgram: "Use ctx.udp.",
+  http2: "Use fetch or node:https.",
+  inspector: "Debug with systole agent run --inspect.",
+  vm: "A plugin cannot evaluate text as code.",
+  worker_threads: "A plugin has one thread.",
+  ...Object.fromEntries(["domain", "repl", "sqlite", "v8", "wasi"].map((name) => [name, FULL_TRUST])),
+};
+
+export type StandardModule =
+  | { readonly is: "pure" }
+  /** `file`: below STANDARD_DIRECTORY. */
+  | { readonly is: "layer"; readonly file: string }
+  | { readonly is: "unavailable"; readonly instead: string };
+
+const BUILTINS: ReadonlySet<string> = new Set(builtinModules);
+
+/** The name behind `node:`; undefined for a specifier that names no module of Node.js. */
+export function builtinName(specifier: string): string | undefined {
+  if (/^node:[\w/]+$/.test(specifier)) return specifier.slice("node:".length);
+  return BUILTINS.has(specifier) ? specifier : undefined;
+}
+
+/** Undefined: Node.js has no such module. */
+export function standardModule(name: string): StandardModule | undefined {
+  const file = `node/${name.replace("/", "-")}.ts`;
+  if (BUILTINS.has(name) && existsSync(join(STANDARD_DIRECTORY, file))) return { is: "layer", file };
+  if (ALLOWED_MODULES.has(name)) return { is: "pure" };
+  if (Object.hasOwn(UNAVAILABLE_MODULES, name)) return { is: "unavailable", instead: `${UNAVAILABLE_MODULES[name]}` };
+  return BUILTINS.has(name) ? { is: "unavailable", instead: FULL_TRUST } : undefined;
+}

@@ -1,0 +1,132 @@
+// Wraps the functions of a plugin so that the standard APIs find the `ctx` of the call that uses them.
+
+import { AgentError, isAgentError } from "../mod.ts";
+import { Call, type StandardContext } from "./call.ts";
+
+/** Makes `ctx.$`. Only bundled with plugins that use it. */
+type DollarFactory = (context: StandardContext, fail: (error: unknown) => void) => unknown;
+
+interface Binding {
+  /** A transport's call goes on after `open` has returned, until its signal fires. */
+  readonly outlivesResult: boolean;
+  readonly createDollar: DollarFactory | undefined;
+}
+
+/** Leads the conformance kit from a wrapper to the author's function. */
+const WRAPPED = Symbol.for("systole.wrapped");
+/** As deep as `actions.NAME.run`. */
+const FUNCTION_DEPTH = 3;
+/** Of the chain of causes that is searched for a denial. */
+const CAUSE_DEPTH = 8;
+
+function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function isContext(value: unknown): value is StandardContext {
+  return isRecord(value) && "params" in value && typeof value["remainingMs"] === "function";
+}
+
+/** The plugin with its functions bound. Anything else is returned as it is, for the loader to refuse. */
+export function bindCalls(plugin: unknown, createDollar?: DollarFactory): unknown {
+  if (!isRecord(plugin) || !isRecord(plugin["spec"])) return plugin;
+  const binding = { outlivesResult: plugin["kind"] === "transport", createDollar };
+  return { ...plugin, spec: bindGroup(plugin["spec"], binding, FUNCTION_DEPTH) };
+}
+
+function bindGroup(group: Record<string, unknown>, binding: Binding, depth: number): Record<string, unknown> {
+  const bound: Record<string, unknown> = {};
+  for (const [name, member] of Object.entries(group)) {
+    if (typeof member === "function") {
+      const invoke = (args: readonly unknown[]): unknown => Reflect.apply(member, group, args);
+      bound[name] = Object.assign((...args: unknown[]) => perform(invoke, args, binding), { [WRAPPED]: member });
+    } else if (depth > 1 && name !== "parameters" && isRecord(member)) {
+      bound[name] = bindGroup(member, binding, depth - 1);
+    } else bound[name] = member;
+  }
+  return bound;
+}
+
+function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly unknown[], binding: Binding): unknown {
+  const context = args.findLast(isContext);
+  if (context === undefined) return invoke(args);
+  const { signal } = context;
+  return new Promise((resolve, reject) => {
+    let settled = false;
+    const settle = (finish: () => void, keepsCall = false): void => {
+      if (settled) return;
+      settled = true;
+      if (!keepsCall) call.end();
+      finish();
+    };
+    const call: Call = new Call(context, (error) => {
+      if (settled) context.log.warn(`Uncaught error after the call had returned: ${textOf(error)}`);
+      settle(() => reject(explained(error, call)));
+    });
+    const onAbort = (): void => {
+      // Its sockets and timers end silently, so the function may never return by itself.
+      if (call.usedStandardApi) settle(() => reject(explained(signal.reason, call)));
+      call.end();
+    };
+    signal.addEventListener("abort", onAbort, { once: true });
+    call.onEnd(() => signal.removeEventListener("abort", onAbort));
+    const goesOn = binding.outlivesResult;
+    const given = args.map((one) => (one === context ? withDollar(call, binding.createDollar) : one));
+    call
+      .run(async () => await invoke(given))
+      .then(
+        (result) => settle(() => resolve(goesOn ? boundTo(call, result) : result), goesOn),
+        (error: unknown) => settle(() => reject(explained(error, call))),
+      );
+  });
+}
+
+/** The node calls the functions of a transport's connection from outside of `open`. */
+function boundTo(call: Call, connection: unknown): unknown {
+  if (!isRecord(connection)) return connection;
+  const get = (_: object, key: PropertyKey): unknown => {
+    const member: unknown = Reflect.get(connection, key);
+    if (typeof member !== "function") return member;
+    return (...args: unknown[]) => call.run(() => Reflect.apply(member, connection, args));
+  };
+  return new Proxy({}, { get });
+}
+
+function withDollar(call: Call, createDollar: DollarFactory | undefined): object {
+  if (createDollar === undefined) return call.context;
+  let dollar: unknown;
+  const get = (): unknown => {
+    dollar ??= createDollar(call.context, (error) => call.fail(error));
+    return dollar;
+  };
+  return Object.defineProperty({ ...call.context }, "$", { get, enumerable: true });
+}
+
+function textOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** A denial that a library has wrapped or replaced still fails the call as a denial, with the manifest line to add. */
+function explained(error: unknown, call: Call): unknown {
+  if (isAgentError(error) || !(error instanceof Error)) return error;
+  const wrapped = denialIn(error);
+  const denial = wrapped ?? call.denial;
+  if (denial === undefined) return error;
+  const message = error.message.includes(denial) ? error.message : `${error.message} (after a denial: ${denial})`;
+  // An earlier denial may have been harmless, so it does not decide the code.
+  const result = new AgentError(wrapped === undefined ? "generic" : "privileges", message, {
+    cause: error,
+    denied: wrapped !== undefined,
+  });
+  if (error.stack !== undefined) result.stack = error.stack;
+  return result;
+}
+
+function denialIn(error: Error): string | undefined {
+  let cause = error.cause;
+  for (let depth = 0; depth < CAUSE_DEPTH && cause instanceof Error; depth += 1) {
+    if (isAgentError(cause) && cause.denied === true) return cause.message;
+    cause = cause.cause;
+  }
+  return undefined;
+}

@@ -1,0 +1,20 @@
+// What `node:http` and `node:https` have in common.
+
+import { unavailable } from "../errors.ts";
+import { requestTarget } from "./options.ts";
+import { ClientRequest } from "./request.ts";
+
+export function clientFunctions(protocol: string) {
+  const request = (...args: unknown[]): ClientRequest => {
+    const made = new ClientRequest(requestTarget(protocol, args));
+    const listener = args.at(-1);
+    if (typeof listener === "function") made.once("response", (response) => listener.call(made, response));
+    return made;
+  };
+  return { request, get: (...args: unknown[]): ClientRequest => request(...args).end() };
+}
+
+export const createServer = unavailable(
+  "An HTTP server",
+  "Start the service with ctx.daemon, or use net.createServer.",
+);

@@ -1,0 +1,207 @@
+// `http.ClientRequest` over `ctx.http`, so that a grant for a URL is enough.
+
+import { Buffer } from "node:buffer";
+import { PassThrough, Writable } from "node:stream";
+import type { HeaderPairs, HttpRequestOptions, HttpResponse } from "../../mod.ts";
+import { type Call, currentCall } from "../call.ts";
+import { abortError, systemError, unsupported } from "../errors.ts";
+import { IdleTimer } from "../idle-timer.ts";
+import { Socket } from "../net/socket.ts";
+import { nextTick } from "../node/process.ts";
+import { setImmediate } from "../node/timers.ts";
+import { endToEndHeaders, validateHeaderName, validateHeaderValue } from "./headers.ts";
+import { type HeaderValue, type RequestTarget, urlOf } from "./options.ts";
+import { IncomingMessage } from "./response.ts";
+
+type Done = (error?: Error | null) => void;
+
+/** Stands for the host's connection: libraries set timeouts on `request.socket`, and destroy it to abort. */
+class RequestSocket extends Socket {
+  readonly #request: ClientRequest;
+
+  constructor(request: ClientRequest) {
+    super();
+    this.#request = request;
+  }
+
+  override setTimeout(timeoutMs: number, listener?: () => void): this {
+    this.#request.setTimeout(timeoutMs, listener);
+    return this;
+  }
+
+  override _destroy(error: Error | null, done: Done): void {
+    this.#request.destroy(error ?? undefined);
+    done();
+  }
+}
+
+export class ClientRequest extends Writable {
+  method: string;
+  path: string;
+  readonly host: string;
+  readonly protocol: string;
+  readonly reusedSocket = false;
+  socket: Socket = new RequestSocket(this);
+  res: IncomingMessage | null = null;
+  aborted = false;
+  headersSent = false;
+  readonly #call: Call = currentCall("http.request");
+  readonly #target: RequestTarget;
+  readonly #headers = new Map<string, readonly [string, HeaderValue]>();
+  readonly #controller = new AbortController();
+  readonly #idle = new IdleTimer(() => this.#timedOut());
+  /** The body, until it is known whether it comes at once or as a stream. */
+  #chunks: Buffer[] = [];
+  #stream: PassThrough | undefined;
+
+  constructor(target: RequestTarget) {
+    super({ autoDestroy: false });
+    this.#target = target;
+    this.method = target.method;
+    this.path = target.path;
+    this.host = target.hostname;
+    this.protocol = target.protocol;
+    for (const [name, value] of target.headers) this.setHeader(name, value);
+    if (target.timeoutMs !== undefined) this.setTimeout(target.timeoutMs);
+    const { signal } = target;
+    if (signal !== undefined) {
+      const abort = (): void => void this.destroy(abortError(signal));
+      if (signal.aborted) nextTick(abort);
+      signal.addEventListener("abort", abort, { once: true });
+      this.once("close", () => signal.removeEventListener("abort", abort));
+    }
+    nextTick(() => {
+      this.emit("socket", this.socket);
+      if (this.hasHeader("expect")) this.emit("continue");
+    });
+  }
+
+  override emit(event: string | symbol, ...args: unknown[]): boolean {
+    return this.#call.emit(() => super.emit(event, ...args));
+  }
+
+  setHeader(name: string, value: HeaderValue): this {
+    if (this.headersSent) throw systemError("ERR_HTTP_HEADERS_SENT", "Cannot set headers after they are sent");
+    validateHeaderName(name);
+    validateHeaderValue(name, value);
+    this.#headers.set(name.toLowerCase(), [name, value]);
+    return this;
+  }
+
+  getHeader(name: string): HeaderValue | undefined {
+    return this.#headers.get(name.toLowerCase())?.[1];
+  }
+
+  getHeaders(): Record<string, HeaderValue> {
+    return Object.fromEntries([...this.#headers].map(([name, [, value]]) => [name, value]));
+  }
+
+  getHeaderNames(): string[] {
+    return [...this.#headers.keys()];
+  }
+
+  hasHeader(name: string): boolean {
+    return this.#headers.has(name.toLowerCase());
+  }
+
+  removeHeader(name: string): void {
+    this.#headers.delete(name.toLowerCase());
+  }
+
+  /** Sends the request now, with a streamed body, unless it is ended within this turn. */
+  flushHeaders(): void {
+    setImmediate(() => {
+      if (this.headersSent || this.destroyed) return;
+      this.#stream = new PassThrough();
+      for (const chunk of this.#chunks.splice(0)) this.#stream.write(chunk);
+      this.#start(this.#stream);
+    });
+  }
+
+  override _write(chunk: Buffer, _encoding: BufferEncoding, done: Done): void {
+    this.touch();
+    if (this.#stream !== undefined) {
+      this.#stream.write(chunk, () => done());
+      return;
+    }
+    if (this.#chunks.push(chunk) === 1) this.flushHeaders();
+    done();
+  }
+
+  override _final(done: Done): void {
+    if (this.#stream !== undefined) this.#stream.end();
+    else this.#start(this.#chunks.length === 0 ? undefined : Buffer.concat(this.#chunks.splice(0)));
+    done();
+  }
+
+  #start(body: HttpRequestOptions["body"]): void {
+    this.headersSent = true;
+    this.#send(body).then(
+      (response) => this.#received(response),
+      (error: unknown) => this.destroy(this.#call.networkError(error)),
+    );
+  }
+
+  async #send(body: HttpRequestOptions["body"]): Promise<HttpResponse> {
+    if (this.hasHeader("upgrade") || this.method === "CONNECT")
+      throw unsupported("Upgrading a request of node:http", "Use undici, which has a WebSocket client.");
+    const headers: HeaderPairs = [...this.#headers.values()].flatMap(([name, value]) =>
+      [value].flat().map((one) => [name, String(one)] as const),
+    );
+    const { tls, socketPath } = this.#target;
+    return await this.#call.context.http.request(urlOf(this.#target, this.path), {
+      ...{ method: this.method, headers: endToEndHeaders(headers), signal: this.#controller.signal },
+      ...(body && { body }),
+      ...(tls && { tls }),
+      ...(socketPath && { socketPath }),
+    });
+  }
+
+  #received(response: HttpResponse): void {
+    if (this.destroyed) return;
+    this.touch();
+    this.res = new IncomingMessage(this.#call, response, this);
+    this.res.once("close", () => this.destroy());
+    if (!this.emit("response", this.res)) this.res.resume();
+  }
+
+  override _destroy(error: Error | null, done: Done): void {
+    this.#idle.set(0);
+    this.#stream?.destroy();
+    const { res } = this;
+    if (res?.complete !== true) {
+      res?.destroy(error ?? systemError("ECONNRESET", "aborted"));
+      this.#controller.abort();
+    }
+    done(error ?? (res === null ? systemError("ECONNRESET", "socket hang up") : null));
+  }
+
+  abort(): void {
+    if (this.aborted) return;
+    this.aborted = true;
+    nextTick(() => this.emit("abort"));
+    this.destroy();
+  }
+
+  setTimeout(timeoutMs: number, listener?: () => void): this {
+    if (listener !== undefined) this.once("timeout", listener);
+    if (!this.destroyed) this.#idle.set(timeoutMs);
+    return this;
+  }
+
+  touch(): void {
+    this.#idle.touch();
+  }
+
+  #timedOut(): void {
+    for (const emitter of [this.socket, this, this.res]) emitter?.emit("timeout");
+  }
+
+  setNoDelay(): void {}
+
+  setSocketKeepAlive(): void {}
+
+  get finished(): boolean {
+    return this.writableEnded;
+  }
+}

@@ -1,0 +1,77 @@
+// `http.IncomingMessage` over a response of the host.
+
+import { Buffer } from "node:buffer";
+import { Readable } from "node:stream";
+import type { HttpResponse } from "../../mod.ts";
+import type { Call } from "../call.ts";
+import { headerObject } from "./headers.ts";
+
+/** What a response needs of its request. */
+export interface Exchange {
+  readonly socket: unknown;
+  setTimeout(timeoutMs: number, listener?: () => void): unknown;
+  /** Resets the inactivity timeout. */
+  touch(): void;
+}
+
+export class IncomingMessage extends Readable {
+  readonly httpVersion = "1.1";
+  readonly httpVersionMajor = 1;
+  readonly httpVersionMinor = 1;
+  statusCode: number;
+  statusMessage: string;
+  headers: Record<string, string | string[]>;
+  rawHeaders: string[];
+  trailers = {};
+  rawTrailers = [];
+  url = "";
+  complete = false;
+  aborted = false;
+  req: Exchange;
+  socket: unknown;
+  readonly #call: Call;
+  readonly #response: HttpResponse;
+
+  constructor(call: Call, response: HttpResponse, request: Exchange) {
+    super();
+    this.#call = call;
+    this.#response = response;
+    this.req = request;
+    this.socket = request.socket;
+    this.statusCode = response.status;
+    this.statusMessage = response.statusText;
+    this.headers = headerObject(response.headers);
+    this.rawHeaders = response.headers.flat();
+  }
+
+  setTimeout(timeoutMs: number, listener?: () => void): this {
+    this.req.setTimeout(timeoutMs, listener);
+    return this;
+  }
+
+  override emit(event: string | symbol, ...args: unknown[]): boolean {
+    // As in Node, the error of a response that nobody listens to is not thrown.
+    if (event === "error" && this.listenerCount("error") === 0) return false;
+    return this.#call.emit(() => super.emit(event, ...args));
+  }
+
+  override _read(): void {
+    this.#response.read().then(
+      (bytes) => {
+        this.req.touch();
+        this.complete = bytes === undefined;
+        this.push(bytes === undefined ? null : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+      },
+      (error: unknown) => this.destroy(this.#call.networkError(error)),
+    );
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    if (!this.complete) {
+      this.aborted = true;
+      this.emit("aborted");
+      this.#response.close().catch(() => undefined);
+    }
+    done(error);
+  }
+}

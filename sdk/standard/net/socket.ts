@@ -1,0 +1,287 @@
+// `net.Socket` over a connection of the host. It belongs to the call that connected it, and ends silently with that call:
+// a `close` event would make client libraries reconnect outside of any call.
+
+import { Buffer } from "node:buffer";
+import { Duplex } from "node:stream";
+import { AgentError, type Connection } from "../../mod.ts";
+import { type Call, currentCall, findCall } from "../call.ts";
+import { abortError, systemError } from "../errors.ts";
+import { IdleTimer } from "../idle-timer.ts";
+import { setImmediate } from "../node/timers.ts";
+import { familyOf } from "./addresses.ts";
+
+export interface SocketOptions {
+  readonly allowHalfOpen?: boolean;
+  readonly signal?: AbortSignal;
+  readonly host?: string | undefined;
+  readonly port?: number | string | undefined;
+  readonly path?: string | null | undefined;
+  readonly timeout?: number | undefined;
+}
+
+type Done = (error?: Error | null) => void;
+
+/** A connection, and the socket that reads it. STARTTLS hands it to another socket while a read is waiting. */
+export interface Channel {
+  readonly call: Call;
+  readonly connection: Connection;
+  reader: Socket;
+  reading: boolean;
+}
+
+/** The forms `(options)`, `(path)` and `(port, host, options)`, each with an optional listener at the end. */
+export function connectArguments(args: readonly unknown[]): { options: SocketOptions; listener?: () => void } {
+  const [first, second] = args;
+  const last = args.at(-1);
+  const options: SocketOptions = Object.assign({}, ...args.filter((one) => typeof one === "object"));
+  const listener = typeof last === "function" ? { listener: () => void last() } : {};
+  if (typeof first === "object") return { options, ...listener };
+  if (typeof first === "string" && Number.isNaN(Number(first)))
+    return { options: { ...options, path: first }, ...listener };
+  const host = typeof second === "string" ? second : options.host;
+  return { options: { ...options, port: Number(first), host }, ...listener };
+}
+
+function sharedClientError(): AgentError {
+  return new AgentError(
+    "generic",
+    "A client is shared between calls: its connection belongs to another call, and ends with it. Create the client inside the function that uses it.",
+  );
+}
+
+export class Socket extends Duplex {
+  connecting = false;
+  bytesRead = 0;
+  bytesWritten = 0;
+  timeout: number | undefined;
+  #call: Call | undefined;
+  #channel: Channel | undefined;
+  /** What waits for the connection. */
+  #waiting: ((channel: Channel) => void)[] = [];
+  readonly #idle = new IdleTimer(() => this.emit("timeout"));
+
+  constructor(options: SocketOptions = {}) {
+    super({ allowHalfOpen: options.allowHalfOpen ?? false });
+    const { signal } = options;
+    if (signal === undefined) return;
+    const abort = (): void => void this.destroy(abortError(signal));
+    if (signal.aborted) setImmediate(abort);
+    signal.addEventListener("abort", abort, { once: true });
+    this.once("close", () => signal.removeEventListener("abort", abort));
+  }
+
+  connect(...args: unknown[]): this {
+    const { options, listener } = connectArguments(args);
+    if (listener !== undefined) this.once("connect", listener);
+    if (options.timeout !== undefined) this.setTimeout(options.timeout);
+    const call = currentCall("net.connect");
+    const { path, host, port } = options;
+    const { tcp, unix } = call.context;
+    const opening = path ? unix.connect(path) : tcp.connect({ host: host || "localhost", port: Number(port) });
+    return this.open(call, opening, path ? { address: path } : { address: host, port });
+  }
+
+  /** Takes the connection when it stands. `details` describe the peer in an error. */
+  open(call: Call, opening: Promise<Connection | Channel>, details: object = {}): this {
+    this.#call = call;
+    this.connecting = true;
+    // On a later turn: libraries attach their listeners after some promises of their own.
+    const later = (work: () => void): void => call.run(() => void setImmediate(work));
+    opening.then(
+      (opened) => later(() => this.adopt(call, opened)),
+      (error: unknown) => later(() => this.destroy(call.networkError(error, { syscall: "connect", ...details }))),
+    );
+    return this;
+  }
+
+  /** Becomes the reader of a connection that stands. */
+  adopt(call: Call, opened: Connection | Channel): void {
+    const channel = "connection" in opened ? opened : { call, connection: opened, reader: this, reading: false };
+    channel.reader = this;
+    this.#call = call;
+    this.#channel = channel;
+    const wasConnecting = this.connecting;
+    this.connecting = false;
+    if (this.destroyed) {
+      this.#close();
+      return;
+    }
+    // Before any queued write leaves: a TLS socket may still refuse its peer.
+    this.verify(channel);
+    if (this.destroyed) return;
+    this.#idle.touch();
+    for (const work of this.#waiting.splice(0)) work(channel);
+    if (wasConnecting) this.announce();
+    this.read(0);
+  }
+
+  /** Destroys the socket if the peer is not acceptable. */
+  verify(_channel: Channel): void {}
+
+  /** Emits the events of a new connection. */
+  announce(): void {
+    this.emit("connect");
+    this.emit("ready");
+  }
+
+  /** Resolves with the channel when all that was written so far has been sent. */
+  handOver(): Promise<Channel> {
+    return new Promise((resolve, reject) => {
+      this.write(Buffer.alloc(0), (error?: Error | null) => (error ? reject(error) : this.#whenConnected(resolve)));
+    });
+  }
+
+  #whenConnected(work: (channel: Channel) => void): void {
+    if (this.#channel === undefined) this.#waiting.push(work);
+    else work(this.#channel);
+  }
+
+  override emit(event: string | symbol, ...args: unknown[]): boolean {
+    const emit = (): boolean => super.emit(event, ...(event === "close" ? [this.errored !== null] : args));
+    return this.#call === undefined ? emit() : this.#call.emit(emit);
+  }
+
+  override write(chunk: unknown, encoding?: BufferEncoding | Done, done?: Done): boolean {
+    const writer = findCall();
+    if (this.#call !== undefined && writer !== undefined && writer !== this.#call) {
+      // The socket stays as it is, so that its owner is not disturbed, and every later call gets the same error.
+      if (!writer.ended) writer.use().fail(sharedClientError());
+      return false;
+    }
+    return typeof encoding === "string" ? super.write(chunk, encoding, done) : super.write(chunk, encoding ?? done);
+  }
+
+  override _read(): void {
+    this.#whenConnected((channel) => {
+      if (channel.reading || channel.reader !== this) return;
+      channel.reading = true;
+      channel.connection.read().then(
+        (bytes) => {
+          channel.reading = false;
+          channel.reader.#received(bytes);
+        },
+        (error: unknown) => channel.reader.destroy(channel.call.networkError(error, { syscall: "read" })),
+      );
+    });
+  }
+
+  #received(bytes: Uint8Array | undefined): void {
+    if (this.destroyed || this.#call?.ended === true) return;
+    this.#idle.touch();
+    this.bytesRead += bytes?.length ?? 0;
+    this.push(bytes === undefined ? null : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+    // Without this, a socket that nobody reads would not notice its end.
+    if (bytes === undefined) this.read(0);
+  }
+
+  override _write(chunk: Buffer, _encoding: BufferEncoding, done: Done): void {
+    this.bytesWritten += chunk.length;
+    this.#send((connection) => (chunk.length === 0 ? Promise.resolve() : connection.write(chunk)), done);
+  }
+
+  override _writev(chunks: readonly { readonly chunk: Buffer }[], done: Done): void {
+    this._write(Buffer.concat(chunks.map(({ chunk }) => chunk)), "binary", done);
+  }
+
+  override _final(done: Done): void {
+    if (this.#call === undefined) done();
+    // A peer that has closed already has nothing more to learn.
+    else this.#send((connection) => connection.end().catch(() => undefined), done);
+  }
+
+  #send(work: (connection: Connection) => Promise<void>, done: Done): void {
+    if (this.#call === undefined) {
+      done(systemError("ERR_SOCKET_CLOSED", "Socket is closed"));
+      return;
+    }
+    this.#whenConnected(({ call, connection }) => {
+      const finish = (error?: Error): void => {
+        if (call.ended) return;
+        this.#idle.touch();
+        call.guard(() => done(error));
+      };
+      work(connection).then(
+        () => finish(),
+        (error: unknown) => finish(call.networkError(error, { syscall: "write" })),
+      );
+    });
+  }
+
+  override _destroy(error: Error | null, done: Done): void {
+    this.connecting = false;
+    this.#idle.set(0);
+    this.#close();
+    done(error);
+  }
+
+  #close(): void {
+    this.#channel?.connection.close().catch(() => undefined);
+  }
+
+  setTimeout(timeoutMs: number, listener?: () => void): this {
+    this.timeout = timeoutMs;
+    this.#idle.set(timeoutMs);
+    if (listener !== undefined) this[timeoutMs === 0 ? "removeListener" : "once"]("timeout", listener);
+    return this;
+  }
+
+  destroySoon(): void {
+    this.end(() => this.destroy());
+  }
+
+  resetAndDestroy(): this {
+    return this.destroy();
+  }
+
+  /** The host always disables Nagle's algorithm, and a connection is too short-lived for keepalive. */
+  setNoDelay(): this {
+    return this;
+  }
+
+  setKeepAlive(): this {
+    return this;
+  }
+
+  ref(): this {
+    return this;
+  }
+
+  unref(): this {
+    return this;
+  }
+
+  address(): object {
+    const local = this.#channel?.connection.local;
+    return local === undefined ? {} : { ...local, family: familyOf(local.address) };
+  }
+
+  get pending(): boolean {
+    return this.#channel === undefined;
+  }
+
+  get readyState(): string {
+    if (this.connecting) return "opening";
+    if (this.readable) return this.writable ? "open" : "readOnly";
+    return this.writable ? "writeOnly" : "closed";
+  }
+
+  get localAddress(): string | undefined {
+    return this.#channel?.connection.local?.address;
+  }
+
+  get localPort(): number | undefined {
+    return this.#channel?.connection.local?.port;
+  }
+
+  get remoteAddress(): string | undefined {
+    return this.#channel?.connection.remote?.address;
+  }
+
+  get remotePort(): number | undefined {
+    return this.#channel?.connection.remote?.port;
+  }
+
+  get remoteFamily(): string | undefined {
+    return this.remoteAddress === undefined ? undefined : familyOf(this.remoteAddress);
+  }
+}

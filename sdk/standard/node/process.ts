@@ -1,0 +1,66 @@
+// `node:process` and the global `process`: fixed values that reveal nothing of the machine, and no control over anything.
+
+import { EventEmitter } from "node:events";
+import { unavailable } from "../errors.ts";
+import { inCall, queueMicrotask } from "./timers.ts";
+
+const NANOSECONDS_PER_MS = 1_000_000;
+const NANOSECONDS_PER_SECOND = 1_000_000_000n;
+
+function nanoseconds(): bigint {
+  return BigInt(Math.round(performance.now() * NANOSECONDS_PER_MS));
+}
+
+export const hrtime = Object.assign(
+  ([seconds, rest]: readonly [number, number] = [0, 0]): [number, number] => {
+    const elapsed = nanoseconds() - BigInt(seconds) * NANOSECONDS_PER_SECOND - BigInt(rest);
+    return [Number(elapsed / NANOSECONDS_PER_SECOND), Number(elapsed % NANOSECONDS_PER_SECOND)];
+  },
+  { bigint: nanoseconds },
+);
+
+/** A standard stream that writes to the log. */
+function logStream(fd: number, level: "log" | "error") {
+  const write = (chunk: string | Uint8Array, ...rest: unknown[]): boolean => {
+    const text = (typeof chunk === "string" ? chunk : new TextDecoder().decode(chunk)).trimEnd();
+    if (text !== "") console[level](text);
+    const callback = rest.at(-1);
+    if (typeof callback === "function") queueMicrotask(() => callback());
+    return true;
+  };
+  return Object.assign(new EventEmitter(), { fd, isTTY: false, writable: true, write, end: () => undefined });
+}
+
+/** Empty: settings reach a plugin as parameters. */
+export const env: Record<string, string | undefined> = { NODE_ENV: "production" };
+export const argv: string[] = [];
+export const execArgv: string[] = [];
+export const execPath = "";
+export const title = "systole-plugin";
+export const pid = 1;
+export const platform = "linux";
+export const arch = "x64";
+/** The oldest Node.js that Systole supports: libraries choose their code by it. */
+export const version = "v20.20.0";
+export const versions = { node: version.slice(1) };
+export const release = { name: "node" };
+export const features = {};
+export const stdout = logStream(1, "log");
+export const stderr = logStream(2, "error");
+export const cwd = (): string => "/";
+export const umask = (): number => 0o077;
+export const uptime = (): number => performance.now() / 1_000;
+export const emitWarning = (warning: unknown): void => console.debug(String(warning));
+export const exit = unavailable("process.exit", "Return from the function, or throw an AgentError.");
+export const kill = unavailable("process.kill", "Use ctx.daemon or ctx.processes.");
+export const chdir = unavailable("process.chdir", "Use absolute paths, or the option cwd of a command.");
+
+export function nextTick(callback: (...args: never[]) => unknown, ...args: unknown[]): void {
+  queueMicrotask(inCall(callback, args));
+}
+
+export default Object.assign(new EventEmitter(), {
+  ...{ env, argv, execArgv, execPath, title, pid, platform, arch, version, versions, release, features },
+  ...{ stdout, stderr, cwd, umask, uptime, hrtime, nextTick, emitWarning, exit, kill, chdir },
+  [Symbol.toStringTag]: "process",
+});

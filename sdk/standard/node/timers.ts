@@ -1,0 +1,129 @@
+// `node:timers` and the timer globals. A callback runs as part of the call that set it, and its exception fails that call.
+
+import { findCall } from "../call.ts";
+import { realGlobal } from "../real-global.ts";
+
+type Callback = (...args: never[]) => unknown;
+
+/** The callback bound to the running call. */
+export function inCall(callback: Callback, args: readonly unknown[] = []): () => void {
+  if (typeof callback !== "function") throw new TypeError("The callback must be a function.");
+  const call = findCall();
+  const run = (): void => void Reflect.apply(callback, undefined, args);
+  return call === undefined ? run : () => call.guard(run);
+}
+
+/** Timers whose number somebody asked for, by which they can be cleared. */
+const numbered = new Map<number, Timeout>();
+let lastNumber = 0;
+
+class Timeout {
+  readonly #callback: Callback;
+  readonly #args: readonly unknown[];
+  readonly #delayMs: number;
+  readonly #repeats: boolean;
+  #disarm: (() => void) | undefined;
+  #number: number | undefined;
+  #cleared = false;
+  #referenced = true;
+
+  constructor(callback: Callback, args: readonly unknown[], delayMs: number, repeats: boolean) {
+    this.#callback = callback;
+    this.#args = args;
+    this.#delayMs = delayMs;
+    this.#repeats = repeats;
+    this.refresh();
+  }
+
+  /** Starts the delay again, as part of the call that asks: libraries keep one timer for all their work. */
+  refresh(): this {
+    this.#disarm?.();
+    const call = findCall();
+    // A client library would otherwise reconnect for ever. Timers of a call that used no standard API outlive it.
+    if (this.#cleared || (call?.ended === true && call.usedStandardApi)) return this;
+    const run = inCall(this.#callback, this.#args);
+    const fire = (): void => {
+      if (!this.#repeats) this.#disarm?.();
+      run();
+    };
+    const handle = (this.#repeats ? realGlobal.setInterval : realGlobal.setTimeout)(fire, this.#delayMs);
+    const forget = call?.onEnd(() => {
+      if (call.usedStandardApi) this.#disarm?.();
+    });
+    this.#disarm = () => {
+      realGlobal.clearTimeout(handle);
+      forget?.();
+      if (this.#number !== undefined) numbered.delete(this.#number);
+    };
+    return this;
+  }
+
+  close(): this {
+    this.#cleared = true;
+    this.#disarm?.();
+    return this;
+  }
+
+  ref(): this {
+    this.#referenced = true;
+    return this;
+  }
+
+  unref(): this {
+    this.#referenced = false;
+    return this;
+  }
+
+  hasRef(): boolean {
+    return this.#referenced;
+  }
+
+  [Symbol.toPrimitive](): number {
+    if (this.#number === undefined) {
+      lastNumber += 1;
+      this.#number = lastNumber;
+      numbered.set(lastNumber, this);
+    }
+    return this.#number;
+  }
+}
+
+export type { Timeout };
+
+export function setTimeout(callback: Callback, delayMs = 1, ...args: unknown[]): Timeout {
+  return new Timeout(callback, args, delayMs, false);
+}
+
+export function setInterval(callback: Callback, delayMs = 1, ...args: unknown[]): Timeout {
+  return new Timeout(callback, args, delayMs, true);
+}
+
+export function clearTimeout(timer: unknown): void {
+  (timer instanceof Timeout ? timer : numbered.get(Number(timer)))?.close();
+}
+
+export const clearInterval = clearTimeout;
+
+/** Never cancelled with its call: a library's scheduler would wait for it for ever. */
+export function setImmediate(callback: Callback, ...args: unknown[]): NodeJS.Immediate {
+  return realGlobal.setImmediate(inCall(callback, args));
+}
+
+export function clearImmediate(immediate: NodeJS.Immediate | undefined): void {
+  realGlobal.clearImmediate(immediate);
+}
+
+export function queueMicrotask(callback: Callback): void {
+  realGlobal.queueMicrotask(inCall(callback));
+}
+
+/** What `util.promisify` makes of the timers. */
+const PROMISIFIED = Symbol.for("nodejs.util.promisify.custom");
+Object.assign(setTimeout, {
+  [PROMISIFIED]: (delayMs?: number, value?: unknown) => new Promise((resolve) => setTimeout(resolve, delayMs, value)),
+});
+Object.assign(setImmediate, {
+  [PROMISIFIED]: (value?: unknown) => new Promise((resolve) => setImmediate(resolve, value)),
+});
+
+export default { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, clearImmediate };
