@@ -1,21 +1,14 @@
 // What only some agents can do, and whether an agent really uses the parameters that it gets.
 
 import type { AgentBench, Verb } from "./agent-bench.ts";
-import type { AgentRule, Scenario } from "./agent-scenarios.ts";
+import type { AgentRule, Scenario } from "./agent-stage.ts";
 import type { Given } from "./bench.ts";
 import type { Deed } from "./deed.ts";
 import { Broken } from "./finding.ts";
+import { changed } from "./names.ts";
 
 /** A shorter text is found in others by chance. */
 const SHORTEST_TEXT = 4;
-
-/** Another text of the same form, in which the first is not. */
-function changed(text: string): string {
-  const last = text.search(/[A-Za-z0-9][^A-Za-z0-9]*$/);
-  const letter = text.charAt(last);
-  const other = /[0-9]/.test(letter) ? (letter === "7" ? "8" : "7") : letter === "q" ? "k" : "q";
-  return `${text.slice(0, last)}${other}${text.slice(last + 1)}`;
-}
 
 function textOf(deeds: readonly Deed[]): string {
   return deeds.map(({ name, args }) => `${name} ${JSON.stringify(args)}`).join("\n");

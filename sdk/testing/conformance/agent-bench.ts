@@ -13,6 +13,8 @@ export interface TruthfulService {
   readonly state: () => "running" | "promoted" | "stopped";
   /** The service dies, without its `stop`. */
   readonly kill?: () => void;
+  /** The service hangs: from now on it ignores polite requests, and only force ends it. For what cannot hang, such as an address, it does nothing. */
+  readonly hang?: () => void;
 }
 
 /** What the kit needs to know. */
@@ -21,6 +23,8 @@ export interface ResourceAgentSetup {
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** A world in which the service is installed and stopped; a new one for each rule. */
   readonly world?: () => FakeWorld | TruthfulService;
+  /** The parameters in which a second instance in the same world differs. Without it, the kit derives them from `parameters`. */
+  readonly sibling?: Readonly<Record<string, unknown>>;
 }
 
 /** Functions of an agent that need nothing but a context. */
@@ -52,11 +56,13 @@ export class AgentBench {
   readonly spec: AnyResourceAgentSpec;
   readonly bench: Bench;
   readonly truth: TruthfulService | undefined;
+  readonly setup: ResourceAgentSetup;
   readonly #written: AnyResourceAgentSpec;
 
   constructor({ spec, written, setup, params, state }: Entrance) {
     const made = setup.world?.() ?? createFakeWorld();
     this.spec = spec;
+    this.setup = setup;
     this.#written = written;
     this.truth = "world" in made ? made : undefined;
     this.bench = new Bench(spec, "world" in made ? made.world : made, params, state);
@@ -108,6 +114,15 @@ export class AgentBench {
       throw this.bench.missed(rule, `\`${[left.program, ...left.args].join(" ")}\` still runs ${when}`, {
         work: this.spec.stop,
       });
+  }
+
+  /** The service dies by itself; false where this world has nothing that could. */
+  kill(leftBehind?: readonly number[]): boolean {
+    const { world } = this.bench;
+    if (this.truth?.kill !== undefined && leftBehind === undefined) this.truth.kill();
+    else if (world.daemon() !== undefined) world.endDaemon("It was killed", leftBehind);
+    else return false;
+    return true;
   }
 
   /** Starts it; what follows needs a service that runs. */

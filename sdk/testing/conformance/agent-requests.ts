@@ -1,7 +1,7 @@
 // What operators ask of an agent: whether a switchover may begin, and its actions.
 
 import type { AgentBench } from "./agent-bench.ts";
-import type { AgentRule, Scenario } from "./agent-scenarios.ts";
+import type { AgentRule, Scenario } from "./agent-stage.ts";
 import { Broken } from "./finding.ts";
 
 function isSentence(answer: unknown): boolean {

@@ -1,52 +1,15 @@
 // What a resource agent goes through, rule by rule, each in a world of its own.
 
-import type { Notification } from "../../resource-agent.ts";
-import type { AgentBench, Verb } from "./agent-bench.ts";
 import { spellState } from "./agent-bench.ts";
+import { PROBE_SCENARIOS, refusalsFor } from "./agent-probes.ts";
+import { SIBLING_SCENARIOS } from "./agent-siblings.ts";
+import { type AgentRule, COURSES, coursesOf, prepared, type Scenario } from "./agent-stage.ts";
+import { TIMEOUT_SCENARIOS } from "./agent-timeouts.ts";
 import { forEachDeed } from "./bench.ts";
 import { spellDeed } from "./deed.ts";
-import { Broken } from "./finding.ts";
-import type { AGENT_RULES } from "./rules.ts";
+import { Broken, NotChecked } from "./finding.ts";
 
-/** What scenarios can ask for. */
-export interface Stage {
-  /** The agent in a new world. `state`: what `ctx.state` holds. `anew`: its process has ended, and the module was loaded again. */
-  readonly enter: (how?: { readonly state?: Map<string, string>; readonly anew?: boolean }) => Promise<AgentBench>;
-  /** Whether the module can be loaded again. */
-  readonly canBeAnew: boolean;
-  /** One of each kind. */
-  readonly notifications: readonly Notification[];
-}
-
-/** Throws Broken. */
-export type Scenario = (stage: Stage) => Promise<void>;
-/** Id of a rule. */
-export type AgentRule = keyof typeof AGENT_RULES;
-
-/** How a service gets to where a function begins, and what must be true when the function has succeeded. */
-const COURSES: Readonly<
-  Record<
-    "start" | "stop" | "promote" | "demote",
-    { before: readonly Verb[]; after: "running" | "promoted" | "stopped" }
-  >
-> = {
-  start: { before: [], after: "running" },
-  stop: { before: ["start"], after: "stopped" },
-  promote: { before: ["start"], after: "promoted" },
-  demote: { before: ["start", "promote"], after: "running" },
-};
-
-type Course = keyof typeof COURSES;
-
-function coursesOf({ spec }: AgentBench): Course[] {
-  return spec.promotion === undefined ? ["start", "stop"] : ["start", "stop", "promote", "demote"];
-}
-
-async function prepared(stage: Stage, course: Course): Promise<AgentBench> {
-  const agent = await stage.enter();
-  for (const verb of COURSES[course].before) await agent.succeeds("start-works", verb);
-  return agent;
-}
+export type { Scenario, Stage } from "./agent-stage.ts";
 
 const START_AND_STOP = {
   "stopped-at-first": async ({ enter }) =>
@@ -138,19 +101,11 @@ const START_AND_STOP = {
   },
 } satisfies Partial<Record<AgentRule, Scenario>>;
 
-/** The service dies by itself; false where this world has nothing that could. */
-function kill({ truth, bench }: AgentBench, leftBehind?: readonly number[]): boolean {
-  if (truth?.kill !== undefined && leftBehind === undefined) truth.kill();
-  else if (bench.world.daemon() !== undefined) bench.world.endDaemon("It was killed", leftBehind);
-  else return false;
-  return true;
-}
-
 const DEATHS = {
   async "sees-its-death"({ enter }) {
     const agent = await enter();
     await agent.run();
-    if (!kill(agent)) return;
+    if (!agent.kill()) return;
     for (const when of ["after the service was killed", "when it was asked again after that"]) {
       const seen = await agent.sees();
       if (seen === "running" || seen === "promoted")
@@ -164,7 +119,7 @@ const DEATHS = {
   async "sees-what-is-left"({ enter }) {
     const agent = await enter();
     await agent.run();
-    if (!kill(agent, [4_711])) return;
+    if (!agent.kill([4_711])) return;
     if ((await agent.sees()) === "stopped")
       throw new Broken(
         "sees-what-is-left",
@@ -188,17 +143,19 @@ const DEATHS = {
 } satisfies Partial<Record<AgentRule, Scenario>>;
 
 const TROUBLE = {
-  async "unseen-is-not-stopped"({ enter }) {
-    const nothing = await (await enter()).sees({ fate: () => "refuse" });
+  async "unseen-is-not-stopped"(stage) {
+    const { enter } = stage;
+    const refusal = await refusalsFor(stage);
+    const nothing = await (await enter()).sees({ fate: (_at, deed) => refusal(deed) });
     const agent = await enter();
     if (typeof nothing === "string")
       throw new Broken("unseen-is-not-stopped", `\`monitor\` answered "${nothing}" although it could see nothing`, {
         work: agent.spec.monitor,
       });
     await agent.run();
-    await forEachDeed("refuse", async (fate) => {
+    await forEachDeed(refusal, async (fate) => {
       const ended = await agent.call("monitor", { fate });
-      const refused = ended.call.deeds.find((_, at) => fate(at) !== undefined);
+      const refused = ended.call.deeds.find((deed, at) => fate(at, deed) !== undefined);
       if (ended.outcome.answer === "stopped" && refused !== undefined)
         throw new Broken(
           "unseen-is-not-stopped",
@@ -210,11 +167,12 @@ const TROUBLE = {
   },
 
   async "tells-refusals"(stage) {
+    const refusal = await refusalsFor(stage);
     for (const course of coursesOf(await stage.enter())) {
-      await forEachDeed("refuse", async (fate) => {
+      await forEachDeed(refusal, async (fate) => {
         const agent = await prepared(stage, course);
         const ended = await agent.call(course, { fate });
-        const refused = ended.call.deeds.find((_, at) => fate(at) !== undefined);
+        const refused = ended.call.deeds.find((deed, at) => fate(at, deed) !== undefined);
         if ("error" in ended.outcome || refused === undefined) return ended;
         const seen = await agent.sees();
         const truth = agent.truth?.state() ?? seen;
@@ -235,7 +193,7 @@ const TROUBLE = {
         await forEachDeed(fate, async (fateOf) => {
           const agent = await prepared(stage, course);
           const ended = await agent.call(course, { fate: fateOf });
-          const at = ended.call.deeds.find((_, index) => fateOf(index) !== undefined);
+          const at = ended.call.deeds.find((deed, index) => fateOf(index, deed) !== undefined);
           if (at === undefined) return ended;
           const when = ` after a \`${course}\` that was cut off at \`${spellDeed(at)}\``;
           await agent.succeeds("can-be-cut-off", "stop", when);
@@ -306,6 +264,31 @@ const PROMOTION = {
     await agent.succeeds("starts-after-stop", "start");
     await agent.shows("starts-unpromoted", "running", "after the `stop` of a promoted service and a `start`");
   },
+
+  async "restarts-unpromoted"({ enter }) {
+    for (const history of ["was killed", "was killed and stopped", "was lost in a reboot"] as const) {
+      const before = await enter();
+      await before.run();
+      await before.succeeds("promote-works", "promote");
+      const isReboot = history === "was lost in a reboot";
+      if (!isReboot && !before.kill()) continue;
+      const agent = isReboot ? await enter({ state: before.bench.state, anew: true }) : before;
+      // After a fence, no `stop` comes between a probe that reads "stopped" and the `start`.
+      if (history === "was killed and stopped" || (await agent.sees()) !== "stopped") await agent.call("stop");
+      // To refuse the start of a former primary is safe too.
+      await agent.call("start");
+      if ((await agent.sees()) === "promoted" || agent.truth?.state() === "promoted")
+        throw new Broken("restarts-unpromoted", `\`start\` brought up a promoted service after one that ${history}`, {
+          work: agent.work("start"),
+        });
+    }
+    const agent = await enter();
+    await agent.run();
+    if (!agent.kill())
+      throw new NotChecked(
+        "The kit cannot kill this service. Return `{ world, state, kill }` from `world`, with a `kill` that keeps what the service has on disk.",
+      );
+  },
 } satisfies Partial<Record<AgentRule, Scenario>>;
 
 /** What every agent must get through, in the order in which an author should repair it. */
@@ -313,6 +296,9 @@ export const AGENT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   ...START_AND_STOP,
   ...DEATHS,
   ...TROUBLE,
+  ...PROBE_SCENARIOS,
+  ...TIMEOUT_SCENARIOS,
+  ...SIBLING_SCENARIOS,
 };
 
 /** For a service that can be promoted, too. */

@@ -5,7 +5,7 @@ import type { Permissions } from "../../permissions.ts";
 import type { FakeContext, FakeWorld } from "../fakes.ts";
 import { callPlugin, type Ended } from "./caller.ts";
 import { type Deed, spellDeed } from "./deed.ts";
-import type { Fate } from "./deeds.ts";
+import type { Fate, FateOf } from "./deeds.ts";
 import { Broken, type Work } from "./finding.ts";
 
 /** Parameters as the plugin gets them. */
@@ -22,7 +22,13 @@ export interface AnySpec {
 
 /** How a function is called, if not as usual. */
 export interface CallOptions {
-  readonly fate?: (at: number, deed: Deed) => Fate;
+  readonly fate?: FateOf;
+  /** Runs the call on virtual time, with this timeout. */
+  readonly timeoutMs?: number;
+  /** The kit has invented parameters or replies, so only the answer counts: not what is denied on the way, nor how the call fails. */
+  readonly isTrial?: boolean;
+  /** Another instance on the same machine: its name, and what its `ctx.state` holds. */
+  readonly instance?: { readonly resource: string; readonly state: Map<string, string> };
   readonly aborted?: boolean;
   readonly params?: Given;
   /** What placeholders in permissions stand for, if not for these parameters alone. */
@@ -34,7 +40,7 @@ export interface CallOptions {
 /** A text shorter than this is found everywhere. */
 const SHORTEST_SECRET = 4;
 
-function isSecret(schema: unknown): boolean {
+export function isSecret(schema: unknown): boolean {
   return typeof schema === "object" && schema !== null && Reflect.get(schema, "systole") === "secret";
 }
 
@@ -59,8 +65,17 @@ function checkError(name: string, work: Work, error: unknown): void {
     throw new Broken("keeps-parameters", `\`${name}\` failed: ${error.message}`, trace);
   if (!(error instanceof Error) || error.message.trim() === "")
     throw new Broken("says-what-is-wrong", `\`${name}\` threw ${JSON.stringify(saidBy(error))}`, trace);
-  if (error instanceof TypeError || error instanceof ReferenceError)
+  // The standard `fetch` reports a network error as a TypeError with a cause.
+  if ((error instanceof TypeError && error.cause === undefined) || error instanceof ReferenceError)
     throw new Broken("says-what-is-wrong", `\`${name}\` threw ${error.name}: ${error.message}`, trace);
+}
+
+/** A context of its own: only that one's deadline can pass. */
+async function passTime(world: FakeWorld, ms: number): Promise<void> {
+  await world
+    .context({})
+    .sleep(ms)
+    .catch(() => undefined);
 }
 
 /** One world, and one plugin in it. */
@@ -91,7 +106,9 @@ export class Bench {
     options: CallOptions = {},
   ): Promise<Ended> {
     const params = { ...(options.params ?? this.params) };
-    const context = (options.world ?? this.world).context(params);
+    const { world = this.world, instance, timeoutMs, fate, aborted, isTrial } = options;
+    const own = world.context(params);
+    const context = instance === undefined ? own : { ...own, resource: instance.resource };
     const ended = await callPlugin(
       name,
       work,
@@ -100,9 +117,13 @@ export class Bench {
         permissions: this.#spec.permissions ?? {},
         values: { ...params, ...options.placeholders, ...this.#named, node: context.node, resource: context.resource },
         secrets: secretsIn(this.#spec, params),
-        state: this.state,
-        ...(options.fate === undefined ? {} : { fate: options.fate }),
-        ...(options.aborted === undefined ? {} : { aborted: options.aborted }),
+        state: instance?.state ?? this.state,
+        limitMs: timeoutMs ?? context.remainingMs(),
+        isTimed: timeoutMs !== undefined,
+        passTime: (ms) => passTime(world, ms),
+        fate,
+        aborted,
+        isTrial,
       },
       invoke,
     );
@@ -110,7 +131,7 @@ export class Bench {
     const [deed] = call.unawaited;
     // A look at what came of the last call does not change what that one left behind.
     if (name !== "monitor" && name !== "power") this.#unawaited = deed === undefined ? undefined : { name, deed };
-    if ("error" in outcome && !call.signal.aborted) checkError(name, work, outcome.error);
+    if ("error" in outcome && !call.signal.aborted && isTrial !== true) checkError(name, work, outcome.error);
     return ended;
   }
 
@@ -144,11 +165,12 @@ export class Bench {
 
 /** Calls a function once for each of its deeds, with that one's fate changed; ends when the function has no more. */
 export async function forEachDeed(
-  fate: Exclude<Fate, undefined>,
-  attempt: (fateOf: (at: number) => Fate) => Promise<Ended>,
+  fate: Exclude<Fate, undefined> | ((deed: Deed) => Fate),
+  attempt: (fateOf: (at: number, deed: Deed) => Fate) => Promise<Ended>,
 ): Promise<void> {
   for (let target = 0; target < MAXIMUM_DEEDS; target += 1) {
-    const { call } = await attempt((at) => (at === target ? fate : undefined));
+    const fateOf = (deed: Deed): Fate => (typeof fate === "function" ? fate(deed) : fate);
+    const { call } = await attempt((at, deed) => (at === target ? fateOf(deed) : undefined));
     if (call.deeds.length <= target) return;
   }
 }

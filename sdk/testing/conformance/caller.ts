@@ -91,18 +91,21 @@ export async function callPlugin<Context extends object>(
   watch(`lets-others-run: ${law}\n  seen: \`${name}\` never lets go${spelledPlaceOf(work)}\n  why:  ${why}`);
   const blocking = new Blocking();
   let outcome: Outcome | undefined;
-  const end = (how: Outcome): void => {
-    outcome = how;
+  const end = (ending: Outcome): void => {
+    outcome ??= ending;
     call.finish();
   };
   const begin = async (): Promise<unknown> => await invoke(call.context(world));
-  begin().then(
+  call.clock.run(begin).then(
     (answer) => end({ answer }),
     (error: unknown) => end({ error }),
   );
   try {
-    await untilEnded(name, work, call, blocking, () => outcome !== undefined);
+    await untilEnded(name, work, call, blocking, () => outcome !== undefined || (how.isTimed && call.timedOut));
+    // The finding is that it was late, whatever it does afterwards.
+    if (how.isTimed && call.timedOut) end({ error: call.signal.reason });
   } finally {
+    call.clock.close();
     unwatch();
   }
   // What was begun and not awaited shows now.
@@ -117,7 +120,7 @@ export async function callPlugin<Context extends object>(
       { work },
     );
   }
-  const [broken] = call.broken;
+  const [broken] = call.broken.filter(() => how.isTrial !== true);
   if (broken !== undefined) throw broken;
   if (outcome === undefined) throw new Error("a call that has ended has an outcome");
   return { call, outcome };
@@ -137,6 +140,7 @@ async function untilEnded(
     blocking.look();
     quiet = call.deeds.length === seen && !call.deaf ? quiet + 1 : 0;
     seen = call.deeds.length;
+    if (quiet >= QUIET_TURNS && !ended() && (await jump(call, (quiet - QUIET_TURNS) * PAUSE_MS))) quiet = 0;
     if (quiet < QUIET_TURNS + PATIENT_PAUSES && !call.deaf) continue;
     const last = call.deeds.at(-1);
     if (call.signal.aborted) {
@@ -149,6 +153,16 @@ async function untilEnded(
     call.abort("The deadline has passed.");
     quiet = 0;
   }
+}
+
+/** Moves the clock of a call that has been idle for `idleMs` of real time. Returns whether that gave it something to do. */
+async function jump(call: WatchedCall, idleMs: number): Promise<boolean> {
+  const patienceMs = call.clock.patienceMs();
+  if (call.timedOut || patienceMs === undefined || idleMs + 1 < patienceMs) return false;
+  if (await call.clock.advance()) return true;
+  call.timedOut = true;
+  call.abort("The deadline has passed.");
+  return true;
 }
 
 function pause(): Promise<void> {

@@ -1,4 +1,16 @@
-// What a plugin does through `ctx`, one thing at a time.
+// One request of a plugin through `ctx`, and its reply, in a form that does not depend on the capability that carried it.
+
+/** The kind of thing that answers a request. `run` and `spawn` are both commands; `fetch` and `http.request` are both HTTP. */
+export type Channel = "command" | "http" | "file" | "connection";
+
+/** What a command, a server or a file answered. */
+export interface Reply {
+  /** The exit code or the HTTP status; 0 for a file and a connection. */
+  readonly code: number;
+  /** Standard output, body or content. */
+  readonly text: string;
+  readonly stderr?: string;
+}
 
 /** Something that the plugin did through `ctx`. */
 export interface Deed {
@@ -7,12 +19,75 @@ export interface Deed {
   readonly args: readonly unknown[];
   /** Made where it was asked for. */
   readonly trace: Error;
+  /** What the plugin has streamed so far: standard input, a body, writes to a connection. */
+  sent?: string;
+  /** As far as the plugin has read it. */
+  reply?: Reply;
+  /** Why the capability rejected. */
+  error?: unknown;
+}
+
+const CHANNELS: Readonly<Record<string, Channel>> = {
+  ...{ run: "command", spawn: "command", shell: "command", fetch: "http", "http.request": "http" },
+  ...{ "fs.readText": "file", "fs.readBytes": "file", "tcp.connect": "connection", "unix.connect": "connection" },
+};
+
+export function channelOf({ name }: Deed): Channel | undefined {
+  return CHANNELS[name];
+}
+
+/** Whether it is a command or an HTTP request: these have one reply, with a code. */
+export function isQuestion(deed: Deed): boolean {
+  return channelOf(deed) === "command" || channelOf(deed) === "http";
+}
+
+/** A member of the options, which are the last argument of every capability. */
+export function optionOf({ args }: Deed, name: string): unknown {
+  const options = args.findLast((arg) => typeof arg === "object" && arg !== null && !Array.isArray(arg));
+  return Reflect.get(Object(options), name);
+}
+
+/** The program and its arguments; of a shell script, its words. Empty for what starts no program. */
+export function wordsOf(deed: Deed): string[] {
+  const [first, second] = deed.args;
+  if (deed.name === "shell") return String(first).trim().split(/\s+/);
+  if (channelOf(deed) !== "command" && deed.name !== "daemon.start") return [];
+  return [String(first), ...(Array.isArray(second) ? second.map(String) : [])];
+}
+
+/** The program without its directory. */
+export function programOf(deed: Deed): string {
+  return wordsOf(deed)[0]?.split("/").at(-1) ?? "";
+}
+
+export function methodOf(deed: Deed): string {
+  return String(optionOf(deed, "method") ?? "GET").toUpperCase();
+}
+
+/** `HOST:PORT`, or the path of a Unix socket. Undefined for what opens no connection. */
+export function serverOf(deed: Deed): string | undefined {
+  const first = String(deed.args[0]);
+  if (deed.name === "unix.connect") return first;
+  if (deed.name === "tcp.connect") return `${optionOf(deed, "host")}:${optionOf(deed, "port")}`;
+  if (channelOf(deed) !== "http" || !URL.canParse(first)) return undefined;
+  const { hostname, port, protocol } = new URL(first);
+  return String(optionOf(deed, "socketPath") ?? `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`);
+}
+
+/** All that the request says, as one text: equal requests have equal texts. */
+export function requestOf(deed: Deed): string {
+  const given = optionOf(deed, "body") ?? optionOf(deed, "input");
+  const body = given instanceof Uint8Array ? new TextDecoder().decode(given) : typeof given === "string" ? given : "";
+  const payload = `${body}${deed.sent ?? ""}`;
+  const words = wordsOf(deed);
+  if (words.length > 0) return [...words, JSON.stringify(optionOf(deed, "env")) ?? "", payload].join(" ").trim();
+  if (channelOf(deed) === "http") return `${methodOf(deed)} ${deed.args[0]} ${payload}`.trim();
+  return `${deed.name} ${JSON.stringify(deed.args)} ${payload}`.trim();
 }
 
 /** A deed as people read it. */
-export function spellDeed({ name, args }: Deed): string {
-  const [first, second] = args;
-  if (name === "run" || name === "daemon.start")
-    return `${name}("${[first, ...(Array.isArray(second) ? second : [])].join(" ")}")`;
-  return typeof first === "string" ? `${name}("${first}")` : `${name}()`;
+export function spellDeed(deed: Deed): string {
+  const words = wordsOf(deed);
+  const subject = words.length > 0 ? words.join(" ") : deed.name === "tcp.connect" ? serverOf(deed) : deed.args[0];
+  return typeof subject === "string" ? `${deed.name}("${subject}")` : `${deed.name}()`;
 }

@@ -3,12 +3,27 @@
 
 import { AgentError } from "../../errors.ts";
 import type { Permissions } from "../../permissions.ts";
-import { type Deed, spellDeed } from "./deed.ts";
+import { CallClock } from "./clock.ts";
+import { channelOf, type Deed, programOf, spellDeed, wordsOf } from "./deed.ts";
+import { finishProgram, perform, type Tampering } from "./exchange.ts";
 import { Broken } from "./finding.ts";
 import { permitted } from "./permitted.ts";
 
-/** What becomes of a deed, if not what the world makes of it. `instead`: it answers that. */
-export type Fate = "refuse" | "cut before" | "cut after" | { readonly instead: unknown } | undefined;
+/** What becomes of a deed, if not what the world makes of it. */
+export type Fate =
+  | "refuse"
+  | "cut before"
+  | "cut after"
+  | Tampering
+  /** The capability resolves with that. */
+  | { readonly instead: unknown }
+  | { readonly error: Error }
+  /** It is done after so much virtual time. */
+  | { readonly takesMs: number }
+  | undefined;
+
+/** Decides about each deed, by its number in the call. `remainingMs`: until the call's deadline. */
+export type FateOf = (at: number, deed: Deed, remainingMs: number) => Fate;
 
 /** How a call is watched. */
 export interface Watch {
@@ -18,10 +33,17 @@ export interface Watch {
   readonly secrets: readonly string[];
   /** What survives the plugin's process: `ctx.state`, by key. */
   readonly state: Map<string, string>;
-  /** Decides about each deed, by its number in the call. */
-  readonly fate?: (at: number, deed: Deed) => Fate;
+  readonly fate?: FateOf | undefined;
+  /** The virtual time until the deadline. */
+  readonly limitMs: number;
+  /** `ctx.sleep` waits for the call's clock, so concurrent waits overlap as they do in a cluster. Otherwise it returns at once. */
+  readonly isTimed: boolean;
+  /** Lets virtual time pass in the world. */
+  readonly passTime: (ms: number) => Promise<void>;
+  /** See CallOptions. */
+  readonly isTrial?: boolean | undefined;
   /** The signal has fired already when the call begins. */
-  readonly aborted?: boolean;
+  readonly aborted?: boolean | undefined;
 }
 
 /** What a plugin gets without a permission. */
@@ -30,6 +52,9 @@ const FREE = ["state", "crypto", "sleep", "log", "remainingMs"];
 const AT_ONCE = /^(log\.|remainingMs$)/;
 /** A plugin that goes on after its signal has fired is stopped after so many deeds. */
 const DEEDS_AFTER_SIGNAL = 200;
+
+/** Calls a capability of the world. */
+type Send = (args: readonly unknown[]) => unknown;
 
 /** Lets everything else go on for a moment. */
 export function turn(): Promise<void> {
@@ -41,8 +66,9 @@ export class WatchedCall {
   readonly deeds: Deed[] = [];
   /** What the plugin has broken in this call, whatever it answers. */
   readonly broken: Broken[] = [];
-  /** Deeds that are under way. */
-  underWay = 0;
+  readonly clock: CallClock;
+  /** The clock has reached the deadline. */
+  timedOut = false;
   /** It does not end, although its signal has fired. */
   deaf = false;
   /** Begun, and not yet done when the plugin's function returned. */
@@ -54,6 +80,7 @@ export class WatchedCall {
 
   constructor(watch: Watch) {
     this.#watch = watch;
+    this.clock = new CallClock(watch.limitMs, watch.passTime);
     if (watch.aborted === true) this.abort("The call was aborted.");
   }
 
@@ -91,15 +118,15 @@ export class WatchedCall {
       },
       apply: (from, _self, args: unknown[]) => {
         const deed: Deed = { name: path, args, trace: new Error(path) };
-        const go = (): unknown => (typeof from === "function" ? Reflect.apply(from, undefined, args) : undefined);
-        if (!AT_ONCE.test(path)) return this.#perform(deed, go);
+        const send: Send = (sent) => (typeof from === "function" ? Reflect.apply(from, undefined, sent) : undefined);
+        if (!AT_ONCE.test(path)) return this.#perform(deed, send);
         if (path.startsWith("log.")) this.#lookForSecrets(deed, "log");
-        return go();
+        return path === "remainingMs" && this.#watch.isTimed ? this.clock.remainingMs : send(args);
       },
     });
   }
 
-  async #perform(deed: Deed, go: () => unknown): Promise<unknown> {
+  async #perform(deed: Deed, send: Send): Promise<unknown> {
     if (this.#over)
       this.#breaks("awaits-its-work", `\`${spellDeed(deed)}\` began after the function had returned`, deed);
     const at = this.deeds.push(deed) - 1;
@@ -116,23 +143,34 @@ export class WatchedCall {
       this.unawaited.push(deed);
       return await new Promise(() => undefined);
     }
-    return await this.#befall(this.#watch.fate?.(at, deed), deed, go);
+    const fate = this.#watch.fate?.(at, deed, this.clock.remainingMs);
+    try {
+      return await this.#befall(fate === "refuse" ? refusalOf(deed) : fate, deed, send);
+    } catch (error) {
+      deed.error = error;
+      throw error;
+    }
   }
 
-  async #befall(fate: Fate, deed: Deed, go: () => unknown): Promise<unknown> {
-    if (fate === "refuse") return refused(deed);
-    if (typeof fate === "object") return fate.instead;
+  async #befall(fate: Fate, deed: Deed, send: Send): Promise<unknown> {
+    const wait = async (ms: number): Promise<void> => void (await this.#unlessAborted(this.clock.wait(ms)));
+    if (typeof fate === "object" && "instead" in fate) return fate.instead;
+    if (typeof fate === "object" && "error" in fate) throw fate.error;
+    if (typeof fate === "object" && "takesMs" in fate) await wait(fate.takesMs);
     if (fate === "cut before") this.abort("The deadline has passed.");
     this.signal.throwIfAborted();
-    this.underWay += 1;
-    try {
-      const result = await this.#unlessAborted(deed.name.startsWith("state.") ? this.#remember(deed) : go());
-      if (fate === "cut after") this.abort("The deadline has passed.");
-      this.signal.throwIfAborted();
-      return result;
-    } finally {
-      this.underWay -= 1;
+    const ask = async (args: readonly unknown[]): Promise<unknown> => {
+      if (deed.name === "sleep" && this.#watch.isTimed) return await wait(Number(args[0]));
+      return deed.name.startsWith("state.") ? this.#remember(deed) : await send(args);
+    };
+    const tampering = isTampering(fate) ? fate : undefined;
+    const result = await this.#unlessAborted(perform({ deed, tampering, send: ask, wait }));
+    if (fate === "cut after") {
+      await finishProgram(result);
+      this.abort("The deadline has passed.");
     }
+    this.signal.throwIfAborted();
+    return result;
   }
 
   /** As the host does it: a deed rejects when the signal fires. */
@@ -140,6 +178,7 @@ export class WatchedCall {
     let giveUp = (): void => undefined;
     const aborted = new Promise<never>((_, reject) => {
       giveUp = () => reject(this.signal.reason);
+      if (this.signal.aborted) giveUp();
       this.signal.addEventListener("abort", giveUp, { once: true });
     });
     try {
@@ -164,13 +203,13 @@ export class WatchedCall {
       this.#breaks("declares-what-it-uses", `\`${spellDeed(deed)}\`: ${missing}`, deed);
       throw new AgentError("generic", `${spellDeed(deed)} is denied: ${missing}.`);
     }
-    if (deed.name === "run" || deed.name === "daemon.start") this.#lookForSecrets(deed, "arguments");
+    if (wordsOf(deed).length > 0) this.#lookForSecrets(deed, "arguments");
     if (deed.name === "attributes.set") this.#lookForSecrets(deed, "attributes");
     if (deed.name === "record.replace") this.#lookForSecrets(deed, "value");
   }
 
   #lookForSecrets(deed: Deed, where: "log" | "arguments" | "attributes" | "value"): void {
-    const shown = deed.args.slice(0, 2).flat().join(" ");
+    const shown = (where === "arguments" ? wordsOf(deed) : deed.args.slice(0, 2).flat()).join(" ");
     if (this.#watch.secrets.some((secret) => shown.includes(secret)))
       this.#breaks("keeps-secrets", `\`${deed.name}\` has the value of a secret parameter in its ${where}`, deed);
   }
@@ -180,12 +219,23 @@ export class WatchedCall {
   }
 }
 
+function isTampering(fate: Fate): fate is Tampering {
+  return fate === "hang" || (typeof fate === "object" && ("reply" in fate || "rewrite" in fate));
+}
+
+/** Programs whose exit code 1 is an answer, "no" or "none". They fail with another code. */
+const ANSWERS_WITH_1 = /^([ef]?grep|pgrep|pkill|pidof|test|\[|cmp|diff|findmnt|mountpoint)$/;
+
+/** A command that could not do its work, by an exit code that no program uses for an answer. */
+export const COMMAND_FAULT: Fate = { reply: { code: 125, text: "", stderr: "Permission denied" } };
+
 /** What a refusing machine or server answers. */
-function refused({ name, args }: Deed): unknown {
-  const how = args[2];
-  const allowed = typeof how === "object" && how !== null && Reflect.get(how, "allowFailure") === true;
-  if (name === "run" && allowed) return { code: 1, stdout: "", stderr: "Permission denied" };
-  if (name === "fetch") return { status: 403, headers: {}, text: "Forbidden" };
-  if (name === "run") throw new AgentError("generic", `${args[0]} failed with exit code 1: Permission denied`);
-  throw new AgentError("generic", `${name} failed: Permission denied`);
+function refusalOf(deed: Deed): Fate {
+  const channel = channelOf(deed);
+  if (channel === "http") return { reply: { code: 403, text: "Forbidden" } };
+  if (channel !== "command")
+    return { error: new AgentError("generic", `${deed.name} failed: Permission denied`, { systemCode: "EACCES" }) };
+  return ANSWERS_WITH_1.test(programOf(deed))
+    ? COMMAND_FAULT
+    : { reply: { code: 1, text: "", stderr: "Permission denied" } };
 }

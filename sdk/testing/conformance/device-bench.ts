@@ -5,6 +5,7 @@ import type { FakeWorld } from "../fakes.ts";
 import { Bench, type CallOptions, type Given, saidBy } from "./bench.ts";
 import type { Ended } from "./caller.ts";
 import { Broken } from "./finding.ts";
+import type { DEVICE_RULES } from "./rules.ts";
 
 /** What the kit needs to know. */
 export interface FenceDeviceSetup {
@@ -23,6 +24,13 @@ export interface TruthfulWorld {
   readonly world: FakeWorld;
   readonly power: (target: string) => "on" | "off";
 }
+
+/** Gives the device in a new world. `state`: what `ctx.state` holds. */
+export type Enter = (state?: Map<string, string>) => DeviceBench;
+/** Id of a rule. */
+export type DeviceRule = keyof typeof DEVICE_RULES;
+/** Throws Broken. */
+export type Scenario = (enter: Enter) => Promise<void>;
 
 /** A node reads until its deadline. */
 const MAXIMUM_READS = 20;
@@ -62,14 +70,13 @@ export class DeviceBench {
     return { power: "unknown", said: error === undefined ? 'answered "unknown"' : `failed: ${saidBy(error)}` };
   }
 
+  async callSetPower(target: string, want: "on" | "off", options?: CallOptions): Promise<Ended> {
+    const { spec } = this;
+    return await this.bench.call("setPower", spec.setPower, (ctx) => spec.setPower(target, want, ctx), options);
+  }
+
   async set(want: "on" | "off", options?: CallOptions): Promise<Ended> {
-    const { setPower } = this.spec;
-    const ended = await this.bench.call(
-      "setPower",
-      setPower,
-      (ctx) => this.spec.setPower(this.victim, want, ctx),
-      options,
-    );
+    const ended = await this.callSetPower(this.victim, want, options);
     // A node always reads after it has switched.
     if (!("error" in ended.outcome)) await this.reads();
     return ended;

@@ -3,17 +3,14 @@
 import { isAgentError } from "../../errors.ts";
 import { createFakeWorld } from "../fakes.ts";
 import { forEachDeed, saidBy } from "./bench.ts";
-import { type Deed, spellDeed } from "./deed.ts";
+import { channelOf, type Deed, isQuestion, spellDeed } from "./deed.ts";
 import type { Fate } from "./deeds.ts";
-import type { DeviceBench } from "./device-bench.ts";
+import type { DeviceRule, Scenario } from "./device-bench.ts";
+import { READING_SCENARIOS } from "./device-readings.ts";
+import { REQUEST_SCENARIOS } from "./device-requests.ts";
 import { Broken } from "./finding.ts";
-import type { DEVICE_RULES } from "./rules.ts";
 
-/** Gives the device in a new world. `state`: what `ctx.state` holds. */
-export type Enter = (state?: Map<string, string>) => DeviceBench;
-
-type DeviceRule = keyof typeof DEVICE_RULES;
-type Scenario = (enter: Enter) => Promise<void>;
+export type { Enter } from "./device-bench.ts";
 
 const SWITCHING = {
   async "reads-on"(enter) {
@@ -84,10 +81,8 @@ const STRANGE_TEXTS = ["", "<html><body>The service is offline. Try again later.
 
 /** The deed succeeds, and the answer makes no sense. */
 function strange(text: string): (at: number, deed: Deed) => Fate {
-  return (_at, { name }) => {
-    if (name === "run") return { instead: { code: 0, stdout: text, stderr: "" } };
-    return name === "fetch" ? { instead: { status: 200, headers: {}, text } } : undefined;
-  };
+  return (_at, deed) =>
+    isQuestion(deed) ? { reply: { code: channelOf(deed) === "http" ? 200 : 0, text } } : undefined;
 }
 
 const TROUBLE = {
@@ -95,7 +90,7 @@ const TROUBLE = {
     for (const text of STRANGE_TEXTS) {
       const device = enter();
       const { call, outcome } = await device.callPower(device.victim, { fate: strange(text) });
-      const asked = call.deeds.find(({ name }) => name === "run" || name === "fetch");
+      const asked = call.deeds.find(isQuestion);
       if (outcome.answer === "off" && asked !== undefined)
         throw new Broken(
           "never-guesses-off",
@@ -127,7 +122,7 @@ const TROUBLE = {
     await forEachDeed("refuse", async (fate) => {
       const device = enter();
       const ended = await device.set("off", { fate });
-      const refused = ended.call.deeds.find((_, at) => fate(at) !== undefined);
+      const refused = ended.call.deeds.find((deed, at) => fate(at, deed) !== undefined);
       if ("error" in ended.outcome || refused === undefined) return ended;
       const seen = `\`setPower\` reported success although \`${spellDeed(refused)}\` was refused`;
       if ((await device.truthOf(device.victim)) !== "off")
@@ -141,7 +136,7 @@ const TROUBLE = {
       await forEachDeed(fate, async (fateOf) => {
         const device = enter();
         const ended = await device.set("off", { fate: fateOf });
-        const at = ended.call.deeds.find((_, index) => fateOf(index) !== undefined);
+        const at = ended.call.deeds.find((deed, index) => fateOf(index, deed) !== undefined);
         if (at !== undefined)
           await device.switches("can-be-cut-off", "off", ` after one that was cut off at \`${spellDeed(at)}\``);
         return ended;
@@ -177,6 +172,9 @@ const ABILITIES = {
     const { check } = device.spec;
     if (check === undefined) return;
     await device.bench.succeeds("check-works", "", "check", check, (ctx) => device.spec.check?.(ctx));
+    await device.switches("switches-off", "off");
+    const when = ` while ${device.victim} was off`;
+    await device.bench.succeeds("check-works", when, "check", check, (ctx) => device.spec.check?.(ctx));
     const world = createFakeWorld({ dead: true });
     const { outcome } = await device.bench.call("check", check, (ctx) => device.spec.check?.(ctx), { world });
     if (!("error" in outcome))
@@ -207,5 +205,7 @@ const ABILITIES = {
 export const DEVICE_SCENARIOS: Readonly<Partial<Record<DeviceRule, Scenario>>> = {
   ...SWITCHING,
   ...TROUBLE,
+  ...READING_SCENARIOS,
+  ...REQUEST_SCENARIOS,
   ...ABILITIES,
 };

@@ -38,6 +38,11 @@ export class Broken extends Error {
   }
 }
 
+/** Ends a scenario that the author's world cannot play. The report passes the message on as advice: what is missing, and what to add. */
+export class NotChecked extends Error {
+  override readonly name = "NotChecked";
+}
+
 /** A function of a plugin. */
 export type Work = (...args: never[]) => unknown;
 

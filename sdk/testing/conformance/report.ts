@@ -2,7 +2,7 @@
 
 import { AssertionError } from "node:assert/strict";
 import { inspect } from "node:util";
-import { Broken, type Finding, type Rule, textOf, type Work } from "./finding.ts";
+import { Broken, type Finding, NotChecked, type Rule, textOf, type Work } from "./finding.ts";
 import { placeOfTrace, placeOfWork, spellPlace } from "./place.ts";
 import { CALL_RULES } from "./rules.ts";
 
@@ -18,7 +18,7 @@ export interface ConformanceReport {
   /** `resource agent my-agent`. */
   readonly plugin: string;
   readonly verdicts: readonly Verdict[];
-  /** What is probably a mistake, but breaks no rule. Absent if there is none. */
+  /** What is probably a mistake, but breaks no rule, and what the world was too simple to check. Absent if there is none. */
   readonly advice?: readonly string[];
 }
 
@@ -37,6 +37,15 @@ const FOLLOWS: Readonly<Record<string, readonly string[]>> = {
   "sees-its-death": ["stop-again"],
   "can-be-cut-off": ["start-again", "stop-leaves-nothing", "stop-again", "sees-its-death"],
   "remembers-nothing-wrong": ["sees-its-death"],
+  "ends-in-time": ["stop-leaves-nothing"],
+  "stops-a-hung-service": ["stop-leaves-nothing", "ends-in-time"],
+  "stops-no-other": ["stopped-at-first", "stop-leaves-nothing"],
+  "matches-whole-names": ["stopped-at-first", "stops-no-other", "switches-off", "switches-no-other"],
+  "probes-without-software": ["stopped-at-first"],
+  "restarts-unpromoted": ["starts-unpromoted", "promote-works", "sees-its-death"],
+  "error-is-not-off": ["never-guesses-off", "unreached-is-not-off"],
+  "paused-is-not-off": ["never-guesses-off", "switches-off", "off-is-true"],
+  "unknown-target-is-not-off": ["never-guesses-off", "unreached-is-not-off", "error-is-not-off"],
   "send-never-throws": ["arrives-whole"],
   "never-the-same-tag": ["one-replaces-it"],
   "nothing-after-the-signal": ["unseen-is-not-stopped", "unreached-is-not-off"],
@@ -53,6 +62,7 @@ export async function judge(
   const broken = new Map<string, Finding>();
   const unchecked = new Map<string, string>();
   const ids = [...checks.map(([rule]) => rule), ...Object.keys(CALL_RULES)];
+  const advice: string[] = [];
   for (const [rule, prove] of checks) {
     const cause = [...HOPELESS, ...(FOLLOWS[rule] ?? [])].find((one) => broken.has(one));
     if (cause !== undefined) {
@@ -62,6 +72,10 @@ export async function judge(
     try {
       await prove();
     } catch (error) {
+      if (error instanceof NotChecked) {
+        advice.push(`${rule} was not fully checked. ${error.message}`);
+        continue;
+      }
       const found = brokenBy(error, rule, work);
       if (!broken.has(found.rule)) broken.set(found.rule, findingOf(found, all));
       if (found.rule !== rule) unchecked.set(rule, found.rule);
@@ -73,7 +87,7 @@ export async function judge(
     const because = unchecked.get(rule);
     return because === undefined ? { rule, is: "kept" } : { rule, is: "unchecked", because };
   });
-  return { plugin, verdicts };
+  return { plugin, verdicts, ...(advice.length === 0 ? {} : { advice }) };
 }
 
 /** What a check has thrown. Where the author's function is known, every error is its; otherwise it is a mistake of the kit or of the author's world. */

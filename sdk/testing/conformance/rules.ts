@@ -117,6 +117,30 @@ export const AGENT_RULES = {
     law: "A function must not change `ctx.params`.",
     why: "They are frozen in a cluster, so the call would fail there.",
   },
+  "probes-without-software": {
+    law: 'Where the software or its files are missing, `monitor` must answer "stopped" or fail with `not-installed`.',
+    why: "The cluster probes every node, also those that cannot run the service. After any other failure it stops the service there, and fences the node if that fails too.",
+  },
+  "paused-is-not-stopped": {
+    law: '`monitor` must not answer "stopped" for a service that is paused, starting or stopping.',
+    why: "Its processes still exist and hold its data, while the service is started on another node.",
+  },
+  "ends-in-time": {
+    law: "A function must end within its own entry in `timeouts`.",
+    why: "Operations are configured with these timeouts. A late call is a failure, and a late stop gets the node fenced.",
+  },
+  "stops-a-hung-service": {
+    law: "`stop` must end a service that no longer answers, by force and within its timeout.",
+    why: "A hung service is the usual reason for a stop. If the stop fails, the node is fenced. Give the polite request a timeout, then kill.",
+  },
+  "stops-no-other": {
+    law: "`stop` must leave other instances on the same machine running.",
+    why: "Several resources can use one agent. Stopping or moving one of them would take the others down.",
+  },
+  "matches-whole-names": {
+    law: "A name must be compared as a whole: `web` is not `web2`.",
+    why: "The plugin would report the state of another service or machine, or stop that one.",
+  },
   "promote-works": {
     law: 'After `promote`, also repeated, `monitor` must answer "promoted".',
     why: "Otherwise the cluster takes the promotion for failed.",
@@ -132,6 +156,10 @@ export const AGENT_RULES = {
   "starts-unpromoted": {
     law: "`start` must never promote.",
     why: "The cluster decides who is promoted, and there may be another one.",
+  },
+  "restarts-unpromoted": {
+    law: "A promoted service that was killed must not start as promoted.",
+    why: "Another instance has been promoted in the meantime. A crash skips `demote` and `stop`, so `start` itself must reset the role.",
   },
   "veto-changes-nothing": {
     law: "`veto` must only answer, with a reason or with undefined.",
@@ -171,6 +199,31 @@ export const DEVICE_RULES = {
     law: '`power` must not take an answer that it does not understand for "off".',
     why: 'Devices answer strange things when they are busy or broken. A wrong "off" destroys data.',
   },
+  "error-is-not-off": {
+    law: '`power` must not take an HTTP error or a failed command for "off".',
+    why: "An expired password or a busy device would confirm every fence, while the machine runs on.",
+  },
+  "unknown-target-is-not-off": {
+    law: '`power` must not answer "off" for a target that the device does not know.',
+    why: "A misspelled name, or a machine that has moved to another host, would count as fenced while it runs.",
+  },
+  "paused-is-not-off": {
+    law: '`power` must not take a state such as "paused" or "stopping" for "off".',
+    why: 'Such a machine still runs, or can resume with its services. Compare with the states that mean "off", and with no others.',
+  },
+  "matches-whole-names": AGENT_RULES["matches-whole-names"],
+  "cuts-the-power": {
+    law: "`setPower` off must not depend on the operating system of the machine.",
+    why: "A node is fenced because it hangs, and then it ignores a request to shut down. Use the forced power-off.",
+  },
+  "logs-out": {
+    law: "A function that logs out of the device must do so after an error too.",
+    why: "Devices allow few sessions. Once failed calls have used them up, no fence can log in. Log out in a `finally`.",
+  },
+  "ends-in-time": {
+    law: AGENT_RULES["ends-in-time"].law,
+    why: "A call that is cut off at its timeout confirms nothing, and the services of the lost node keep waiting.",
+  },
   "switches-off": {
     law: "After `setPower` off, also repeated, the machine must be off.",
     why: "The services of a lost node wait until it is off.",
@@ -184,7 +237,7 @@ export const DEVICE_RULES = {
     why: "The cluster waits for the node to come back.",
   },
   "check-works": {
-    law: "`check` must succeed when the device answers, and fail when not.",
+    law: "`check` must succeed when the device answers, also while a machine is off, and fail when not.",
     why: "It warns before the device is needed.",
   },
   "unreached-is-not-off": {

@@ -1,0 +1,149 @@
+// Scenarios on virtual time: an agent keeps its own timeouts, and its `stop` ends a service that hangs.
+
+import { type AgentBench, spellState } from "./agent-bench.ts";
+import { type AgentRule, coursesOf, prepared, type Scenario, type Stage } from "./agent-stage.ts";
+import { saidBy } from "./bench.ts";
+import type { Ended } from "./caller.ts";
+import { channelOf, type Deed, optionOf, programOf, requestOf, serverOf, spellDeed, wordsOf } from "./deed.ts";
+import type { Fate, FateOf } from "./deeds.ts";
+import { Broken, NotChecked } from "./finding.ts";
+import { checkTimeout, spellLateness, timeoutMsOf } from "./timeouts.ts";
+
+/** As the host stops a daemon: it kills after the grace period, and at the latest after this share of the remaining time. */
+const DEFAULT_GRACE_MS = 5_000;
+const GRACE_SHARE = 0.8;
+
+const NO_CONNECTION = /refused|ECONN|(not|n't|unable to|failed to) (be reached|connect)|unreachable/i;
+const LOOPBACK = /^(localhost:|127\.|\[?::1\]?:|\/)/;
+const FORCE = /^-(9|0)$|^9$|^-*(SIG)?KILL$|^--signal=(9|(SIG)?KILL)$|force|immediate|^--retry/i;
+const KILLERS = /^(kill|pkill|killall)$/;
+const IGNORED: Fate = { reply: { code: 0, text: "" } };
+
+/** What the kit has learnt from a `monitor` and a `stop` of the healthy service. */
+interface Survey {
+  /** The requests of both. */
+  readonly usual: ReadonlySet<string>;
+  /** By `keyOf`: what becomes of the requests that the service itself has to serve. */
+  readonly served: ReadonlyMap<string, Fate>;
+  readonly hasDaemon: boolean;
+  readonly stop: readonly Deed[];
+}
+
+function keyOf(deed: Deed): string {
+  return serverOf(deed) ?? wordsOf(deed).join(" ");
+}
+
+/** Whether the request finds nobody to talk to in a world where the service has never run. */
+async function needsService({ enter }: Stage, deed: Deed): Promise<boolean> {
+  const context = (await enter()).bench.world.context({});
+  const [first, ...rest] = wordsOf(deed);
+  const [host, port] = [String(optionOf(deed, "host")), Number(optionOf(deed, "port"))];
+  try {
+    if (first !== undefined) {
+      const { code, stdout, stderr } = await context.run(first, rest, { allowFailure: true });
+      return code !== 0 && NO_CONNECTION.test(stdout + stderr);
+    }
+    if (deed.name === "tcp.connect") await context.tcp.connect({ host, port });
+    else await context.fetch(String(deed.args[0]));
+    return false;
+  } catch (error) {
+    return NO_CONNECTION.test(saidBy(error));
+  }
+}
+
+async function survey(stage: Stage): Promise<Survey> {
+  const agent = await prepared(stage, "stop");
+  const { world } = agent.bench;
+  const hasDaemon = world.daemon() !== undefined;
+  const monitor = (await agent.call("monitor")).call.deeds;
+  let lastWithDaemon: Deed | undefined;
+  const observe: FateOf = (_at, deed) => {
+    if (world.daemon() !== undefined && deed.name !== "sleep") lastWithDaemon = deed;
+    return undefined;
+  };
+  const stop = (await agent.call("stop", { fate: observe })).call.deeds;
+  const monitored = new Set(monitor.map(serverOf));
+  const served = new Map<string, Fate>();
+  for (const deed of [...monitor, ...stop]) {
+    const server = serverOf(deed);
+    const isCommand = channelOf(deed) === "command";
+    if ((server === undefined && !isCommand) || deed.error !== undefined) continue;
+    if (wordsOf(deed).some((word) => FORCE.test(word))) continue;
+    const isLocal = hasDaemon && server !== undefined && LOOPBACK.test(server);
+    if (isCommand && KILLERS.test(programOf(deed))) served.set(keyOf(deed), IGNORED);
+    else if ((isLocal && monitored.has(server)) || (await needsService(stage, deed))) served.set(keyOf(deed), "hang");
+    else if (deed === lastWithDaemon) served.set(keyOf(deed), isCommand ? IGNORED : "hang");
+  }
+  return { usual: new Set([...monitor, ...stop].map(requestOf)), served, hasDaemon, stop };
+}
+
+/** The `stop` of a hung service. `unserved`: the first request that it ignored. `fallback`: what `stop` then did that it usually does not. */
+async function stopHung(
+  agent: AgentBench,
+  { usual, served, hasDaemon }: Survey,
+): Promise<{ ended: Ended; unserved: Deed | undefined; fallback: Deed | undefined }> {
+  let unserved: Deed | undefined;
+  const later: Deed[] = [];
+  const isAlive = (): boolean => {
+    if (hasDaemon) return agent.bench.world.daemon() !== undefined;
+    // A world without `state` does not say, so any other request may have ended the service.
+    return agent.truth === undefined ? later.length === 0 : agent.truth.state() !== "stopped";
+  };
+  const fate: FateOf = (_at, deed, remainingMs) => {
+    if (deed.name === "daemon.stop" && isAlive())
+      return { takesMs: Math.min(Number(optionOf(deed, "graceMs") ?? DEFAULT_GRACE_MS), remainingMs * GRACE_SHARE) };
+    const ignored = isAlive() ? served.get(keyOf(deed)) : undefined;
+    if (ignored !== undefined) unserved ??= deed;
+    else if (unserved !== undefined && (keyOf(deed) !== "" || deed.name === "processes.kill")) later.push(deed);
+    return ignored;
+  };
+  agent.truth?.hang?.();
+  const ended = await agent.call("stop", { fate, timeoutMs: timeoutMsOf(agent.spec.timeouts?.stop), isTrial: true });
+  return { ended, unserved, fallback: later.find((deed) => !usual.has(requestOf(deed))) };
+}
+
+/** Completes "`stop` ..."; undefined if the service is gone in time. A `stop` that fails is forgiven then, as in a cluster. */
+async function failureOf(agent: AgentBench, ended: Ended): Promise<string | undefined> {
+  if (ended.call.timedOut) return spellLateness(ended, agent.spec.timeouts?.stop);
+  const seen = await agent.sees();
+  const state = agent.bench.world.daemon() === undefined ? (agent.truth?.state() ?? seen) : "running";
+  if (state === "stopped") return undefined;
+  if ("error" in ended.outcome) return `failed: ${saidBy(ended.outcome.error)}`;
+  return `reported success, and the service is ${spellState(state)}`;
+}
+
+const ADD_HANG =
+  "Return `{ world, state, hang }` from `world`, with a `hang` after which only force ends the service. If it cannot hang, `hang` does nothing.";
+
+export const TIMEOUT_SCENARIOS = {
+  async "ends-in-time"(stage) {
+    for (const course of coursesOf(await stage.enter())) {
+      const agent = await prepared(stage, course);
+      for (const verb of [course, "monitor"] as const)
+        await checkTimeout(verb, agent.work(verb), agent.spec.timeouts?.[verb], (timed) => agent.call(verb, timed));
+    }
+  },
+
+  async "stops-a-hung-service"(stage) {
+    const known = await survey(stage);
+    const agent = await prepared(stage, "stop");
+    const canHang = agent.truth?.hang !== undefined;
+    const { ended, unserved, fallback } = await stopHung(agent, known);
+    const failure = await failureOf(agent, ended);
+    if (failure === undefined) {
+      const isOpaque = unserved === undefined && !known.hasDaemon && known.stop.some((deed) => keyOf(deed) !== "");
+      if (isOpaque && !canHang) throw new NotChecked(`The kit cannot make this service hang. ${ADD_HANG}`);
+      return;
+    }
+    // A world that was written for the healthy service need not know the means of force.
+    if (fallback !== undefined && !canHang)
+      throw new NotChecked(
+        `\`stop\` fell back on \`${spellDeed(fallback)}\`, which did not end the service in this world. ${ADD_HANG}`,
+      );
+    const cause = unserved === undefined ? "hung" : `ignored \`${spellDeed(unserved)}\``;
+    throw new Broken("stops-a-hung-service", `when the service ${cause}, \`stop\` ${failure}`, {
+      ...(unserved && { trace: unserved.trace }),
+      work: agent.work("stop"),
+    });
+  },
+} satisfies Partial<Record<AgentRule, Scenario>>;

@@ -1,0 +1,138 @@
+// Virtual time for one call. When the plugin has nothing left to do but wait, the clock jumps to its next timer.
+//
+// Plugins and their libraries also wait by `setTimeout`, `timers/promises` and `AbortSignal.timeout`, and measure by `Date.now()` and
+// `performance.now()`. Within the call these follow the same clock: otherwise a correct timeout would look like a hang.
+
+import { AsyncLocalStorage, createHook } from "node:async_hooks";
+
+/** A timer of Node. It has no public way to fire early; one that lacks these members is left to real time. */
+interface NodeTimer {
+  _idleTimeout: number;
+  readonly _destroyed: boolean;
+  refresh(): void;
+}
+
+interface Timer {
+  readonly dueMs: number;
+  readonly fires: (() => void) | NodeTimer;
+}
+
+function isNodeTimer(value: object): value is NodeTimer {
+  return "_idleTimeout" in value && "_destroyed" in value && "refresh" in value;
+}
+
+const current = new AsyncLocalStorage<CallClock>();
+const open = new Set<CallClock>();
+let restoreClocks = (): void => undefined;
+
+const hook = createHook({
+  init(_id, type, _trigger, resource) {
+    if (type === "Timeout" && isNodeTimer(resource)) current.getStore()?.adopt(resource);
+    else if (type === "ZLIB" || type.endsWith("REQUEST")) current.getStore()?.noteThreadPool();
+  },
+});
+
+/** Adds the virtual time of the running call to `owner.now()`. Returns what undoes that. */
+function shift(owner: { now(): number }): () => void {
+  const own = Object.getOwnPropertyDescriptor(owner, "now");
+  const real = owner.now.bind(owner);
+  const value = (): number => real() + (current.getStore()?.elapsedMs ?? 0);
+  Object.defineProperty(owner, "now", { value, configurable: true, writable: true });
+  return () =>
+    void (own === undefined ? Reflect.deleteProperty(owner, "now") : Object.defineProperty(owner, "now", own));
+}
+
+/** Of a timer of Node, this share passes in real time: it may be the timeout of a computation that the kit cannot see. */
+const REAL_SHARE = 0.01;
+const LONGEST_REAL_WAIT_MS = 250;
+
+/** The clock of one call. */
+export class CallClock {
+  elapsedMs = 0;
+  readonly #limitMs: number;
+  readonly #onAdvance: (ms: number) => Promise<void>;
+  #timers: Timer[] = [];
+  #usesThreadPool = false;
+
+  /** `onAdvance`: lets the same time pass in the world. */
+  constructor(limitMs: number, onAdvance: (ms: number) => Promise<void>) {
+    this.#limitMs = limitMs;
+    this.#onAdvance = onAdvance;
+  }
+
+  get remainingMs(): number {
+    return this.#limitMs - this.elapsedMs;
+  }
+
+  /** Runs `work`, and all that it starts, on this clock, until `close`. */
+  run<Result>(work: () => Result): Result {
+    if (open.size === 0) {
+      const undo = [shift(Date), shift(performance)];
+      restoreClocks = () => undo.map((each) => each());
+      hook.enable();
+    }
+    open.add(this);
+    return current.run(this, work);
+  }
+
+  close(): void {
+    if (!open.delete(this) || open.size > 0) return;
+    hook.disable();
+    restoreClocks();
+  }
+
+  wait(ms: number): Promise<void> {
+    return new Promise(
+      (fires) => void this.#timers.push({ dueMs: this.elapsedMs + Math.max(0, Math.ceil(ms)), fires }),
+    );
+  }
+
+  adopt(timer: NodeTimer): void {
+    this.#timers.push({ dueMs: this.elapsedMs + timer._idleTimeout, fires: timer });
+  }
+
+  /** The call has started work on another thread, such as a key derivation, which takes real time. */
+  noteThreadPool(): void {
+    this.#usesThreadPool = true;
+  }
+
+  #next(): Timer | undefined {
+    this.#timers = this.#timers.filter(({ fires }) => typeof fires === "function" || !fires._destroyed);
+    return this.#timers.reduce<Timer | undefined>((a, b) => (a !== undefined && a.dueMs <= b.dueMs ? a : b), undefined);
+  }
+
+  /** For how much real time the call must have been idle before the clock may jump. Undefined if it has no timer. */
+  patienceMs(): number | undefined {
+    const next = this.#next();
+    if (next === undefined) return undefined;
+    if (this.#usesThreadPool) return LONGEST_REAL_WAIT_MS;
+    if (typeof next.fires === "function") return 0;
+    return Math.min((next.dueMs - this.elapsedMs) * REAL_SHARE, LONGEST_REAL_WAIT_MS);
+  }
+
+  /** Jumps to the next timer and fires it. False if the limit comes first. */
+  async advance(): Promise<boolean> {
+    const next = this.#next();
+    if (next === undefined) return true;
+    const toMs = Math.max(this.elapsedMs, Math.min(next.dueMs, this.#limitMs));
+    await this.#onAdvance(toMs - this.elapsedMs);
+    this.elapsedMs = toMs;
+    this.#usesThreadPool = false;
+    if (next.dueMs >= this.#limitMs) return false;
+    this.#timers = this.#timers.filter((timer) => timer !== next);
+    if (typeof next.fires === "function") next.fires();
+    else await this.#fire(next.fires);
+    return true;
+  }
+
+  async #fire(timer: NodeTimer): Promise<void> {
+    const delayMs = timer._idleTimeout;
+    timer._idleTimeout = 1;
+    timer.refresh();
+    // Timers of equal length fire in the order in which they were set.
+    await new Promise((resolve) => void setTimeout(resolve, 1));
+    if (timer._idleTimeout === 1) timer._idleTimeout = delayMs;
+    // An interval goes on.
+    if (!timer._destroyed) this.adopt(timer);
+  }
+}

@@ -1,0 +1,270 @@
+// Carries a request to the world and its reply back, for each capability that has replies. The reply is recorded in the deed, and a scenario can
+// replace it, rewrite it or withhold it. So a scenario treats `spawn` like `run` and `http.request` like `fetch` without knowing the difference.
+
+import type { FetchResult, RunResult } from "../../context.ts";
+import { AgentError } from "../../errors.ts";
+import type { ByteReader, ExitStatus, HttpResponse, Subprocess } from "../../streams.ts";
+import { channelOf, type Deed, optionOf, type Reply, wordsOf } from "./deed.ts";
+
+/** What a scenario does to a reply. */
+export type Tampering =
+  /** The world is not asked. */
+  | { readonly reply: Reply }
+  | { readonly rewrite: (reply: Reply) => Reply }
+  /** The world is not asked, and nothing answers. Only a timeout of the plugin ends the wait. */
+  | "hang";
+
+/** A request on its way. */
+export interface Exchange {
+  readonly deed: Deed;
+  readonly tampering: Tampering | undefined;
+  /** Calls the capability of the world. */
+  readonly send: (args: readonly unknown[]) => Promise<unknown>;
+  /** Resolves after so much virtual time, which may be infinite. */
+  readonly wait: (ms: number) => Promise<void>;
+}
+
+/** The kit cannot read every program's syntax for a timeout. A command that seems to have one gives up after this time. */
+const COMMAND_TIMEOUT_MS = 1_000;
+const TIMEOUT_WORD = /timeout|max-time|^--wait|^-[mtwTW]\d*$/i;
+const TIMED_OUT: Reply = { code: 124, text: "", stderr: "Timed out" };
+
+const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
+const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
+
+function hasMember(value: unknown, name: string): boolean {
+  return typeof value === "object" && value !== null && name in value;
+}
+
+const isRunResult = (value: unknown): value is RunResult => hasMember(value, "stdout");
+const isFetchResult = (value: unknown): value is FetchResult => hasMember(value, "text");
+const isSubprocess = (value: unknown): value is Subprocess => hasMember(value, "wait");
+const isResponse = (value: unknown): value is HttpResponse => hasMember(value, "status");
+const isStream = (value: unknown): value is Pick<HttpResponse, "read" | "close"> & Subprocess["stdin"] =>
+  hasMember(value, "write");
+const isIterable = (value: unknown): value is AsyncIterable<Uint8Array> =>
+  typeof value === "object" && value !== null && Symbol.asyncIterator in value;
+
+/** The reply that replaces the world's. */
+function substitute({ tampering }: Exchange): Reply | undefined {
+  return typeof tampering === "object" && "reply" in tampering ? tampering.reply : undefined;
+}
+
+/** Records the reply as the plugin gets it. */
+function deliver({ deed, tampering }: Exchange, reply: Reply): Reply {
+  deed.reply = typeof tampering === "object" && "rewrite" in tampering ? tampering.rewrite(reply) : reply;
+  return deed.reply;
+}
+
+/** Binary data survives unless its text was rewritten. */
+function bytesOf({ text }: Reply, original: Uint8Array): Uint8Array {
+  return text === decode(original) ? original : encode(text);
+}
+
+async function readAll(reader: ByteReader): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  for (let chunk = await reader.read(); chunk !== undefined; chunk = await reader.read()) chunks.push(chunk);
+  return new Uint8Array(Buffer.concat(chunks));
+}
+
+/** A reader with one chunk, which is computed at the first read. */
+function readerOf(content: () => Promise<Uint8Array>): ByteReader {
+  let isRead = false;
+  return {
+    async read() {
+      if (isRead) return undefined;
+      isRead = true;
+      const bytes = await content();
+      return bytes.length === 0 ? undefined : bytes;
+    },
+  };
+}
+
+async function hungCommand({ deed, wait }: Exchange): Promise<Reply> {
+  const words = [...wordsOf(deed), ...Object.keys(Object(optionOf(deed, "env")))];
+  await wait(words.some((word) => TIMEOUT_WORD.test(word)) ? COMMAND_TIMEOUT_MS : Number.POSITIVE_INFINITY);
+  return TIMED_OUT;
+}
+
+async function run(exchange: Exchange): Promise<RunResult> {
+  const [program, args = [], options] = exchange.deed.args;
+  let reply = exchange.tampering === "hang" ? await hungCommand(exchange) : substitute(exchange);
+  if (reply === undefined) {
+    const result = await exchange.send([program, args, { ...Object(options), allowFailure: true }]);
+    if (!isRunResult(result)) throw new Error("`run` of the world has no result.");
+    reply = { code: result.code, text: result.stdout, stderr: result.stderr };
+  }
+  const { code, text, stderr = "" } = deliver(exchange, reply);
+  if (code !== 0 && optionOf(exchange.deed, "allowFailure") !== true)
+    throw new AgentError("generic", `${program} failed with exit code ${code}: ${stderr}`);
+  return { code, stdout: text, stderr };
+}
+
+/** The end of a program, with all its output. */
+interface Completion {
+  readonly reply: Reply;
+  readonly stdout?: Uint8Array;
+  readonly signal?: string | undefined;
+}
+
+async function completionOf(real: Subprocess): Promise<Completion> {
+  const [stdout, stderr, { code, signal }] = await Promise.all([
+    readAll(real.stdout),
+    readAll(real.stderr),
+    real.wait(),
+  ]);
+  return { reply: { code, text: decode(stdout), stderr: decode(stderr) }, stdout, signal };
+}
+
+/** A scripted program answers in one piece, so nothing is lost by collecting its output. */
+async function spawn(exchange: Exchange): Promise<Subprocess> {
+  const { deed, tampering } = exchange;
+  const reply = substitute(exchange);
+  const sent = reply === undefined && tampering !== "hang" ? await exchange.send(deed.args) : undefined;
+  const real = isSubprocess(sent) ? sent : undefined;
+  let kill = (_signal: string): void => undefined;
+  const killed = new Promise<Completion>((resolve) => {
+    kill = (signal) => resolve({ reply: { code: -1, text: "" }, signal });
+  });
+  const complete = async (): Promise<Completion> => {
+    if (real !== undefined) return await completionOf(real);
+    if (reply !== undefined) return { reply };
+    return await Promise.race([killed, hungCommand(exchange).then((timedOut) => ({ reply: timedOut }))]);
+  };
+  let completion: Promise<Completion> | undefined;
+  const completed = (): Promise<Completion> => {
+    completion ??= complete().then((end) => ({ ...end, reply: deliver(exchange, end.reply) }));
+    return completion;
+  };
+  return {
+    pid: real?.pid ?? 0,
+    stdin: {
+      async write(bytes) {
+        deed.sent = `${deed.sent ?? ""}${decode(bytes)}`;
+        await real?.stdin.write(bytes);
+      },
+      end: async () => await real?.stdin.end(),
+    },
+    stdout: readerOf(() => completed().then((end) => bytesOf(end.reply, end.stdout ?? new Uint8Array()))),
+    stderr: readerOf(() => completed().then((end) => encode(end.reply.stderr ?? ""))),
+    async wait(): Promise<ExitStatus> {
+      const { reply, signal } = await completed();
+      return { code: reply.code, ...(signal === undefined ? {} : { signal }) };
+    },
+    async kill(signal) {
+      kill(signal ?? "SIGTERM");
+      await real?.kill(signal);
+    },
+  };
+}
+
+/** Rejects at the request's own timeout, or when its signal fires. */
+async function hungRequest({ deed, wait }: Exchange): Promise<never> {
+  const [timeoutMs, signal] = [optionOf(deed, "timeoutMs"), optionOf(deed, "signal")];
+  const aborted = new Promise<never>((_, reject) => {
+    if (!(signal instanceof AbortSignal)) return;
+    if (signal.aborted) reject(signal.reason);
+    signal.addEventListener("abort", () => reject(signal.reason), { once: true });
+  });
+  await Promise.race([aborted, wait(typeof timeoutMs === "number" ? timeoutMs : Number.POSITIVE_INFINITY)]);
+  throw new AgentError("generic", `${deed.args[0]} did not answer in time.`, { systemCode: "ETIMEDOUT" });
+}
+
+async function fetchText(exchange: Exchange): Promise<FetchResult> {
+  if (exchange.tampering === "hang") await hungRequest(exchange);
+  const sent = substitute(exchange) === undefined ? await exchange.send(exchange.deed.args) : undefined;
+  const real = isFetchResult(sent) ? sent : { status: 200, headers: {}, text: "" };
+  const { code, text } = deliver(exchange, substitute(exchange) ?? { code: real.status, text: real.text });
+  return { status: code, headers: real.headers, text };
+}
+
+async function* recorded(deed: Deed, body: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  for await (const chunk of body) {
+    deed.sent = `${deed.sent ?? ""}${decode(chunk)}`;
+    yield chunk;
+  }
+}
+
+async function request(exchange: Exchange): Promise<HttpResponse> {
+  const { deed } = exchange;
+  if (exchange.tampering === "hang") await hungRequest(exchange);
+  const [url, options] = deed.args;
+  const body = optionOf(deed, "body");
+  const args = isIterable(body) ? [url, { ...Object(options), body: recorded(deed, body) }] : deed.args;
+  const sent = substitute(exchange) === undefined ? await exchange.send(args) : undefined;
+  const real = isResponse(sent) ? sent : undefined;
+  const original = real === undefined ? new Uint8Array() : await readAll(real);
+  await real?.close();
+  const reply = deliver(exchange, substitute(exchange) ?? { code: real?.status ?? 200, text: decode(original) });
+  const bytes = bytesOf(reply, original);
+  return {
+    status: reply.code,
+    statusText: reply.code === real?.status ? real.statusText : "",
+    headers: (real?.headers ?? []).filter(([name]) => name !== "content-length" || bytes === original),
+    ...readerOf(async () => bytes),
+    close: async () => undefined,
+  };
+}
+
+async function readFile(exchange: Exchange): Promise<string | Uint8Array | undefined> {
+  const content = await exchange.send(exchange.deed.args);
+  if (typeof content === "string") return deliver(exchange, { code: 0, text: content }).text;
+  if (!(content instanceof Uint8Array)) return undefined;
+  return bytesOf(deliver(exchange, { code: 0, text: decode(content) }), content);
+}
+
+/** The kernel accepts connections for a hung server, so only its reads hang. */
+async function connect(exchange: Exchange): Promise<unknown> {
+  const { deed, tampering, wait } = exchange;
+  const real = await exchange.send(deed.args);
+  if (!isStream(real)) return real;
+  let close = (): void => undefined;
+  const closed = new Promise<void>((resolve) => {
+    close = resolve;
+  });
+  const overrides = {
+    async read(): Promise<Uint8Array | undefined> {
+      if (tampering === "hang")
+        return await Promise.race([closed, wait(Number.POSITIVE_INFINITY)]).then(() => undefined);
+      const chunk = await real.read();
+      if (chunk === undefined) return undefined;
+      const before = deed.reply?.text ?? "";
+      const reply = deliver(exchange, { code: 0, text: decode(chunk) });
+      deed.reply = { code: 0, text: `${before}${reply.text}` };
+      return bytesOf(reply, chunk);
+    },
+    async write(bytes: Uint8Array): Promise<void> {
+      deed.sent = `${deed.sent ?? ""}${decode(bytes)}`;
+      if (tampering !== "hang") await real.write(bytes);
+    },
+    async close(): Promise<void> {
+      close();
+      await real.close();
+    },
+  };
+  return { ...real, ...overrides };
+}
+
+/** Lets a program that was spawned run to its end, as `run` does. Anything else is complete already. */
+export async function finishProgram(result: unknown): Promise<void> {
+  if (!isSubprocess(result)) return;
+  await result.stdin.end();
+  await result.wait();
+}
+
+/** Performs the request, and resolves with what the capability gives the plugin. */
+export async function perform(exchange: Exchange): Promise<unknown> {
+  const { deed } = exchange;
+  switch (channelOf(deed)) {
+    case "command":
+      return deed.name === "run" ? await run(exchange) : await spawn(exchange);
+    case "http":
+      return deed.name === "fetch" ? await fetchText(exchange) : await request(exchange);
+    case "file":
+      return await readFile(exchange);
+    case "connection":
+      return await connect(exchange);
+    default:
+      return await exchange.send(deed.args);
+  }
+}

@@ -1,0 +1,35 @@
+// The timeouts that a plugin declares, and the check that a call keeps them on virtual time.
+
+import type { Ended } from "./caller.ts";
+import { spellDeed } from "./deed.ts";
+import { Broken, type Work } from "./finding.ts";
+
+const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, m: 60_000, min: 60_000, h: 3_600_000 };
+/** Without a declared timeout the configuration decides, so the kit only tells an end from none. */
+const UNDECLARED_MS = 600_000;
+
+/** An entry of `timeouts` in milliseconds. A bare number is seconds. */
+export function timeoutMsOf(declared: string | undefined): number {
+  const [, amount, unit = ""] = /^([\d.]+)\s*([a-z]*)$/.exec(declared ?? "") ?? [];
+  return Number(amount) > 0 ? Number(amount) * (UNITS_MS[unit] ?? 1_000) : UNDECLARED_MS;
+}
+
+/** Completes "`stop` ..." for a call that has timed out. */
+export function spellLateness({ call }: Ended, declared: string | undefined): string {
+  const last = call.deeds.at(-1);
+  const limit = declared === undefined ? `${UNDECLARED_MS / 60_000} minutes` : `its timeout of ${declared}`;
+  return `had not ended after ${limit}${last === undefined ? "" : `; its last request was \`${spellDeed(last)}\``}`;
+}
+
+/** Throws Broken unless the call ends within the declared timeout. */
+export async function checkTimeout(
+  name: string,
+  work: Work,
+  declared: string | undefined,
+  call: (options: { readonly timeoutMs: number }) => Promise<Ended>,
+): Promise<void> {
+  const ended = await call({ timeoutMs: timeoutMsOf(declared) });
+  if (!ended.call.timedOut) return;
+  const trace = ended.call.deeds.at(-1)?.trace;
+  throw new Broken("ends-in-time", `\`${name}\` ${spellLateness(ended, declared)}`, { ...(trace && { trace }), work });
+}
