@@ -107,7 +107,7 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
     ["promotion-is-whole", async () => checkPromotion(spec.promotion)],
     ...Object.entries(scenariosOf(spec)).map(([rule, prove]) => [rule, async () => await prove(stage)] as const),
   ]);
-  const advice = adviceFor(spec);
+  const advice = [...(report.advice ?? []), ...adviceFor(spec)];
   return advice.length === 0 ? report : { ...report, advice };
 }
 

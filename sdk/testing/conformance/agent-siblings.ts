@@ -125,6 +125,15 @@ async function sharedKill({ enter }: Stage, params: Given): Promise<Deed | undef
   return (await agent.call("stop")).call.deeds.find((deed) => killsByName(deed) && theirs.includes(requestOf(deed)));
 }
 
+/** Whether the `stop` of an instance that has never run ends the sibling. */
+async function stopsStranger({ enter }: Stage, params: Given): Promise<boolean> {
+  const agent = await enter();
+  const sibling = asSibling(params);
+  if (!(await starts(agent, sibling))) return false;
+  await agent.call("stop", { isTrial: true });
+  return (await agent.sees(sibling)) !== "running";
+}
+
 const ADD_SIBLING =
   "Let the world keep a state for each name, and if the kit cannot derive a second instance, give its parameters as `sibling`.";
 
@@ -161,9 +170,14 @@ async function stopsNoOther(stage: Stage): Promise<void> {
   const fatal = await fatalRequest(stage, params);
   if (fatal === undefined) return;
   const theirs = (await both.agent.call("stop", both.sibling)).call.deeds.map(requestOf);
-  if (isGiven || theirs.includes(requestOf(fatal))) throw blame(fatal);
+  // A request that names the sibling can be right: a simple world may report both as one thing, such as two mounts of one disk.
+  const namesSibling = identifiersOf(agent).some(
+    ({ name, text }) => `${params[name]}` !== text && mentions(fatal, `${params[name]}`),
+  );
+  if (isGiven || (namesSibling ? await stopsStranger(stage, params) : theirs.includes(requestOf(fatal))))
+    throw blame(fatal);
   throw new NotChecked(
-    `In this world \`${spellDeed(fatal)}\` ends all instances, although it names one. ${ADD_SIBLING}`,
+    `In this world \`${spellDeed(fatal)}\` ends ${sibling} too, and the kit cannot tell whether the world or the agent confuses them. ${ADD_SIBLING}`,
   );
 }
 

@@ -75,10 +75,10 @@ export class DeviceBench {
     return await this.bench.call("setPower", spec.setPower, (ctx) => spec.setPower(target, want, ctx), options);
   }
 
-  async set(want: "on" | "off", options?: CallOptions): Promise<Ended> {
-    const ended = await this.callSetPower(this.victim, want, options);
+  async set(want: "on" | "off", options?: CallOptions, target = this.victim): Promise<Ended> {
+    const ended = await this.callSetPower(target, want, options);
     // A node always reads after it has switched.
-    if (!("error" in ended.outcome)) await this.reads();
+    if (!("error" in ended.outcome)) await this.reads(target);
     return ended;
   }
 

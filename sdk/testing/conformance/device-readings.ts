@@ -108,7 +108,7 @@ function strangersOf({ victim, bystander }: DeviceBench): string[] {
 async function checkLookalike(enter: Enter, target: string, other: string): Promise<void> {
   const [unrelated = ""] = unrelatedNames(other).filter((name) => name !== target);
   const device = enter();
-  await device.callSetPower(other, "off", { isTrial: true });
+  await device.set("off", { isTrial: true }, other);
   if ((await device.reads(target, { fate: renaming(other, unrelated), isTrial: true })).power !== "on") return;
   for (const name of longerNames(target).filter((longer) => longer !== other)) {
     if (await readsOff(device, target, renaming(other, name)))
@@ -120,7 +120,7 @@ async function checkLookalike(enter: Enter, target: string, other: string): Prom
         },
       );
     const fresh = enter();
-    await fresh.callSetPower(target, "off", { fate: renaming(other, name), isTrial: true });
+    await fresh.set("off", { fate: renaming(other, name), isTrial: true }, target);
     if ((await fresh.truthOf(other)) === "off")
       throw new Broken("matches-whole-names", `\`setPower\` off of "${target}" switched "${name}" off`, {
         work: device.spec.setPower,

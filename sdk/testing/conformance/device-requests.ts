@@ -24,8 +24,8 @@ function isLogin(deed: Deed): boolean {
 }
 
 const CALLS = {
-  power: (device, options) => device.callPower(device.victim, options),
-  setPower: (device, options) => device.callSetPower(device.victim, "off", options),
+  power: (device, options?: CallOptions) => device.callPower(device.victim, options),
+  setPower: (device, options?: CallOptions) => device.callSetPower(device.victim, "off", options),
 } satisfies Record<string, (device: DeviceBench, options?: CallOptions) => Promise<Ended>>;
 
 const NAMES = ["power", "setPower"] as const;

@@ -33,8 +33,8 @@ export const CALL_RULES = {
 /** What stands in the definition of every plugin. */
 export const DEFINITION_RULES = {
   "is-well-defined": {
-    law: "The definition must be complete: name, summary, functions, durations and permissions.",
-    why: "A node refuses a plugin that is not.",
+    law: "A node must be able to load the plugin, and its definition must be complete.",
+    why: "A node refuses any other plugin.",
   },
 } as const satisfies Readonly<Record<string, Rule>>;
 
