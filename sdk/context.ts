@@ -4,7 +4,9 @@
 // plugin may just as well live in another process. All of them obey the call's deadline by themselves: once `ctx.signal`
 // has fired they reject, and what they had started is ended.
 
+import type { FileReader, FileWriter } from "./files.ts";
 import type { Permissions } from "./permissions.ts";
+import type { Http, ProgramOptions, Shell, Spawn, TcpClient, TcpServer, TlsOptions, UnixClient } from "./streams.ts";
 
 /** A process that cannot be mistaken for another: a pid alone can be used again, with start time and boot id it cannot. */
 export interface ProcessIdentity {
@@ -24,20 +26,11 @@ export interface RunResult {
 }
 
 /** How to run a command. */
-export interface RunOptions {
-  /** Variables besides those of the host, such as passwords, which never belong into arguments. */
-  readonly env?: Readonly<Record<string, string>>;
+export interface RunOptions extends ProgramOptions {
   /** Written to the command's standard input. */
   readonly input?: string;
-  /** Working directory: the value of a parameter, or a folder that `permissions.read` has; `/` if not given. */
-  readonly directory?: string;
   /** Resolve whatever the exit code is. Otherwise a code other than 0 rejects with an AgentError that quotes stderr. */
   readonly allowFailure?: boolean;
-  /**
-   * The user that it runs as, with all groups of that user, and HOME, USER and LOGNAME to match. Needs `permissions.user`, and a node that
-   * runs as root: otherwise it rejects with AgentError `privileges`. Without it: the node's own user.
-   */
-  readonly user?: string;
 }
 
 /**
@@ -96,25 +89,6 @@ export interface Daemon {
   stop(options?: DaemonStop): Promise<void>;
 }
 
-/** How a server proves who it is, where that is not by a certificate that this machine trusts anyway. */
-export interface TlsOptions {
-  /** Certificate authorities in PEM that are trusted instead of this machine's. */
-  readonly ca?: string;
-  /** SHA-256 of the server's certificate in hexadecimal (as `openssl x509 -fingerprint -sha256` prints it): this one, whoever signed it. */
-  readonly pinSha256?: string;
-  /** False accepts any certificate: the connection is encrypted, but the server is not identified. */
-  readonly verify?: boolean;
-  /** The name that is sent (SNI) and that the certificate must have; the host of the connection if not given. */
-  readonly serverName?: string;
-  /** A client certificate with its chain, and its private key, in PEM. */
-  readonly cert?: string;
-  readonly key?: string;
-  /** Of an encrypted `key`. */
-  readonly passphrase?: string;
-  /** Protocols to offer by ALPN, on a TCP connection. */
-  readonly alpn?: readonly string[];
-}
-
 /** A request over HTTP. */
 export interface FetchOptions {
   /** Default GET. */
@@ -136,20 +110,6 @@ export interface FetchResult {
 
 /** Asks over HTTP or HTTPS. Rejects with AgentError `generic` (unreachable, more than 1 MiB, broken), `denied`. */
 export type Fetch = (url: string, options?: FetchOptions) => Promise<FetchResult>;
-
-/** Files that may be read. A missing file is `undefined`; everything else that is wrong rejects with AgentError. */
-export interface ReadFiles {
-  /** The file as UTF-8 text, at most 1 MiB. */
-  readText(path: string): Promise<string | undefined>;
-}
-
-/** Files that may be written. */
-export interface WriteFiles {
-  /** Replaces the file whole, atomically, with mode 0600. */
-  writeText(path: string, text: string): Promise<void>;
-  /** Removes the file; a missing one is no error. */
-  remove(path: string): Promise<void>;
-}
 
 /** Which processes are meant. */
 export type ProcessQuery =
@@ -215,31 +175,6 @@ export interface Udp {
    * AgentError `generic` (no such name); `denied`. A node always has it; a fake network need not.
    */
   resolve?(host: string, port: number): Promise<readonly string[]>;
-}
-
-/** Whom to connect to. */
-export interface TcpPeer {
-  /** Name or address. A name leads to this machine or its link only when that address is granted as well. */
-  readonly host: string;
-  readonly port: number;
-  /** With it (an empty object will do) the connection is TLS. */
-  readonly tls?: TlsOptions;
-}
-
-/** A connection. It is closed when the call ends. */
-export interface TcpSocket {
-  /** What has come, as soon as there is something; undefined at the end. */
-  read(): Promise<Uint8Array | undefined>;
-  /** Resolves when the system has taken it. */
-  write(bytes: Uint8Array): Promise<void>;
-  /** May be called twice. */
-  close(): Promise<void>;
-}
-
-/** TCP. */
-export interface Tcp {
-  /** Rejects with AgentError `generic` (unreachable, wrong certificate), `denied`. */
-  connect(peer: TcpPeer): Promise<TcpSocket>;
 }
 
 /** Attributes of nodes in the cluster, for rules, for people and for the other instances of a clone. */
@@ -364,11 +299,14 @@ type Has<P, Kind extends keyof Permissions> = P extends { readonly [K in Kind]: 
 type If<Condition, Members> = Condition extends true ? Members : unknown;
 
 /** The capabilities that these permissions give. */
-export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run }> &
+export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run; readonly spawn: Spawn }> &
+  If<Has<P, "shell">, { readonly shell: Shell; readonly spawn: Spawn }> &
   If<Has<P, "daemon">, { readonly daemon: Daemon }> &
-  If<Has<P, "net">, { readonly fetch: Fetch; readonly udp: Udp; readonly tcp: Tcp }> &
-  If<Has<P, "read">, { readonly fs: ReadFiles }> &
-  If<Has<P, "write">, { readonly fs: WriteFiles }> &
+  If<Has<P, "net">, { readonly fetch: Fetch; readonly http: Http; readonly udp: Udp; readonly tcp: TcpClient }> &
+  If<Has<P, "listen">, { readonly tcp: TcpServer }> &
+  If<Has<P, "unix">, { readonly unix: UnixClient; readonly http: Http }> &
+  If<Has<P, "read">, { readonly fs: FileReader }> &
+  If<Has<P, "write">, { readonly fs: FileWriter }> &
   If<Has<P, "attributes">, { readonly attributes: Attributes }> &
   If<Has<P, "processes">, { readonly processes: Processes }> &
   If<Has<P, "cluster">, { readonly cluster: Cluster }> &

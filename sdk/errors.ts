@@ -83,6 +83,8 @@ export const PLUGIN_ERRORS = {
   "plugin-missing":
     "Bring them here with `systole plugin add PACKAGE`, from the same package and with the same release of Systole.",
   "plugin-approval": "Look at what it asks for and grant it with `systole plugin approve NAME`.",
+  "plugin-trust": "Full trust lets a plugin do all that the node can do: grant it only to code that you have reviewed.",
+  "plugin-writable": "Only root and the node's user may be able to change the files of a plugin.",
   "plugin-signature":
     "Sign it with `systole plugin sign`, or change `pluginSignatures` in the node's configuration if it shall run unsigned.",
   "plugin-unproven":

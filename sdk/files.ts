@@ -1,6 +1,18 @@
-// The capabilities of `ctx.fs` beyond whole text files: bytes, directories and modes.
+// The capabilities of `ctx.fs`: text, bytes, directories and modes.
 
-import type { ReadFiles, WriteFiles } from "./context.ts";
+/** Files that may be read. A missing file is `undefined`; everything else that is wrong rejects with AgentError. */
+export interface ReadFiles {
+  /** The file as UTF-8 text, at most 1 MiB. */
+  readText(path: string): Promise<string | undefined>;
+}
+
+/** Files that may be written. */
+export interface WriteFiles {
+  /** Replaces the file whole, atomically, with mode 0600. */
+  writeText(path: string, text: string): Promise<void>;
+  /** Removes the file; a missing one is no error. */
+  remove(path: string): Promise<void>;
+}
 
 /** What a name in the file system is. */
 export type FileType = "file" | "directory" | "symlink" | "socket" | "fifo" | "block-device" | "character-device";
@@ -25,6 +37,7 @@ export interface FileStatus {
 
 /** Under `permissions.read`. A missing file or directory is `undefined`. */
 export interface FileReader extends ReadFiles {
+  /** At most 1 MiB. */
   readBytes(path: string): Promise<Uint8Array | undefined>;
   /** Sorted by name. Needs a grant for the directory's content, and lists only the entries that may be read or that lead to such. */
   list(path: string): Promise<readonly DirectoryEntry[] | undefined>;
@@ -50,8 +63,8 @@ export interface FileWriter extends WriteFiles {
   makeDirectory(path: string, options?: { readonly mode?: number; readonly recursive?: boolean }): Promise<void>;
   /** Removes an empty directory; a missing one is no error. */
   removeDirectory(path: string): Promise<void>;
-  /** Both paths need the grant. */
+  /** Of a regular file. Both paths need the grant; if `to` may be read, `from` must be readable too. */
   rename(from: string, to: string): Promise<void>;
-  /** Permission bits up to 0o777. */
+  /** Permission bits up to 0o777, of a regular file, or of a directory whose whole content may be written. */
   chmod(path: string, mode: number): Promise<void>;
 }

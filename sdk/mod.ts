@@ -35,7 +35,6 @@ export type {
   Processes,
   ProcessIdentity,
   ProcessQuery,
-  ReadFiles,
   Run,
   RunningInstance,
   RunOptions,
@@ -43,15 +42,10 @@ export type {
   Schedule,
   SharedRecord,
   State,
-  Tcp,
-  TcpPeer,
-  TcpSocket,
-  TlsOptions,
   Udp,
   UdpGroup,
   UdpLocal,
   UdpSocket,
-  WriteFiles,
 } from "./context.ts";
 export type {
   Corosync,

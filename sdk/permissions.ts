@@ -11,7 +11,7 @@
  */
 export interface Permissions {
   /**
-   * Commands for `ctx.run`: a program's name or path, alone (any arguments) or with argument patterns, one word each:
+   * Commands for `ctx.run`, `ctx.spawn` and `ctx.$`: a program's name or path, alone (any arguments) or with argument patterns, one word each:
    * `"ip"`, `"systemctl is-active {unit}"`, `"ping -c 1 *"`. A last word `...` allows any further arguments.
    * A `*` stands for no option (`-x` has to be written so) and leads no way back (`..`).
    */
@@ -26,10 +26,14 @@ export interface Permissions {
   /** Users that `ctx.run` and `ctx.daemon` may start programs as: `"postgres"`, `"{user}"`. */
   readonly user?: readonly string[];
   /**
-   * Peers for `ctx.fetch`, `ctx.udp` and `ctx.tcp`: `"{address}:{port}/udp"`, `"{host}:443/tcp"`, or a URL, which grants its origin
-   * and its path: `"{readyUrl}"`, `"https://{address}/redfish/v1/*"`.
+   * Peers for `ctx.fetch`, `ctx.http`, `ctx.udp` and `ctx.tcp`: `"{address}:{port}/udp"`, `"{host}:443/tcp"`, or a URL, which grants its origin
+   * and its path: `"{readyUrl}"`, `"https://{address}/redfish/v1/*"`. A URL allows HTTP requests only, no socket.
    */
   readonly net?: readonly string[];
+  /** Local endpoints for `ctx.tcp.listen`: `"{address}:{port}/tcp"`. Port `0` is a free port that the system picks. */
+  readonly listen?: readonly string[];
+  /** Unix sockets for `ctx.unix.connect`, and for `ctx.http.request` with `socketPath`, in the form of `read`. */
+  readonly unix?: readonly string[];
   /** Files for reading by `ctx.fs`: absolute paths; `*` within one folder, `/**` at the end for everything below. */
   readonly read?: readonly string[];
   /** Files for writing and removing by `ctx.fs`, in the form of `read`. Writing does not include reading. */
@@ -41,6 +45,8 @@ export interface Permissions {
   readonly attributes?: readonly string[];
   /** Processes that `ctx.processes` may see and kill, by an environment marker: `"{marker}={value}"`, `"POWER_DOMAIN=*"`. */
   readonly processes?: readonly string[];
+  /** Scripts for `ctx.shell`, and any command. A plugin with this permission can run anything, as the node's user. */
+  readonly shell?: true;
   /** The agent says how well suited this node is for promotion, by `ctx.promotionScore`. */
   readonly promotionScore?: true;
   /** The plugin sees the nodes of the cluster and where the instances of its clone run, by `ctx.cluster`. */
@@ -60,6 +66,8 @@ export const PERMISSION_KINDS = [
   "env",
   "user",
   "net",
+  "listen",
+  "unix",
   "read",
   "write",
   "attributes",
@@ -67,7 +75,7 @@ export const PERMISSION_KINDS = [
 ] as const;
 
 /** The kinds that are there or not, shown after the others. */
-export const PERMISSION_FLAGS = ["promotionScore", "cluster", "record", "schedule", "corosync"] as const;
+export const PERMISSION_FLAGS = ["shell", "promotionScore", "cluster", "record", "schedule", "corosync"] as const;
 
 /** A kind of permission that has patterns. */
 export type PermissionKind = (typeof PERMISSION_KINDS)[number];

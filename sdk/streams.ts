@@ -1,7 +1,5 @@
 // The capabilities of `ctx` that stream bytes: programs, connections and HTTP. Whatever a call opens is closed when it ends.
 
-import type { RunOptions, Tcp, TcpPeer, TcpSocket, TlsOptions } from "./context.ts";
-
 /** A source of bytes. Nothing is buffered without bound: an unread source holds back its sender. */
 export interface ByteReader {
   /** The next bytes, as soon as there are some; undefined at the end. */
@@ -16,8 +14,24 @@ export interface ByteWriter {
   end(): Promise<void>;
 }
 
+/** How to start a program. */
+export interface ProgramOptions {
+  /** Variables besides those of the host, such as passwords, which never belong into arguments. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Working directory: the value of a parameter, or a folder that `permissions.read` has; `/` if not given. */
+  readonly directory?: string;
+  /**
+   * The user that it runs as, with all groups of that user, and HOME, USER and LOGNAME to match. Needs `permissions.user`, and a node that
+   * runs as root: otherwise it rejects with AgentError `privileges`. Without it: the node's own user.
+   */
+  readonly user?: string;
+}
+
 /** How to start a program whose input and output are streams. */
-export type SpawnOptions = Pick<RunOptions, "env" | "directory" | "user">;
+export interface SpawnOptions extends ProgramOptions {
+  /** The other commands of a pipeline, each as program and arguments. Nothing is started unless all of them are granted. */
+  readonly pipeline?: readonly (readonly string[])[];
+}
 
 /** How a program ended. */
 export interface ExitStatus {
@@ -27,7 +41,7 @@ export interface ExitStatus {
   readonly signal?: string;
 }
 
-/** A running program, in a process group of its own. The group is killed when the call ends. */
+/** A running program, in a process group of its own. If it still runs when the call ends, the group is killed. */
 export interface Subprocess {
   readonly pid: number;
   readonly stdin: ByteWriter;
@@ -43,7 +57,51 @@ export interface Subprocess {
 export type Spawn = (program: string, args?: readonly string[], options?: SpawnOptions) => Promise<Subprocess>;
 
 /** Runs a script in bash, or in sh where there is no bash. Needs `permissions.shell`, which allows anything. */
-export type Shell = (script: string, options?: SpawnOptions) => Promise<Subprocess>;
+export type Shell = (script: string, options?: ProgramOptions) => Promise<Subprocess>;
+
+/** How a server proves who it is, where that is not by a certificate that this machine trusts anyway. */
+export interface TlsOptions {
+  /** Certificate authorities in PEM that are trusted instead of this machine's. */
+  readonly ca?: string;
+  /** SHA-256 of the server's certificate in hexadecimal (as `openssl x509 -fingerprint -sha256` prints it): this one, whoever signed it. */
+  readonly pinSha256?: string;
+  /** False accepts any certificate: the connection is encrypted, but the server is not identified. */
+  readonly verify?: boolean;
+  /** The name that is sent (SNI) and that the certificate must have; the host of the connection if not given. */
+  readonly serverName?: string;
+  /** A client certificate with its chain, and its private key, in PEM. */
+  readonly cert?: string;
+  readonly key?: string;
+  /** Of an encrypted `key`. */
+  readonly passphrase?: string;
+  /** Protocols to offer by ALPN, on a TCP connection. */
+  readonly alpn?: readonly string[];
+}
+
+/** Whom to connect to. */
+export interface TcpPeer {
+  /** Name or address. A name leads to this machine or its link only when that address is granted as well. */
+  readonly host: string;
+  readonly port: number;
+  /** With it (an empty object will do) the connection is TLS. */
+  readonly tls?: TlsOptions;
+}
+
+/** A connection. It is closed when the call ends. */
+export interface TcpSocket {
+  /** What has come, as soon as there is something; undefined at the end. */
+  read(): Promise<Uint8Array | undefined>;
+  /** Resolves when the system has taken it. */
+  write(bytes: Uint8Array): Promise<void>;
+  /** May be called twice. */
+  close(): Promise<void>;
+}
+
+/** TCP. */
+export interface Tcp {
+  /** Rejects with AgentError `generic` (unreachable, wrong certificate), `denied`. */
+  connect(peer: TcpPeer): Promise<TcpSocket>;
+}
 
 /** One end of a TCP connection. */
 export interface Endpoint {

@@ -8,27 +8,22 @@ import type {
   Capabilities,
   Cluster,
   DaemonState,
-  FetchOptions,
-  FetchResult,
   Log,
   ProcessIdentity,
   ProcessQuery,
   RunningInstance,
-  RunOptions,
-  RunResult,
   Schedule,
   State,
-  Tcp,
-  Udp,
 } from "../context.ts";
 import { AgentError } from "../errors.ts";
 import type { Permissions } from "../permissions.ts";
+import { FakeFileSystem } from "./fake-files.ts";
+import { fakeHttp, type ScriptedFetch } from "./fake-http.ts";
+import { fakePrograms, type ScriptedRun } from "./fake-programs.ts";
 import { type FakeRecord, fakeRecord } from "./fake-record.ts";
+import { type FakeListeners, fakeSockets, type ScriptedNetwork } from "./fake-sockets.ts";
 
-/** What a scripted command answers; what is left out is success and empty. */
-export type ScriptedRun = (args: readonly string[], options: RunOptions) => Partial<RunResult>;
-/** What a scripted URL answers; what is left out is 200 and empty. Throw for a server that cannot be reached. */
-export type ScriptedFetch = (options: FetchOptions) => Partial<FetchResult>;
+export type { ScriptedFetch, ScriptedRun };
 
 /** A process of the scripted machine. */
 export interface FakeProcess {
@@ -37,19 +32,13 @@ export interface FakeProcess {
 }
 
 /** How the world is at first. */
-export interface FakeWorldOptions {
+export interface FakeWorldOptions extends ScriptedNetwork {
   readonly node?: string;
   readonly resource?: string;
-  /** Commands by program; a program that is not here is not installed. */
+  /** Commands by program; a program that is not here is not installed. `ctx.shell` runs `bash` or `sh` with `-c` and the script. */
   readonly commands?: Readonly<Record<string, ScriptedRun>>;
-  /** Answers by URL; any other cannot be reached. */
+  /** Answers by URL, also over a Unix socket; any other cannot be reached. */
   readonly urls?: Readonly<Record<string, ScriptedFetch>>;
-  /** What hears bytes, by `ADDRESS:PORT/tcp` or `/udp`; any other cannot be reached. It says nothing. */
-  readonly endpoints?: Readonly<Record<string, (bytes: Uint8Array) => void>>;
-  /** What answers datagrams, by `ADDRESS:PORT`, each with any number of them. */
-  readonly peers?: Readonly<Record<string, (bytes: Uint8Array) => readonly Uint8Array[]>>;
-  /** What answers over TCP, by `ADDRESS:PORT`: each piece that it hears with any number of others. It hears an empty piece first; throw then for a server that is down. */
-  readonly streams?: Readonly<Record<string, (bytes: Uint8Array) => readonly Uint8Array[]>>;
   /** Files by path. */
   readonly files?: Readonly<Record<string, string>>;
   readonly processes?: readonly FakeProcess[];
@@ -107,8 +96,6 @@ const BOOT_ID = "00000000-0000-4000-8000-000000000000";
 const DEFAULT_TIMEOUT_MS = 60_000;
 const TICKS_OF_A_WORLD = 1_000;
 let worlds = 0;
-/** What a socket gets that asks for any port. */
-const FAKE_PORT = 49_152;
 
 function deadWorld(): never {
   throw new AgentError("generic", "Nothing can be reached (a dead world).");
@@ -120,6 +107,9 @@ interface Surroundings {
   readonly daemon: FakeDaemon;
   readonly processes: FakeProcess[];
   readonly record: Map<string, string>;
+  readonly fileSystem: FakeFileSystem;
+  readonly listeners: FakeListeners;
+  readonly signal: AbortSignal;
   /** Throws when the call is over or the world is dead; else lets one turn pass, as every real capability does. */
   readonly guard: () => Promise<void>;
 }
@@ -134,71 +124,6 @@ interface FakeDaemon {
   started: number;
   /** Another number in each world: a process of one is never taken for that of another. */
   readonly bornTicks: number;
-}
-
-function fakeRun({ options, world, guard }: Surroundings) {
-  return async (program: string, args: readonly string[] = [], how: RunOptions = {}): Promise<RunResult> => {
-    await guard();
-    world.commands.push([program, ...args].join(" "));
-    const command = options.commands?.[program];
-    if (command === undefined)
-      throw new AgentError("not-installed", `The program ${program} is not installed on this node.`);
-    const result = { code: 0, stdout: "", stderr: "", ...command(args, how) };
-    if (result.code !== 0 && how.allowFailure !== true)
-      throw new AgentError("generic", `${program} failed with exit code ${result.code}: ${result.stderr}`);
-    return result;
-  };
-}
-
-function fakeFetch({ options, guard }: Surroundings) {
-  return async (url: string, how: FetchOptions = {}): Promise<FetchResult> => {
-    await guard();
-    const answer = options.urls?.[url];
-    if (answer === undefined) throw new AgentError("generic", `${url} cannot be reached (ECONNREFUSED).`);
-    return { status: 200, headers: {}, text: "", ...answer(how) };
-  };
-}
-
-function fakeUdp({ options, guard }: Surroundings): Udp {
-  return {
-    async bind({ port }, receive) {
-      await guard();
-      return {
-        port: port === 0 ? FAKE_PORT : port,
-        send(bytes, address, to) {
-          options.endpoints?.[`${address}:${to}/udp`]?.(bytes);
-          for (const answer of options.peers?.[`${address}:${to}`]?.(bytes) ?? []) receive(answer, address, to);
-        },
-        close: async () => undefined,
-      };
-    },
-  };
-}
-
-function fakeTcp({ options, guard }: Surroundings): Tcp {
-  return {
-    async connect({ host, port }) {
-      await guard();
-      const answers = options.streams?.[`${host}:${port}`];
-      const hear = options.endpoints?.[`${host}:${port}/tcp`];
-      const waiting: Uint8Array[] = [];
-      if (hear === undefined && answers === undefined)
-        throw new AgentError("generic", `${host}:${port} cannot be reached (ECONNREFUSED).`);
-      answers?.(new Uint8Array());
-      return {
-        async read() {
-          await guard();
-          return waiting.shift();
-        },
-        async write(bytes) {
-          await guard();
-          hear?.(bytes);
-          waiting.push(...(answers?.(bytes) ?? []));
-        },
-        close: async () => undefined,
-      };
-    },
-  };
 }
 
 function fakeDaemon({ options, world, daemon, guard }: Surroundings) {
@@ -232,23 +157,6 @@ function fakeDaemon({ options, world, daemon, guard }: Surroundings) {
     async stop(): Promise<void> {
       await guard();
       Object.assign(daemon, { living: undefined, ended: undefined, leftBehind: [] });
-    },
-  };
-}
-
-function fakeFiles({ world, guard }: Surroundings) {
-  return {
-    async readText(path: string): Promise<string | undefined> {
-      await guard();
-      return world.files.get(path);
-    },
-    async writeText(path: string, text: string): Promise<void> {
-      await guard();
-      world.files.set(path, text);
-    },
-    async remove(path: string): Promise<void> {
-      await guard();
-      world.files.delete(path);
     },
   };
 }
@@ -343,15 +251,14 @@ function fakeLog(lines: string[]): Log {
 }
 
 function fakeCapabilities(around: Surroundings, intervalMs: number): Capabilities<Required<Permissions>> {
-  const { world, guard } = around;
+  const { options, world, guard, signal } = around;
   return {
-    run: fakeRun(around),
-    fetch: fakeFetch(around),
+    ...fakePrograms(options, world.commands, guard),
+    ...fakeHttp(options, guard),
+    ...fakeSockets(options, around.listeners, guard, signal),
     daemon: fakeDaemon(around),
-    fs: fakeFiles(around),
+    fs: around.fileSystem.capability(guard),
     processes: fakeProcesses(around),
-    udp: fakeUdp(around),
-    tcp: fakeTcp(around),
     attributes: fakeAttributes(around),
     cluster: fakeCluster(around),
     record: fakeRecord(world.record, guard),
@@ -369,6 +276,9 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
   };
   const record = new Map<string, string>();
   const processes = [...(options.processes ?? [])];
+  const files = new Map(Object.entries(options.files ?? {}));
+  const fileSystem = new FakeFileSystem(files, () => clockMs);
+  const listeners: FakeListeners = new Map();
   let clockMs = 0;
   const context = <Parameters>(
     params: Parameters,
@@ -382,12 +292,13 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
       await Promise.resolve();
       if (options.dead === true) deadWorld();
     };
-    const around: Surroundings = { options, world, daemon, processes, record, guard };
+    const { signal } = controller;
+    const around: Surroundings = { options, world, daemon, processes, record, fileSystem, listeners, signal, guard };
     return {
       params,
       node: options.node ?? OWN_NODE,
       resource: options.resource ?? "resource1",
-      signal: controller.signal,
+      signal,
       log: fakeLog(world.logged),
       state: fakeState(around),
       crypto: { encrypt: async () => deadWorld(), decrypt: async () => deadWorld() },
@@ -407,7 +318,7 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
     nowMs: () => clockMs,
     commands: [],
     logged: [],
-    files: new Map(Object.entries(options.files ?? {})),
+    files,
     attributes: new Map(),
     others: new Map(Object.entries(options.others ?? {}).map(([name, set]) => [name, new Map(Object.entries(set))])),
     instances: [...(options.instances ?? [])],

@@ -14,6 +14,7 @@ export type { Finding, Rule } from "./conformance/finding.ts";
 export { type ConformanceReport, findingsIn, type Verdict } from "./conformance/report.ts";
 export { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";
 export type { FakeRecord } from "./fake-record.ts";
+export type { ScriptedServer } from "./fake-sockets.ts";
 export {
   createFakeWorld,
   type FakeContext,

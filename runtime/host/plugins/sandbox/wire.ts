@@ -68,5 +68,6 @@ export interface CallRequest {
 export interface WireError {
   readonly code: number;
   readonly message: string;
-  readonly data?: { readonly code: string };
+  /** `systemCode` and `denied`: as in AgentError; only the host sends them. */
+  readonly data?: { readonly code: string; readonly systemCode?: string; readonly denied?: true };
 }

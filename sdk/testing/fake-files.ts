@@ -1,0 +1,136 @@
+// The file system of the fake world, over its map of texts. A directory exists if it was made, or if a file is below it.
+
+import { posix } from "node:path";
+import { AgentError } from "../errors.ts";
+import type { DirectoryEntry, FileReader, FileStatus, FileWriter, WriteOptions } from "../files.ts";
+import { checkMode, DIRECTORY_MODE, FILE_MODE } from "../grants/modes.ts";
+import type { FakeGuard } from "./fake-pipe.ts";
+
+/** What a text cannot say of a file. */
+interface Details {
+  readonly mode: number;
+  readonly modifiedAtMs: number;
+  readonly bytes: Buffer;
+}
+
+/** The mode of what the test has put there. */
+const GIVEN_MODES = { file: 0o644, directory: 0o755 };
+
+function failure(systemCode: string, action: string, path: string): AgentError {
+  return new AgentError("generic", `Cannot ${action} ${path} (${systemCode}).`, { systemCode });
+}
+
+function trimmed(path: string): string {
+  return path.replace(/(.)\/+$/, "$1");
+}
+
+export class FakeFileSystem {
+  readonly #texts: Map<string, string>;
+  readonly #nowMs: () => number;
+  readonly #details = new Map<string, Details>();
+  /** Modes by path. */
+  readonly #directories = new Map<string, number>();
+
+  /** `texts` stays the truth: a test may change it at any time. */
+  constructor(texts: Map<string, string>, nowMs: () => number) {
+    this.#texts = texts;
+    this.#nowMs = nowMs;
+  }
+
+  /** `ctx.fs` of one call. */
+  capability(guard: FakeGuard): FileReader & FileWriter {
+    const guarded =
+      <Args extends unknown[], Result>(perform: (path: string, ...args: Args) => Result) =>
+      async (path: string, ...args: Args): Promise<Result> => {
+        await guard();
+        return perform(trimmed(path), ...args);
+      };
+    return {
+      readText: guarded((path) => this.#texts.get(path)),
+      readBytes: guarded((path) => {
+        const bytes = this.#file(path)?.bytes;
+        return bytes && new Uint8Array(bytes);
+      }),
+      list: guarded((path) => this.#list(path)),
+      stat: guarded((path) => this.#stat(path)),
+      writeText: guarded((path, text: string, options?: WriteOptions) => this.#write(path, Buffer.from(text), options)),
+      writeBytes: guarded((path, bytes: Uint8Array, options?: WriteOptions) =>
+        this.#write(path, Buffer.from(bytes), options),
+      ),
+      remove: guarded((path) => this.#remove(path)),
+      makeDirectory: guarded((path, options?: { mode?: number; recursive?: boolean }) => {
+        const mode = checkMode(options?.mode ?? DIRECTORY_MODE, path);
+        const type = this.#stat(path)?.type;
+        if (type === undefined) this.#directories.set(path, mode);
+        else if (type === "file" || options?.recursive !== true) throw failure("EEXIST", "make the directory", path);
+      }),
+      removeDirectory: guarded((path) => {
+        if ((this.#list(path)?.length ?? 0) > 0) throw failure("ENOTEMPTY", "remove", path);
+        this.#directories.delete(path);
+      }),
+      rename: guarded((from, to: string) => {
+        const file = this.#file(from);
+        if (file === undefined) throw failure(this.#stat(from) === undefined ? "ENOENT" : "EISDIR", "rename", from);
+        this.#remove(from);
+        this.#store(to, file);
+      }),
+      chmod: guarded((path, mode: number) => {
+        checkMode(mode, path);
+        const file = this.#file(path);
+        if (file !== undefined) this.#store(path, { ...file, mode });
+        else if (this.#stat(path) !== undefined) this.#directories.set(path, mode);
+        else throw failure("ENOENT", "change the mode of", path);
+      }),
+    };
+  }
+
+  #file(path: string): Details | undefined {
+    const text = this.#texts.get(path);
+    if (text === undefined) return undefined;
+    const known = this.#details.get(path);
+    if (known?.bytes.toString("utf8") === text) return known;
+    return { mode: known?.mode ?? GIVEN_MODES.file, modifiedAtMs: 0, bytes: Buffer.from(text) };
+  }
+
+  #store(path: string, file: Details): void {
+    this.#texts.set(path, file.bytes.toString("utf8"));
+    this.#details.set(path, file);
+  }
+
+  #write(path: string, bytes: Buffer, { mode = FILE_MODE, append, exclusive }: WriteOptions = {}): void {
+    checkMode(mode, path);
+    const before = this.#file(path);
+    if (exclusive === true && before !== undefined) throw failure("EEXIST", "write", path);
+    const kept = append === true ? before : undefined;
+    const whole = kept === undefined ? bytes : Buffer.concat([kept.bytes, bytes]);
+    this.#store(path, { mode: kept?.mode ?? mode, modifiedAtMs: this.#nowMs(), bytes: whole });
+  }
+
+  #remove(path: string): void {
+    const parent = posix.dirname(path);
+    if (this.#texts.delete(path) && !this.#directories.has(parent))
+      this.#directories.set(parent, GIVEN_MODES.directory);
+    this.#details.delete(path);
+  }
+
+  #list(path: string): DirectoryEntry[] | undefined {
+    if (this.#texts.has(path)) throw failure("ENOTDIR", "list", path);
+    const prefix = path === "/" ? path : `${path}/`;
+    const below = [...this.#texts.keys(), ...this.#directories.keys()].filter(
+      (one) => one.startsWith(prefix) && one !== path,
+    );
+    if (below.length === 0 && !this.#directories.has(path)) return undefined;
+    const names = new Set(below.map((one) => one.slice(prefix.length).split("/")[0] ?? ""));
+    return [...names].sort().map((name) => ({ name, type: this.#texts.has(prefix + name) ? "file" : "directory" }));
+  }
+
+  #stat(path: string): FileStatus | undefined {
+    const file = this.#file(path);
+    const owner = { uid: 0, gid: 0 };
+    if (file !== undefined)
+      return { type: "file", sizeBytes: file.bytes.length, mode: file.mode, modifiedAtMs: file.modifiedAtMs, ...owner };
+    if (this.#list(path) === undefined) return undefined;
+    const mode = this.#directories.get(path) ?? GIVEN_MODES.directory;
+    return { type: "directory", sizeBytes: 0, mode, modifiedAtMs: 0, ...owner };
+  }
+}

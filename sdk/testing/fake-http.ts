@@ -1,0 +1,66 @@
+// The HTTP of the fake world: `fetch` and `http.request` over the same scripted URLs.
+
+import type { Fetch, FetchOptions, FetchResult } from "../context.ts";
+import { AgentError } from "../errors.ts";
+import type { HeaderPairs, Http, HttpRequestOptions } from "../streams.ts";
+import { type FakeGuard, FakePipe } from "./fake-pipe.ts";
+
+/** What a scripted URL answers; what is left out is 200 and empty. Throw for a server that cannot be reached. */
+export type ScriptedFetch = (options: FetchOptions) => Partial<FetchResult>;
+
+/** Names in lower case, as a server sees them. */
+function joinHeaders(pairs: HeaderPairs): Record<string, string> {
+  const joined = new Map<string, string>();
+  for (const [name, value] of pairs) {
+    const before = joined.get(name.toLowerCase());
+    joined.set(name.toLowerCase(), before === undefined ? value : `${before}, ${value}`);
+  }
+  return Object.fromEntries(joined);
+}
+
+async function bodyText(body: NonNullable<HttpRequestOptions["body"]>): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of body instanceof Uint8Array ? [body] : body) chunks.push(chunk);
+  return Buffer.concat(chunks).toString("utf8");
+}
+
+/** The standard `fetch` normalises its URL, so `http://h:80` and `http://h/` find the same script. */
+function normalized(url: string): string {
+  return URL.canParse(url) ? new URL(url).href : url;
+}
+
+export function fakeHttp(
+  world: { readonly urls?: Readonly<Record<string, ScriptedFetch>> },
+  guard: FakeGuard,
+): { readonly fetch: Fetch; readonly http: Http } {
+  const fetch: Fetch = async (url, options = {}) => {
+    await guard();
+    const { urls = {} } = world;
+    const answer = urls[url] ?? Object.entries(urls).find(([known]) => normalized(known) === normalized(url))?.[1];
+    if (answer === undefined)
+      throw new AgentError("generic", `${url} cannot be reached (ECONNREFUSED).`, { systemCode: "ECONNREFUSED" });
+    return { status: 200, headers: {}, text: "", ...answer(options) };
+  };
+  const request: Http["request"] = async (url, { method = "GET", headers = [], body, tls, signal } = {}) => {
+    signal?.throwIfAborted();
+    const answer = await fetch(url, {
+      method,
+      headers: joinHeaders(headers),
+      ...(body === undefined ? {} : { body: await bodyText(body) }),
+      ...(tls === undefined ? {} : { tls }),
+    });
+    const content = new FakePipe();
+    content.finish(answer.text);
+    return {
+      status: answer.status,
+      statusText: "",
+      headers: Object.entries(answer.headers).map(([name, value]) => [name.toLowerCase(), value]),
+      async read() {
+        signal?.throwIfAborted();
+        return await content.read();
+      },
+      close: async () => void content.takeText(),
+    };
+  };
+  return { fetch, http: { request } };
+}

@@ -1,0 +1,55 @@
+// Byte streams in memory, for the programs, connections and HTTP bodies of the fake world.
+
+import { AgentError } from "../errors.ts";
+import type { ByteReader, ByteWriter } from "../streams.ts";
+
+/** Throws when the call is over or the world is dead. */
+export type FakeGuard = () => Promise<void>;
+
+/** Enough for a plugin to react to what it has just received, through streams and the kit's checks. */
+const SETTLING_TURNS = 8;
+
+/** Lets the plugin do what it can do without waiting. Counts turns of the event loop, not time. */
+export async function settle(): Promise<void> {
+  for (let turn = 0; turn < SETTLING_TURNS; turn += 1) await new Promise((resolve) => void setImmediate(resolve));
+}
+
+/** What is written can be read, in order. */
+export class FakePipe implements ByteReader, ByteWriter {
+  readonly #chunks: Uint8Array[] = [];
+  readonly #waiting: ((bytes: Uint8Array | undefined) => void)[] = [];
+  #ended = false;
+
+  get ended(): boolean {
+    return this.#ended;
+  }
+
+  readonly read = async (): Promise<Uint8Array | undefined> => {
+    if (this.#chunks.length > 0 || this.#ended) return this.#chunks.shift();
+    return await new Promise((resolve) => void this.#waiting.push(resolve));
+  };
+
+  readonly write = async (bytes: Uint8Array): Promise<void> => {
+    if (this.#ended) throw new AgentError("generic", "The stream is closed (EPIPE).", { systemCode: "EPIPE" });
+    if (bytes.length === 0) return;
+    const reader = this.#waiting.shift();
+    if (reader === undefined) this.#chunks.push(new Uint8Array(bytes));
+    else reader(new Uint8Array(bytes));
+  };
+
+  readonly end = async (): Promise<void> => {
+    this.#ended = true;
+    for (const reader of this.#waiting.splice(0)) reader(undefined);
+  };
+
+  /** Writes a last text. */
+  finish(text: string): void {
+    if (!this.#ended) void this.write(new TextEncoder().encode(text));
+    void this.end();
+  }
+
+  /** Takes what has not been read, as text. */
+  takeText(): string {
+    return Buffer.concat(this.#chunks.splice(0)).toString("utf8");
+  }
+}

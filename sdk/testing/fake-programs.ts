@@ -1,0 +1,113 @@
+// The programs of the fake world: `run`, `spawn` and `shell` over the same scripted commands.
+
+import type { Run, RunOptions, RunResult } from "../context.ts";
+import { AgentError } from "../errors.ts";
+import type { ExitStatus, Shell, Spawn, Subprocess } from "../streams.ts";
+import { type FakeGuard, FakePipe, settle } from "./fake-pipe.ts";
+
+/** What a scripted command answers; what is left out is success and empty. Its standard input is `options.input`. */
+export type ScriptedRun = (args: readonly string[], options: RunOptions) => Partial<RunResult>;
+
+const FIRST_PID = 20_000;
+
+/**
+ * The spawned programs of one call. A script needs its whole input at once, so it runs when its stdin is closed. Where stdin stays open, it runs
+ * when nothing else happens any more, the oldest first: so each stage of a pipeline gets the output of the one before it.
+ */
+class Subprocesses {
+  /** What runs each script that has not run yet. */
+  readonly #pending = new Set<() => void>();
+  #started = 0;
+  #activity = 0;
+  #watching = false;
+
+  start(script: (input: string) => RunResult): Subprocess {
+    const [stdin, stdout, stderr] = [new FakePipe(), new FakePipe(), new FakePipe()];
+    let exit = (_: ExitStatus | Promise<never>): void => undefined;
+    const exited = new Promise<ExitStatus>((resolve) => {
+      exit = resolve;
+    });
+    exited.catch(() => undefined);
+    const finish = (outcome: () => ExitStatus): void => {
+      if (!this.#pending.delete(run)) return;
+      this.#activity += 1;
+      try {
+        exit(outcome());
+      } catch (error) {
+        exit(Promise.reject(error));
+      }
+      for (const pipe of [stdin, stdout, stderr]) void pipe.end();
+    };
+    const run = (): void =>
+      finish(() => {
+        const result = script(stdin.takeText());
+        stdout.finish(result.stdout);
+        stderr.finish(result.stderr);
+        return { code: result.code };
+      });
+    this.#pending.add(run);
+    this.#started += 1;
+    this.#activity += 1;
+    void this.#runWhenIdle();
+    return {
+      pid: FIRST_PID + this.#started,
+      stdin: {
+        write: (bytes) => {
+          this.#activity += 1;
+          return stdin.write(bytes);
+        },
+        end: async () => run(),
+      },
+      stdout: { read: stdout.read },
+      stderr: { read: stderr.read },
+      wait: () => exited,
+      kill: async (signal = "SIGTERM") => finish(() => ({ code: -1, signal })),
+    };
+  }
+
+  async #runWhenIdle(): Promise<void> {
+    if (this.#watching) return;
+    this.#watching = true;
+    while (this.#pending.size > 0) {
+      const before = this.#activity;
+      await settle();
+      const [oldest] = this.#pending;
+      if (this.#activity === before) oldest?.();
+    }
+    this.#watching = false;
+  }
+}
+
+/** `history` gets a line for each command. */
+export function fakePrograms(
+  world: { readonly commands?: Readonly<Record<string, ScriptedRun>> },
+  history: string[],
+  guard: FakeGuard,
+): { readonly run: Run; readonly spawn: Spawn; readonly shell: Shell } {
+  const subprocesses = new Subprocesses();
+  const find = (program: string, args: readonly string[]): ((options: RunOptions) => RunResult) => {
+    history.push([program, ...args].join(" "));
+    const command = world.commands?.[program];
+    if (command === undefined)
+      throw new AgentError("not-installed", `The program ${program} is not installed on this node.`, {
+        systemCode: "ENOENT",
+      });
+    return (options) => ({ code: 0, stdout: "", stderr: "", ...command(args, options) });
+  };
+  const spawn: Spawn = async (program, args = [], { pipeline: _, ...options } = {}) => {
+    await guard();
+    const script = find(program, args);
+    return subprocesses.start((input) => script(input === "" ? options : { ...options, input }));
+  };
+  return {
+    async run(program, args = [], options = {}) {
+      await guard();
+      const result = find(program, args)(options);
+      if (result.code !== 0 && options.allowFailure !== true)
+        throw new AgentError("generic", `${program} failed with exit code ${result.code}: ${result.stderr}`);
+      return result;
+    },
+    spawn,
+    shell: (script, options) => spawn(world.commands?.["bash"] === undefined ? "sh" : "bash", ["-c", script], options),
+  };
+}

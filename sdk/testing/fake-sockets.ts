@@ -1,0 +1,165 @@
+// The sockets of the fake world: UDP, TCP and Unix sockets in memory. TLS is accepted and encrypts nothing.
+
+import type { Udp } from "../context.ts";
+import { AgentError } from "../errors.ts";
+import type { Connection, Endpoint, Listener, TcpClient, TcpServer, TlsSession, UnixClient } from "../streams.ts";
+import { type FakeGuard, FakePipe, settle } from "./fake-pipe.ts";
+
+/** Serves one connection, which is closed when it returns or throws. */
+export type ScriptedServer = (connection: Connection) => Promise<void>;
+
+/** What can be reached by a socket; nothing else can. */
+export interface ScriptedNetwork {
+  /** What hears bytes, by `ADDRESS:PORT/tcp` or `/udp`. It says nothing. */
+  readonly endpoints?: Readonly<Record<string, (bytes: Uint8Array) => void>>;
+  /** What answers datagrams, by `ADDRESS:PORT`, each with any number of them. */
+  readonly peers?: Readonly<Record<string, (bytes: Uint8Array) => readonly Uint8Array[]>>;
+  /**
+   * What answers over TCP, by `ADDRESS:PORT`, or over a Unix socket, by its path: each piece that it hears with any number of others. It hears an empty
+   * piece first; throw then for a server that is down. When it has nothing to say and hears nothing, the stream is at its end.
+   */
+  readonly streams?: Readonly<Record<string, (bytes: Uint8Array) => readonly Uint8Array[]>>;
+  /** Servers that read and write as they like, by `ADDRESS:PORT` or by the path of a Unix socket. */
+  readonly servers?: Readonly<Record<string, ScriptedServer>>;
+}
+
+/** The listeners of a world, by `ADDRESS:PORT`. Any context of that world can connect to them. */
+export type FakeListeners = Map<string, (connection: Connection) => void>;
+
+/** What a socket gets that asks for any port. */
+const FAKE_PORT = 49_152;
+const CLIENT: Endpoint = { address: "127.0.0.1", port: FAKE_PORT - 1 };
+const SESSION: TlsSession = { protocol: "TLSv1.3", authorized: true };
+
+type Stream = Pick<Connection, "read" | "write" | "end" | "close">;
+
+function fakeUdp(network: ScriptedNetwork, guard: FakeGuard): Udp {
+  return {
+    async bind({ port }, receive) {
+      await guard();
+      return {
+        port: port === 0 ? FAKE_PORT : port,
+        send(bytes, address, to) {
+          network.endpoints?.[`${address}:${to}/udp`]?.(bytes);
+          for (const answer of network.peers?.[`${address}:${to}`]?.(bytes) ?? []) receive(answer, address, to);
+        },
+        close: async () => undefined,
+      };
+    },
+  };
+}
+
+function streamOver(incoming: FakePipe, outgoing: FakePipe): Stream {
+  const close = async (): Promise<void> => void (await Promise.all([incoming.end(), outgoing.end()]));
+  return { read: incoming.read, write: outgoing.write, end: outgoing.end, close };
+}
+
+/** A stream to an entry of `streams` or `endpoints`; undefined if there is neither. */
+function answeringStream(network: ScriptedNetwork, name: string): Stream | undefined {
+  const answers = network.streams?.[name];
+  const hear = network.endpoints?.[`${name}/tcp`];
+  if (hear === undefined && answers === undefined) return undefined;
+  answers?.(new Uint8Array());
+  const waiting: Uint8Array[] = [];
+  return {
+    async read() {
+      // A client may start to read before it writes.
+      if (waiting.length === 0) await settle();
+      return waiting.shift();
+    },
+    async write(bytes) {
+      hear?.(bytes);
+      waiting.push(...(answers?.(bytes) ?? []));
+    },
+    end: async () => undefined,
+    close: async () => undefined,
+  };
+}
+
+function serving(server: ScriptedServer | undefined): ((connection: Connection) => void) | undefined {
+  return server && ((connection) => void server(connection).then(connection.close, connection.close));
+}
+
+function listen(listeners: FakeListeners, { address, port: wanted }: Endpoint): Listener {
+  let port = wanted === 0 ? FAKE_PORT : wanted;
+  while (wanted === 0 && listeners.has(`${address}:${port}`)) port += 1;
+  const name = `${address}:${port}`;
+  if (listeners.has(name))
+    throw new AgentError("generic", `Cannot listen on ${name} (EADDRINUSE).`, { systemCode: "EADDRINUSE" });
+  const backlog: Connection[] = [];
+  const waiting: ((connection: Connection | undefined) => void)[] = [];
+  const arrive = (connection: Connection): void => {
+    const accept = waiting.shift();
+    if (accept === undefined) backlog.push(connection);
+    else accept(connection);
+  };
+  listeners.set(name, arrive);
+  const isOpen = (): boolean => listeners.get(name) === arrive;
+  return {
+    address,
+    port,
+    accept: async () =>
+      backlog.shift() ?? (isOpen() ? await new Promise((resolve) => void waiting.push(resolve)) : undefined),
+    async close() {
+      if (isOpen()) listeners.delete(name);
+      for (const accept of waiting.splice(0)) accept(undefined);
+      await Promise.all(backlog.splice(0).map((connection) => connection.close()));
+    },
+  };
+}
+
+/** What a call has opened is closed when its signal fires. */
+export function fakeSockets(
+  network: ScriptedNetwork,
+  listeners: FakeListeners,
+  guard: FakeGuard,
+  signal: AbortSignal,
+): { readonly udp: Udp; readonly tcp: TcpClient & TcpServer; readonly unix: UnixClient } {
+  const opened: Pick<Stream, "close">[] = [];
+  const keep = <Opened extends Pick<Stream, "close">>(one: Opened): Opened => {
+    if (opened.push(one) === 1) signal.addEventListener("abort", () => void opened.map((each) => each.close()));
+    return one;
+  };
+  const startTls = async (): Promise<TlsSession> => SESSION;
+  const reach = (name: string, remote?: Endpoint): Stream | undefined => {
+    const anywhere = remote && (listeners.get(`0.0.0.0:${remote.port}`) ?? listeners.get(`:::${remote.port}`));
+    const serve = serving(network.servers?.[name]) ?? listeners.get(name);
+    const answering = serve === undefined ? answeringStream(network, name) : undefined;
+    const accept = serve ?? anywhere;
+    if (answering !== undefined || accept === undefined) return answering;
+    const [up, down] = [new FakePipe(), new FakePipe()];
+    accept({ ...streamOver(up, down), startTls, local: remote, remote: remote && CLIENT });
+    return streamOver(down, up);
+  };
+  const connect = async (name: string, systemCode: string, remote?: Endpoint): Promise<Connection> => {
+    await guard();
+    const stream = reach(name, remote);
+    if (stream === undefined)
+      throw new AgentError("generic", `${name} cannot be reached (${systemCode}).`, { systemCode });
+    return keep({
+      ...stream,
+      async read() {
+        await guard();
+        const bytes = await stream.read();
+        signal.throwIfAborted();
+        return bytes;
+      },
+      write: (bytes: Uint8Array) => guard().then(() => stream.write(bytes)),
+      end: () => guard().then(stream.end),
+      startTls,
+      local: remote && CLIENT,
+      remote,
+    });
+  };
+  return {
+    udp: fakeUdp(network, guard),
+    tcp: {
+      async connect({ host, port, tls }) {
+        const connection = await connect(`${host}:${port}`, "ECONNREFUSED", { address: host, port });
+        return tls === undefined ? connection : { ...connection, tls: SESSION };
+      },
+      listen: (local) => guard().then(() => keep(listen(listeners, local))),
+    },
+    unix: { connect: (path) => connect(path, "ENOENT") },
+  };
+}
