@@ -58,19 +58,25 @@ export function isSandboxGlobal(name: string): boolean {
   return name === "console" || KEPT.has(name) || LANGUAGE.has(name) || WEB_GLOBALS.has(name);
 }
 
-/** Deno makes its modules when they are first imported, from globals that are about to go. */
-async function importModulesOf(source: string): Promise<void> {
-  const used = [...ALLOWED_MODULES].filter((name) => source.includes(`node:${name}`));
+/** Bundles of earlier releases import only these, and must go on seeing no `process`. */
+const WITHOUT_PROCESS = /^(assert|buffer|crypto|events|path|querystring|string_decoder|url|util)\b/;
+
+/** Imports the modules of `source`, which Deno makes from globals that are about to go. Returns the globals that they need later. */
+async function importModulesOf(source: string): Promise<object> {
+  const used = [...ALLOWED_MODULES].filter((name) => source.includes(`"node:${name}"`) || source.includes(`'node:${name}'`));
   for (const name of used) await import(`node:${name}`);
-  // The warning about an eleventh listener needs the global `process`.
-  if (used.some((name) => name === "events" || name === "stream")) (await import("node:events")).default.setMaxListeners(0);
-  // So does printing a deprecation.
-  if (used.includes("async_hooks")) (await import("node:process")).default.removeAllListeners("warning");
+  // The warning about an eleventh listener needs `process`.
+  if (used.includes("events")) (await import("node:events")).default.setMaxListeners(0);
+  if (used.every((name) => WITHOUT_PROCESS.test(name))) return {};
+  const { default: real } = await import("node:process");
+  // They print with what is about to go.
+  real.removeAllListeners("warning");
+  return { process: { nextTick: real.nextTick, emitWarning: () => undefined, env: {}, platform: "linux" } };
 }
 
 /** Seals the global object of this process before the module `source` is loaded. */
 export async function sealGlobals(source: string, console: object): Promise<void> {
-  await importModulesOf(source);
+  const needed = await importModulesOf(source);
   const kept = new Set([...KEPT, ...(source.includes("node:async_hooks") ? WEB_GLOBALS : [])]);
   // Deno loads much of what stays on first access, and needs the rest for it.
   for (const name of kept) {
@@ -80,5 +86,6 @@ export async function sealGlobals(source: string, console: object): Promise<void
   for (const name of Object.getOwnPropertyNames(globalThis)) {
     if (!kept.has(name) && !LANGUAGE.has(name)) Reflect.deleteProperty(globalThis, name);
   }
+  Object.assign(globalThis, needed);
   Reflect.defineProperty(globalThis, "console", { value: Object.freeze(console) });
 }

@@ -1,0 +1,132 @@
+// Popular npm libraries in agents of a running cluster, against real servers, with the default memory limit.
+// It runs in a network that leads nowhere, because a cloud SDK is among them.
+
+import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { type TestContext, test } from "node:test";
+import { eventually } from "../eventually.ts";
+import { Field } from "../process/field.ts";
+import { listen, scratchDirectory, selfSigned } from "../process/standard/sandboxed.ts";
+import { missing } from "./agent-at-work.ts";
+import { agentName, LIBRARY_AGENTS, writeLibraryAgent } from "./library-agents.ts";
+import { inOwnNetwork } from "./own-network.ts";
+
+const POSTGRESQL = "/usr/lib/postgresql";
+const skip = existsSync(POSTGRESQL)
+  ? missing({ "redis-server": "redis-server", openssl: "openssl", setpriv: "util-linux" })
+  : `missing: ${POSTGRESQL} (Debian: postgresql)`;
+
+/** What an agent switches, as the test sees it without the agent. */
+interface Service {
+  readonly parameters: readonly string[];
+  isOn(): boolean;
+}
+
+const run = (program: string, ...args: string[]): string =>
+  execFileSync(program, args, { encoding: "utf8", cwd: "/", stdio: ["ignore", "pipe", "pipe"] }).trim();
+
+function serve(t: TestContext, signal: NodeJS.Signals, program: string, ...args: string[]): void {
+  const child = spawn(program, args, { stdio: "ignore", cwd: "/" });
+  t.after(() => child.kill(signal));
+}
+
+/** With TLS and SCRAM. */
+async function postgresql(t: TestContext, directory: string): Promise<Service> {
+  const bin = join(POSTGRESQL, `${readdirSync(POSTGRESQL).sort().at(-1)}`, "bin");
+  const asOwner = ["--reuid=postgres", "--regid=postgres", "--clear-groups"];
+  const data = join(directory, "data");
+  const { cert } = selfSigned(directory, "server");
+  writeFileSync(join(directory, "password"), "secret");
+  run("chown", "-R", "postgres", directory);
+  const authentication = ["--auth-host=scram-sha-256", "--auth-local=trust", `--pwfile=${directory}/password`];
+  run("setpriv", ...asOwner, `${bin}/initdb`, "--no-sync", "-D", data, ...authentication);
+  const tls = ["--ssl=on", `--ssl_cert_file=${directory}/server.crt`, `--ssl_key_file=${directory}/server.key`];
+  serve(t, "SIGQUIT", "setpriv", ...asOwner, `${bin}/postgres`, "-D", data, "-k", directory, "-F", ...tls);
+  const sql = (command: string) => run(`${bin}/psql`, "-h", directory, "-U", "postgres", "-Atc", command);
+  const pidFile = join(data, "postmaster.pid");
+  await eventually(() => existsSync(pidFile) && readFileSync(pidFile, "utf8").includes("ready"), "PostgreSQL is ready");
+  sql("CREATE TABLE switch AS SELECT false AS is_on");
+  return { parameters: ["target=5432", `ca=${cert}`], isOn: () => sql("SELECT is_on FROM switch") === "t" };
+}
+
+async function redis(t: TestContext, directory: string): Promise<Service> {
+  const socket = join(directory, "redis.sock");
+  serve(t, "SIGKILL", "redis-server", "--port", "0", "--unixsocket", socket, "--save", "", "--dir", directory);
+  await eventually(() => existsSync(socket), "Redis is ready");
+  return { parameters: [`target=${socket}`], isOn: () => run("redis-cli", "-s", socket, "GET", "on") === "true" };
+}
+
+async function httpSwitch(): Promise<Service> {
+  let on = false;
+  const server = createServer(async (request, response) => {
+    if (request.method === "PUT") on = (await text(request)) === "true";
+    response.end(JSON.stringify({ on }));
+  });
+  return { parameters: [`target=${await listen(server)}`], isOn: () => on };
+}
+
+/** Three actions of EC2's query API. */
+async function ec2(): Promise<Service> {
+  let on = false;
+  const server = createServer(async (request, response) => {
+    const action = new URLSearchParams(await text(request)).get("Action");
+    if (!request.headers.authorization?.startsWith("AWS4-HMAC-SHA256")) return void response.writeHead(401).end();
+    if (action !== "DescribeInstances") on = action === "StartInstances";
+    const instance = `<instancesSet><item><instanceState><name>${on ? "running" : "stopped"}</name></instanceState></item></instancesSet>`;
+    response.end(`<${action}Response><reservationSet><item>${instance}</item></reservationSet></${action}Response>`);
+  });
+  return { parameters: [`target=${await listen(server)}`], isOn: () => on };
+}
+
+async function services(t: TestContext): Promise<Readonly<Record<string, Service | undefined>>> {
+  const directory = scratchDirectory();
+  chmodSync(directory, 0o755);
+  const [markers, database, settings] = ["a b;c", "postgresql", "settings.yaml"].map((name) => join(directory, name));
+  assert.ok(markers && database && settings);
+  for (const made of [markers, database]) mkdirSync(made);
+  writeFileSync(settings, "service: { enabled: false }");
+  return {
+    zx: { parameters: [`target=${markers}`], isOn: () => existsSync(join(markers, "on")) },
+    undici: await httpSwitch(),
+    pg: await postgresql(t, database),
+    ioredis: await redis(t, directory),
+    yaml: { parameters: [`target=${settings}`], isOn: () => readFileSync(settings, "utf8").includes("true") },
+    "@aws-sdk/client-ec2": await ec2(),
+  };
+}
+
+inOwnNetwork("npm libraries in a cluster", { file: import.meta.url, skip }, () => {
+  test("each agent starts, monitors and stops its service, on one node and then on another", async (t) => {
+    const all = await services(t);
+    const field = await Field.create(t, { config: { mainSilenceMs: 60_000, sandbox: { requireSandbox: true } } });
+    const [first, second] = [field.node("n1"), field.node("n2")];
+    const systole = async (...words: string[]) => {
+      const { code, out, err } = await field.systole(first, ...words);
+      assert.equal(code, 0, `${words.slice(0, 3).join(" ")}: ${out}${err}\n${field.log(first)}`);
+    };
+    for (const node of field.nodes) field.start(node);
+    await field.together(...field.nodes);
+    await systole("property", "set", "stonith-enabled", "false", "--yes");
+    for (const [library, agent] of Object.entries(LIBRARY_AGENTS)) {
+      await t.test(library, async () => {
+        const [name, service] = [agentName(library), all[library]];
+        await systole("plugin", "add", writeLibraryAgent(library, agent, field.directory), "--yes");
+        const parameters = service?.parameters ?? ["target=none"];
+        await systole("resource", "create", name, name, ...parameters, "--wait");
+        const target = (await field.runs(first, name)) === second.name ? first : second;
+        assert.notEqual(service?.isOn(), false);
+        await systole("resource", "move", name, target.name, "--yes", "--wait");
+        await field.runs(first, name, (on) => on === target.name);
+        await systole("resource", "stop", name, "--yes", "--wait");
+        assert.notEqual(service?.isOn(), true);
+      });
+    }
+    const troubles = field.watch.events.filter(({ severity }) => severity === "error");
+    assert.deepEqual(troubles, []);
+    assert.deepEqual(field.status(first)?.failures, []);
+  });
+});
