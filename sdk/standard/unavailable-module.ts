@@ -14,9 +14,10 @@ export function missingModule(name: string): never {
 const VALUES: Readonly<Record<string, unknown>> = {
   ...{ isMainThread: true, isPrimary: true, isMaster: true, isWorker: false, parentPort: null, threadId: 0 },
   constants: {},
+  markAsUncloneable: () => undefined,
 };
 /** Names by which tools and `await` examine any object, and optional features that libraries test for. */
-const ABSENT = new Set(["__esModule", "default", "then", "toJSON", "markAsUncloneable", "startupSnapshot"]);
+const ABSENT = new Set(["__esModule", "default", "then", "toJSON", "startupSnapshot"]);
 
 /** The exports of such a module: any name is a function that throws. They are inherited, so that a copy of the namespace keeps them. */
 export function unavailableModule(name: string, instead: string): object {

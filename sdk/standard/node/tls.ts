@@ -27,8 +27,11 @@ export class TLSSocket extends Socket {
     super(options);
     this.#options = options;
     this.servername = options.servername ?? undefined;
-    if (plain === undefined || plain === null) return;
-    if (!(plain instanceof Socket)) throw unsupported("TLS over a custom stream", "Upgrade a socket of node:net.");
+    if (!(plain instanceof Socket)) {
+      // http2-wrapper, which got imports, reads this of a socket that it never uses.
+      if (plain) Object.assign(this, { _handle: { _parentWrap: {} } });
+      return;
+    }
     const call = currentCall("tls.connect");
     this.once("close", () => plain.destroy());
     plain.once("close", () => this.destroy());
@@ -97,6 +100,8 @@ export class TLSSocket extends Socket {
 
 export function connect(...args: unknown[]): TLSSocket {
   const { options, listener }: { options: ConnectOptions; listener?: () => void } = connectArguments(args);
+  if (options.socket && !(options.socket instanceof Socket))
+    throw unsupported("TLS over a custom stream", "Upgrade a socket of node:net.");
   const socket = new TLSSocket(options.socket, options);
   if (listener !== undefined) socket.once("secureConnect", listener);
   if (options.timeout !== undefined) socket.setTimeout(options.timeout);

@@ -53,7 +53,7 @@ export default defineResourceAgent({ name: "steps", summary: "Runs one step", pe
     rmSync(directory, { recursive: true, force: true });
   });
   let lastId = 0;
-  const call = async (step: string, given = {}, timeoutMs = Number(process.env.TMO ?? 120_000)): Promise<string> => {
+  const call = async (step: string, given = {}, timeoutMs = 120_000): Promise<string> => {
     lastId += 1;
     const outcome = await host.call("resource-agent", {
       ...{ id: lastId, verb: "monitor", meta: {}, timeoutMs, intervalMs: 0 },

@@ -2,8 +2,8 @@
 // static imports. A sandbox that denies every file still lets a module's own imports through (Deno does, for static and literal
 // ones), so a bundle that imports a file has read it before any grant is asked for.
 //
-// It parses; a look with patterns can be led astray by strings, regular expressions and templates. That takes a while on the thread that
-// also drives the node, so bytes that were found closed are remembered by their digest.
+// It parses; a look with patterns can be led astray by strings, regular expressions and templates. That takes a while,
+// so bytes that were found closed are remembered by their digest. A node checks through closed-check.ts.
 
 import { createHash } from "node:crypto";
 import { oneLine } from "../../../model/one-line.ts";
@@ -38,6 +38,11 @@ function digestOf(bytes: Uint8Array): string {
 /** Bytes that came with the program itself, and were looked at before its release: who could change them could change this look, too. */
 export function knowReleased(bytes: Uint8Array): void {
   remember(digestOf(bytes));
+}
+
+/** Whether these bytes were found closed before. */
+export function isKnownClosed(bytes: Uint8Array): boolean {
+  return closed.has(digestOf(bytes));
 }
 
 /**

@@ -63,7 +63,9 @@ const WITHOUT_PROCESS = /^(assert|buffer|crypto|events|path|querystring|string_d
 
 /** Imports the modules of `source`, which Deno makes from globals that are about to go. Returns the globals that they need later. */
 async function importModulesOf(source: string): Promise<object> {
-  const used = [...ALLOWED_MODULES].filter((name) => source.includes(`"node:${name}"`) || source.includes(`'node:${name}'`));
+  const used = [...ALLOWED_MODULES].filter(
+    (name) => source.includes(`"node:${name}"`) || source.includes(`'node:${name}'`),
+  );
   for (const name of used) await import(`node:${name}`);
   // The warning about an eleventh listener needs `process`.
   if (used.includes("events")) (await import("node:events")).default.setMaxListeners(0);

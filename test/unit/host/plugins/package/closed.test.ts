@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { knowReleased, refuseOpenBundle } from "../../../../../runtime/host/plugins/package/closed.ts";
+import { isKnownClosed, knowReleased, refuseOpenBundle } from "../../../../../runtime/host/plugins/package/closed.ts";
+import { checkClosed } from "../../../../../runtime/host/plugins/package/closed-check.ts";
 import { MAX_BUNDLE_BYTES } from "../../../../../runtime/host/plugins/package/limits.ts";
 
 async function look(code: string): Promise<void> {
@@ -97,4 +98,16 @@ test("therefore a node does not parse them again, and nothing else is let throug
   knowReleased(bytes);
   refuseOpenBundle(bytes, "x");
   assert.throws(() => refuseOpenBundle(Buffer.from('import "./released.mjs"; '), "x"), { code: "plugin-closed" });
+});
+
+test("a large bundle is checked in another thread, with the same result", async () => {
+  const large = (end: string) => Buffer.from(`${"globalThis.a = [1, 2, 3];\n".repeat(10_000)}${end}`);
+  const closed = large("export default 1;");
+  const checking = checkClosed(closed, "Plugin x");
+  assert.equal(isKnownClosed(closed), false);
+  await checking;
+  assert.equal(isKnownClosed(closed), true);
+  const open = large('import "node:fs";');
+  await assert.rejects(checkClosed(open, "Plugin x"), { code: "plugin-closed", message: /"node:fs".*line 10001/ });
+  assert.equal(isKnownClosed(open), false);
 });
