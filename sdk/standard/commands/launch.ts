@@ -131,7 +131,7 @@ export interface LaunchOptions extends SpawnOptions {
   readonly connected?: readonly ArgumentList[];
 }
 
-/** Rejects like `ctx.spawn`, and then leaves no program running. The caller must `wait` for the job at once. */
+/** Rejects like `ctx.spawn`, after terminating the programs that it has started. The caller must `wait` for the job at once. */
 export async function launch(launcher: Launcher, plan: Plan, options: LaunchOptions): Promise<Job> {
   const { pipefail = false, connected = [], ...how } = options;
   if ("script" in plan) {
@@ -140,15 +140,14 @@ export async function launch(launcher: Launcher, plan: Plan, options: LaunchOpti
   }
   const members: Member[] = [];
   try {
-    // Last to first: a program that is missing is noticed before the first one has had any effect.
-    for (const command of plan.pipeline.toReversed()) {
+    for (const command of plan.pipeline) {
       const [program, ...args] = command;
       const pipeline = [...plan.pipeline, ...connected].filter((other) => other !== command);
       const process = await launcher.spawn(program, args, { ...how, ...(pipeline.length > 0 ? { pipeline } : {}) });
-      members.unshift({ program, process });
+      members.push({ program, process });
     }
   } catch (error) {
-    await Promise.allSettled(members.map(({ process }) => process.kill("SIGKILL")));
+    await Promise.allSettled(members.map(({ process }) => process.kill()));
     throw error;
   }
   const [first, ...others] = members;
