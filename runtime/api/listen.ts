@@ -6,6 +6,7 @@ import { dirname } from "node:path";
 import { type ErrorCode, errorText, SystoleError, systemCode } from "../host/errors.ts";
 import { shareFile } from "../host/native.ts";
 import { DEFAULT_SOCKET } from "../host/paths.ts";
+import { reserveSocket } from "../host/plugins/capabilities/reserved-sockets.ts";
 import type { Group } from "../host/system-names.ts";
 
 /** How long a socket that is already there may take to show that somebody listens. */
@@ -28,6 +29,7 @@ export async function listenFor(
   groups: readonly Group[],
   at: { readonly server: Server; readonly path: string; readonly warn: (text: string) => void },
 ): Promise<void> {
+  reserveSocket(at.path);
   await removeLeftover(at.path);
   await listen(at.server, at.path, (fresh, isOwnFolder) => {
     if (groups.length > 0) share(fresh, groups, at.warn);

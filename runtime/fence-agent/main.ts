@@ -6,6 +6,7 @@ import { AgentError } from "../../sdk/mod.ts";
 import { MAX_CREDENTIAL_BYTES, readStreamBounded } from "../host/bounded-read.ts";
 import { errorText } from "../host/errors.ts";
 import { createInstance, type InstanceSurroundings, ownContext } from "../host/plugins/calls/instance.ts";
+import type { InProcessContext } from "../host/plugins/capabilities/in-process.ts";
 import { openLimits } from "../host/plugins/capabilities/limits.ts";
 import type { Manifest } from "../host/plugins/catalogue/manifest.ts";
 import { Lifetime } from "../host/plugins/lifetime.ts";
@@ -94,14 +95,24 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
   const patience = patienceOf(values, manifest);
   const { parameters, targets = [] } = await face.wanted(values, { mayAsk: action !== "validate-all" });
   const instance = createInstance(manifest, name, parameters, surroundings(name, values.flag("verbose")));
-  const context = (signal: AbortSignal) => ownContext(instance.caller(Lifetime.until(signal)));
+  const call = async <Result>(
+    signal: AbortSignal,
+    perform: (context: InProcessContext) => Promise<Result> | Result,
+  ) => {
+    const lifetime = Lifetime.until(signal);
+    try {
+      return await perform(ownContext(instance.caller(lifetime)));
+    } finally {
+      lifetime.end(new Error("The call has ended."));
+    }
+  };
   const { spec } = plugin;
   const [target] = targets;
   const device: Device = {
-    power: async (of, signal) => await spec.power(of, context(signal)),
-    setPower: async (of, want, signal) => await spec.setPower(of, want, context(signal)),
-    check: async (signal) => await spec.check?.(context(signal)),
-    list: async (signal) => (await spec.list?.(context(signal))) ?? [],
+    power: (of, signal) => call(signal, (context) => spec.power(of, context)),
+    setPower: (of, want, signal) => call(signal, (context) => spec.setPower(of, want, context)),
+    check: (signal) => call(signal, (context) => spec.check?.(context)),
+    list: async (signal) => (await call(signal, (context) => spec.list?.(context))) ?? [],
   };
   const warn = (text: string): void => void process.stderr.write(`${name}: ${instance.redact(text)}\n`);
   try {

@@ -4,9 +4,9 @@
 
 import { realpath, stat } from "node:fs/promises";
 import { isAbsolute, sep } from "node:path";
+import { steeringVariables } from "../../../sdk/grants/steering.ts";
 import { AgentError } from "../../../sdk/mod.ts";
 import { systemCode } from "../errors.ts";
-import { steeringVariables } from "./steering.ts";
 
 /** A program that the CIB names. */
 export interface WantedProgram {

@@ -12,9 +12,9 @@ import { startAsUser } from "./user.ts";
 /** Of stdout and stderr each. */
 const OUTPUT_LIMIT_BYTES = 1024 * 1024;
 /** Between SIGTERM and SIGKILL, when a command is aborted. */
-const KILL_GRACE_MS = 500;
+export const KILL_GRACE_MS = 500;
 /** How long output may still come after the command's own end: something that it left behind may hold the pipe open. */
-const OUTPUT_GRACE_MS = 200;
+export const OUTPUT_GRACE_MS = 200;
 
 /** Why a program could not be started, as an AgentError. `path` is the PATH in which it was searched. */
 export function startError(
@@ -24,6 +24,7 @@ export function startError(
   path = environmentFor({})["PATH"],
 ): AgentError {
   const code = systemCode(error);
+  const missing = { systemCode: "ENOENT" };
   // execvp(3) reports EACCES for a missing program, too, if any directory in PATH may not be searched.
   const isNotInPath = code === "EACCES" && !program.includes("/") && !isInstalled(program, directory, path);
   if (code === "ENOENT" || code === "ENOTDIR" || isNotInPath) {
@@ -31,23 +32,29 @@ export function startError(
       return new AgentError(
         "arguments",
         `The working directory ${directory} does not exist on this node, so ${program} was not started.`,
+        missing,
       );
     }
     return new AgentError(
       "not-installed",
       `The program ${program} is not installed on this node: install it, or correct its path.`,
+      missing,
     );
   }
   if (code === "EACCES" || code === "EPERM") {
     return new AgentError(
       "privileges",
       `The program ${program} may not be executed by Systole's user (${code}): check its permissions.`,
+      { systemCode: code },
     );
   }
-  return new AgentError("generic", `The program ${program} could not be started: ${errorText(error)}.`);
+  return new AgentError("generic", `The program ${program} could not be started: ${errorText(error)}.`, {
+    systemCode: code || undefined,
+  });
 }
 
-function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
+/** Signals the group of a program that still runs. */
+export function signalGroup(child: ChildProcess, signal: string): void {
   // Until the exit is noticed the pid belongs to the child (as a zombie at least), so the group is the right one.
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
   try {

@@ -61,6 +61,7 @@ export function startAsUser(
     throw new AgentError(
       "not-installed",
       `The program ${program} is not installed on this node: install it, or correct its path.`,
+      { systemCode: "ENOENT" },
     );
   const become = [`--reuid=${account.uid}`, `--regid=${account.gid}`, "--init-groups", "--"];
   return { file: SETPRIV, args: [...become, program, ...args], env };

@@ -1,14 +1,16 @@
 // A plugin at work for one resource or device: parameters read, grants made, log marked, secrets kept out of every text.
 
+import { exactLine, type GrantRequest } from "../../../../sdk/grants/requests.ts";
 import type { Log, PluginKind } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/members.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { KINDS, referenceOf } from "../../../model/plugin-kinds.ts";
 import type { Report } from "../../../model/resource-report.ts";
-import { type PluginUse, withPlaceholders } from "../capabilities/audit.ts";
-import { type Caller, type ContextParts, createContext, type HostContext } from "../capabilities/context.ts";
+import { type PluginUse, proposedLine } from "../capabilities/audit.ts";
+import { type Caller, type ContextParts, createContext } from "../capabilities/context.ts";
 import type { Daemons } from "../capabilities/daemons.ts";
-import { createGrants, exactLine, type GrantRequest } from "../capabilities/grants.ts";
+import { createGrants } from "../capabilities/grants.ts";
+import { type InProcessContext, inProcessContext } from "../capabilities/in-process.ts";
 import type { InstanceLimits, Limits } from "../capabilities/limits.ts";
 import { ownedState, type StateStore } from "../capabilities/state.ts";
 import { type PluginWish, wishTeller } from "../capabilities/wishes.ts";
@@ -56,8 +58,8 @@ export interface Instance {
 }
 
 /** The `ctx` of a plugin that runs in this process. */
-export function ownContext({ lifetime, contextOf }: Caller): HostContext & { readonly signal: AbortSignal } {
-  return { signal: lifetime.signal, ...contextOf(lifetime) };
+export function ownContext({ lifetime, contextOf }: Caller): InProcessContext {
+  return inProcessContext(contextOf(lifetime));
 }
 
 /** `agents/process` */
@@ -94,7 +96,15 @@ function teller(around: InstanceSurroundings, limits: InstanceLimits): InstanceS
 }
 
 /** Permissions to change something. A request over the network may start what it likes. */
-const DEEDS: ReadonlySet<string> = new Set<GrantRequest["kind"]>(["run", "daemon", "net", "write", "processes"]);
+const DEEDS: ReadonlySet<string> = new Set<GrantRequest["kind"]>([
+  "run",
+  "shell",
+  "daemon",
+  "net",
+  "unix",
+  "write",
+  "processes",
+]);
 
 /** Of what was asked for, so much is written to the audit. */
 const LONGEST_LINE = 4_096;
@@ -158,7 +168,7 @@ export function createInstance(
       resource,
       permission: request.kind,
       asked: clean(line),
-      line: withPlaceholders(clean(line), { ...values, ...more }),
+      line: proposedLine(request, clean(line), { ...values, ...more }),
       allowed,
     });
   };

@@ -4,8 +4,13 @@
 
 import { createWriteStream, type WriteStream } from "node:fs";
 import { finished } from "node:stream/promises";
-import { PERMISSION_KINDS, type PermissionKind, type Permissions } from "../../../../sdk/permissions.ts";
+import { type GrantRequest, scopeSuffix } from "../../../../sdk/grants/requests.ts";
+import { PERMISSION_KINDS, type Permissions } from "../../../../sdk/permissions.ts";
 import { errorText } from "../../errors.ts";
+
+type AuditedKind = GrantRequest["kind"];
+
+const AUDITED_KINDS: readonly AuditedKind[] = [...PERMISSION_KINDS, "shell"];
 
 /** One use of a permission. */
 export interface PluginUse {
@@ -15,7 +20,7 @@ export interface PluginUse {
   /** `agents/process` */
   readonly plugin: string;
   readonly resource: string;
-  readonly permission: PermissionKind;
+  readonly permission: AuditedKind;
   /** What was asked for, without secrets. */
   readonly asked: string;
   /** The line of a manifest that allows exactly this, with parameters as placeholders. */
@@ -120,8 +125,16 @@ export function withPlaceholders(line: string, values: Readonly<Record<string, u
   return general;
 }
 
-function isKind(value: unknown): value is PermissionKind {
-  return PERMISSION_KINDS.some((kind) => kind === value);
+/** The manifest line for a use. `asked`: its exact pattern, without secrets. */
+export function proposedLine(request: GrantRequest, asked: string, values: Readonly<Record<string, unknown>>): string {
+  if (request.kind === "shell") return "true";
+  // These stars are meant as wildcards.
+  const suffix = "path" in request ? scopeSuffix(request) : "";
+  return withPlaceholders(asked.slice(0, asked.length - suffix.length), values) + suffix;
+}
+
+function isKind(value: unknown): value is AuditedKind {
+  return AUDITED_KINDS.some((kind) => kind === value);
 }
 
 /** What one line of an audit says of a plugin; "call" if it is about somebody's request, undefined if it is no such line. */
@@ -154,7 +167,7 @@ export function proposePermissions(text: string): {
   readonly proposals: readonly Proposal[];
   readonly unreadable: number;
 } {
-  const found = new Map<string, Map<PermissionKind, Set<string>>>();
+  const found = new Map<string, Map<AuditedKind, Set<string>>>();
   let unreadable = 0;
   for (const line of text.split("\n")) {
     if (line.trim() === "") continue;
@@ -164,7 +177,7 @@ export function proposePermissions(text: string): {
       unreadable += 1;
       continue;
     }
-    const kinds = found.get(use.plugin) ?? new Map<PermissionKind, Set<string>>();
+    const kinds = found.get(use.plugin) ?? new Map<AuditedKind, Set<string>>();
     found.set(use.plugin, kinds);
     kinds.set(use.permission, (kinds.get(use.permission) ?? new Set()).add(use.line));
   }
@@ -173,9 +186,9 @@ export function proposePermissions(text: string): {
     .map(([plugin, kinds]) => ({
       plugin,
       permissions: Object.fromEntries(
-        PERMISSION_KINDS.flatMap((kind) => {
+        AUDITED_KINDS.flatMap((kind) => {
           const lines = kinds.get(kind);
-          return lines === undefined ? [] : [[kind, [...lines].sort()]];
+          return lines === undefined ? [] : [[kind, kind === "shell" ? true : [...lines].sort()]];
         }),
       ),
     }));

@@ -3,6 +3,7 @@
 // a transport, which runs in this process, gets it as it is.
 
 import { setTimeout as wait } from "node:timers/promises";
+import { httpRequests } from "../../../../sdk/grants/requests.ts";
 import type {
   Attributes,
   BaseContext,
@@ -10,24 +11,18 @@ import type {
   Daemon,
   DaemonStop,
   Fetch,
-  FetchOptions,
   Log,
   Permissions,
   Processes,
   ProcessIdentity,
-  ReadFiles,
   Run,
-  RunOptions,
   Schedule,
   SharedRecord,
-  Tcp,
   Udp,
-  WriteFiles,
 } from "../../../../sdk/mod.ts";
 import { AgentError } from "../../../../sdk/mod.ts";
 import { bootId, findProcesses, signalProcess } from "../../processes/find.ts";
 import { runCommand } from "../../programs/run.ts";
-import { steeringVariables } from "../../programs/steering.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { ClusterView, PluginHostOptions } from "../types.ts";
 import { grantedAttributes } from "./attributes.ts";
@@ -35,14 +30,14 @@ import { hostCrypto } from "./ciphers.ts";
 import { type Guard, grantedCluster } from "./cluster.ts";
 import type { Daemons } from "./daemons.ts";
 import { fetchWhole } from "./fetch.ts";
-import { checkPath, grantedFiles } from "./files.ts";
 import type { Grants, InstanceGrants } from "./grants.ts";
+import { grantedIo, type HostIo, whileWanted } from "./io.ts";
 import type { InstanceLimits } from "./limits.ts";
+import { checkPath } from "./paths.ts";
+import { checkProgramOptions } from "./programs.ts";
 import { grantedRecord } from "./record.ts";
 import { stopSignal } from "./signals.ts";
-import { plainWord } from "./spellings.ts";
 import { HOST_KEYS, type InstanceState } from "./state.ts";
-import { grantedTcp } from "./tcp.ts";
 import { grantedUdp } from "./udp.ts";
 import type { TellWish } from "./wishes.ts";
 
@@ -55,9 +50,9 @@ export interface HostContext extends Omit<BaseContext<Readonly<Record<string, un
   readonly daemon?: Daemon;
   readonly fetch?: Fetch;
   readonly udp?: Required<Udp>;
-  readonly tcp?: Tcp;
   readonly attributes?: Attributes;
-  readonly fs?: Partial<ReadFiles & WriteFiles>;
+  /** Files and streams, made on first use. They are always there, and deny what is not granted. */
+  readonly io: () => HostIo;
   readonly processes?: Processes;
   readonly cluster?: Cluster;
   readonly record?: SharedRecord;
@@ -110,22 +105,12 @@ export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | 
 const HIGHEST_SCORE = 1_000_000;
 const MIN_RECHECK_MS = 100;
 
-/** Nothing may act after its deadline: neither begin, nor hand a result to a plugin that goes on. */
-function whileWanted(lifetime: Lifetime): Guard {
-  return (perform) =>
-    async (...args) => {
-      lifetime.throwIfOver();
-      const result = await perform(...args);
-      lifetime.throwIfOver();
-      return result;
-    };
-}
-
 /** The context of one call. */
 export function createContext(parts: ContextParts, call: CallParts): HostContext {
   const { permissions, grants, limits, node, resource, cluster: view } = parts;
   const { lifetime, endsMs = Number.POSITIVE_INFINITY } = call;
   const guard = whileWanted(lifetime);
+  let io: HostIo | undefined;
   const context: { -readonly [Name in keyof HostContext]: HostContext[Name] } = {
     params: parts.params,
     node,
@@ -139,15 +124,14 @@ export function createContext(parts: ContextParts, call: CallParts): HostContext
     sleep: guard((ms: number) => wait(ms, undefined, { signal: lifetime.signal })),
     state: ownState(parts.state, limits, guard),
     crypto: hostCrypto,
+    io: () => (io ??= grantedIo(parts, lifetime)),
   };
-  if (permissions.run !== undefined) context.run = guard(grantedRun(parts, lifetime));
+  if (permissions.run !== undefined || permissions.shell === true) context.run = guard(grantedRun(parts, lifetime));
   if (permissions.daemon !== undefined) context.daemon = grantedDaemon(parts, call, guard);
   if (permissions.net !== undefined) {
     context.fetch = guard(grantedFetch(parts, lifetime));
     context.udp = grantedUdp(grants, lifetime.signal, parts.log.warn);
-    context.tcp = grantedTcp(grants, lifetime.signal);
   }
-  if (permissions.read !== undefined || permissions.write !== undefined) context.fs = declaredFiles(parts, guard);
   if (permissions.processes !== undefined) context.processes = grantedProcesses(grants, limits, guard);
   if (permissions.attributes !== undefined)
     context.attributes = grantedAttributes({ node, view, grants, limits, tell: parts.onAttribute }, guard);
@@ -173,8 +157,7 @@ function grantedRun(parts: ContextParts, lifetime: Lifetime): Run {
   const { grants, limits, childEnvironment } = parts;
   return async (program, args = [], options = {}) => {
     grants.check({ kind: "run", program, args });
-    checkSurroundings(grants, options);
-    await checkDirectory(parts, options.directory);
+    await checkProgramOptions(parts, options);
     const { signal } = lifetime;
     return await limits.during("run", () => runCommand(program, args, options, { signal, childEnvironment }));
   };
@@ -182,33 +165,9 @@ function grantedRun(parts: ContextParts, lifetime: Lifetime): Run {
 
 function grantedFetch({ grants, limits }: ContextParts, lifetime: Lifetime): Fetch {
   return async (url, options = {}) => {
-    if (!URL.canParse(url) || !/^https?:/i.test(url))
-      throw new AgentError("arguments", `${url} is not an http or https URL.`);
-    grants.check({ kind: "net", url });
-    for (const meant of otherHosts(url, options.headers)) grants.check({ kind: "net", url: meant });
+    for (const request of httpRequests(url, Object.entries(options.headers ?? {}), options.tls)) grants.check(request);
     return await limits.during("fetch", () => fetchWhole(url, options, lifetime.signal, grants));
   };
-}
-
-function declaredFiles({ grants, permissions }: ContextParts, guard: Guard): Partial<ReadFiles & WriteFiles> {
-  const files = grantedFiles(grants);
-  return {
-    ...(permissions.read === undefined ? {} : { readText: guard(files.readText) }),
-    ...(permissions.write === undefined ? {} : { writeText: guard(files.writeText), remove: guard(files.remove) }),
-  };
-}
-
-/** The URLs that a server takes a request for whose headers name another host than its own URL. */
-function otherHosts(url: string, headers: FetchOptions["headers"] = {}): string[] {
-  const { protocol, host, pathname } = new URL(url);
-  return Object.entries(headers)
-    .filter(([name, value]) => name.toLowerCase() === "host" && value !== host)
-    .map(([, value]) => {
-      const meant = `${protocol}//${value}${pathname}`;
-      if (!URL.canParse(meant))
-        throw new AgentError("arguments", `${JSON.stringify(value)} is not a host of a request.`);
-      return meant;
-    });
 }
 
 /** The instance's state without what the host keeps there. */
@@ -241,32 +200,13 @@ function checkScore(score: number | undefined): number | null {
   return score;
 }
 
-/** What a program is started with besides its arguments: variables that decide on code, and a user. */
-function checkSurroundings(grants: Grants, { env, user }: Pick<RunOptions, "env" | "user">): void {
-  for (const variable of steeringVariables(env)) grants.check({ kind: "env", variable });
-  if (user !== undefined) grants.check({ kind: "user", user });
-}
-
-/**
- * Where a program stands decides what it takes for its files, settings and scripts: so it stands where the operator said, by
- * a parameter, or below what may be read.
- */
-async function checkDirectory({ params, grants }: ContextParts, directory = "/"): Promise<void> {
-  const named = Object.values(params)
-    .flat()
-    .map((value) => (typeof value === "string" ? plainWord(value) : value));
-  if (directory === "/" || named.includes(plainWord(directory))) return;
-  await checkPath(grants, "read", directory);
-}
-
 function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, guard: Guard): Daemon {
   const { grants } = parts;
   const daemon = parts.daemons.of(parts.resource, lifetime, parts.redact);
   return {
     start: guard(async (program, args = [], options = {}) => {
       grants.check({ kind: "daemon", program, args });
-      checkSurroundings(grants, options);
-      await checkDirectory(parts, options.directory);
+      await checkProgramOptions(parts, options);
       if (options.logFile === undefined) return await daemon.start(program, args, options);
       const logFile = await checkPath(grants, "write", options.logFile);
       return await daemon.start(program, args, { ...options, logFile });

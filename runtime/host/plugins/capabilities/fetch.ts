@@ -6,10 +6,11 @@ import { TLSSocket } from "node:tls";
 import { AgentError, type FetchOptions, type FetchResult, type TlsOptions } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/members.ts";
 import { withDeadline } from "../../deadline.ts";
-import { errorText, systemCode } from "../../errors.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Grants } from "./grants.ts";
 import { resolveGranted } from "./names.ts";
+import { networkFailure } from "./network-failure.ts";
+import { pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
 
 const BODY_LIMIT_BYTES = 1024 * 1024;
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -40,26 +41,6 @@ function plainHeaders(headers: Readonly<Record<string, string | string[] | undef
   return result;
 }
 
-/** Hexadecimal, without colons: `AB:CD` and `abcd` are the same fingerprint. */
-function fingerprint(written: string): string {
-  return written.replace(/[^0-9a-f]/gi, "").toLowerCase();
-}
-
-/** How a server proves who it is. With a pin, its certificate is the proof, whoever signed it. */
-export function tlsConnection(tls: TlsOptions | undefined): { ca?: string; rejectUnauthorized?: boolean } {
-  if (tls?.pinSha256 !== undefined) return { rejectUnauthorized: false };
-  return tls?.ca === undefined ? {} : { ca: tls.ca };
-}
-
-/** What is wrong with the certificate of a pinned server; undefined if it is the one. */
-export function pinProblem(socket: TLSSocket, tls: TlsOptions | undefined): string | undefined {
-  if (tls?.pinSha256 === undefined) return undefined;
-  const shown = socket.getPeerCertificate().fingerprint256 ?? "";
-  return fingerprint(shown) === fingerprint(tls.pinSha256)
-    ? undefined
-    : `shows a certificate with SHA-256 ${shown === "" ? "nothing" : shown}, which is not the one that was given`;
-}
-
 /** Connections of one request: to the address that was checked, with the server's proof as wanted. */
 function ownAgent({ Agent, buildConnector }: Http, url: URL, tls: TlsOptions | undefined, grants: Grants): Dispatcher {
   const port = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? 0) : Number(url.port);
@@ -77,18 +58,18 @@ function ownAgent({ Agent, buildConnector }: Http, url: URL, tls: TlsOptions | u
   return new Agent({
     ...AGENT_OPTIONS,
     connect(options, done) {
-      connect(options, (...[error, socket]) => {
+      connect({ ...options, ...given({ servername: serverNameIndication(tls?.serverName) }) }, (...[error, socket]) => {
         if (!(socket instanceof Socket)) {
           done(error ?? new Error("no connection"), null);
           return;
         }
-        const problem = socket instanceof TLSSocket ? pinProblem(socket, tls) : undefined;
-        if (problem === undefined) {
+        const failure = socket instanceof TLSSocket ? pinFailure(socket, tls, url.host) : undefined;
+        if (failure === undefined) {
           done(null, socket);
           return;
         }
         socket.destroy();
-        done(new AgentError("generic", `${url.host} ${problem}.`), null);
+        done(failure, null);
       });
     },
   });
@@ -127,8 +108,11 @@ export async function fetchWhole(
     } catch (error) {
       if (signal.aborted) throw signal.reason;
       if (error instanceof AgentError || error instanceof PluginError) throw error;
-      if (limited.aborted) throw new AgentError("generic", `${address} did not answer within ${timeoutMs} ms.`);
-      throw unreachable(address, error);
+      if (limited.aborted)
+        throw new AgentError("generic", `${address} did not answer within ${timeoutMs} ms.`, {
+          systemCode: "ETIMEDOUT",
+        });
+      throw networkFailure(address, error);
     }
   };
   try {
@@ -138,19 +122,6 @@ export async function fetchWhole(
   }
 }
 
-/** What OpenSSL says when the server has only versions of TLS that Node.js refuses. */
-const OLD_TLS: ReadonlySet<string> = new Set(["ERR_SSL_UNSUPPORTED_PROTOCOL", "ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION"]);
-
-function unreachable(address: string, error: unknown): AgentError {
-  const code = systemCode(error);
-  if (OLD_TLS.has(code))
-    return new AgentError(
-      "generic",
-      `${new URL(address).host} does not offer TLS 1.2 or later, and older versions are refused (${code}).`,
-    );
-  return new AgentError("generic", `${address} cannot be reached (${code || errorText(error)}).`);
-}
-
 async function wholeText(body: AsyncIterable<unknown>, address: string): Promise<string> {
   const chunks: Buffer[] = [];
   let size = 0;
@@ -158,7 +129,9 @@ async function wholeText(body: AsyncIterable<unknown>, address: string): Promise
     if (!(chunk instanceof Uint8Array)) continue;
     size += chunk.length;
     if (size > BODY_LIMIT_BYTES)
-      throw new AgentError("generic", `${address} answered with more than ${BODY_LIMIT_BYTES} bytes.`);
+      throw new AgentError("generic", `${address} answered with more than ${BODY_LIMIT_BYTES} bytes.`, {
+        systemCode: "EFBIG",
+      });
     chunks.push(Buffer.from(chunk));
   }
   return Buffer.concat(chunks).toString("utf8");

@@ -1,152 +1,58 @@
-// Files for plugins. A path is checked as it is written and, when it leads through symbolic links, once more as what it
-// really is, so that a link in a granted folder opens nothing else, even when it becomes one in between. Links in what the operator or the
-// manifest has written out are followed: who writes /var/run/x means /run/x.
+// The contents of files for plugins. paths.ts decides what a path may lead to.
 
 import { randomUUID } from "node:crypto";
-import { constants, readFileSync } from "node:fs";
-import { type FileHandle, lstat, open, readlink, realpath, rename, rm, writeFile } from "node:fs/promises";
-import { basename, dirname, isAbsolute, join } from "node:path";
+import { constants, readFileSync, type Stats } from "node:fs";
+import { chmod, type FileHandle, lstat, open, rename, rm, unlink } from "node:fs/promises";
+import { join } from "node:path";
 import { AgentError } from "../../../../sdk/errors.ts";
-import type { ReadFiles, WriteFiles } from "../../../../sdk/mod.ts";
+import { checkMode, FILE_MODE } from "../../../../sdk/grants/modes.ts";
+import { plainPath } from "../../../../sdk/grants/spellings.ts";
+import type { FileReader, FileWriter, WriteOptions } from "../../../../sdk/mod.ts";
 import { systemCode } from "../../errors.ts";
 import { turns } from "../../turns.ts";
 import { PluginError } from "../plugin-error.ts";
+import { listDirectory, makeDirectory, removeDirectory, statPath } from "./directories.ts";
 import type { PathGrants } from "./grants.ts";
-import { followed } from "./links.ts";
-import { plainPath } from "./spellings.ts";
+import { type Held, hold, holding, ifMissing, noDirectory, pinned, problem } from "./paths.ts";
 
-const FILE_LIMIT_BYTES = 1024 * 1024;
+export const FILE_LIMIT_BYTES = 1024 * 1024;
 /** Most files are smaller, and a buffer of the largest size takes longer to make than a file to read. */
 const FIRST_BYTES = 64 * 1024;
+/** setuid, setgid and sticky. */
+const SPECIAL_BITS = 0o7000;
 
-function problem(deed: string, path: string, error: unknown): AgentError {
-  const code = systemCode(error);
-  const kind = code === "EACCES" || code === "EPERM" || code === "EROFS" ? "privileges" : "generic";
-  return new AgentError(
-    kind,
-    `Cannot ${deed} ${path} (${code || String(error)}): check the path and its permissions.`,
-    {
-      cause: error,
-    },
-  );
-}
-
-/** Opens a folder to name what is in it, without the right to read it. */
-const O_PATH = process.platform === "linux" ? 0o10000000 : 0;
-
-/** What a granted path leads to, while its folder is held. */
-interface Held {
-  /** The file below the folder that was checked, whatever the path leads to by now. */
-  readonly file: string;
-  readonly folder: string;
-  readonly name: string;
-  release(): Promise<void>;
-}
-
-/** The path as it is checked first; throws AgentError, or PluginError as the grants do. */
-function checkedPath(grants: PathGrants, kind: "read" | "write", path: string): string {
-  if (!isAbsolute(path) || path.includes("\0")) throw new AgentError("arguments", `${path} is not an absolute path.`);
-  const plain = plainPath(path);
-  grants.check({ kind, path: plain });
-  return plain;
-}
-
-/** Where a granted path is meant to lead. `whole`: also if the file itself is a link. */
-async function meant(grants: PathGrants, kind: "read" | "write", path: string, whole: boolean): Promise<string> {
-  const written = grants.writtenOut(kind, path);
-  const part = whole || written !== path ? written : dirname(path);
-  return join(await followed(part), path.slice(part.length));
-}
-
-/**
- * Takes hold of a path's folder and checks what it really is. What is done then is done by way of the open folder: who swaps
- * it for a link in the meantime has swapped something else. Undefined when there is no such folder. `whole`: see `meant`.
- */
-async function hold(
-  grants: PathGrants,
-  kind: "read" | "write",
-  path: string,
-  whole = false,
-): Promise<Held | undefined> {
-  const checked = checkedPath(grants, kind, path);
-  const plain = whole ? await meant(grants, kind, checked, true) : checked;
-  const name = basename(plain);
-  let folder: FileHandle;
-  try {
-    folder = await open(dirname(plain), constants.O_RDONLY | constants.O_DIRECTORY | O_PATH);
-  } catch (error) {
-    if (systemCode(error) === "ENOENT") return undefined;
-    throw problem(kind, path, error);
-  }
-  try {
-    const below = `/proc/self/fd/${folder.fd}`;
-    const linux = process.platform === "linux";
-    const real = linux ? await readlink(below) : await realpath(dirname(plain));
-    const there = join(real, name);
-    if (there !== plain && there !== (await meant(grants, kind, checked, whole))) grants.check({ kind, path: there });
-    const held = linux ? below : real;
-    return { file: join(held, name), folder: held, name, release: () => folder.close() };
-  } catch (error) {
-    await folder.close();
-    throw error instanceof PluginError ? error : problem(kind, path, error);
-  }
-}
-
-/** Does something with what a granted path leads to; `missing` is the answer where its folder does not exist. */
-async function holding<Result>(
-  held: Held | undefined,
-  perform: (held: Held) => Promise<Result>,
-  missing: () => Result,
-): Promise<Result> {
-  if (held === undefined) return missing();
-  try {
-    return await perform(held);
-  } finally {
-    await held.release();
-  }
-}
-
-/** Checks a path that somebody else will open, as it is written and as what it is now; what it leads to by way of links. */
-export async function checkPath(grants: PathGrants, kind: "read" | "write", path: string): Promise<string> {
-  return await holding(
-    await hold(grants, kind, path),
-    async (held) => {
-      const target = await targetOf(held).catch((error: unknown) => {
-        throw problem(kind, path, error);
-      });
-      const plain = plainPath(path);
-      if (target !== plain && target !== (await meant(grants, kind, plain, true))) grants.check({ kind, path: target });
-      return target;
-    },
-    () => path,
-  );
-}
-
-/** The file itself, also where there is none yet; a link to nowhere is an error. */
-async function targetOf({ file, folder, name }: Held): Promise<string> {
-  const there = await lstat(file).catch((error: unknown) => {
-    if (systemCode(error) === "ENOENT") return undefined;
-    throw error;
+function checkRegular(status: Stats, path: string): void {
+  if (status.isFile()) return;
+  throw new AgentError("generic", `${path} is not a regular file.`, {
+    systemCode: status.isDirectory() ? "EISDIR" : "EINVAL",
   });
-  return there === undefined ? join(await realpath(folder), name) : await realpath(file);
+}
+
+/** Root keeps a file's setuid bit when it appends, and a hard link is also a file outside of the grant. */
+function checkChangeable(status: Stats, path: string): void {
+  const refuse = (why: string): never => {
+    throw new AgentError("privileges", `${path} was not changed, because it has ${why}.`, { systemCode: "EPERM" });
+  };
+  if ((status.mode & SPECIAL_BITS) !== 0) refuse("the setuid, setgid or sticky bit");
+  if (status.isFile() && status.nlink > 1) refuse("more than one hard link");
 }
 
 /** What is in an open file; throws when that is too much, or when it is no file that has an end. */
-async function wholeFile(file: FileHandle, path: string): Promise<string> {
-  if (!(await file.stat()).isFile()) throw new AgentError("generic", `${path} is not a regular file.`);
+async function wholeFile(file: FileHandle, path: string): Promise<Buffer> {
+  checkRegular(await file.stat(), path);
   let buffer: Buffer = Buffer.allocUnsafe(FIRST_BYTES);
   let size = 0;
   for (let more = 1; more > 0; size += more) {
     if (size === buffer.length) buffer = larger(buffer, path);
     more = (await file.read(buffer, size, buffer.length - size, null)).bytesRead;
   }
-  return buffer.toString("utf8", 0, size);
+  return buffer.subarray(0, size);
 }
 
 /** Room for more of a file; throws when it has more than the limit. */
 function larger(full: Buffer, path: string): Buffer {
   if (full.length > FILE_LIMIT_BYTES)
-    throw new AgentError("generic", `${path} has more than ${FILE_LIMIT_BYTES} bytes.`);
+    throw new AgentError("generic", `${path} has more than ${FILE_LIMIT_BYTES} bytes.`, { systemCode: "EFBIG" });
   const buffer = Buffer.allocUnsafe(Math.min(full.length * 4, FILE_LIMIT_BYTES + 1));
   full.copy(buffer);
   return buffer;
@@ -159,13 +65,13 @@ function larger(full: Buffer, path: string): Buffer {
 const ANSWERED_AT_ONCE = /^\/(proc\/(net\/[^/]+|self\/mountinfo)|sys\/class\/net\/[^/]+\/[^/]+)$/;
 
 /** Such a file, if the manifest or a parameter names it as a whole: then links on the way are meant. */
-function readAtOnce(grants: PathGrants, path: string): string | undefined {
+function readAtOnce(grants: PathGrants, path: string): Buffer | undefined {
   const plain = plainPath(path);
-  if (!ANSWERED_AT_ONCE.test(plain) || grants.writtenOut("read", plain) !== plain) return undefined;
+  if (!ANSWERED_AT_ONCE.test(plain) || grants.writtenOut({ kind: "read", path: plain }) !== plain) return undefined;
   grants.check({ kind: "read", path: plain });
   try {
     const text = readFileSync(plain);
-    return text.length > FILE_LIMIT_BYTES ? undefined : text.toString("utf8");
+    return text.length > FILE_LIMIT_BYTES ? undefined : text;
   } catch {
     return undefined; // The usual way tells what is wrong.
   }
@@ -178,7 +84,7 @@ const MAXIMUM_READS = 4;
 
 const readTurn = turns(MAXIMUM_READS);
 
-async function readHeld({ file: name }: Held, path: string): Promise<string | undefined> {
+async function readHeld({ file: name }: Held, path: string): Promise<Buffer | undefined> {
   try {
     const file = await open(name, READ_FLAGS);
     try {
@@ -188,64 +94,168 @@ async function readHeld({ file: name }: Held, path: string): Promise<string | un
     }
   } catch (error) {
     if (systemCode(error) === "ENOENT") return undefined;
-    throw error instanceof AgentError ? error : problem("read", path, error);
+    throw problem("read", path, error);
   }
 }
 
-async function writeHeld({ file, folder, name }: Held, path: string, text: string): Promise<void> {
-  if (Buffer.byteLength(text) > FILE_LIMIT_BYTES)
-    throw new AgentError("generic", `More than ${FILE_LIMIT_BYTES} bytes for ${path}; nothing was written.`);
-  const fresh = join(folder, `.${name}.${randomUUID()}`);
-  try {
-    await writeFile(fresh, text, { mode: 0o600, flag: "wx" });
-    await rename(fresh, file);
-  } catch (error) {
-    await rm(fresh, { force: true });
-    throw problem("write", path, error);
-  }
-}
-
-async function removeHeld({ file }: Held, path: string): Promise<void> {
-  try {
-    await rm(file, { force: true });
-  } catch (error) {
-    throw problem("remove", path, error);
-  }
-}
-
-/** Reading and writing under these grants. */
-export function grantedFiles(grants: PathGrants): ReadFiles & WriteFiles {
-  const nowhere = (path: string): never => {
-    throw new AgentError("generic", `Cannot write ${path}: its folder does not exist.`);
-  };
-  const read = async (path: string, whole: boolean): Promise<string | undefined> =>
+async function readFile(grants: PathGrants, path: string): Promise<Buffer | undefined> {
+  const read = async (whole: boolean): Promise<Buffer | undefined> =>
     holding(
-      await hold(grants, "read", path, whole),
+      await hold(grants, { kind: "read", path }, whole),
       (held) => readHeld(held, path),
       () => undefined,
     );
+  return (
+    readAtOnce(grants, path) ??
+    readTurn(async () => {
+      try {
+        return await read(false);
+      } catch (error) {
+        if (!(error instanceof AgentError) || error.systemCode !== "ELOOP") throw error;
+        return await read(true);
+      }
+    })
+  );
+}
+
+/** Changes what a path leads to, under `permissions.write`. */
+async function changing(
+  grants: PathGrants,
+  action: string,
+  path: string,
+  whole: boolean,
+  perform: (held: Held) => Promise<void>,
+): Promise<void> {
+  try {
+    await holding(await hold(grants, { kind: "write", path }, whole), perform, () => noDirectory(action, path));
+  } catch (error) {
+    throw error instanceof PluginError ? error : problem(action, path, error);
+  }
+}
+
+/** Rejects with EEXIST if there is such a file. The mode does not depend on the umask. */
+async function createFile(name: string, bytes: Uint8Array, mode: number, append = false): Promise<void> {
+  const file = await open(name, append ? "ax" : "wx", FILE_MODE);
+  try {
+    await file.writeFile(bytes);
+    if (mode !== FILE_MODE) await file.chmod(mode);
+  } catch (error) {
+    await rm(name, { force: true });
+    throw error;
+  } finally {
+    await file.close();
+  }
+}
+
+/** A device, a FIFO or a socket is never replaced by a file. */
+async function checkReplaceable({ file }: Held, path: string): Promise<void> {
+  const status = await lstat(file).catch(ifMissing);
+  if (status !== undefined && !status.isSymbolicLink()) checkRegular(status, path);
+}
+
+async function replaceFile(held: Held, path: string, bytes: Uint8Array, mode: number): Promise<void> {
+  await checkReplaceable(held, path);
+  const fresh = join(held.folder, `.${held.name}.${randomUUID()}`);
+  await createFile(fresh, bytes, mode);
+  try {
+    await rename(fresh, held.file);
+  } catch (error) {
+    await rm(fresh, { force: true });
+    throw error;
+  }
+}
+
+async function appendFile(held: Held, path: string, bytes: Uint8Array, mode: number): Promise<void> {
+  try {
+    await createFile(held.file, bytes, mode, true);
+    return;
+  } catch (error) {
+    if (systemCode(error) !== "EEXIST") throw error;
+  }
+  await pinned(held, async (name, status) => {
+    checkRegular(status, path);
+    checkChangeable(status, path);
+    const file = await open(name, constants.O_WRONLY | constants.O_APPEND);
+    await file.writeFile(bytes).finally(() => file.close());
+  });
+}
+
+async function writeFile(
+  grants: PathGrants,
+  path: string,
+  bytes: Uint8Array,
+  options: WriteOptions = {},
+): Promise<void> {
+  const mode = checkMode(options.mode ?? FILE_MODE, path);
+  await changing(grants, "write", path, true, async (held) => {
+    if (bytes.length > FILE_LIMIT_BYTES) throw tooLarge(path);
+    if (options.exclusive === true) await createFile(held.file, bytes, mode);
+    else if (options.append === true) await appendFile(held, path, bytes, mode);
+    else await replaceFile(held, path, bytes, mode);
+  });
+}
+
+/** The refusal of a write above the limit. */
+export function tooLarge(path: string): AgentError {
+  return new AgentError("generic", `More than ${FILE_LIMIT_BYTES} bytes for ${path}; nothing was written.`, {
+    systemCode: "EFBIG",
+  });
+}
+
+async function removeFile(grants: PathGrants, path: string): Promise<void> {
+  const remove = ({ file }: Held): Promise<void> =>
+    unlink(file)
+      .catch(ifMissing)
+      .catch((error: unknown) => Promise.reject(problem("remove", path, error)));
+  await holding(await hold(grants, { kind: "write", path }), remove, () => undefined);
+}
+
+/** Regular files only: a directory would take along what is not granted, and a link could get to where links are followed. */
+async function renameFile(grants: PathGrants, from: string, to: string): Promise<void> {
+  await changing(grants, "rename", from, false, (source) =>
+    changing(grants, `rename ${from} to`, to, true, async (target) => {
+      // Writing does not include reading, under another name either.
+      const isReadable = (path: string): boolean => grants.allows({ kind: "read", path: plainPath(path) });
+      if (isReadable(to) || isReadable(target.real)) grants.check({ kind: "read", path: plainPath(from) });
+      const status = await lstat(source.file);
+      checkRegular(status, from);
+      checkChangeable(status, from);
+      await checkReplaceable(target, to);
+      await rename(source.file, target.file);
+    }),
+  );
+}
+
+async function changeMode(grants: PathGrants, path: string, mode: number): Promise<void> {
+  checkMode(mode, path);
+  await changing(grants, "change the mode of", path, true, (held) =>
+    pinned(held, async (name, status) => {
+      // The mode of a directory decides who can replace what is in it.
+      if (status.isDirectory()) grants.check({ kind: "write", path: plainPath(path), scope: "tree" });
+      else checkRegular(status, path);
+      checkChangeable(status, path);
+      await chmod(name, mode);
+    }),
+  );
+}
+
+/** `ctx.fs` under these grants. */
+export function grantedFiles(grants: PathGrants): FileReader & FileWriter {
   return {
-    readText: async (path) =>
-      readAtOnce(grants, path) ??
-      readTurn(async () => {
-        try {
-          return await read(path, false);
-        } catch (error) {
-          if (!(error instanceof AgentError) || systemCode(error.cause) !== "ELOOP") throw error;
-          return await read(path, true);
-        }
-      }),
-    writeText: async (path, text) =>
-      holding(
-        await hold(grants, "write", path, true),
-        (held) => writeHeld(held, path, text),
-        () => nowhere(path),
-      ),
-    remove: async (path) =>
-      holding(
-        await hold(grants, "write", path),
-        (held) => removeHeld(held, path),
-        () => undefined,
-      ),
+    readText: async (path) => (await readFile(grants, path))?.toString("utf8"),
+    async readBytes(path) {
+      const bytes = await readFile(grants, path);
+      // A copy: the rest of the buffer is uninitialised memory.
+      return bytes && new Uint8Array(bytes);
+    },
+    list: (path) => listDirectory(grants, path),
+    stat: (path, options) => statPath(grants, path, options?.followLinks ?? true),
+    writeText: (path, text, options) => writeFile(grants, path, Buffer.from(text), options),
+    writeBytes: (path, bytes, options) => writeFile(grants, path, bytes, options),
+    remove: (path) => removeFile(grants, path),
+    makeDirectory: (path, options) => makeDirectory(grants, path, options),
+    removeDirectory: (path) => removeDirectory(grants, path),
+    rename: (from, to) => renameFile(grants, from, to),
+    chmod: (path, mode) => changeMode(grants, path, mode),
   };
 }

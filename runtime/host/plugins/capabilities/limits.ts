@@ -19,6 +19,10 @@ const WINDOW_MS = 10_000;
 const AT_ONCE = {
   run: { most: 16, what: "programs" },
   fetch: { most: 64, what: "requests" },
+  connections: { most: 128, what: "outgoing connections" },
+  // Counted apart, so that strangers who connect cannot use up the outgoing ones.
+  accepted: { most: 128, what: "incoming connections" },
+  listeners: { most: 8, what: "listeners" },
   processes: { most: 4, what: "searches through all processes" },
 } as const;
 
@@ -27,6 +31,9 @@ const MAXIMUM_ATTRIBUTE_NAMES = 64;
 /** What is beyond is an event at first, and again after this. */
 const TOLD_AGAIN_MS = 600_000;
 
+/** What is counted while it is under way. */
+export type Concurrent = keyof typeof AT_ONCE;
+
 /** The limits of one instance. */
 export interface InstanceLimits {
   /** Counts one more. Throws PluginError `plugin-excess` when there were too many of late. */
@@ -34,7 +41,9 @@ export interface InstanceLimits {
   /** Counts a name that is set. Throws PluginError `plugin-excess` when there are too many. */
   countName(name: string): void;
   /** Does the work. Rejects with PluginError `plugin-excess`, and does nothing, when too much such work is under way. */
-  during<Result>(kind: keyof typeof AT_ONCE, work: () => Promise<Result>): Promise<Result>;
+  during<Result>(kind: Concurrent, work: () => Promise<Result>): Promise<Result>;
+  /** Counts one more until the returned function is called, once. Throws like `during`. */
+  acquire(kind: Concurrent): () => void;
 }
 
 /** The limits of all instances of a node: a fence device is a new instance for each call, but has one count. */
@@ -74,6 +83,13 @@ function limitsOf(
     }
     throw error;
   };
+  const acquire = (kind: Concurrent): (() => void) => {
+    const { most, what } = AT_ONCE[kind];
+    const count = underWay.get(kind) ?? 0;
+    if (count >= most) refuse(kind, `has ${most} ${what} under way, so no further one is begun.`);
+    underWay.set(kind, count + 1);
+    return () => void underWay.set(kind, (underWay.get(kind) ?? 1) - 1);
+  };
   return {
     count(kind) {
       const { most, what } = IN_A_TIME[kind];
@@ -89,15 +105,13 @@ function limitsOf(
         refuse("names", `has set ${MAXIMUM_ATTRIBUTE_NAMES} different node attributes, so ${name} is not set.`);
       names.add(name);
     },
+    acquire,
     async during(kind, work) {
-      const { most, what } = AT_ONCE[kind];
-      const count = underWay.get(kind) ?? 0;
-      if (count >= most) refuse(kind, `has ${most} ${what} under way, so no further one is begun.`);
-      underWay.set(kind, count + 1);
+      const release = acquire(kind);
       try {
         return await work();
       } finally {
-        underWay.set(kind, (underWay.get(kind) ?? 1) - 1);
+        release();
       }
     },
   };

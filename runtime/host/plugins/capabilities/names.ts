@@ -60,7 +60,10 @@ export async function resolveGranted(
   try {
     found = await lookup(bare, { all: true });
   } catch (error) {
-    throw new AgentError("generic", `The name ${bare} cannot be resolved (${systemCode(error)}).`, { cause: error });
+    throw new AgentError("generic", `The name ${bare} cannot be resolved (${systemCode(error)}).`, {
+      cause: error,
+      systemCode: systemCode(error) || undefined,
+    });
   }
   const addresses = found.map(({ address, family }): ResolvedAddress => ({ address, family: family === 6 ? 6 : 4 }));
   if (isLocalhost(bare)) return addresses.filter(isNear);

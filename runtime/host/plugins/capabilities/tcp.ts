@@ -1,95 +1,108 @@
-// TCP for plugins: one connection to a granted peer, in the clear or in TLS, read when the plugin asks for more, so that a
-// peer that sends without end fills its own buffers and nobody else's.
+// Stream sockets for plugins: outgoing TCP, TCP listeners and Unix sockets, each under its own permission.
 
-import { connect as connectPlain, type Socket } from "node:net";
-import { connect as connectTls, type TLSSocket } from "node:tls";
-import { AgentError } from "../../../../sdk/errors.ts";
-import type { Tcp, TcpPeer, TcpSocket } from "../../../../sdk/mod.ts";
-import { errorText, systemCode } from "../../errors.ts";
-import { pinProblem, tlsConnection } from "./fetch.ts";
-import type { Grants } from "./grants.ts";
-import { resolveGranted } from "./names.ts";
-import { plainBytes } from "./plain-bytes.ts";
+import { lookup } from "node:dns/promises";
+import { once } from "node:events";
+import { createServer, isIP, type Socket } from "node:net";
+import { plainHost } from "../../../../sdk/grants/spellings.ts";
+import type { Connection, Endpoint, Listener, TcpClient, TcpServer, UnixClient } from "../../../../sdk/mod.ts";
+import type { CallScope } from "./call-scope.ts";
+import { HostConnection } from "./connection.ts";
+import type { Grants, PathGrants } from "./grants.ts";
+import { networkFailure } from "./network-failure.ts";
+import { dialTcp, dialUnix } from "./sockets.ts";
 
-/** A read brings at most this. */
-const READ_LIMIT_BYTES = 64 * 1024;
-
-function failure(peer: TcpPeer, error: unknown): AgentError {
-  if (error instanceof AgentError) return error;
-  return new AgentError(
-    "generic",
-    `${peer.host}:${peer.port} cannot be reached (${systemCode(error) || errorText(error)}).`,
-  );
+/** The address to bind. A name is not a way to all addresses of the machine. */
+async function localAddress(grants: Grants, { address: written, port }: Endpoint): Promise<string> {
+  const bare = written.replace(/^\[|\]$/g, "");
+  if (isIP(bare) !== 0) return bare;
+  const address = bare === "" ? "0.0.0.0" : (await lookup(bare)).address;
+  if (["0.0.0.0", "::"].includes(plainHost(address))) grants.check({ kind: "listen", address, port });
+  return address;
 }
 
-/** Resolves when the connection stands, and the server has proven itself. */
-function connected(socket: Socket | TLSSocket, peer: TcpPeer, secure: boolean): Promise<void> {
-  return new Promise((resolve, reject) => {
-    socket.once("error", (error) => reject(failure(peer, error)));
-    socket.once(secure ? "secureConnect" : "connect", () => {
-      const problem = "getPeerCertificate" in socket ? pinProblem(socket, peer.tls) : undefined;
-      if (problem === undefined) resolve();
-      else reject(new AgentError("generic", `${peer.host}:${peer.port} ${problem}.`));
-    });
-  });
-}
-
-/** Waits until there is something to read, or nothing will come any more. */
-async function readSome(socket: Socket, peer: TcpPeer): Promise<Uint8Array | undefined> {
-  for (;;) {
-    const chunk: unknown = socket.read(Math.min(socket.readableLength, READ_LIMIT_BYTES) || undefined);
-    if (chunk instanceof Uint8Array) return plainBytes(chunk);
-    if (socket.readableEnded || socket.destroyed) {
-      if (socket.errored !== null) throw failure(peer, socket.errored);
-      return undefined;
-    }
-    await new Promise<void>((resolve) => {
-      const done = (): void => {
-        for (const event of ["readable", "end", "close", "error"]) socket.removeListener(event, done);
-        resolve();
-      };
-      for (const event of ["readable", "end", "close", "error"]) socket.once(event, done);
-    });
+/** Undefined at the limit, which has been reported: the peer is turned away. */
+function admit(scope: CallScope, socket: Socket): Connection | undefined {
+  const host = socket.remoteAddress ?? "";
+  socket.on("error", () => undefined);
+  try {
+    return new HostConnection(scope, "accepted", { name: `${host}:${socket.remotePort}`, host }).adopt(socket);
+  } catch {
+    socket.destroy();
+    return undefined;
   }
 }
 
-function openedSocket(socket: Socket, peer: TcpPeer): TcpSocket {
+async function listen(scope: CallScope, host: string, port: number): Promise<Listener> {
+  const backlog = new Set<Connection>();
+  const waiting: ((connection: Connection | undefined) => void)[] = [];
+  let isClosed = false;
+  const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+    const connection = admit(scope, socket);
+    if (connection === undefined) return;
+    const accept = waiting.shift();
+    if (accept !== undefined) return accept(connection);
+    backlog.add(connection);
+    socket.once("close", () => backlog.delete(connection));
+  });
+  const close = async (): Promise<void> => {
+    isClosed = true;
+    server.close();
+    release();
+    for (const accept of waiting.splice(0)) accept(undefined);
+    for (const connection of backlog) void connection.close();
+    backlog.clear();
+  };
+  const release = scope.add("listeners", () => void close());
+  // A failed accept, such as for lack of descriptors, loses one peer only.
+  server.on("error", () => undefined);
+  try {
+    // A grant for :: does not include the IPv4 addresses.
+    await once(server.listen({ host, port, ipv6Only: isIP(host) === 6 }), "listening", {
+      signal: scope.lifetime.signal,
+    });
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  const bound = server.address();
   return {
-    read: () => readSome(socket, peer),
-    write: (bytes) =>
-      new Promise((resolve, reject) => {
-        socket.write(bytes, (error) => (error ? reject(failure(peer, error)) : resolve()));
-      }),
-    async close() {
-      socket.destroy();
+    address: host,
+    port: typeof bound === "object" && bound !== null ? bound.port : port,
+    async accept() {
+      const [first] = backlog;
+      if (first !== undefined) backlog.delete(first);
+      return first ?? (isClosed ? undefined : await new Promise((resolve) => void waiting.push(resolve)));
+    },
+    close,
+  };
+}
+
+/** `ctx.tcp` under these grants. */
+export function grantedTcp(grants: Grants, scope: CallScope): TcpClient & TcpServer {
+  return {
+    async connect({ host, port, tls }) {
+      grants.check({ kind: "net", address: host, port, protocol: "tcp" });
+      const connection = new HostConnection(scope, "connections", { name: `${host}:${port}`, host });
+      return await connection.open((signal) => dialTcp(grants, host, port, signal), tls);
+    },
+    async listen({ address, port }) {
+      grants.check({ kind: "listen", address, port });
+      try {
+        return await listen(scope, await localAddress(grants, { address, port }), port);
+      } catch (error) {
+        scope.lifetime.throwIfOver();
+        throw networkFailure(`${address}:${port}`, error, "cannot be listened on");
+      }
     },
   };
 }
 
-/** TCP under these grants. What is still open when the signal fires is closed. */
-export function grantedTcp(grants: Grants, signal: AbortSignal): Tcp {
+/** `ctx.unix` under these grants. */
+export function grantedUnix(grants: PathGrants, scope: CallScope): UnixClient {
   return {
-    async connect(peer) {
-      const { host, port, tls } = peer;
-      grants.check({ kind: "net", address: host, port, protocol: "tcp" });
-      const [first] = await resolveGranted(host, port, grants);
-      if (first === undefined) throw new AgentError("generic", `The name ${host} leads nowhere.`);
-      signal.throwIfAborted();
-      const target = { host: first.address, port };
-      const socket =
-        tls === undefined
-          ? connectPlain(target)
-          : connectTls({ ...target, ...tlsConnection(tls), servername: /^[\d.:]+$/.test(host) ? "" : host });
-      // Later errors are seen by the next read or write.
-      socket.on("error", () => undefined);
-      signal.addEventListener("abort", () => socket.destroy(), { once: true });
-      try {
-        await connected(socket, peer, tls !== undefined);
-      } catch (error) {
-        socket.destroy();
-        throw error;
-      }
-      return openedSocket(socket, peer);
+    async connect(path) {
+      const connection = new HostConnection(scope, "connections", { name: path, host: "localhost" });
+      return await connection.open((signal) => dialUnix(grants, path, signal));
     },
   };
 }

@@ -20,12 +20,17 @@ export interface PluginWish {
   readonly cutOff?: true;
 }
 
-/** The same value with other texts in it. */
+/** Members of TLS options and sessions: a key need not be a secret parameter, and a certificate fills the screen. */
+const TLS_MATERIAL: ReadonlySet<string> = new Set(["key", "passphrase", "cert", "ca", "certificate"]);
+
+/** The same value with other texts in it, and without TLS material. */
 function mapTexts(value: unknown, change: (text: string) => string): unknown {
   if (typeof value === "string") return change(value);
   if (Array.isArray(value)) return value.map((one) => mapTexts(one, change));
   if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, mapTexts(one, change)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, one]) => [name, TLS_MATERIAL.has(name) ? "(not shown)" : mapTexts(one, change)]),
+  );
 }
 
 /** Reports a capability request when it is answered. `call`: the one that it belongs to. */
@@ -43,7 +48,9 @@ export function wishTeller(
       onWish({
         resource,
         name,
-        args: args.map((one) => mapTexts(one, redact)),
+        args: args
+          .slice(0, args.findLastIndex((one) => one !== null && one !== undefined) + 1)
+          .map((one) => mapTexts(one, redact)),
         tookMs: performance.now() - beganMs,
         ...outcome,
       });

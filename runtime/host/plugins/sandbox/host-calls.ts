@@ -1,39 +1,26 @@
 // What a guest may ask for: one row a method, with the form of its arguments and the capability that performs it. The
 // capability asks the grants (context.ts); here is only decided whether the question is one at all.
 
-import type { Static, TObject } from "typebox";
 import * as Type from "typebox";
-import { Compile } from "typebox/compile";
-import { AgentError, type Permissions, type TcpSocket, type UdpSocket } from "../../../../sdk/mod.ts";
+import { AgentError, type Permissions } from "../../../../sdk/mod.ts";
 import type { HostContext } from "../capabilities/context.ts";
-
-/** Sockets of a call, by the numbers that the guest knows them by. */
-export interface GuestSockets {
-  open(socket: UdpSocket | TcpSocket): number;
-  /** A connection of this call; rejects where there is none of that number. */
-  stream(socket: number): TcpSocket;
-  close(socket: number): Promise<void>;
-  /** Hands a datagram to the guest; loss is legal. */
-  received(socket: number, bytes: Uint8Array, address: string, port: number): void;
-}
-
-/** Answers one question of a guest: the result, as it goes over the wire. */
-type Answer = (context: HostContext, args: readonly unknown[], sockets: GuestSockets) => Promise<unknown>;
-
-function toBase64(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("base64");
-}
-
-function fromBase64(text: string): Uint8Array {
-  return new Uint8Array(Buffer.from(text, "base64"));
-}
+import {
+  env,
+  fromBase64,
+  type GuestSockets,
+  type HostMethod,
+  method,
+  strict,
+  tlsOptions,
+  toBase64,
+} from "./host-method.ts";
+import { IO_METHODS } from "./stream-calls.ts";
 
 type Capability =
   | "run"
   | "daemon"
   | "fetch"
   | "udp"
-  | "tcp"
   | "attributes"
   | "processes"
   | "cluster"
@@ -47,7 +34,6 @@ const PERMISSION_OF: Readonly<Record<Capability, keyof Permissions>> = {
   daemon: "daemon",
   fetch: "net",
   udp: "net",
-  tcp: "net",
   attributes: "attributes",
   processes: "processes",
   cluster: "cluster",
@@ -72,46 +58,8 @@ function granted<Name extends Capability>(
   throw undeclared(name);
 }
 
-function grantedFile<Name extends "readText" | "writeText" | "remove">(
-  context: HostContext,
-  name: Name,
-  path: string,
-): NonNullable<NonNullable<HostContext["fs"]>[Name]> {
-  const capability = context.fs?.[name];
-  if (capability !== undefined) return capability;
-  context.refuseWithheld(name === "readText" ? "read" : "write", path);
-  throw undeclared(`fs.${name}`);
-}
-
-/** A method: names and forms of its arguments, in their order, and what is done. */
-function method<Schema extends TObject>(
-  name: string,
-  schema: Schema,
-  perform: (context: HostContext, args: Static<Schema>, sockets: GuestSockets) => Promise<unknown>,
-): [string, Answer] {
-  const check = Compile(schema);
-  const names = Object.keys(schema.properties);
-  const answer: Answer = async (context, args, sockets) => {
-    const given: Record<string, unknown> = {};
-    for (const [index, argument] of args.slice(0, names.length).entries()) {
-      // JSON knows no undefined in a list.
-      if (argument !== null) given[names[index] ?? ""] = argument;
-    }
-    if (check.Check(given)) return await perform(context, given, sockets);
-    const [error] = check.Errors(given);
-    const where = `${error?.instancePath.slice(1).replaceAll("/", ".") ?? ""}`;
-    throw new AgentError(
-      "generic",
-      `ctx.${name}: ${where === "" ? "its arguments" : where} ${error?.message ?? "do not fit"}.`,
-    );
-  };
-  return [name, answer];
-}
-
 const { Array: List, Boolean: Flag, Integer, Object: Form, Optional, Record: Dictionary, String: Text, Union } = Type;
-const strict = { additionalProperties: false };
 const words = List(Text());
-const env = Optional(Dictionary(Text(), Text()));
 const identity = Form({ pid: Integer(), startTicks: Integer(), bootId: Text() }, strict);
 const identities = List(identity, { maxItems: 65_536 });
 
@@ -132,7 +80,7 @@ const daemonStop = Form(
   strict,
 );
 const attributeOptions = Form({ dampeningMs: Optional(Integer({ minimum: 0, maximum: 2_147_483_647 })) }, strict);
-const tls = Optional(Form({ ca: Optional(Text()), pinSha256: Optional(Text()) }, strict));
+const tls = Optional(tlsOptions);
 const fetchOptions = Form(
   {
     method: Optional(Text()),
@@ -143,7 +91,6 @@ const fetchOptions = Form(
   },
   strict,
 );
-const tcpPeer = Form({ host: Text({ maxLength: 255 }), port: Integer({ minimum: 1, maximum: 65_535 }), tls }, strict);
 const cipherArguments = Form({
   cipher: Type.Enum(["des-cbc", "aes-128-cfb", "aes-192-cfb", "aes-256-cfb"]),
   key: Text(),
@@ -163,7 +110,8 @@ const bindAddress = Form(
   strict,
 );
 
-const METHODS: ReadonlyMap<string, Answer> = new Map([
+const METHODS: readonly HostMethod[] = [
+  ...IO_METHODS,
   method("state.get", Form({ key: Text() }), ({ state }, { key }) => state.get(key)),
   method("state.set", Form({ key: Text(), value: Text() }), ({ state }, { key, value }) => state.set(key, value)),
   method("state.remove", Form({ key: Text() }), ({ state }, { key }) => state.remove(key)),
@@ -204,17 +152,6 @@ const METHODS: ReadonlyMap<string, Answer> = new Map([
     (context, { host, port }) => granted(context, "udp", `${host}:${port}/udp`).resolve(host, port),
   ),
   method("udp.close", Form({ socket: Integer() }), (_, { socket }, sockets) => sockets.close(socket)),
-  method("tcp.connect", Form({ peer: tcpPeer }), async (context, { peer }, sockets) =>
-    sockets.open(await granted(context, "tcp", `${peer.host}:${peer.port}/tcp`).connect(peer)),
-  ),
-  method("tcp.read", Form({ socket: Integer() }), async (_, { socket }, sockets) => {
-    const bytes = await sockets.stream(socket).read();
-    return bytes === undefined ? null : toBase64(bytes);
-  }),
-  method("tcp.write", Form({ socket: Integer(), bytes: Text() }), (_, { socket, bytes }, sockets) =>
-    sockets.stream(socket).write(fromBase64(bytes)),
-  ),
-  method("tcp.close", Form({ socket: Integer() }), (_, { socket }, sockets) => sockets.close(socket)),
   method("attributes.get", Form({ name: Text(), node: Optional(Text()) }), (context, { name, node }) =>
     granted(context, "attributes", name).get(name, node),
   ),
@@ -232,11 +169,6 @@ const METHODS: ReadonlyMap<string, Answer> = new Map([
   method("crypto.decrypt", cipherArguments, async ({ crypto }, { cipher, key, iv, bytes }) =>
     toBase64(await crypto.decrypt(cipher, fromBase64(key), fromBase64(iv), fromBase64(bytes))),
   ),
-  method("fs.readText", Form({ path: Text() }), (context, { path }) => grantedFile(context, "readText", path)(path)),
-  method("fs.writeText", Form({ path: Text(), text: Text() }), (context, { path, text }) =>
-    grantedFile(context, "writeText", path)(path, text),
-  ),
-  method("fs.remove", Form({ path: Text() }), (context, { path }) => grantedFile(context, "remove", path)(path)),
   method("processes.bootId", Form({}), (context) => granted(context, "processes").bootId()),
   method("processes.find", Form({ query: processQuery }), (context, { query }) =>
     granted(context, "processes", "marker" in query ? query.marker : undefined).find(query),
@@ -257,7 +189,9 @@ const METHODS: ReadonlyMap<string, Answer> = new Map([
   method("promotionScore", Form({ score: Optional(Type.Number()) }), (context, { score }) =>
     granted(context, "promotionScore")(score),
   ),
-]);
+];
+
+const BY_NAME: ReadonlyMap<string, HostMethod> = new Map(METHODS.map((one) => [one.name, one]));
 
 /** Answers a question. Rejects as the capability does; undefined: there is no such method, and an honest guest never asks. */
 export function answerQuestion(
@@ -266,7 +200,16 @@ export function answerQuestion(
   args: readonly unknown[],
   sockets: GuestSockets,
 ): Promise<unknown> | undefined {
-  const answer = METHODS.get(name)?.(context, args, sockets);
-  if (answer !== undefined) context.tellWish?.(name, args, answer, context.lifetime);
+  const found = BY_NAME.get(name);
+  if (found === undefined) return undefined;
+  const answer = found.answer(context, args, sockets);
+  const { trace } = found;
+  if (trace !== "hidden")
+    context.tellWish?.(
+      name,
+      trace.args?.(args) ?? args,
+      trace.result ? answer.then(trace.result) : answer,
+      context.lifetime,
+    );
   return answer;
 }

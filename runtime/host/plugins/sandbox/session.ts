@@ -4,14 +4,16 @@
 // A call is answered exactly once, also one that was cancelled; until then it is expected. A question must carry a number
 // larger than any before it, and belong to a call that this host has made.
 
-import { AgentError, isAgentError, type TcpSocket, type UdpSocket } from "../../../../sdk/mod.ts";
+import { isAgentError, type UdpSocket } from "../../../../sdk/mod.ts";
+import { given } from "../../../kernel/members.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { errorText } from "../../errors.ts";
 import type { HostContext } from "../capabilities/context.ts";
-import { PluginError } from "../plugin-error.ts";
+import { forPlugin } from "../capabilities/in-process.ts";
 import { GuestChild } from "./child.ts";
 import { type GuestLine, readGuestLine } from "./guest-lines.ts";
-import { answerQuestion, type GuestSockets } from "./host-calls.ts";
+import { answerQuestion } from "./host-calls.ts";
+import type { GuestSockets } from "./host-method.ts";
 import { activityOf, type GuestActivity, limitOwnTime, type OwnTimeLimit } from "./own-time.ts";
 import type { GuestProgram } from "./program.ts";
 import { APPLICATION_ERROR, type CallRequest, type LoadRequest, type WireError } from "./wire.ts";
@@ -33,11 +35,15 @@ const MAXIMUM_HUNG_CALLS = 6;
 const MAXIMUM_QUESTIONS = 1_024;
 /** The same for what they are made of: it is held in memory until they are answered. */
 const MAXIMUM_QUESTION_CHARACTERS = 8 * 1024 * 1024;
+/** UDP sockets; streams are limited in capabilities/limits.ts. */
 const MAXIMUM_SOCKETS = 64;
 /** Lines for the log in a second; what is more is counted. */
 const MAXIMUM_LOG_LINES = 200;
 const LOG_WINDOW_MS = 1_000;
 const LOG_TEXT_LIMIT = 4_096;
+/** Kept of a line's indentation, for code frames and inspected objects. */
+const LOG_INDENT_LIMIT = 80;
+const CALL_IS_OVER = "This call is over. Its ctx, connections and programs cannot be used by another call.";
 
 /** The guest is gone, and with it what it was doing: nobody knows how far it came. */
 export class GuestGone extends Error {
@@ -93,7 +99,7 @@ export class GuestSession {
   /** A guest in a debugger may stand still for any time. */
   readonly #hasLimits: boolean;
   readonly #expected = new Map<number, Expected>();
-  readonly #sockets = new Map<number, { readonly call: number; readonly socket: UdpSocket | TcpSocket }>();
+  readonly #sockets = new Map<number, { readonly call: number; readonly socket: UdpSocket }>();
   #lastCall = 0;
   #lastQuestion = 0;
   #lastSocket = 0;
@@ -352,7 +358,7 @@ export class GuestSession {
     }
     const context = this.#expected.get(call)?.context;
     if (context === undefined) {
-      this.#refuse(id, { code: APPLICATION_ERROR, message: "This call is over." });
+      this.#refuse(id, { code: APPLICATION_ERROR, message: CALL_IS_OVER });
       return;
     }
     const answer = answerQuestion(method, context, args, this.#socketsOf(call));
@@ -393,12 +399,6 @@ export class GuestSession {
         this.#sockets.set(this.#lastSocket, { call, socket });
         return this.#lastSocket;
       },
-      stream: (number) => {
-        const open = this.#sockets.get(number);
-        if (open?.call !== call || !("read" in open.socket))
-          throw new AgentError("generic", "This connection is closed.");
-        return open.socket;
-      },
       close: async (socket) => {
         if (this.#sockets.get(socket)?.call === call) await this.#closeSocket(socket);
       },
@@ -423,7 +423,7 @@ export class GuestSession {
       return;
     }
     const open = this.#sockets.get(number);
-    if (open?.call === call && "send" in open.socket) open.socket.send(Buffer.from(bytes, "base64"), address, port);
+    if (open?.call === call) open.socket.send(Buffer.from(bytes, "base64"), address, port);
   }
 
   #log(level: "debug" | "info" | "warn" | "error", text: string, call: number | undefined): void {
@@ -445,16 +445,17 @@ export class GuestSession {
     this.#logWindow.lines += 1;
     if (this.#logWindow.lines > MAXIMUM_LOG_LINES) return;
     const context = call === undefined ? undefined : this.#expected.get(call)?.context;
-    const short = oneLine(text, LOG_TEXT_LIMIT - 1);
+    const indent = /^ */.exec(text.slice(0, LOG_INDENT_LIMIT))?.[0] ?? "";
+    const short = indent + oneLine(text, LOG_TEXT_LIMIT - 1 - indent.length);
     if (context === undefined) this.#listener.log(level, short);
     else context.log[level](short);
   }
 }
 
 /** An error of a capability as the guest hears it. */
-function asWireError(error: unknown): WireError {
-  const denial = error instanceof PluginError && error.code !== "plugin-excess";
-  const code = denial ? "privileges" : isAgentError(error) ? error.code : undefined;
+function asWireError(thrown: unknown): WireError {
+  const error = forPlugin(thrown);
   const base = { code: APPLICATION_ERROR, message: errorText(error) };
-  return code === undefined ? base : { ...base, data: { code } };
+  if (!isAgentError(error)) return base;
+  return { ...base, data: { code: error.code, ...given({ systemCode: error.systemCode, denied: error.denied }) } };
 }

@@ -13,6 +13,9 @@ export const PROTOCOL_VERSION = 1;
 /** A line of the guest that is longer ends it; what the guest is told may be as long as the answer needs. */
 export const LINE_LIMIT_BYTES = 1024 * 1024;
 
+/** A guest writes to a stream in pieces of this size. */
+export const PIECE_BYTES = 64 * 1024;
+
 /** JSON-RPC's code for an error of the application. */
 export const APPLICATION_ERROR = -32_000;
 

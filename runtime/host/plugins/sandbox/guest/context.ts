@@ -1,9 +1,10 @@
 // The `ctx` that a plugin gets in its own process: the same shape as the host's, each capability a question to the host.
 // Whether it is allowed is not decided here.
 
-import { AgentError } from "../../../../../sdk/errors.ts";
-import type { HostCrypto, TcpSocket, UdpSocket } from "../../../../../sdk/mod.ts";
+import type { HostCrypto, UdpSocket } from "../../../../../sdk/mod.ts";
 import type { CallRequest } from "../wire.ts";
+import { type Ask, fromBase64, numberIn, toBase64 } from "./answers.ts";
+import { filesOf, httpOf, programOf, socketsOf } from "./streams.ts";
 
 /** What a context asks of the guest's link to the host. */
 export interface HostLink {
@@ -16,24 +17,8 @@ export interface HostLink {
   forget(socket: number): void;
 }
 
-/** A datagram, or a piece of a stream. */
+/** A datagram. */
 export type Receive = (bytes: Uint8Array, address: string, port: number) => void;
-
-type Ask = (method: string) => (...args: unknown[]) => Promise<unknown>;
-
-function toBase64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("base64");
-}
-
-function member(value: unknown, name: string): unknown {
-  return typeof value === "object" && value !== null ? Reflect.get(value, name) : undefined;
-}
-
-function numberIn(value: unknown, name: string): number {
-  const found = member(value, name);
-  if (typeof found !== "number") throw new AgentError("generic", `The host answered without ${name}.`);
-  return found;
-}
 
 function udpOf(ask: Ask, link: HostLink, call: number) {
   return {
@@ -51,32 +36,6 @@ function udpOf(ask: Ask, link: HostLink, call: number) {
         },
         close() {
           closed ??= ask("udp.close")(socket).then(() => link.forget(socket));
-          return closed;
-        },
-      };
-    },
-  };
-}
-
-function fromBase64(text: unknown): Uint8Array {
-  return new Uint8Array(Buffer.from(String(text), "base64"));
-}
-
-function tcpOf(ask: Ask) {
-  return {
-    async connect(peer: unknown): Promise<TcpSocket> {
-      const socket = await ask("tcp.connect")(peer);
-      let closed: Promise<void> | undefined;
-      return {
-        async read() {
-          const bytes = await ask("tcp.read")(socket);
-          return bytes === undefined ? undefined : fromBase64(bytes);
-        },
-        async write(bytes) {
-          await ask("tcp.write")(socket, toBase64(bytes));
-        },
-        close() {
-          closed ??= ask("tcp.close")(socket).then(() => undefined);
           return closed;
         },
       };
@@ -139,14 +98,17 @@ export function guestContext(
     state: { get: ask("state.get"), set: ask("state.set"), remove: ask("state.remove") },
     // All that there is: what the manifest does not declare is denied by the host, which names the line that is missing.
     run: ask("run"),
+    spawn: programOf(ask, "spawn"),
+    shell: programOf(ask, "shell"),
     daemon: {
       ...{ start: ask("daemon.start"), adopt: ask("daemon.adopt") },
       ...{ signal: ask("daemon.signal"), stop: ask("daemon.stop") },
     },
     fetch: ask("fetch"),
     udp: udpOf(ask, link, call),
-    tcp: tcpOf(ask),
-    fs: { readText: ask("fs.readText"), writeText: ask("fs.writeText"), remove: ask("fs.remove") },
+    ...socketsOf(ask),
+    http: httpOf(ask),
+    fs: filesOf(ask),
     cluster: { nodes: ask("cluster.nodes"), instances: ask("cluster.instances") },
     attributes: { get: ask("attributes.get"), set: ask("attributes.set"), remove: ask("attributes.remove") },
     processes: { bootId: ask("processes.bootId"), find: ask("processes.find"), kill: ask("processes.kill") },

@@ -16,7 +16,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { checkPath, grantedFiles } from "../../../../../runtime/host/plugins/capabilities/files.ts";
+import { checkPath } from "../../../../../runtime/host/plugins/capabilities/paths.ts";
+import { grantedFiles } from "../../../../../runtime/host/plugins/capabilities/files.ts";
 import { createGrants } from "../../../../../runtime/host/plugins/capabilities/grants.ts";
 import { skipIfQuick } from "../../../../runs.ts";
 

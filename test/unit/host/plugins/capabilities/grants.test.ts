@@ -6,10 +6,10 @@ import fc from "fast-check";
 import type { Permissions } from "systole/sdk";
 import {
   createGrants,
-  type GrantRequest,
   permissionProblem,
 } from "../../../../../runtime/host/plugins/capabilities/grants.ts";
-import { steeringVariables } from "../../../../../runtime/host/programs/steering.ts";
+import type { GrantRequest } from "../../../../../sdk/grants/requests.ts";
+import { steeringVariables } from "../../../../../sdk/grants/steering.ts";
 import { runs } from "../../../../runs.ts";
 
 function allowed(permissions: Permissions, values: Readonly<Record<string, unknown>>, request: GrantRequest): boolean {

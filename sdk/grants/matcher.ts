@@ -1,0 +1,222 @@
+// The one permission matcher, of the host and of the conformance kit. Plugins do not import it.
+//
+// Patterns come from the manifest. A placeholder is filled with the instance's parameters as plain text: a `*` inside a
+// parameter is just a star, never a wildcard, so no parameter can widen what the manifest says.
+
+import { posix } from "node:path";
+import type { Permissions } from "../permissions.ts";
+import type { GrantRequest, PathRequest } from "./requests.ts";
+import { ANY, asPiece, plainHost, plainPath, plainUrlPath, plainWord } from "./spellings.ts";
+
+/** The parameters and the built-in placeholders. */
+type Values = Readonly<Record<string, unknown>>;
+
+/** No argument of a program, path, or address is longer; what is, fits nothing. */
+const LONGEST_SUBJECT = 131_072;
+
+/** A pattern may stand for at most this many, through list parameters. */
+const MAXIMUM_EXPANSIONS = 256;
+
+const PLACEHOLDER = /\{([A-Za-z][\w-]*)\}/g;
+
+/** Names of the placeholders in a pattern. */
+export function placeholders(pattern: string): string[] {
+  return [...pattern.matchAll(PLACEHOLDER)].map(([, name]) => name ?? "");
+}
+
+/** Values that a placeholder can take: one for a plain parameter, several for a list, none if it is not set. */
+function valuesOf(value: unknown, isAddress: boolean): string[] {
+  if (value === undefined || value === null || value === "") return [];
+  if (Array.isArray(value)) return value.flatMap((one) => valuesOf(one, isAddress));
+  return [asPiece(value, isAddress)];
+}
+
+/** Fills the placeholders of a piece of a pattern; stars of the manifest become ANY. `isAddress`: of a place in the network. */
+function expand(piece: string, values: Values, isAddress = false): string[] {
+  let expanded = [""];
+  let position = 0;
+  for (const match of piece.matchAll(PLACEHOLDER)) {
+    const before = piece.slice(position, match.index).replaceAll("*", ANY);
+    const choices = valuesOf(values[match[1] ?? ""], isAddress);
+    expanded = expanded
+      .flatMap((start) => choices.map((choice) => start + before + choice))
+      .slice(0, MAXIMUM_EXPANSIONS);
+    position = match.index + match[0].length;
+  }
+  const rest = piece.slice(position).replaceAll("*", ANY);
+  return expanded.map((start) => start + rest);
+}
+
+/**
+ * Whether `subject` is what the expanded piece says; ANY stands for a text without any character of `without`. Piece by piece,
+ * each at the first place where it stands: as a regular expression, a pattern with some stars would take a plugin's
+ * long text for longer than a node has. The first place is always as good as a later one: what a star may not stand for
+ * stands in a piece, or the piece and all before it may be stood for by the next star.
+ */
+function fits(expanded: string, subject: string, without: string): boolean {
+  const [first = "", ...rest] = expanded.split(ANY);
+  const last = rest.pop();
+  if (last === undefined) return subject === first;
+  if (subject.length > LONGEST_SUBJECT) return false;
+  if (subject.length < first.length + last.length || !subject.startsWith(first) || !subject.endsWith(last))
+    return false;
+  const end = subject.length - last.length;
+  const mayStand = (from: number, to: number): boolean =>
+    without === "" || ![...without].some((one) => subject.slice(from, to).includes(one));
+  let position = first.length;
+  for (const piece of rest) {
+    const found = subject.indexOf(piece, position);
+    if (found < 0 || found + piece.length > end || !mayStand(position, found)) return false;
+    position = found + piece.length;
+  }
+  return mayStand(position, end);
+}
+
+/** A word of a command. A star may become no option, and may not lead back out of a folder. */
+function wordFits(expanded: string, word: string): boolean {
+  if (!expanded.includes(ANY)) return plainWord(expanded) === plainWord(word);
+  if (!fits(expanded, word, "")) return false;
+  return !(expanded.startsWith(ANY) && word.startsWith("-")) && !/(^|\/)\.\.(\/|$)/.test(word);
+}
+
+/** Program and arguments, word by word. */
+function commandFits(pattern: string, program: string, args: readonly string[], values: Values): boolean {
+  const [first = "", ...rest] = pattern.trim().split(/\s+/);
+  if (!expand(first, values).some((expanded) => fits(plainWord(expanded), plainWord(program), "/"))) return false;
+  if (rest.length === 0) return true;
+  const open = rest.at(-1) === "...";
+  const words = open ? rest.slice(0, -1) : rest;
+  if (open ? args.length < words.length : args.length !== words.length) return false;
+  return words.every((word, index) => expand(word, values).some((expanded) => wordFits(expanded, args[index] ?? "")));
+}
+
+const DEFAULT_PORTS: Readonly<Record<string, string>> = { "http:": "80", "https:": "443" };
+
+/** `scheme`, `host:port` and path of a URL-shaped pattern (which may contain ANY). */
+function urlFits(expanded: string, url: URL): boolean {
+  const match = /^(\w+:)\/\/(?:[^@/]*@)?([^/?#]*)([^?#]*)/.exec(expanded.trim());
+  if (match === null) return false;
+  const [, scheme = "", authority = "", path = ""] = match;
+  if (scheme.toLowerCase() !== url.protocol) return false;
+  const port = /:(\d+|\uE000)$/.exec(authority);
+  const host = port === null ? authority : authority.slice(0, port.index);
+  if (!fits(plainHost(host, true), plainHost(url.hostname, true), "/:")) return false;
+  const wanted = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? "") : url.port;
+  if (!fits(port?.[1] ?? DEFAULT_PORTS[url.protocol] ?? "", wanted, "")) return false;
+  const wantedPath = plainUrlPath(path);
+  return fits(wantedPath, url.pathname, "?#") && fits(asMeant(wantedPath), asMeant(url.pathname), "?#");
+}
+
+/** Servers undo a path's percent signs once or twice, and some before they look for `..`. */
+const MAXIMUM_UNDOING = 4;
+
+/** Dots and slashes in more bytes than they need, which some take for what they mean. */
+const OVERLONG: Readonly<Record<string, string>> = { "%c0%ae": ".", "%e0%80%ae": ".", "%c0%af": "/", "%e0%80%af": "/" };
+
+/** The path that a lax server takes a path for: some leave out what stands behind a semicolon, before they look for `..`. */
+function asMeant(path: string): string {
+  let meant = path;
+  for (let turn = 0; turn < MAXIMUM_UNDOING; turn += 1) {
+    meant = meant.replace(/%(25|2e|2f|3b|5c)/gi, (code) => String.fromCharCode(Number.parseInt(code.slice(1), 16)));
+  }
+  const plain = meant.replace(/%(c0|e0%80)%a[ef]/gi, (code) => OVERLONG[code.toLowerCase()] ?? code);
+  return posix.normalize(plain.replaceAll("\\", "/").replace(/;[^/]*/g, ""));
+}
+
+function endpointFits(expanded: string, host: string, port: string, protocol: "tcp" | "udp"): boolean {
+  const match = /^(.*):([^:/]+)\/(tcp|udp)$/.exec(expanded);
+  if (match === null || match[3] !== protocol) return false;
+  return fits(plainHost(match[1] ?? ""), plainHost(host), "") && fits(match[2] ?? "", port, "");
+}
+
+function netFits(pattern: string, request: GrantRequest & { kind: "net" }, values: Values): boolean {
+  const expanded = expand(pattern, values, true);
+  if (!("url" in request)) {
+    return expanded.some((one) => endpointFits(one, request.address, `${request.port}`, request.protocol));
+  }
+  const url = new URL(request.url);
+  const port = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? "") : url.port;
+  return expanded.some((one) =>
+    one.includes("://") ? urlFits(one, url) : endpointFits(one, url.hostname, port, "tcp"),
+  );
+}
+
+/** `/` has the one segment that all absolute paths begin with. */
+function segmentsOf(path: string): string[] {
+  return path === "/" ? [""] : path.split("/");
+}
+
+/** The expansions of a pattern that grant a request, as far as they concern its path: `/a/**` without its end. */
+function pathsThatFit(pattern: string, { path, scope }: PathRequest, values: Values): string[] {
+  const everything = pattern.endsWith("/**");
+  const expansions = expand(everything ? pattern.slice(0, -3) : pattern, values).map((one) => one && plainPath(one));
+  const asked = segmentsOf(path);
+  return expansions.flatMap((expanded) => {
+    const granted = segmentsOf(expanded);
+    const itself = everything ? asked.length > granted.length : asked.length === granted.length;
+    const content = everything || asked.length < granted.length;
+    const tree = everything && asked.length >= granted.length;
+    if (!{ itself, content, tree, visible: itself || content }[scope ?? "itself"]) return [];
+    const depth = Math.min(asked.length, granted.length);
+    const common = granted.slice(0, depth).join("/");
+    return fits(common, asked.slice(0, depth).join("/"), "/") ? [common] : [];
+  });
+}
+
+/** The part of a path that was written out, by the manifest or the operator: without what a star stands for. */
+function writtenOut(expanded: string): string {
+  const star = expanded.indexOf(ANY);
+  return star < 0 ? expanded : expanded.slice(0, Math.max(0, expanded.lastIndexOf("/", star)));
+}
+
+/** The instances of a clone share an attribute, and no attribute can have a colon in its name. */
+function forAttributes(values: Values): Values {
+  const { resource } = values;
+  return typeof resource === "string" ? { ...values, resource: resource.replace(/:\d+$/, "") } : values;
+}
+
+function allows(pattern: string, request: Exclude<GrantRequest, { kind: "shell" }>, values: Values): boolean {
+  switch (request.kind) {
+    case "run":
+    case "daemon":
+      return commandFits(pattern, request.program, request.args, values);
+    case "env":
+      return expand(pattern, values).some((expanded) => fits(expanded, request.variable, ""));
+    case "user":
+      return expand(pattern, values).some((expanded) => fits(expanded, request.user, ""));
+    case "net":
+      return netFits(pattern, request, values);
+    case "listen":
+      return expand(pattern, values, true).some((one) => endpointFits(one, request.address, `${request.port}`, "tcp"));
+    case "read":
+    case "write":
+    case "unix":
+      return pathsThatFit(pattern, request, values).length > 0;
+    case "attributes":
+      return expand(pattern, forAttributes(values)).some((expanded) => fits(expanded, request.name, ""));
+    case "processes":
+      return expand(pattern, values).some((expanded) => fits(expanded, request.marker, ""));
+  }
+}
+
+/** The entry of the permissions that grants a request; undefined if there is none. */
+export function findGrant(
+  permissions: Permissions,
+  request: GrantRequest,
+  values: Values,
+): { readonly kind: keyof Permissions; readonly pattern?: string } | undefined {
+  if (request.kind !== "shell") {
+    const pattern = permissions[request.kind]?.find((one) => allows(one, request, values));
+    if (pattern !== undefined) return { kind: request.kind, pattern };
+  }
+  // A shell can start any command anyway.
+  return permissions.shell === true && (request.kind === "shell" || request.kind === "run")
+    ? { kind: "shell" }
+    : undefined;
+}
+
+/** The longest beginning of a granted path that the manifest or a parameter names, without a star. */
+export function writtenOutPart(permissions: Permissions, request: PathRequest, values: Values): string {
+  const found = (permissions[request.kind] ?? []).flatMap((pattern) => pathsThatFit(pattern, request, values));
+  return found.map(writtenOut).reduce((longest, one) => (one.length > longest.length ? one : longest), "");
+}

@@ -1,0 +1,142 @@
+// What a capability needs to be granted, and the manifest line that grants it. The host and the conformance kit share this.
+
+import { isIPv6 } from "node:net";
+import { AgentError } from "../errors.ts";
+import type { HeaderPairs, ProgramOptions, TlsOptions } from "../streams.ts";
+import { plainPath, plainWord } from "./spellings.ts";
+import { steeringVariables } from "./steering.ts";
+
+/** The kinds of permission whose patterns are paths. */
+export type PathKind = "read" | "write" | "unix";
+
+/** A use of a path. */
+export interface PathRequest {
+  readonly kind: PathKind;
+  readonly path: string;
+  /** What must be granted, if not the path itself. `content`: something below it; `visible`: it or something below it; `tree`: all below it. */
+  readonly scope?: "content" | "visible" | "tree";
+}
+
+/** What a capability is about to do. */
+export type GrantRequest =
+  | { readonly kind: "run" | "daemon"; readonly program: string; readonly args: readonly string[] }
+  | { readonly kind: "shell"; readonly script: string }
+  | { readonly kind: "env"; readonly variable: string }
+  | { readonly kind: "user"; readonly user: string }
+  | { readonly kind: "net"; readonly url: string }
+  | { readonly kind: "net"; readonly address: string; readonly port: number; readonly protocol: "tcp" | "udp" }
+  | { readonly kind: "listen"; readonly address: string; readonly port: number }
+  | PathRequest
+  | { readonly kind: "attributes"; readonly name: string }
+  | { readonly kind: "processes"; readonly marker: string };
+
+/** What a program needs besides its command: variables that decide which code runs, and a user. */
+export function programRequests({ env, user }: Pick<ProgramOptions, "env" | "user">): GrantRequest[] {
+  const variables = steeringVariables(env).map((variable): GrantRequest => ({ kind: "env", variable }));
+  return user === undefined ? variables : [...variables, { kind: "user", user }];
+}
+
+/** The other commands of a pipeline. */
+export function pipelineRequests(pipeline: readonly (readonly string[])[] = []): GrantRequest[] {
+  return pipeline.map(([program = "", ...args]) => ({ kind: "run", program, args }));
+}
+
+/**
+ * A working directory decides which files, settings and scripts a program uses. So it must be readable, unless the operator named it in a parameter.
+ */
+export function isFreeDirectory(directory: string, params: Readonly<Record<string, unknown>>): boolean {
+  const isNamed = (value: unknown): boolean => typeof value === "string" && plainWord(value) === plainWord(directory);
+  return directory === "/" || Object.values(params).flat().some(isNamed);
+}
+
+/** Throws AgentError for what is no absolute path. */
+export function absolutePath(path: string): string {
+  if (path.startsWith("/") && !path.includes("\0")) return plainPath(path);
+  throw new AgentError("arguments", `${path} is not an absolute path.`, { systemCode: "EINVAL" });
+}
+
+/** Throws AgentError for what is no HTTP URL. */
+export function httpUrl(url: string): URL {
+  if (URL.canParse(url) && /^https?:/i.test(url)) return new URL(url);
+  throw new AgentError("arguments", `${url} is not an http or https URL.`, { systemCode: "ERR_INVALID_URL" });
+}
+
+/** The URL, and each other one that a server could take the request for: a Host header or a TLS server name selects a virtual host. */
+export function httpRequests(url: string, headers: HeaderPairs, tls: TlsOptions | undefined): GrantRequest[] {
+  const { protocol, host, port, pathname } = httpUrl(url);
+  const hosts = headers.filter(([name]) => name.toLowerCase() === "host").map(([, value]) => value);
+  const name = protocol === "https:" ? tls?.serverName : undefined;
+  if (name !== undefined) hosts.push(`${isIPv6(name) ? `[${name}]` : name}${port === "" ? "" : `:${port}`}`);
+  const others = hosts
+    .filter((other) => other !== host)
+    .map((other) => {
+      const meant = `${protocol}//${other}${pathname}`;
+      if (URL.canParse(meant) && !/[/\\?#@]/.test(other)) return meant;
+      throw new AgentError("arguments", `${JSON.stringify(other)} is not a host of a request.`, {
+        systemCode: "EINVAL",
+      });
+    });
+  return [url, ...others].map((one) => ({ kind: "net", url: one }));
+}
+
+/** A word of a command as a pattern: one with a blank in it can only be any word. */
+function asWord(argument: string): string {
+  return argument === "" || /\s/.test(argument) ? "*" : argument;
+}
+
+/** The pattern that allows this and nothing else. */
+export function exactLine(request: GrantRequest): string {
+  return request.kind === "run" || request.kind === "daemon"
+    ? [request.program, ...request.args.map(asWord)].join(" ")
+    : describeRequest(request).line;
+}
+
+/** What follows a path in the pattern for its scope. */
+export function scopeSuffix({ path, scope }: PathRequest): string {
+  const stars = scope === "content" ? "*" : scope === "tree" ? "**" : "";
+  return stars === "" || path === "/" ? stars : `/${stars}`;
+}
+
+/** The request as a verb phrase, and as a pattern. */
+export function describeRequest(request: GrantRequest): { readonly action: string; readonly line: string } {
+  switch (request.kind) {
+    case "run":
+      return { action: `run ${[request.program, ...request.args].join(" ")}`, line: request.program };
+    case "daemon":
+      return { action: `start the daemon ${request.program}`, line: request.program };
+    case "shell":
+      return { action: `run the shell script ${JSON.stringify(request.script.slice(0, 200))}`, line: request.script };
+    case "env": {
+      const [name = ""] = request.variable.split("=");
+      return { action: `set ${name} for a program, which decides what code runs`, line: request.variable };
+    }
+    case "user":
+      return { action: `run programs as the user ${request.user}`, line: request.user };
+    case "net": {
+      if ("url" in request) return { action: `fetch ${request.url}`, line: request.url };
+      const endpoint = `${request.address}:${request.port}/${request.protocol}`;
+      return { action: `use ${endpoint}`, line: endpoint };
+    }
+    case "listen": {
+      const endpoint = `${request.address}:${request.port}/tcp`;
+      return { action: `listen on ${endpoint}`, line: endpoint };
+    }
+    case "unix":
+      return { action: `connect to the Unix socket ${request.path}`, line: request.path };
+    case "read":
+    case "write": {
+      const line = request.path + scopeSuffix(request);
+      return { action: request.scope === "content" ? `list ${request.path}` : `${request.kind} ${line}`, line };
+    }
+    case "attributes":
+      return { action: `use the node attribute ${request.name}`, line: request.name };
+    case "processes":
+      return { action: `see and kill processes with ${request.marker}`, line: request.marker };
+  }
+}
+
+/** The sentence that ends a denial. */
+export function allowedBy(request: GrantRequest): string {
+  const value = request.kind === "shell" ? "true" : `[${JSON.stringify(describeRequest(request).line)}]`;
+  return `Allowed by: permissions: { ${request.kind}: ${value} }.`;
+}
