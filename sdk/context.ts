@@ -4,6 +4,7 @@
 // plugin may just as well live in another process. All of them obey the call's deadline by themselves: once `ctx.signal`
 // has fired they reject, and what they had started is ended.
 
+import type { Dollar } from "./dollar.ts";
 import type { FileReader, FileWriter } from "./files.ts";
 import type { Permissions } from "./permissions.ts";
 import type { Http, ProgramOptions, Shell, Spawn, TcpClient, TcpServer, TlsOptions, UnixClient } from "./streams.ts";
@@ -299,8 +300,8 @@ type Has<P, Kind extends keyof Permissions> = P extends { readonly [K in Kind]: 
 type If<Condition, Members> = Condition extends true ? Members : unknown;
 
 /** The capabilities that these permissions give. */
-export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run; readonly spawn: Spawn }> &
-  If<Has<P, "shell">, { readonly shell: Shell; readonly spawn: Spawn }> &
+export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run; readonly spawn: Spawn; readonly $: Dollar }> &
+  If<Has<P, "shell">, { readonly shell: Shell; readonly spawn: Spawn; readonly $: Dollar }> &
   If<Has<P, "daemon">, { readonly daemon: Daemon }> &
   If<Has<P, "net">, { readonly fetch: Fetch; readonly http: Http; readonly udp: Udp; readonly tcp: TcpClient }> &
   If<Has<P, "listen">, { readonly tcp: TcpServer }> &

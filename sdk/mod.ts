@@ -61,6 +61,7 @@ export {
   type DatagramPeer,
   type DatagramQuestion,
 } from "./datagrams.ts";
+export type * from "./dollar.ts";
 export { AgentError, type AgentErrorCode, type AgentErrorOptions, isAgentError, OCF_EXIT_CODES } from "./errors.ts";
 export {
   defineFenceDevice,

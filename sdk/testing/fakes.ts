@@ -17,6 +17,7 @@ import type {
 } from "../context.ts";
 import { AgentError } from "../errors.ts";
 import type { Permissions } from "../permissions.ts";
+import { createDollar } from "../standard/zx/dollar.ts";
 import { FakeFileSystem } from "./fake-files.ts";
 import { fakeHttp, type ScriptedFetch } from "./fake-http.ts";
 import { fakePrograms, type ScriptedRun } from "./fake-programs.ts";
@@ -252,12 +253,16 @@ function fakeLog(lines: string[]): Log {
 
 function fakeCapabilities(around: Surroundings, intervalMs: number): Capabilities<Required<Permissions>> {
   const { options, world, guard, signal } = around;
+  const programs = fakePrograms(options, world.commands, guard);
+  const fs = around.fileSystem.capability(guard);
   return {
-    ...fakePrograms(options, world.commands, guard),
+    ...programs,
+    // The fake world denies nothing, so no denial can fail the call.
+    $: createDollar({ ...programs, fs, log: fakeLog(world.logged) }, () => undefined),
     ...fakeHttp(options, guard),
     ...fakeSockets(options, around.listeners, guard, signal),
     daemon: fakeDaemon(around),
-    fs: around.fileSystem.capability(guard),
+    fs,
     processes: fakeProcesses(around),
     attributes: fakeAttributes(around),
     cluster: fakeCluster(around),

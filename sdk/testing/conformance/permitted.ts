@@ -1,66 +1,139 @@
-// Whether a manifest has a line for what a plugin does. The host decides in a real cluster, and is stricter about spellings; here it is enough to tell
-// an author which line is missing. Where in doubt, it is allowed.
+// Whether the manifest allows what a plugin does, by the host's own matcher. Only what depends on a real machine is left to the host: where links and
+// names lead, and which directories exist.
 
-import type { Permissions } from "../../permissions.ts";
+import { isAgentError } from "../../errors.ts";
+import { findGrant } from "../../grants/matcher.ts";
+import {
+  absolutePath,
+  allowedBy,
+  describeRequest,
+  type GrantRequest,
+  httpRequests,
+  isFreeDirectory,
+  pipelineRequests,
+  programRequests,
+} from "../../grants/requests.ts";
+import { PERMISSION_FLAGS, type Permissions } from "../../permissions.ts";
 import type { Deed } from "./deed.ts";
 
-/** Of each capability, what has to be declared; others have a permission of their own name. */
-const KINDS: Readonly<Record<string, string>> = {
-  ...{ fetch: "net", udp: "net", tcp: "net", "fs.readText": "read", "fs.writeText": "write", "fs.remove": "write" },
-};
+type Values = Readonly<Record<string, unknown>>;
 
-/** Undefined when it is; otherwise the line that is missing, in words. */
-export function permitted(
-  deed: Deed,
-  permissions: Permissions,
-  values: Readonly<Record<string, unknown>>,
-): string | undefined {
-  const [capability = ""] = deed.name.split(".");
-  const kind = KINDS[deed.name] ?? KINDS[capability] ?? capability;
-  const patterns: unknown = Reflect.get(permissions, kind);
-  if (patterns === undefined) return `\`permissions\` has no \`${kind}\``;
-  if (!Array.isArray(patterns)) return undefined;
-  const spellings = spellingsOf(deed);
-  const [subject] = spellings;
-  if (subject === undefined) return undefined;
-  const allowed = patterns.flatMap((pattern) => patternsOf(String(pattern), values));
-  const fits = allowed.some((one) => spellings.some((spelling) => one.test(spelling)));
-  return fits ? undefined : `\`permissions.${kind}\` has no line for "${subject}"`;
-}
+/** The permission of a capability whose request has no pattern to match; others have a permission of their own name. */
+const KINDS: Readonly<Record<string, string>> = { udp: "net" };
 
-/** What patterns are held against, in each way to write it; none where only the host can tell. */
-function spellingsOf({ name, args: [first, second] }: Deed): string[] {
-  if (name === "run" || name === "daemon.start") return [[first, ...(Array.isArray(second) ? second : [])].join(" ")];
-  if (name.startsWith("fs.") || name === "attributes.set" || name === "attributes.remove") return [String(first)];
-  if (name === "tcp.connect" && typeof first === "object" && first !== null) {
-    const host = String(Reflect.get(first, "host"));
-    return host.includes(":") ? [] : [`${host}:${Reflect.get(first, "port")}/tcp`];
+/** Undefined when it does; otherwise what is missing, in words. */
+export function permitted(deed: Deed, permissions: Permissions, values: Values): string | undefined {
+  let requests: GrantRequest[];
+  try {
+    requests = requestsOf(deed, permissions, values);
+  } catch (error) {
+    // No manifest allows a relative path or a malformed URL.
+    if (isAgentError(error)) return error.message.replace(/\.$/, "");
+    throw error;
   }
-  if (name !== "fetch" || !URL.canParse(String(first))) return [];
-  const { protocol, hostname, port, origin, pathname } = new URL(String(first));
-  const number = port || (protocol === "https:" ? "443" : "80");
-  // An IPv6 address has many spellings.
-  if (hostname.startsWith("[")) return [];
-  return [`${origin}${pathname}`, `${protocol}//${hostname}:${number}${pathname}`, `${hostname}:${number}/tcp`];
+  if (requests.length === 0) return undeclared(deed, permissions);
+  const missing = requests.find((request) => findGrant(permissions, request, values) === undefined);
+  if (missing === undefined) return undefined;
+  const what =
+    permissions[missing.kind] === undefined
+      ? `\`permissions\` has no \`${missing.kind}\``
+      : `\`permissions.${missing.kind}\` has no line to ${describeRequest(missing).action}`;
+  return `${what}. ${allowedBy(missing).replace(/\.$/, "")}`;
 }
 
-/** A pattern of a manifest for each value that its placeholders can have. */
-function patternsOf(pattern: string, values: Readonly<Record<string, unknown>>): RegExp[] {
-  let texts = [""];
-  for (const piece of pattern.trim().split(/(\{[A-Za-z][\w-]*\}|\*+)/)) {
-    const name = /^\{(.+)\}$/.exec(piece)?.[1];
-    const choices = name === undefined ? [asExpression(piece)] : textsOf(values[name]).map(asExpression);
-    texts = texts.flatMap((text) => choices.map((choice) => text + choice));
+function undeclared({ name }: Deed, permissions: Permissions): string | undefined {
+  const [capability = ""] = name.split(".");
+  const kind = KINDS[capability] ?? capability;
+  if (Reflect.get(permissions, kind) !== undefined) return undefined;
+  const value = PERMISSION_FLAGS.some((flag) => flag === kind) ? "true" : '["..."]';
+  return `\`permissions\` has no \`${kind}\`. Allowed by: permissions: { ${kind}: ${value} }`;
+}
+
+function member(value: unknown, name: string): unknown {
+  return Reflect.get(Object(value), name);
+}
+
+function text(value: unknown): string | undefined {
+  return value === undefined || value === null ? undefined : String(value);
+}
+
+function texts(value: unknown): string[] {
+  return Array.isArray(value) ? value.map(String) : [];
+}
+
+/** A list of pairs, or the entries of an object. */
+function pairs(value: unknown): [string, string][] {
+  const entries: unknown[] = Array.isArray(value) ? value : Object.entries(Object(value));
+  return entries.map(texts).map(([name = "", content = ""]) => [name, content]);
+}
+
+function optionRequests(options: unknown, values: Values): GrantRequest[] {
+  const [user, directory = "/", logFile] = ["user", "directory", "logFile"].map((name) => text(member(options, name)));
+  const env = Object.fromEntries(pairs(member(options, "env")));
+  const pipeline = member(options, "pipeline");
+  const requests = [
+    ...programRequests(user === undefined ? { env } : { env, user }),
+    ...pipelineRequests(Array.isArray(pipeline) ? pipeline.map(texts) : []),
+  ];
+  if (!isFreeDirectory(directory, values)) requests.push({ kind: "read", path: absolutePath(directory) });
+  if (logFile !== undefined) requests.push({ kind: "write", path: absolutePath(logFile) });
+  return requests;
+}
+
+function fileRequests(
+  method: string,
+  [first, second]: readonly unknown[],
+  isReadable: (path: string) => boolean,
+): GrantRequest[] {
+  const path = absolutePath(String(first));
+  if (method === "readText" || method === "readBytes") return [{ kind: "read", path }];
+  if (method === "list") return [{ kind: "read", path, scope: "content" }];
+  if (method === "stat") return [{ kind: "read", path, scope: "visible" }];
+  if (method !== "rename") return [{ kind: "write", path }];
+  const to = absolutePath(String(second));
+  const both = [path, to].map((one): GrantRequest => ({ kind: "write", path: one }));
+  return isReadable(to) ? [...both, { kind: "read", path }] : both;
+}
+
+function requestsOf({ name, args }: Deed, permissions: Permissions, values: Values): GrantRequest[] {
+  const [first, second, third] = args;
+  const port = Number(member(first, "port"));
+  const isReadable = (path: string): boolean => findGrant(permissions, { kind: "read", path }, values) !== undefined;
+  if (name.startsWith("fs.")) return fileRequests(name.slice("fs.".length), args, isReadable);
+  if (name.startsWith("attributes.")) return [{ kind: "attributes", name: String(first) }];
+  switch (name) {
+    case "run":
+    case "spawn":
+    case "daemon.start": {
+      const kind = name === "daemon.start" ? "daemon" : "run";
+      return [{ kind, program: String(first), args: texts(second) }, ...optionRequests(third, values)];
+    }
+    case "shell":
+      return [{ kind: "shell", script: String(first) }, ...optionRequests(second, values)];
+    case "fetch":
+    case "http.request": {
+      const socketPath = name === "fetch" ? undefined : text(member(second, "socketPath"));
+      if (socketPath !== undefined) return [{ kind: "unix", path: absolutePath(socketPath) }];
+      const serverName = text(member(member(second, "tls"), "serverName"));
+      return httpRequests(
+        String(first),
+        pairs(member(second, "headers")),
+        serverName === undefined ? {} : { serverName },
+      );
+    }
+    case "tcp.connect":
+      return [{ kind: "net", address: String(member(first, "host")), port, protocol: "tcp" }];
+    case "udp.resolve":
+      return [{ kind: "net", address: String(first), port: Number(second), protocol: "udp" }];
+    case "tcp.listen":
+      return [{ kind: "listen", address: String(member(first, "address")), port }];
+    case "unix.connect":
+      return [{ kind: "unix", path: absolutePath(String(first)) }];
+    case "processes.find": {
+      const marker = text(member(first, "marker"));
+      return marker === undefined ? [] : [{ kind: "processes", marker }];
+    }
+    default:
+      return [];
   }
-  // A program alone has any arguments, an origin alone any path; a last `...` allows any further words.
-  return texts.map((text) => new RegExp(`^${text.replace(/( |^)\\\.\\\.\\\.$/, "")}($|[ /:])`, "i"));
-}
-
-function asExpression(text: string): string {
-  return text.startsWith("*") ? ".*" : text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
-}
-
-function textsOf(value: unknown): string[] {
-  if (value === undefined || value === null || value === "") return [];
-  return Array.isArray(value) ? value.map(String) : [String(value)];
 }

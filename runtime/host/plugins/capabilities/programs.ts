@@ -65,7 +65,9 @@ function watch(
   scope: CallScope,
 ): Subprocess {
   const broken = (error: unknown): AgentError =>
-    error instanceof AgentError ? error : new AgentError("generic", `${program} has closed a pipe (EPIPE).`, { cause: error, systemCode: "EPIPE" });
+    error instanceof AgentError
+      ? error
+      : new AgentError("generic", `${program} has closed a pipe (EPIPE).`, { cause: error, systemCode: "EPIPE" });
   stdout.attach(child.stdout, broken);
   stderr.attach(child.stderr, broken);
   child.stdin.on("error", () => undefined);

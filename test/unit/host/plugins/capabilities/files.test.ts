@@ -16,9 +16,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { checkPath } from "../../../../../runtime/host/plugins/capabilities/paths.ts";
 import { grantedFiles } from "../../../../../runtime/host/plugins/capabilities/files.ts";
 import { createGrants } from "../../../../../runtime/host/plugins/capabilities/grants.ts";
+import { checkPath } from "../../../../../runtime/host/plugins/capabilities/paths.ts";
 import { skipIfQuick } from "../../../../runs.ts";
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-files-")));

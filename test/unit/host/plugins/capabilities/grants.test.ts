@@ -4,10 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { Permissions } from "systole/sdk";
-import {
-  createGrants,
-  permissionProblem,
-} from "../../../../../runtime/host/plugins/capabilities/grants.ts";
+import { createGrants, permissionProblem } from "../../../../../runtime/host/plugins/capabilities/grants.ts";
 import type { GrantRequest } from "../../../../../sdk/grants/requests.ts";
 import { steeringVariables } from "../../../../../sdk/grants/steering.ts";
 import { runs } from "../../../../runs.ts";

@@ -1,0 +1,179 @@
+// `ctx.fs` through the real sandbox, with real files, links and FIFOs.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import {
+  chmodSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { proposePermissions } from "../../../../../runtime/host/plugins/capabilities/audit.ts";
+import { sandboxedPlugin } from "./scenarios.ts";
+
+const LIMIT = { timeout: 300_000 };
+const plugin = sandboxedPlugin({
+  read: ["{directory}/open/**", "{directory}/some/*.conf", "{directory}/some/deep/one"],
+  write: ["{directory}/open/**", "{directory}/blind/*", "{directory}/far/away/**"],
+});
+
+/** A directory with a secret outside of the grants, and links to it within. */
+function prepare(): { directory: string; at: (path: string) => string } {
+  const directory = plugin.directory();
+  const at = (path: string): string => join(directory, path);
+  for (const name of ["open", "blind/directory", "some/deep", "some/other", "closed/empty"])
+    mkdirSync(at(name), { recursive: true });
+  for (const name of ["closed/secret", "blind/secret", "some/a.conf", "some/b.key", "open/setuid", "open/plain"])
+    writeFileSync(at(name), "secret", { mode: 0o600 });
+  chmodSync(at("open/setuid"), 0o4755);
+  symlinkSync(at("closed"), at("open/to-directory"));
+  symlinkSync(at("closed/secret"), at("open/to-file"));
+  symlinkSync(at("open/plain"), at("open/to-plain"));
+  linkSync(at("closed/secret"), at("open/hard"));
+  execFileSync("mkfifo", [at("open/fifo")]);
+  return { directory, at };
+}
+
+const ordinary = plugin.add(async ({ fs, params }, { bytes, outcome }) => {
+  const top = `${params.directory}/open/a`;
+  const large = new Uint8Array(1024 * 1024).map((_, at) => at % 251);
+  await fs.makeDirectory(`${top}/b`, { recursive: true, mode: 0o777 });
+  await fs.makeDirectory(`${top}/b`, { recursive: true });
+  await fs.writeBytes(`${top}/large`, large, { mode: 0o666 });
+  await fs.writeText(`${top}/log`, "one ", { append: true, mode: 0o640 });
+  await fs.writeBytes(`${top}/log`, bytes("two"), { append: true });
+  await fs.rename(`${top}/log`, `${top}/old`);
+  await fs.chmod(top, 0o750);
+  const modes = await Promise.all(["", "/b", "/large", "/old"].map(async (name) => (await fs.stat(top + name))?.mode));
+  return {
+    modes,
+    same: Buffer.from(large).equals((await fs.readBytes(`${top}/large`)) ?? bytes("")),
+    text: await fs.readText(`${top}/old`),
+    list: (await fs.list(top))?.map(({ name, type }) => `${name} ${type}`),
+    missing: [await fs.list(`${top}/no`), await fs.stat(`${top}/no`), await fs.readBytes(`${top}/no`)].map(String),
+    codes: [
+      await outcome(fs.writeText(`${top}/old`, "", { exclusive: true })),
+      await outcome(fs.makeDirectory(top)),
+      await outcome(fs.writeBytes(`${top}/huge`, new Uint8Array(3_000_000))),
+      await outcome(fs.writeText(`${top}/no/file`, "")),
+      await outcome(fs.rename(`${top}/no`, `${top}/new`)),
+      await outcome(fs.list(`${top}/old`)),
+      await outcome(fs.readBytes(top)),
+      await outcome(fs.removeDirectory(top)),
+      await outcome(fs.removeDirectory(`${top}/b`).then(() => fs.removeDirectory(`${top}/b`))),
+    ],
+  };
+});
+
+test("bytes, directories and modes", LIMIT, async () => {
+  assert.deepEqual(await ordinary({ directory: prepare().directory }), {
+    modes: [0o750, 0o777, 0o666, 0o640],
+    same: true,
+    text: "one two",
+    list: ["b directory", "large file", "old file"],
+    missing: ["undefined", "undefined", "undefined"],
+    codes: ["EEXIST", "EEXIST", "EFBIG", "ENOENT", "ENOENT", "ENOTDIR", "EISDIR", "ENOTEMPTY", "ok"],
+  });
+  assert.ok(JSON.stringify(plugin.trace).length < 20_000, "the trace has no bytes");
+  assert.ok(plugin.trace.some(({ name, result }) => name === "fs.readBytes" && result === "1048576 bytes"));
+});
+
+const visible = plugin.add(async ({ fs, params: { directory } }, { outcome }) => [
+  (await fs.list(directory))?.map(({ name }) => name),
+  (await fs.list(`${directory}/some`))?.map(({ name }) => name),
+  (await fs.stat(`${directory}/some`))?.type,
+  (await fs.stat(`${directory}/open/to-plain`))?.type,
+  (await fs.stat(`${directory}/open/to-file`, { followLinks: false }))?.type,
+  await outcome(fs.list(`${directory}/closed`)),
+  await outcome(fs.stat(`${directory}/some/b.key`)),
+]);
+
+test("a listing shows only what may be read, or leads to it", LIMIT, async () => {
+  const { directory } = prepare();
+  assert.deepEqual(await visible({ directory }), [
+    ...[["open", "some"], ["a.conf", "deep"], "directory", "file", "symlink"],
+    ...[`denied read: ["${directory}/closed/*"]`, `denied read: ["${directory}/some/b.key"]`],
+  ]);
+  const { proposals } = proposePermissions(plugin.uses.map((use) => JSON.stringify(use)).join("\n"));
+  assert.ok(proposals[0]?.permissions.read?.includes("{directory}/closed/*"));
+});
+
+const guards = plugin.add(async ({ fs, params: { directory } }, { outcome }) => {
+  const [open, blind] = [`${directory}/open`, `${directory}/blind`];
+  const append = (path: string) => fs.writeText(path, "more", { append: true });
+  const attempts = {
+    "list a link": () => fs.list(`${open}/to-directory`),
+    "list behind a link": () => fs.list(`${open}/to-directory/empty`),
+    "stat a link": () => fs.stat(`${open}/to-file`),
+    "stat behind a link": () => fs.stat(`${open}/to-directory/secret`),
+    "append to a link": () => append(`${open}/to-file`),
+    "append behind a link": () => append(`${open}/to-directory/secret`),
+    "append to a hard link": () => append(`${open}/hard`),
+    "append to setuid": () => append(`${open}/setuid`),
+    "append to a FIFO": () => append(`${open}/fifo`),
+    "replace a FIFO": () => fs.writeText(`${open}/fifo`, ""),
+    "chmod a link": () => fs.chmod(`${open}/to-file`, 0o666),
+    "chmod a hard link": () => fs.chmod(`${open}/hard`, 0o666),
+    "chmod setuid": () => fs.chmod(`${open}/setuid`, 0o777),
+    "chmod a FIFO": () => fs.chmod(`${open}/fifo`, 0o666),
+    "chmod a directory": () => fs.chmod(`${blind}/directory`, 0o777),
+    "set setuid": () => fs.chmod(`${open}/plain`, 0o4755),
+    "write setgid": () => fs.writeText(`${open}/new`, "", { mode: 0o2755 }),
+    "make sticky": () => fs.makeDirectory(`${open}/new`, { mode: 0o1777 }),
+    "make behind a link": () => fs.makeDirectory(`${open}/to-directory/a/b`, { recursive: true }),
+    "make parents": () => fs.makeDirectory(`${directory}/far/away/a`, { recursive: true }),
+    "remove behind a link": () => fs.removeDirectory(`${open}/to-directory/empty`),
+    "rename in": () => fs.rename(`${directory}/closed/secret`, `${open}/new`),
+    "rename out": () => fs.rename(`${open}/plain`, `${open}/to-directory/new`),
+    "rename to read": () => fs.rename(`${blind}/secret`, `${open}/new`),
+    "rename a link": () => fs.rename(`${open}/to-file`, `${open}/new`),
+    "rename a directory": () => fs.rename(`${blind}/directory`, `${blind}/new`),
+  };
+  const outcomes: Record<string, string> = {};
+  for (const [name, attempt] of Object.entries(attempts))
+    outcomes[name] = (await outcome(attempt())).replace(directory, "");
+  return outcomes;
+});
+
+test("no operation reaches beyond its grant, through links, modes or special files", LIMIT, async () => {
+  const { directory, at } = prepare();
+  assert.deepEqual(await guards({ directory }), {
+    "list a link": "ELOOP",
+    "list behind a link": 'denied read: ["/closed/empty/*"]',
+    "stat a link": 'denied read: ["/closed/secret"]',
+    "stat behind a link": 'denied read: ["/closed/secret"]',
+    "append to a link": "ELOOP",
+    "append behind a link": 'denied write: ["/closed/secret"]',
+    "append to a hard link": "EPERM",
+    "append to setuid": "EPERM",
+    "append to a FIFO": "EINVAL",
+    "replace a FIFO": "EINVAL",
+    "chmod a link": "ELOOP",
+    "chmod a hard link": "EPERM",
+    "chmod setuid": "EPERM",
+    "chmod a FIFO": "EINVAL",
+    "chmod a directory": 'denied write: ["/blind/directory/**"]',
+    "set setuid": "EPERM",
+    "write setgid": "EPERM",
+    "make sticky": "EPERM",
+    "make behind a link": 'denied write: ["/closed/a"]',
+    "make parents": 'denied write: ["/far"]',
+    "remove behind a link": 'denied write: ["/closed/empty"]',
+    "rename in": 'denied write: ["/closed/secret"]',
+    "rename out": 'denied write: ["/closed/new"]',
+    "rename to read": 'denied read: ["/blind/secret"]',
+    "rename a link": "EINVAL",
+    "rename a directory": "EISDIR",
+  });
+  assert.deepEqual(
+    [readFileSync(at("closed/secret"), "utf8"), statSync(at("closed/secret")).mode & 0o777],
+    ["secret", 0o600],
+  );
+  assert.deepEqual(["open/new", "far", "closed/a"].map(at).filter(existsSync), []);
+});
