@@ -142,6 +142,7 @@ if (changed >= built) {
     pulse: join(ROOT, "runtime/host/pulse-worker.ts"),
     planner: join(ROOT, "runtime/host/planner/worker.ts"),
     "demo-web": join(ROOT, "runtime/cli/demo/web-server.ts"),
+    "closed-check": join(ROOT, "runtime/host/plugins/package/closed-worker.ts"),
   };
   const started = new Date();
   try {
