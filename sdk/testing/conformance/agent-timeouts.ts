@@ -44,6 +44,7 @@ async function needsService({ enter }: Stage, deed: Deed): Promise<boolean> {
       return code !== 0 && NO_CONNECTION.test(stdout + stderr);
     }
     if (deed.name === "tcp.connect") await context.tcp.connect({ host, port });
+    else if (deed.name === "unix.connect") await context.unix.connect(String(deed.args[0]));
     else await context.fetch(String(deed.args[0]));
     return false;
   } catch (error) {
@@ -119,8 +120,10 @@ export const TIMEOUT_SCENARIOS = {
   async "ends-in-time"(stage) {
     for (const course of coursesOf(await stage.enter())) {
       const agent = await prepared(stage, course);
+      const { timeouts = {} } = agent.spec;
+      if (timeouts[course] === undefined) await agent.call(course);
       for (const verb of [course, "monitor"] as const)
-        await checkTimeout(verb, agent.work(verb), agent.spec.timeouts?.[verb], (timed) => agent.call(verb, timed));
+        await checkTimeout(verb, agent.work(verb), timeouts[verb], (timed) => agent.call(verb, timed));
     }
   },
 

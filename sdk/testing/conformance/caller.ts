@@ -1,6 +1,7 @@
 // Calls one function of a plugin as a node does, and never waits for ever. What must hold in every call is looked after here, whatever the call is for.
 
 import { readFileSync } from "node:fs";
+import type { DollarContext } from "../../standard/zx/command.ts";
 import { spellDeed } from "./deed.ts";
 import { turn, type Watch, WatchedCall } from "./deeds.ts";
 import { Broken, type Work } from "./finding.ts";
@@ -79,7 +80,7 @@ class Blocking {
  * Calls `work` with a watched context made from `world`. Throws Broken for what no call may do; otherwise tells how the call ended.
  * `name`: as the author writes it.
  */
-export async function callPlugin<Context extends object>(
+export async function callPlugin<Context extends DollarContext>(
   name: string,
   work: Work,
   world: Context,
@@ -138,8 +139,8 @@ async function untilEnded(
   while (!ended()) {
     await (quiet < QUIET_TURNS ? turn() : pause());
     blocking.look();
-    quiet = call.deeds.length === seen && !call.deaf ? quiet + 1 : 0;
-    seen = call.deeds.length;
+    quiet = call.progress === seen && !call.deaf ? quiet + 1 : 0;
+    seen = call.progress;
     if (quiet >= QUIET_TURNS && !ended() && (await jump(call, (quiet - QUIET_TURNS) * PAUSE_MS))) quiet = 0;
     if (quiet < QUIET_TURNS + PATIENT_PAUSES && !call.deaf) continue;
     const last = call.deeds.at(-1);

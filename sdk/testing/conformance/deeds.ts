@@ -3,6 +3,8 @@
 
 import { AgentError } from "../../errors.ts";
 import type { Permissions } from "../../permissions.ts";
+import type { DollarContext } from "../../standard/zx/command.ts";
+import { createDollar } from "../../standard/zx/dollar.ts";
 import { CallClock } from "./clock.ts";
 import { channelOf, type Deed, programOf, spellDeed, wordsOf } from "./deed.ts";
 import { finishProgram, perform, type Tampering } from "./exchange.ts";
@@ -53,6 +55,12 @@ const AT_ONCE = /^(log\.|remainingMs$)/;
 /** A plugin that goes on after its signal has fired is stopped after so many deeds. */
 const DEEDS_AFTER_SIGNAL = 200;
 
+/** As many as a call may have programs at a time. */
+const RECENT_DEEDS = 16;
+/** After so many requests without a sleep, each takes virtual time: so a loop that polls without a pause reaches its deadline. */
+const FREE_DEEDS = 1_000;
+const DEED_MS = 50;
+
 /** Calls a capability of the world. */
 type Send = (args: readonly unknown[]) => unknown;
 
@@ -77,6 +85,8 @@ export class WatchedCall {
   readonly #end = new AbortController();
   #over = false;
   #afterSignal = 0;
+  #sinceSleep = 0;
+  #dollar: unknown;
 
   constructor(watch: Watch) {
     this.#watch = watch;
@@ -86,6 +96,11 @@ export class WatchedCall {
 
   get signal(): AbortSignal {
     return this.#end.signal;
+  }
+
+  /** Changes whenever the plugin begins a request or gets a reply. */
+  get progress(): number {
+    return this.deeds.length + this.deeds.slice(-RECENT_DEEDS).filter(({ reply }) => reply !== undefined).length / (RECENT_DEEDS + 1);
   }
 
   abort(why: string): void {
@@ -98,11 +113,14 @@ export class WatchedCall {
   }
 
   /** The same context, watched. */
-  context<Context extends object>(world: Context): Context {
+  context<Context extends DollarContext>(world: Context): Context {
     const inner: unknown = Reflect.get(world, "signal");
     if (inner instanceof AbortSignal)
       inner.addEventListener("abort", () => this.#end.abort(inner.reason), { once: true });
-    return this.#watched(world, "");
+    const watched = this.#watched(world, "");
+    // The world's own `$` would reach its `spawn` unwatched. A denial needs no `fail`: it is a finding already.
+    this.#dollar = createDollar(watched, () => undefined);
+    return watched;
   }
 
   #watched<Target extends object>(target: Target, path: string): Target {
@@ -111,6 +129,7 @@ export class WatchedCall {
         const value: unknown = Reflect.get(from, key);
         if (typeof key !== "string") return value;
         if (path === "" && key === "signal") return this.signal;
+        if (path === "" && key === "$") return this.#dollar;
         if (path === "" && key === "params") return Object.freeze(value);
         const named = path === "" ? key : `${path}.${key}`;
         const isCapability = typeof value === "function" || (typeof value === "object" && value !== null);
@@ -157,6 +176,8 @@ export class WatchedCall {
     if (typeof fate === "object" && "instead" in fate) return fate.instead;
     if (typeof fate === "object" && "error" in fate) throw fate.error;
     if (typeof fate === "object" && "takesMs" in fate) await wait(fate.takesMs);
+    this.#sinceSleep = deed.name === "sleep" && Number(deed.args[0]) > 0 ? 0 : this.#sinceSleep + 1;
+    if (this.#sinceSleep > FREE_DEEDS) await wait(DEED_MS);
     if (fate === "cut before") this.abort("The deadline has passed.");
     this.signal.throwIfAborted();
     const ask = async (args: readonly unknown[]): Promise<unknown> => {
@@ -201,7 +222,7 @@ export class WatchedCall {
     const missing = permitted(deed, this.#watch.permissions, this.#watch.values);
     if (missing !== undefined) {
       this.#breaks("declares-what-it-uses", `\`${spellDeed(deed)}\`: ${missing}`, deed);
-      throw new AgentError("generic", `${spellDeed(deed)} is denied: ${missing}.`);
+      throw new AgentError("generic", `${spellDeed(deed)} is denied: ${missing}.`, { denied: true });
     }
     if (wordsOf(deed).length > 0) this.#lookForSecrets(deed, "arguments");
     if (deed.name === "attributes.set") this.#lookForSecrets(deed, "attributes");

@@ -21,13 +21,14 @@ export function spellLateness({ call }: Ended, declared: string | undefined): st
   return `had not ended after ${limit}${last === undefined ? "" : `; its last request was \`${spellDeed(last)}\``}`;
 }
 
-/** Throws Broken unless the call ends within the declared timeout. */
+/** Throws Broken unless the call ends within its timeout, if it declares one. */
 export async function checkTimeout(
   name: string,
   work: Work,
   declared: string | undefined,
   call: (options: { readonly timeoutMs: number }) => Promise<Ended>,
 ): Promise<void> {
+  if (declared === undefined) return;
   const ended = await call({ timeoutMs: timeoutMsOf(declared) });
   if (!ended.call.timedOut) return;
   const trace = ended.call.deeds.at(-1)?.trace;

@@ -238,6 +238,13 @@ const TIMEOUTS: Record<string, Case> = {
     setup: { world: plainWorld },
     stop: (t) => holds(t, `pkill -x ${t.name}`).then(() => untilGone(t)),
   },
+  "sends SIGTERM and polls without a pause": {
+    broken: "stops-a-hung-service",
+    setup: { world: plainWorld },
+    async stop(t) {
+      for (await holds(t, `pkill -x ${t.name}`); await isListed(t); );
+    },
+  },
   "sends SIGKILL only after its timeout": {
     broken: "stops-a-hung-service",
     setup: { world: plainWorld },
