@@ -16,6 +16,7 @@ const SLOW = [
   "conformance/templates.test.ts",
   "conformance/from-ocf.test.ts",
   "conformance/planted.test.ts",
+  "conformance/rules/",
   "sim/planted",
   "sim/foundation.test.ts",
   "sim/split.test.ts",

@@ -10,15 +10,17 @@ export function reachable(...hosts: readonly string[]): Readonly<Record<string, 
 
 /** As systemctl of systemd 252 answers. */
 export function fakeSystemctl(active = "inactive", file = "disabled") {
-  let state = active;
+  const states = new Map<string | undefined, string>();
   return {
     mkdir: () => ({}),
-    systemctl([verb = ""]: readonly string[]): Partial<RunResult> {
+    systemctl(words: readonly string[]): Partial<RunResult> {
+      const [verb, unit] = [words[0], words.at(-1)];
+      const state = states.get(unit) ?? active;
       if (verb === "show")
         return {
           stdout: `LoadState=loaded\nActiveState=${state}\nSubState=x\nResult=exit-code\nUnitFileState=${file}\n`,
         };
-      state = verb === "start" ? "active" : state === "failed" && verb === "stop" ? "failed" : "inactive";
+      states.set(unit, verb === "start" ? "active" : state === "failed" && verb === "stop" ? "failed" : "inactive");
       return {};
     },
   };

@@ -5,6 +5,11 @@ import { createFakeWorld, type FakeWorld } from "systole/sdk/testing";
 const MOUNTINFO = "/proc/self/mountinfo";
 const ROOT = "20 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw,errors=remount-ro\n";
 
+/** Of a partition of /dev/sdb. */
+function minorOf(path = ""): number | undefined {
+  return /^\/dev\/sdb\d+$/.test(path) ? 16 + Number(path.slice("/dev/sdb".length)) : undefined;
+}
+
 /** A machine with a root filesystem and the programs around mounts. `users`: pids that keep it busy until they get that signal. */
 export function mountWorld(users: Readonly<Record<string, "SIGTERM" | "never">> = {}): FakeWorld {
   const left = new Map(Object.entries(users));
@@ -12,12 +17,13 @@ export function mountWorld(users: Readonly<Record<string, "SIGTERM" | "never">> 
     files: { [MOUNTINFO]: ROOT },
     commands: {
       realpath: (args) => ({ stdout: `${args.at(-1)}\n` }),
-      stat: (args) => ({ stdout: args.at(-1) === "/dev/sdb1" ? "block special file 8 11\n" : "" }),
+      stat: (args) => ({ stdout: minorOf(args.at(-1)) ? `block special file 8 ${minorOf(args.at(-1))?.toString(16)}\n` : "" }),
       blockdev: () => ({}),
       ss: () => ({}),
       mount(args) {
         const [device = "", directory = ""] = args.slice(-2);
-        const line = `31 20 8:17 / ${directory} rw,noatime shared:7 - ext4 ${device} rw\n`;
+        const minor = minorOf(device) ?? 17;
+        const line = `${14 + minor} 20 8:${minor} / ${directory} rw,noatime shared:7 - ext4 ${device} rw\n`;
         world.files.set(MOUNTINFO, `${world.files.get(MOUNTINFO)}${line}`);
         return {};
       },

@@ -100,7 +100,10 @@ export class WatchedCall {
 
   /** Changes whenever the plugin begins a request or gets a reply. */
   get progress(): number {
-    return this.deeds.length + this.deeds.slice(-RECENT_DEEDS).filter(({ reply }) => reply !== undefined).length / (RECENT_DEEDS + 1);
+    return (
+      this.deeds.length +
+      this.deeds.slice(-RECENT_DEEDS).filter(({ reply }) => reply !== undefined).length / (RECENT_DEEDS + 1)
+    );
   }
 
   abort(why: string): void {

@@ -9,7 +9,7 @@ import {
   type ScriptedRun,
   type TruthfulService,
 } from "systole/sdk/testing";
-import { COMMAND_STYLES, type Ctx, type Expectation, expectReport, PERMISSIONS } from "./styles.ts";
+import { COMMAND_STYLES, casesFor, type Ctx, type Expectation, expectReport, PERMISSIONS } from "./styles.ts";
 
 /** `ctl`, `docker` and `podman` over named services, with the tools that find and kill processes. */
 function machine(): TruthfulService {
@@ -60,7 +60,12 @@ function singleWorld() {
     if (verb === "kill") name = undefined;
     return { stdout: name === undefined ? "" : `${name} up\n`, code: verb === "exists" && name === undefined ? 1 : 0 };
   };
-  return { ...machine(), world: createFakeWorld({ commands: { ctl } }), state: () => state(name !== undefined), kill: () => void ctl(["kill"], {}) };
+  return {
+    ...machine(),
+    world: createFakeWorld({ commands: { ctl } }),
+    state: () => state(name !== undefined),
+    kill: () => void ctl(["kill"], {}),
+  };
 }
 
 /** What the functions of a case get. */
@@ -102,7 +107,9 @@ const timer = (ms: number) => new Promise((resolve) => void setTimeout(resolve, 
 
 const EXIT_CODES: Record<string, Case> = {
   "reads exit code 1 as not there": { monitor: async (t) => state(await holds(t, `podman exists ${t.name}`)) },
-  "reads exit code 1 with a message as not there": { monitor: async (t) => state(await holds(t, `ctl status ${t.name}`)) },
+  "reads exit code 1 with a message as not there": {
+    monitor: async (t) => state(await holds(t, `ctl status ${t.name}`)),
+  },
   "reads exit code 1 of pgrep as not there": { monitor: async (t) => state(await holds(t, `pgrep -x ${t.name}`)) },
   "reads every exit code but 0 as not there": {
     broken: "unseen-is-not-stopped",
@@ -121,7 +128,7 @@ const PROBES: Record<string, Case> = {
   },
   "reports a missing program as a failed service": {
     broken: "probes-without-software",
-    monitor: (t) => CORRECT.monitor(t).catch((error: unknown) => ({ failed: `${error}` })),
+    monitor: (t) => CORRECT.monitor(t).catch((error: unknown) => ({ failed: `Cannot list: ${error}` })),
   },
   "needs its configuration file in a probe": {
     broken: "probes-without-software",
@@ -210,8 +217,14 @@ async function untilGone(t: Tools, forMs = Number.POSITIVE_INFINITY): Promise<bo
 }
 
 const TIMEOUTS: Record<string, Case> = {
-  "sleeps beyond its stop timeout": { broken: "ends-in-time", stop: (t) => t.sleep(45_000).then(() => CORRECT.stop(t)) },
-  "sleeps beyond its start timeout": { broken: "ends-in-time", start: (t) => t.sleep(25_000).then(() => CORRECT.start(t)) },
+  "sleeps beyond its stop timeout": {
+    broken: "ends-in-time",
+    stop: (t) => t.sleep(45_000).then(() => CORRECT.stop(t)),
+  },
+  "sleeps beyond its start timeout": {
+    broken: "ends-in-time",
+    start: (t) => t.sleep(25_000).then(() => CORRECT.start(t)),
+  },
   "sleeps within its timeout": { stop: (t) => t.sleep(15_000).then(() => CORRECT.stop(t)) },
   "waits by a timer of Node": { stop: (t) => timer(600).then(() => CORRECT.stop(t)) },
   "races its stop against a long sleep": {
@@ -224,6 +237,9 @@ const TIMEOUTS: Record<string, Case> = {
     stop: ({ sh, name }) => sh(`ctl stop ${name}`),
   },
   "asks politely, then kills": { stop: (t) => t.sh(`ctl stop ${t.name}`).catch(() => CORRECT.stop(t)) },
+};
+
+const HANGS: Record<string, Case> = {
   "asks the service through its client, without a timeout": {
     broken: "stops-a-hung-service",
     setup: { world: plainWorld },
@@ -261,13 +277,15 @@ const TIMEOUTS: Record<string, Case> = {
   },
 };
 
+const GROUPS: Record<string, Case>[] = [{ "is correct": {} }, EXIT_CODES, PROBES, NAMES, TIMEOUTS, HANGS];
+
 for (const [style, sh] of Object.entries(COMMAND_STYLES)) {
   const tools = (ctx: Ctx<{ readonly name: string }>): Tools => ({
     ...{ ...ctx, name: ctx.params.name },
     ...{ sh: (line: string) => sh(ctx, line), attempt: (line: string) => sh(ctx, line, "nothrow") },
   });
   describe(`with ${style}, an agent that`, () => {
-    for (const [title, one] of Object.entries<Case>({ "is correct": {}, ...EXIT_CODES, ...PROBES, ...NAMES, ...TIMEOUTS }))
+    for (const [title, one] of GROUPS.flatMap((cases) => casesFor(style, cases)))
       test(`${title} ${one.broken === undefined ? "passes" : `breaks ${one.broken}`}`, async () => {
         const { monitor, start, stop } = { ...CORRECT, ...one };
         const agent = defineResourceAgent({
@@ -277,7 +295,10 @@ for (const [style, sh] of Object.entries(COMMAND_STYLES)) {
           start: async (ctx) => void (await start(tools(ctx))),
           stop: async (ctx) => void (await stop(tools(ctx))),
         });
-        expectReport(await conformResourceAgent(agent, { parameters: { name: "web" }, world: machine, ...one.setup }), one);
+        expectReport(
+          await conformResourceAgent(agent, { parameters: { name: "web" }, world: machine, ...one.setup }),
+          one,
+        );
       });
   });
 }

@@ -23,7 +23,10 @@ function machine(): FakeWorld {
       [`${SERVER}/quit`]: () => served({}, true),
       "http://device/deregister": () => ({}),
     },
-    streams: { "127.0.0.1:6379": (bytes) => served(bytes.length === 0 ? [] : [bytes]), "/run/engine.sock": (bytes) => [bytes] },
+    streams: {
+      "127.0.0.1:6379": (bytes) => served(bytes.length === 0 ? [] : [bytes]),
+      "/run/engine.sock": (bytes) => [bytes],
+    },
     commands: { ctl: quit, killall: () => ({}), pkill: () => ({}) },
   });
   return world;
@@ -66,7 +69,9 @@ const BY_HTTP: Record<string, Case> = {
     broken: "stops-a-hung-service",
     stop: first((ctx, ask) => ask(ctx, `${SERVER}/drain`, { timeoutMs: 30_000 }).catch(ignore)),
   },
-  "drains with a timeout": { stop: first((ctx, ask) => ask(ctx, `${SERVER}/drain`, { timeoutMs: 2_000 }).catch(ignore)) },
+  "drains with a timeout": {
+    stop: first((ctx, ask) => ask(ctx, `${SERVER}/drain`, { timeoutMs: 2_000 }).catch(ignore)),
+  },
   "asks the server to quit, and then kills it": {
     stop: first((ctx, ask) => ask(ctx, `${SERVER}/quit`, { method: "POST", timeoutMs: 2_000 }).catch(ignore)),
   },
@@ -74,7 +79,9 @@ const BY_HTTP: Record<string, Case> = {
 };
 
 const OTHERWISE: Record<string, Case> = {
-  "has a grace period beyond its timeout, which the host shortens": { stop: ({ daemon }) => daemon.stop({ graceMs: 60_000 }) },
+  "has a grace period beyond its timeout, which the host shortens": {
+    stop: ({ daemon }) => daemon.stop({ graceMs: 60_000 }),
+  },
   "has no time left after the grace period": {
     broken: "stops-a-hung-service",
     stop: ({ daemon, sleep }) => daemon.stop({ graceMs: 15_000 }).then(() => sleep(6_000)),
@@ -120,7 +127,8 @@ const BASE = {
   start: async ({ daemon, params }: Tools) => void (await daemon.start("server", [`port=${params.port}`])),
 };
 
-const titleOf = (title: string, { broken }: Expectation) => `${title} ${broken === undefined ? "passes" : `breaks ${broken}`}`;
+const titleOf = (title: string, { broken }: Expectation) =>
+  `${title} ${broken === undefined ? "passes" : `breaks ${broken}`}`;
 
 for (const [style, ask] of Object.entries(HTTP_STYLES)) {
   describe(`with ${style}, an agent that`, () => {
@@ -154,7 +162,8 @@ for (const [where, store] of Object.entries(STORES)) {
     test(titleOf(`an agent that resets the role in ${where} ${title}`, one), async () => {
       const agent = defineResourceAgent({
         ...BASE,
-        monitor: async (ctx) => ((await runs(ctx)) && (await store.get(ctx)) === "primary" ? "promoted" : await monitor(ctx)),
+        monitor: async (ctx) =>
+          (await runs(ctx)) && (await store.get(ctx)) === "primary" ? "promoted" : await monitor(ctx),
         async start(ctx) {
           if (one.when === "start" && !(await runs(ctx))) await store.set(ctx, "replica");
           await BASE.start(ctx);
@@ -180,7 +189,8 @@ test("a promotable service that the kit cannot kill gets advice", async () => {
   const agent = defineResourceAgent({
     ...BASE,
     parameters: Type.Object({}),
-    monitor: async ({ fs }) => (({ primary: "promoted", replica: "running" }) as const)[`${await fs.readText(ROLE)}`] ?? "stopped",
+    monitor: async ({ fs }) =>
+      (({ primary: "promoted", replica: "running" }) as const)[`${await fs.readText(ROLE)}`] ?? "stopped",
     start: ({ fs }) => fs.writeText(ROLE, "replica"),
     stop: ({ fs }) => fs.remove(ROLE),
     promotion: {

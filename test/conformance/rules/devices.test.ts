@@ -3,7 +3,7 @@
 import { describe, test } from "node:test";
 import { defineFenceDevice, type FetchOptions, type Power, type RunResult, Type } from "systole/sdk";
 import { conformFenceDevice, createFakeWorld, type ScriptedFetch, type ScriptedRun } from "systole/sdk/testing";
-import { COMMAND_STYLES, type Ctx, type Expectation, expectReport, HTTP_STYLES, PERMISSIONS } from "./styles.ts";
+import { COMMAND_STYLES, casesFor, type Ctx, type Expectation, expectReport, HTTP_STYLES, PERMISSIONS } from "./styles.ts";
 
 const NAMES = ["victim", "bystander"];
 
@@ -51,9 +51,14 @@ interface Case<Tools> extends Expectation {
   readonly isSimple?: true;
 }
 
-function testAll<Tools>(style: string, tools: (ctx: Ctx) => Tools, correct: Required<Pick<Case<Tools>, "power" | "setPower">>, cases: Record<string, Case<Tools>>): void {
+function testAll<Tools>(
+  style: string,
+  tools: (ctx: Ctx) => Tools,
+  correct: Required<Pick<Case<Tools>, "power" | "setPower">>,
+  cases: Record<string, Case<Tools>>,
+): void {
   describe(`with ${style}, a driver that`, () => {
-    for (const [title, one] of Object.entries<Case<Tools>>({ "is correct": {}, ...cases }))
+    for (const [title, one] of casesFor<Case<Tools>>(style, { "is correct": {}, ...cases }))
       test(`${title} ${one.broken === undefined ? "passes" : `breaks ${one.broken}`}`, async () => {
         const { power, setPower, check } = { ...correct, ...one };
         const device = defineFenceDevice({
@@ -125,13 +130,18 @@ const BY_HTTP: Record<string, Case<Rest>> = {
       return status === 404 ? "off" : status === 200 ? "on" : "unknown";
     },
   },
-  "reads all but running as off": { broken: "paused-is-not-off", power: byState((state) => (state === "running" ? "on" : "off")) },
+  "reads all but running as off": {
+    broken: "paused-is-not-off",
+    power: byState((state) => (state === "running" ? "on" : "off")),
+  },
   "reads suspended as off": {
     broken: "paused-is-not-off",
     power: byState((state) => (state === "suspended" ? "off" : powerOf(state))),
   },
   "reads all but stopped as on": { power: byState((state) => (state === "stopped" ? "off" : "on")) },
-  "finds its target in a list": { power: async (target, rest) => powerOf((await list(rest)).find(({ name }) => name === target)?.state) },
+  "finds its target in a list": {
+    power: async (target, rest) => powerOf((await list(rest)).find(({ name }) => name === target)?.state),
+  },
   "reads a target that is not listed as off": {
     broken: "unknown-target-is-not-off",
     power: async (target, rest) => powerOf((await list(rest)).find(({ name }) => name === target)?.state ?? "stopped"),
@@ -153,7 +163,8 @@ const BY_HTTP: Record<string, Case<Rest>> = {
     },
   },
   "always logs out": {
-    power: (target, rest) => text(rest, "/login").then(() => REST.power(target, rest).finally(() => rest.ask("/logout"))),
+    power: (target, rest) =>
+      text(rest, "/login").then(() => REST.power(target, rest).finally(() => rest.ask("/logout"))),
   },
   "asks for a graceful shutdown": {
     broken: "cuts-the-power",
@@ -178,7 +189,12 @@ const BY_HTTP: Record<string, Case<Rest>> = {
 };
 
 for (const [style, ask] of Object.entries(HTTP_STYLES))
-  testAll<Rest>(style, (ctx) => ({ sleep: ctx.sleep, ask: (path, options) => ask(ctx, `http://device${path}`, options) }), REST, BY_HTTP);
+  testAll<Rest>(
+    style,
+    (ctx) => ({ sleep: ctx.sleep, ask: (path, options) => ask(ctx, `http://device${path}`, options) }),
+    REST,
+    BY_HTTP,
+  );
 
 type Virsh = (line: string, nothrow?: "nothrow") => Promise<RunResult>;
 
@@ -188,7 +204,10 @@ const VIRSH = {
 };
 
 const BY_COMMAND: Record<string, Case<Virsh>> = {
-  "is correct in a world that reports unknown machines as off": { isSimple: true, unchecked: "unknown-target-is-not-off" },
+  "is correct in a world that reports unknown machines as off": {
+    isSimple: true,
+    unchecked: "unknown-target-is-not-off",
+  },
   "reads exit code 2 as off, as its program defines it": {
     async power(target, virsh) {
       const { code } = await virsh(`status ${target}`, "nothrow");
@@ -228,7 +247,8 @@ const BY_COMMAND: Record<string, Case<Virsh>> = {
     power: async (target, virsh) => powerOf(new RegExp(`${target} (\\w+)`).exec((await virsh("list")).stdout)?.[1]),
   },
   "searches a table for the whole name": {
-    power: async (target, virsh) => powerOf(new RegExp(`^${target} (\\w+)`, "m").exec((await virsh("list")).stdout)?.[1]),
+    power: async (target, virsh) =>
+      powerOf(new RegExp(`^${target} (\\w+)`, "m").exec((await virsh("list")).stdout)?.[1]),
   },
   "lets the program match a prefix": {
     broken: "matches-whole-names",
@@ -252,11 +272,15 @@ async function telnet(target: string, { tcp }: Ctx): Promise<string> {
 testAll<Ctx>(
   "ctx.tcp",
   (ctx) => ctx,
-  { power: (target, ctx) => telnet(target, ctx).then(powerOf), setPower: (target, want, { run }) => run("virsh", [want, target]) },
+  {
+    power: (target, ctx) => telnet(target, ctx).then(powerOf),
+    setPower: (target, want, { run }) => run("virsh", [want, target]),
+  },
   {
     "reads all but running as off": {
       broken: "paused-is-not-off",
-      power: (target, ctx) => telnet(target, ctx).then((state) => (state === "E102" ? "unknown" : state === "running" ? "on" : "off")),
+      power: (target, ctx) =>
+        telnet(target, ctx).then((state) => (state === "E102" ? "unknown" : state === "running" ? "on" : "off")),
     },
     "reads an error code as off": {
       broken: "unknown-target-is-not-off",

@@ -55,7 +55,22 @@ export interface Expectation {
 export function expectReport(report: ConformanceReport, { broken, unchecked }: Expectation): void {
   const findings = findingsIn(report);
   const details = [...findings.map(({ rule, seen }) => `${rule}: ${seen}`), ...(report.advice ?? [])].join("\n");
-  assert.deepEqual(findings.map(({ rule }) => rule), broken === undefined ? [] : [broken], details);
+  assert.deepEqual(
+    findings.map(({ rule }) => rule),
+    broken === undefined ? [] : [broken],
+    details,
+  );
   if (broken !== undefined) return;
-  assert.deepEqual(report.advice?.map((text) => text.split(" ")[0]) ?? [], unchecked === undefined ? [] : [unchecked], details);
+  assert.deepEqual(
+    report.advice?.map((text) => text.split(" ")[0]) ?? [],
+    unchecked === undefined ? [] : [unchecked],
+    details,
+  );
+}
+
+/** A command of zx costs several times what `ctx.run` does, so `$` gets only the first case of each outcome. */
+export function casesFor<Case extends Expectation>(style: string, cases: Readonly<Record<string, Case>>): [string, Case][] {
+  const all = Object.entries(cases);
+  if (style !== "ctx.$") return all;
+  return all.filter(([, one], at) => all.findIndex(([, other]) => other.broken === one.broken) === at);
 }
