@@ -225,7 +225,7 @@ export class WatchedCall {
     const missing = permitted(deed, this.#watch.permissions, this.#watch.values);
     if (missing !== undefined) {
       this.#breaks("declares-what-it-uses", `\`${spellDeed(deed)}\`: ${missing}`, deed);
-      throw new AgentError("generic", `${spellDeed(deed)} is denied: ${missing}.`, { denied: true });
+      throw new AgentError("privileges", `${spellDeed(deed)} is denied: ${missing}.`, { denied: true });
     }
     if (wordsOf(deed).length > 0) this.#lookForSecrets(deed, "arguments");
     if (deed.name === "attributes.set") this.#lookForSecrets(deed, "attributes");
