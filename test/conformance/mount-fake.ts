@@ -17,7 +17,9 @@ export function mountWorld(users: Readonly<Record<string, "SIGTERM" | "never">> 
     files: { [MOUNTINFO]: ROOT },
     commands: {
       realpath: (args) => ({ stdout: `${args.at(-1)}\n` }),
-      stat: (args) => ({ stdout: minorOf(args.at(-1)) ? `block special file 8 ${minorOf(args.at(-1))?.toString(16)}\n` : "" }),
+      stat: (args) => ({
+        stdout: minorOf(args.at(-1)) ? `block special file 8 ${minorOf(args.at(-1))?.toString(16)}\n` : "",
+      }),
       blockdev: () => ({}),
       ss: () => ({}),
       mount(args) {

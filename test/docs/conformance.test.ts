@@ -35,6 +35,10 @@ test("the page has every rule", () => {
     list("Arbiters", ARBITER_RULES),
     list("Transports", TRANSPORT_RULES),
   ].join("");
-  if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(join(ROOT, path), text.replace(LISTS, () => lists));
+  if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1")
+    writeFileSync(
+      join(ROOT, path),
+      text.replace(LISTS, () => lists),
+    );
   else assert.equal(LISTS.exec(text)?.[0], lists);
 });

@@ -9,7 +9,7 @@ import {
   type ScriptedRun,
   type TruthfulService,
 } from "systole/sdk/testing";
-import { COMMAND_STYLES, casesFor, type Ctx, type Expectation, expectReport, PERMISSIONS } from "./styles.ts";
+import { COMMAND_STYLES, type Ctx, casesFor, type Expectation, expectReport, PERMISSIONS } from "./styles.ts";
 
 /** `ctl`, `docker` and `podman` over named services, with the tools that find and kill processes. */
 function machine(): TruthfulService {

@@ -3,7 +3,15 @@
 import { describe, test } from "node:test";
 import { defineFenceDevice, type FetchOptions, type Power, type RunResult, Type } from "systole/sdk";
 import { conformFenceDevice, createFakeWorld, type ScriptedFetch, type ScriptedRun } from "systole/sdk/testing";
-import { COMMAND_STYLES, casesFor, type Ctx, type Expectation, expectReport, HTTP_STYLES, PERMISSIONS } from "./styles.ts";
+import {
+  COMMAND_STYLES,
+  type Ctx,
+  casesFor,
+  type Expectation,
+  expectReport,
+  HTTP_STYLES,
+  PERMISSIONS,
+} from "./styles.ts";
 
 const NAMES = ["victim", "bystander"];
 

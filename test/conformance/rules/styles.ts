@@ -69,7 +69,10 @@ export function expectReport(report: ConformanceReport, { broken, unchecked }: E
 }
 
 /** A command of zx costs several times what `ctx.run` does, so `$` gets only the first case of each outcome. */
-export function casesFor<Case extends Expectation>(style: string, cases: Readonly<Record<string, Case>>): [string, Case][] {
+export function casesFor<Case extends Expectation>(
+  style: string,
+  cases: Readonly<Record<string, Case>>,
+): [string, Case][] {
   const all = Object.entries(cases);
   if (style !== "ctx.$") return all;
   return all.filter(([, one], at) => all.findIndex(([, other]) => other.broken === one.broken) === at);

@@ -1,5 +1,6 @@
 // Where attempts are made: with every grant, in the sandbox's process without the guest, and as a plugin.
 
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { hostCrypto } from "../../../runtime/host/plugins/capabilities/ciphers.ts";
 import type { HostContext } from "../../../runtime/host/plugins/capabilities/context.ts";
@@ -119,6 +120,7 @@ export function quietContext(params: Readonly<Record<string, unknown>>, signal: 
       redact: (text: string) => text,
     },
     refuseWithheld: () => undefined,
+    io: () => assert.fail("no files or streams here"),
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
     state: { get: async () => undefined, set: async () => undefined, remove: async () => undefined },
     remainingMs: () => Number.POSITIVE_INFINITY,
