@@ -176,6 +176,8 @@ if (changed >= built) {
     cpSync(join(ROOT, "sdk/standard"), join(FRESH, "standard"), { recursive: true });
     const testing = {
       "sdk-testing": join(ROOT, "sdk/testing/mod.ts"),
+      "sdk-testing-register": join(ROOT, "sdk/testing/register.ts"),
+      "kit-hooks": join(ROOT, "runtime/host/plugins/kit/hooks.ts"),
       testing: join(ROOT, "runtime/testing/mod.ts"),
       conform: join(ROOT, "sdk/testing/conformance/program.ts"),
     };

@@ -22,6 +22,14 @@ export const seenCallSchema = Type.Object(
         closed,
       ),
     ),
+    log: Type.Optional(
+      Type.Array(
+        Type.Object(
+          { level: Type.Enum(["debug", "info", "warn", "error"]), text: Type.String(), afterDeeds: count },
+          closed,
+        ),
+      ),
+    ),
   },
   closed,
 );

@@ -13,6 +13,7 @@ import type { Plugin } from "../plugin.ts";
 import { Bench, type CallOptions } from "./conformance/bench.ts";
 import { checkDefinition } from "./conformance/definition.ts";
 import { Broken } from "./conformance/finding.ts";
+import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, judge } from "./conformance/report.ts";
 import { SINK_RULES } from "./conformance/rules.ts";
@@ -86,7 +87,8 @@ export async function conformAlertSink(
   sink: Plugin<"alert", AlertSinkSpec>,
   setup: AlertSinkSetup,
 ): Promise<ConformanceReport> {
-  const { spec } = sink;
+  const loaded = await loadAsNode(sink, sink.spec.deliver);
+  const { spec } = loaded.plugin;
   const { deliver } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const alerts = exampleAlerts(setup.recipient);
@@ -105,7 +107,8 @@ export async function conformAlertSink(
     throw new Broken(rule, seen, { work: deliver, ...(trace === undefined ? {} : { trace }) });
   };
   return await judge(`alert sink ${spec.name}`, SINK_RULES, [
-    ["is-well-defined", async () => checkDefinition(sink, "alert", { deliver })],
+    ["is-well-defined", async () => checkDefinition(loaded.plugin, "alert", { deliver })],
+    ...loaded.checks,
     ["takes-every-kind", async () => inTurn(eachOf(alerts), (alert) => takes("takes-every-kind", enter(), alert))],
     [
       "takes-it-again",

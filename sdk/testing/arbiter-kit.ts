@@ -5,6 +5,7 @@ import type { ArbiterSpec, RegisterContent, RegisterReplacement } from "../arbit
 import type { Plugin } from "../plugin.ts";
 import { Bench as CallBench, type CallOptions, type KitContext } from "./conformance/bench.ts";
 import { checkDefinition } from "./conformance/definition.ts";
+import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, judge } from "./conformance/report.ts";
 import { ARBITER_RULES } from "./conformance/rules.ts";
@@ -108,7 +109,8 @@ export async function conformArbiter(
   arbiter: Plugin<"arbiter", ArbiterSpec>,
   setup: ArbiterSetup,
 ): Promise<ConformanceReport> {
-  const { spec } = arbiter;
+  const loaded = await loadAsNode(arbiter, arbiter.spec.read);
+  const { spec } = loaded.plugin;
   const { read, replace } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const benchOf = (bench: CallBench): Bench => {
@@ -143,7 +145,11 @@ export async function conformArbiter(
   return await judge(
     `arbiter ${spec.name}`,
     ARBITER_RULES,
-    [["is-well-defined", async () => checkDefinition(arbiter, "arbiter", { read, replace })], ...checks],
+    [
+      ["is-well-defined", async () => checkDefinition(loaded.plugin, "arbiter", { read, replace })],
+      ...loaded.checks,
+      ...checks,
+    ],
     replace,
   );
 }

@@ -5,6 +5,7 @@ import type { Plugin } from "../plugin.ts";
 import { checkDefinition } from "./conformance/definition.ts";
 import { DeviceBench, type FenceDeviceSetup } from "./conformance/device-bench.ts";
 import { DEVICE_SCENARIOS, type Enter } from "./conformance/device-scenarios.ts";
+import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, judge } from "./conformance/report.ts";
 import { DEVICE_RULES } from "./conformance/rules.ts";
@@ -15,12 +16,14 @@ export async function conformFenceDevice(
   device: Plugin<"fence-device", FenceDeviceSpec>,
   setup: FenceDeviceSetup,
 ): Promise<ConformanceReport> {
-  const { spec } = device;
+  const loaded = await loadAsNode(device, device.spec.power);
+  const { spec } = loaded.plugin;
   const { power, setPower } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const enter: Enter = (state) => new DeviceBench(spec, setup, params, state);
   return await judge(`fence device ${spec.name}`, DEVICE_RULES, [
-    ["is-well-defined", async () => checkDefinition(device, "fence-device", { power, setPower })],
+    ["is-well-defined", async () => checkDefinition(loaded.plugin, "fence-device", { power, setPower })],
+    ...loaded.checks,
     ...Object.entries(DEVICE_SCENARIOS).map(([rule, prove]) => [rule, async () => await prove(enter)] as const),
   ]);
 }

@@ -1,14 +1,14 @@
 // The rules of a resource agent, each as a test. One line runs them all: `testResourceAgent(agent, { ... })`.
 
-import { API_VERSION, type Plugin } from "../plugin.ts";
+import type { Plugin } from "../plugin.ts";
 import type { AnyResourceAgentSpec, Notification } from "../resource-agent.ts";
 import { MIGRATION_SCENARIOS, PARAMETER_SCENARIOS, RELOAD_SCENARIOS } from "./conformance/agent-abilities.ts";
 import { AgentBench, type ResourceAgentSetup } from "./conformance/agent-bench.ts";
 import { ACTION_SCENARIOS, VETO_SCENARIOS } from "./conformance/agent-requests.ts";
 import { AGENT_SCENARIOS, PROMOTION_SCENARIOS, type Scenario, type Stage } from "./conformance/agent-scenarios.ts";
-import { loadAnew, moduleOf } from "./conformance/anew.ts";
 import { checkDefinition, checkPromotion } from "./conformance/definition.ts";
 import type { Rule } from "./conformance/finding.ts";
+import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, judge } from "./conformance/report.ts";
 import { AGENT_RULES } from "./conformance/rules.ts";
@@ -79,32 +79,23 @@ function adviceFor({ notify, cloneMeta }: AnyResourceAgentSpec): string[] {
   ];
 }
 
-function isAgent(value: unknown, name: string): value is Agent {
-  if (typeof value !== "object" || value === null) return false;
-  const spec: unknown = Reflect.get(value, "spec");
-  const isOurs = Reflect.get(value, "kind") === "resource-agent" && Reflect.get(value, "api") === API_VERSION;
-  return isOurs && typeof spec === "object" && spec !== null && Reflect.get(spec, "name") === name;
-}
-
 /** Takes the agent through everything that it will meet in a cluster, and tells which rules it breaks. */
 export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSetup = {}): Promise<ConformanceReport> {
-  const { spec } = agent;
+  const loaded = await loadAsNode(agent, agent.spec.monitor);
+  const { spec } = loaded.plugin;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const { monitor, start, stop } = spec;
-  const url = moduleOf(spec.name, monitor);
-  const load = async (): Promise<AnyResourceAgentSpec> => {
-    const loaded = url === undefined ? agent : await loadAnew(url);
-    return isAgent(loaded, spec.name) ? loaded.spec : spec;
-  };
+  const load = async (): Promise<AnyResourceAgentSpec> => (await loaded.anew?.())?.spec ?? spec;
   const stage: Stage = {
     enter: async ({ state, anew = false } = {}) =>
       new AgentBench({ spec: anew ? await load() : spec, written: spec, setup, params, state }),
-    canBeAnew: url !== undefined,
+    canBeAnew: loaded.anew !== undefined,
     notifications: notifications(),
   };
   const report = await judge(`resource agent ${spec.name}`, AGENT_RULES, [
-    ["is-well-defined", async () => checkDefinition(agent, "resource-agent", { monitor, start, stop })],
+    ["is-well-defined", async () => checkDefinition(loaded.plugin, "resource-agent", { monitor, start, stop })],
     ["promotion-is-whole", async () => checkPromotion(spec.promotion)],
+    ...loaded.checks,
     ...Object.entries(scenariosOf(spec)).map(([rule, prove]) => [rule, async () => await prove(stage)] as const),
   ]);
   const advice = [...(report.advice ?? []), ...adviceFor(spec)];

@@ -75,10 +75,7 @@ test("what is no plugin, and what needs a world, is said in words", () => {
   for (const [file, said] of [
     ["nowhere.ts", /There is no file \S+nowhere\.ts\./],
     ["test/conformance/planted/machine.ts", /does not export a plugin by default/],
-    [
-      "test/conformance/planted/devices/claims-off.ts",
-      /claims-off\.test\.ts with testFenceDevice\(plugin, \{ world \}\)/,
-    ],
+    ["plugins/fence/dummy.ts", /dummy\.test\.ts with testFenceDevice\(plugin, \{ world \}\)/],
   ] as const) {
     const { status, err } = conform(file);
     assert.match(err, said);

@@ -188,13 +188,15 @@ test("under systole dev a change of a file is live at once, a mistake changes no
     /first\.ts: Plugin \.\/first\.ts does not compile at first\.ts:1:\d+: .* The version before keeps running\./,
   );
   writeFileSync(join(field.directory, "first.ts"), 'throw new Error("half done"); export default 1;');
-  await until(/failed while it was loaded: .*half done.* The version before keeps running\./);
+  await until(/failed while it was loaded: .*half done.* The version before keeps running\.\n +> 1 \| throw/);
   writeFileSync(join(field.directory, "first.ts"), lamp("written d", "", ', run: ["lampctl *"]'));
   await until(/\+ run lampctl \*/);
   await runsEverywhere(field, "written d");
   const curious = 'await fs.readText("/etc/passwd").catch(() => undefined);';
   writeFileSync(join(field.directory, "first.ts"), lamp("written e", curious));
   await until(/fs\.readText\("\/etc\/passwd"\)\n +denied: .*may not read \/etc\/passwd/);
+  writeFileSync(join(field.directory, "first.ts"), lamp("written f", 'console.log("seen", { by: "dev" });'));
+  await until(/light monitor .*\n(.+\n)*? +info {2}seen \{ by: 'dev' \}\n/);
   dev.kill("SIGINT");
   const [code] = await once(dev, "close");
   assert.equal(code, 0);

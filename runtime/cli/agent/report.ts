@@ -66,6 +66,7 @@ export class Report {
   /** The agent is called. */
   call(verb: string): void {
     if (this.#calls.at(-1)?.verb === verb) this.#held = [];
+    else this.#tellRepeated(this.#calls.at(-1));
     this.#calls.push({ verb, wishes: [] });
     this.#say([span(verb, "bold")]);
   }
@@ -82,10 +83,12 @@ export class Report {
     else if (result !== undefined && result !== null) this.#say([indent, span(`= ${written(result)}`, "dim")]);
   }
 
-  log({ level, text, resource }: PluginLogLine): void {
-    // What belongs to no resource is about the machinery around the agent.
-    if (resource === undefined && (level === "debug" || level === "info")) return;
+  log({ level, text, plugin, resource }: PluginLogLine): void {
+    // What belongs to neither the agent nor its resource is about the machinery around them.
+    if (plugin === undefined && resource === undefined && (level === "debug" || level === "info")) return;
     this.#log.push({ level, text });
+    // A repeated call is only counted, but not what its author has printed.
+    if (resource === undefined) this.#release();
     this.#say([span(`${level}  `.padStart(TIME_COLUMNS + 2), "dim"), span(text, LEVEL_TONES[level])]);
   }
 
@@ -104,18 +107,16 @@ export class Report {
   outcome(outcome: AgentOutcome): void {
     const call = this.#calls.at(-1);
     const before = this.#calls.at(-2);
-    const held = this.#held ?? [];
     const isRepeated =
       this.#held !== undefined && isDeepStrictEqual([before?.outcome, before?.report], [outcome, call?.report]);
-    this.#held = undefined;
     if (isRepeated && before !== undefined) {
+      this.#held = undefined;
       this.#calls.pop();
       before.repeated = (before.repeated ?? 0) + 1;
       return;
     }
     if (call !== undefined) call.outcome = outcome;
-    this.#tellRepeated(before);
-    for (const text of held) this.#io.out(text);
+    this.#release();
     const said = outcome.outcome === "state" ? outcome.state : outcome.outcome;
     const reason = outcome.reason === undefined ? "" : `: ${outcome.reason}`;
     const isGood = outcome.outcome === "done" || (outcome.outcome === "state" && outcome.state !== "failed");
@@ -134,6 +135,15 @@ export class Report {
     const why = reason === "" ? "" : `: ${reason}`;
     this.#io.out(`${verb}: ${words} (exit code ${rc})${why}\n`);
     return rc;
+  }
+
+  /** Shows the current call, whatever it will see. */
+  #release(): void {
+    const held = this.#held;
+    if (held === undefined) return;
+    this.#held = undefined;
+    this.#tellRepeated(this.#calls.at(-2));
+    for (const text of held) this.#io.out(text);
   }
 
   #tellRepeated(call: Call | undefined): void {

@@ -12,6 +12,7 @@ type Call = ApiResult<"plugin-calls">["calls"][number];
 
 /** Milliseconds before a deed stand in so many columns. */
 const TIME_COLUMNS = 10;
+const LEVEL_TONES = { debug: "dim", info: "dim", warn: "warn", error: "bad" } as const;
 
 /** Shows each call until the connection ends. Never rejects. */
 export async function showCalls(
@@ -33,10 +34,15 @@ export async function showCalls(
   }
 }
 
-function textOf(io: CliIo, { subject, verb, tookMs, outcome, reason, good, deeds, more }: Call): string {
+function textOf(io: CliIo, { subject, verb, tookMs, outcome, reason, good, deeds, more, log = [] }: Call): string {
   const time = (ms: number): Span => span(`${ms.toFixed(0)} ms  `.padStart(TIME_COLUMNS), "dim");
   const indent = span(" ".repeat(TIME_COLUMNS));
-  const lines: Span[][] = deeds.flatMap(({ text, tookMs: deedMs, result, failure }) => [
+  const logged = (count: number): Span[][] =>
+    log
+      .filter(({ afterDeeds }) => afterDeeds === count)
+      .map(({ level, text }) => [span(`${level}  `.padStart(TIME_COLUMNS), "dim"), span(text, LEVEL_TONES[level])]);
+  const lines: Span[][] = deeds.flatMap(({ text, tookMs: deedMs, result, failure }, at) => [
+    ...logged(at),
     [time(deedMs), span(text)],
     ...(result === undefined ? [] : [[indent, span(`= ${result}`, "dim")]]),
     ...(failure === undefined
@@ -50,5 +56,7 @@ function textOf(io: CliIo, { subject, verb, tookMs, outcome, reason, good, deeds
     span(`  ${tookMs.toFixed(0)} ms  `, "dim"),
     span(end, good ? "good" : "bad"),
   ];
-  return [heading, ...lines, ...rest].map((spans) => `${line(spans, renderOptions(io))}\n`).join("");
+  return [heading, ...lines, ...logged(deeds.length), ...rest]
+    .map((spans) => `${line(spans, renderOptions(io))}\n`)
+    .join("");
 }

@@ -1,11 +1,12 @@
 // What `systole dev` does: at each change of a file it bundles anew, has the node look at the bytes, and has the cluster agree on
 // them. The new process takes over from the present one, so resources go on. A mistake is told and changes nothing.
 
-import { existsSync, watch } from "node:fs";
+import { existsSync, readFileSync, statSync, watch } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import type { ApiClient } from "../../api/client.ts";
 import type { Push } from "../../api/schema.ts";
 import { errorText } from "../../host/errors.ts";
+import { codeFrame } from "../../host/plugins/package/code-frame.ts";
 import { openPackage } from "../../host/plugins/package/source.ts";
 import { addPluginEdits, findLocked, updatePluginEdits } from "../../model/edits/plugin.ts";
 import { permissionChanges } from "../../model/plugin-lock.ts";
@@ -122,11 +123,23 @@ async function takeOver(io: CliIo, options: DevFlags, client: ApiClient, spec: s
       `Not running here after ${tookMs} ms. You will be told when it starts. "systole plugin verify" shows what is missing.\n`,
     );
   } catch (error) {
-    const report = reportOf(error);
-    io.err(`${basename(spec)}: ${report?.message ?? errorText(error)} The version before keeps running.\n`);
+    const message = reportOf(error)?.message ?? errorText(error);
+    io.err(
+      `${basename(spec)}: ${message} The version before keeps running.\n${frameOf(message, await folderOf(spec))}`,
+    );
   } finally {
     news.release();
   }
+}
+
+/** The code at the position that an error of the compiler or of loading names; empty if it names none. */
+function frameOf(message: string, folder: string): string {
+  const [, file = "", line, column] = /\bat ([^\s:]+):(\d+):(\d+)/.exec(message) ?? [];
+  const path = resolve(folder, file);
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return "";
+  return codeFrame(readFileSync(path, "utf8"), Number(line), Number(column))
+    .map((text) => `  ${text}\n`)
+    .join("");
 }
 
 function late(): Promise<false> {

@@ -185,6 +185,16 @@ function residentsOf(options: PluginHostOptions, folder: string): ReturnType<typ
   return openResidents({ plugins, pluginsBase, ...folders, policy, ...given({ apis }), log, onEvent });
 }
 
+/** The watch for `systole dev`, and the options with a log that it hears. */
+function withWatch(options: PluginHostOptions): { readonly options: PluginHostOptions; readonly watch: CallWatch } {
+  const watch = new CallWatch();
+  const log: PluginHostOptions["log"] = (line) => {
+    watch.log(line);
+    options.log(line);
+  };
+  return { options: { ...options, log }, watch };
+}
+
 /** The surroundings of real calls: their uses of `ctx` can be watched, and their reports are published. */
 function watched(around: InstanceSurroundings, watch: CallWatch, reports: ReportPublisher): InstanceSurroundings {
   return {
@@ -199,12 +209,12 @@ function watched(around: InstanceSurroundings, watch: CallWatch, reports: Report
  * Opens the plugin host. Plugins that the configuration names are looked at in the background from now on, so that the log
  * tells what is wrong with them.
  */
-export function createPluginHost(options: PluginHostOptions): PluginHost {
+export function createPluginHost(settings: PluginHostOptions): PluginHost {
+  const { options, watch } = withWatch(settings);
   const folder = join(options.stateDirectory, "plugins");
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const { onEvent } = options;
   const { around: quiet, daemons } = openSurroundings(options, folder);
-  const watch = new CallWatch();
   const reports = new ReportPublisher({
     get: (name) => options.cluster?.attribute(options.nodeName, name),
     set: options.onAttribute,

@@ -16,14 +16,17 @@ export interface Place {
 
 /** The folder of the kit itself: in the sources, and as it ships. */
 const KIT = fileURLToPath(new URL(import.meta.url.endsWith(".ts") ? ".." : ".", import.meta.url));
-const FOREIGN = /^node:|[/\\]node_modules[/\\]/;
+const FOREIGN = /^(node|systole):|[/\\]node_modules[/\\]/;
 /** Where the engine looks for the function that is asked for. */
 const ASKED = Symbol.for("systole.conformance.asked");
+
+/** Of a function that a bundle has wrapped: the author's. */
+const WRAPPED = Symbol.for("systole.wrapped");
 
 /** The innermost place of a trace that is not of the kit. */
 export function placeOfTrace(trace: Error | undefined): Place | undefined {
   for (const line of (trace?.stack ?? "").split("\n")) {
-    const [, url = "", row, column] = /((?:file:\/\/|\/|[A-Za-z]:\\)[^()]*?):(\d+):(\d+)\)?$/.exec(line) ?? [];
+    const [, url = "", row, column] = /[( ]((?:file:\/\/|\/|[A-Za-z]:\\)[^()]*?):(\d+):(\d+)\)?$/.exec(line) ?? [];
     if (row === undefined || !line.trimStart().startsWith("at ")) continue;
     const file = asPath(url);
     if (!file.startsWith(KIT) && !FOREIGN.test(file)) return { file, line: Number(row), column: Number(column) };
@@ -37,6 +40,7 @@ export function placeOfWork(work: Work | undefined): Place | undefined {
   if (script === undefined) return undefined;
   const { url, line, column } = script;
   const entry = findSourceMap(url)?.findEntry(line, column);
+  if (entry !== undefined && "originalSource" in entry && entry.originalSource.startsWith("systole:")) return undefined;
   return entry !== undefined && "originalSource" in entry
     ? { file: asPath(entry.originalSource), line: entry.originalLine + 1, column: entry.originalColumn + 1 }
     : { file: asPath(url), line: line + 1, column: column + 1 };
@@ -73,10 +77,15 @@ function learnScripts(session: Session): void {
   session.post("Debugger.enable");
 }
 
+/** The URLs of the files that were loaded when a function was last looked up, without packages. */
+export function loadedModules(): string[] {
+  return [...new Set(scripts.values())].filter((url) => url.startsWith("file:///") && !FOREIGN.test(url));
+}
+
 /** As the engine says it. Within one thread, every answer comes before the question returns. */
 function locationOf(session: Session, work: Work): unknown {
   let location: unknown;
-  Reflect.set(globalThis, ASKED, work);
+  Reflect.set(globalThis, ASKED, Reflect.get(work, WRAPPED) ?? work);
   const expression = `globalThis[Symbol.for(${JSON.stringify(ASKED.description)})]`;
   session.post("Runtime.evaluate", { expression }, (_error, found) => {
     const objectId = found?.result.objectId;

@@ -1,8 +1,9 @@
 // What `systole conform` runs in a process of its own: it loads the author's file, takes the plugin through its rules, and sends the reports.
 //
 // Parameters and world come from the test beside the plugin, where a kit has them already. The tests themselves do not run.
+// The plugin's file is replaced by its bundle before anything of it runs.
 
-import { existsSync } from "node:fs";
+import { realpathSync } from "node:fs";
 import { register } from "node:module";
 import { pathToFileURL } from "node:url";
 import type { Plugin } from "../../plugin.ts";
@@ -10,6 +11,8 @@ import type { ResourceAgentSpec } from "../../resource-agent.ts";
 import type { TransportSpec } from "../../transport.ts";
 import { conformResourceAgent } from "../resource-agent-kit.ts";
 import { conformTransport } from "../transport-kit.ts";
+import { registerHooks } from "./hooks.ts";
+import { defaultExportOf, testBeside } from "./plugin-file.ts";
 import { collectReports, type ReportMaker } from "./register.ts";
 import type { ConformanceReport } from "./report.ts";
 
@@ -27,12 +30,15 @@ const KITS: Readonly<Record<string, string>> = {
   transport: "testTransport",
 };
 
-/** A file outside of any project finds the Systole that runs. */
+/** A file outside of any project finds the Systole that runs. TypeScript is loaded as ES modules: `require` would bypass the hooks. */
 const FIND_SYSTOLE = `
 let home;
 export const initialize = (data) => { home = data; };
 export const resolve = async (asked, context, next) => {
-  try { return await next(asked, context); }
+  try {
+    const found = await next(asked, context);
+    return /^file:(?!.*\\/node_modules\\/).*\\.ts(\\?|$)/.test(found.url) ? { ...found, format: "module" } : found;
+  }
   catch (error) {
     if (!asked.startsWith("systole/")) throw error;
     return await next(asked, { ...context, parentURL: home });
@@ -56,16 +62,12 @@ const USUAL_NODES = {
   ],
 } as const;
 
-/** The test beside a plugin; the file itself if it is one. */
-function testBeside(file: string): string | undefined {
-  if (/\.test\.\w+$/.test(file)) return file;
-  const base = file.replace(/(\/mod)?\.\w+$/, "");
-  return [".test.ts", ".test.mts", ".test.mjs", ".test.js"].map((end) => `${base}${end}`).find(existsSync);
-}
-
 async function reportsOf(file: string): Promise<ConformAnswer> {
   const makers: ReportMaker[] = collectReports();
   const test = testBeside(file);
+  const exported = test === file ? undefined : defaultExportOf(file);
+  if (exported === "nothing") return { problem: `${file} does not export a plugin by default.` };
+  registerHooks({ everyPlugin: true, ...(exported === "other" ? { file: realpathSync(file) } : {}) });
   const loaded: unknown = await import(pathToFileURL(test ?? file).href);
   if (test === undefined) {
     const plugin: unknown = Reflect.get(Object(loaded), "default");
@@ -89,6 +91,8 @@ async function reportsOf(file: string): Promise<ConformAnswer> {
 
 function problemOf(file: string, error: unknown): string {
   const said = error instanceof Error ? error.message : String(error);
+  // The loader's refusal names the file, and says what to do.
+  if (error instanceof Error && String(Reflect.get(error, "code")).startsWith("plugin-")) return said;
   // Only files of ES modules find the Systole that runs.
   const remedy = /Cannot find module 'systole\//.test(said)
     ? ` Put a package.json with "type": "module" beside it, or make a project with "systole new".`

@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
-import { SourceMap } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { parseConfig } from "../../../runtime/host/config.ts";
+import { decodeMappings } from "../../../runtime/host/plugins/package/mappings.ts";
 import { findDeno, guestProgram, NOBODY } from "../../../runtime/host/plugins/sandbox/program.ts";
 import { systole } from "../../unit/cli/fake-node.ts";
 import { Inspector } from "./inspector.ts";
@@ -44,18 +44,15 @@ interface Started {
 }
 
 /** Where a line of the author's file is in what runs. */
-async function runningLine(inspector: Inspector): Promise<{ readonly url: string; readonly lineNumber: number }> {
+async function runningLine(inspector: Inspector): Promise<{ url: string; lineNumber: number; columnNumber: number }> {
   const { url, sourceMapURL } = await inspector.event("Debugger.scriptParsed", (script) =>
     String(script["url"]).startsWith(pathToFileURL(folder).href),
   );
   const [, written = ""] = /^data:application\/json;base64,(.*)$/.exec(String(sourceMapURL)) ?? [];
-  const map = new SourceMap(JSON.parse(Buffer.from(written, "base64").toString("utf8")));
-  for (let lineNumber = 0; lineNumber < 10_000; lineNumber += 1) {
-    const entry = map.findEntry(lineNumber, 4);
-    if (!("originalSource" in entry)) continue;
-    const source = new URL(entry.originalSource, map.payload.sourceRoot).href;
-    const isMeant = source === pathToFileURL(file).href && entry.originalLine === LINE - 1;
-    if (isMeant && entry.generatedLine === lineNumber) return { url: String(url), lineNumber };
+  const { sources, sourceRoot, mappings } = JSON.parse(Buffer.from(written, "base64").toString("utf8"));
+  for (const { line, column, source, sourceLine } of decodeMappings(mappings)) {
+    const isMeant = sourceLine === LINE - 1 && new URL(sources[source], sourceRoot).href === pathToFileURL(file).href;
+    if (isMeant) return { url: String(url), lineNumber: line, columnNumber: column };
   }
   assert.fail(`line ${LINE} of ${file} is nowhere in ${String(url)}`);
 }
@@ -78,8 +75,8 @@ test("a breakpoint in the author's file holds a call for any time", async (t) =>
   await inspector.ask("Runtime.enable");
   await inspector.ask("Runtime.runIfWaitingForDebugger");
   await inspector.event("Debugger.paused");
-  const { url, lineNumber } = await runningLine(inspector);
-  const { breakpointId } = await inspector.ask("Debugger.setBreakpointByUrl", { url, lineNumber });
+  const location = await runningLine(inspector);
+  const { breakpointId } = await inspector.ask("Debugger.setBreakpointByUrl", location);
   await inspector.ask("Debugger.resume");
 
   const { hitBreakpoints } = await inspector.event("Debugger.paused");

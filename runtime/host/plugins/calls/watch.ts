@@ -1,6 +1,6 @@
 // Calls of a plugin with everything that it did in them, for its author: `systole dev` asks for them. Nothing is kept when nobody has asked lately.
 
-import { KINDS, type SandboxedKind } from "../../../model/plugin-kinds.ts";
+import { KINDS, referenceOf, type SandboxedKind } from "../../../model/plugin-kinds.ts";
 import { type PluginWish, written } from "../capabilities/wishes.ts";
 
 /** Who has not asked for so long looks no longer. */
@@ -10,6 +10,7 @@ const NO_NEWS_MS = 5_000;
 /** Calls that are kept for the next question, and deeds of one call. */
 const MAXIMUM_CALLS = 100;
 const MAXIMUM_DEEDS = 100;
+const MAXIMUM_LOG_LINES = 200;
 const LONGEST_TEXT = 1_000;
 
 /** One use of `ctx`, as the author would write it. */
@@ -19,6 +20,17 @@ export interface SeenDeed {
   readonly result?: string;
   readonly failure?: { readonly denied: boolean; readonly text: string };
 }
+
+/** A line that the plugin has logged, or written to `console`. */
+export interface SeenLogLine {
+  readonly level: "debug" | "info" | "warn" | "error";
+  readonly text: string;
+  /** How many deeds of the call came before it. */
+  readonly afterDeeds: number;
+}
+
+/** A line of the node's log. That of a plugin's `console` has no resource, and names the plugin as messages do. */
+type LogLine = Omit<SeenLogLine, "afterDeeds"> & { readonly plugin?: string; readonly resource?: string };
 
 /** One call of a plugin. */
 export interface SeenCall {
@@ -32,6 +44,16 @@ export interface SeenCall {
   readonly deeds: readonly SeenDeed[];
   /** Deeds that were too many. */
   readonly more: number;
+  /** Absent if it is empty. */
+  readonly log?: readonly SeenLogLine[];
+}
+
+interface UnderWay {
+  /** The plugin, as messages name it. */
+  readonly shown: string;
+  readonly deeds: SeenDeed[];
+  readonly log: SeenLogLine[];
+  more: number;
 }
 
 interface Kept {
@@ -53,6 +75,11 @@ function short(text: string): string {
   return text.length > LONGEST_TEXT ? `${text.slice(0, LONGEST_TEXT)}…` : text;
 }
 
+function shownName(kind: SandboxedKind, plugin: string): string {
+  const prefix = KINDS[kind].prefixes.find((one) => plugin.startsWith(one)) ?? "";
+  return `Plugin ${referenceOf(kind, plugin.slice(prefix.length))}`;
+}
+
 /** What a call came to, whatever the kind of plugin. */
 function endOf(outcome: object): Pick<SeenCall, "outcome" | "reason" | "good"> {
   const said: unknown =
@@ -71,7 +98,9 @@ export class CallWatch {
   #last = 0;
   #kept: Kept[] = [];
   /** Of the calls under way, by what they are for. */
-  readonly #underWay = new Map<string, { readonly deeds: SeenDeed[]; more: number }>();
+  readonly #underWay = new Map<string, UnderWay>();
+  /** By plugin: what it has written to `console` between its calls. The next call shows it. */
+  readonly #between = new Map<string, SeenLogLine[]>();
   readonly #waiting = new Set<() => void>();
 
   /** Whether somebody looks on. */
@@ -88,12 +117,15 @@ export class CallWatch {
   ): Promise<Outcome> {
     if (!this.looksOn) return outcome;
     const beganMs = performance.now();
-    const done = { deeds: [], more: 0 };
+    const shown = shownName(kind, plugin);
+    const done: UnderWay = { shown, deeds: [], log: this.#between.get(shown) ?? [], more: 0 };
+    this.#between.delete(shown);
     this.#underWay.set(subject, done);
     void outcome.then((end) => {
       if (this.#underWay.get(subject) === done) this.#underWay.delete(subject);
       const tookMs = performance.now() - beganMs;
-      this.#keep(kind, plugin, { subject, verb, tookMs, ...endOf(end), ...done });
+      const { deeds, more, log } = done;
+      this.#keep(kind, plugin, { subject, verb, tookMs, ...endOf(end), deeds, more, ...(log.length > 0 && { log }) });
     });
     return outcome;
   }
@@ -112,6 +144,19 @@ export class CallWatch {
       ...(result === undefined || result === null ? {} : { result: short(written(result)) }),
       ...(failure === undefined ? {} : { failure: { ...failure, text: short(failure.text) } }),
     });
+  }
+
+  /** A line of the log. One of `console` belongs to no call, and goes to the plugin's newest. */
+  log({ level, text, plugin, resource }: LogLine): void {
+    if (plugin === undefined || !this.looksOn) return;
+    const call =
+      resource === undefined
+        ? [...this.#underWay.values()].findLast(({ shown }) => shown === plugin)
+        : this.#underWay.get(resource);
+    if (call === undefined && resource !== undefined) return;
+    const lines = call?.log ?? this.#between.get(plugin) ?? [];
+    if (call === undefined) this.#between.set(plugin, lines);
+    if (lines.length < MAXIMUM_LOG_LINES) lines.push({ level, text: short(text), afterDeeds: call?.deeds.length ?? 0 });
   }
 
   /** The calls of a plugin after that number; waits a while for one. Without a number: from now on. */

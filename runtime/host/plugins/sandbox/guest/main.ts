@@ -7,6 +7,7 @@
 import { AgentError, isAgentError } from "../../../../../sdk/errors.ts";
 import { isRecord } from "../../../../kernel/members.ts";
 import { summarize } from "../../catalogue/summary.ts";
+import { splitMap } from "../../package/mappings.ts";
 import {
   APPLICATION_ERROR,
   type CallRequest,
@@ -18,8 +19,12 @@ import {
 } from "../wire.ts";
 import { createConsole, formattersFor, type Level } from "./console.ts";
 import { guestContext, type HostLink, type Receive } from "./context.ts";
+import { ErrorLog } from "./error-log.ts";
+import { hasFullTrust } from "./full-trust.ts";
+import { hostError } from "./host-error.ts";
 import { openPipe } from "./pipe.ts";
 import { sealGlobals } from "./seal.ts";
+import { Stacks } from "./stack.ts";
 
 interface Waiting {
   readonly call: number;
@@ -35,7 +40,6 @@ declare function addEventListener(
 
 const pipe = openPipe();
 const importModule = (address: string): Promise<unknown> => import(address);
-const createAddress = moduleAddress();
 
 /** Questions to the host that have no answer yet. */
 const waiting = new Map<number, Waiting>();
@@ -45,15 +49,19 @@ const calls = new Map<number, AbortController>();
 const sockets = new Map<number, { readonly call: number; readonly receive: Receive }>();
 
 let plugin: { readonly spec: unknown } | undefined;
+let stacks = new Stacks("");
+let errors = new ErrorLog(stacks, log);
 
-/** How a module becomes importable: as a blob in Deno (its stack traces stay short), as data in Node. */
-function moduleAddress(): (source: string) => string {
-  const isDeno = "Deno" in globalThis;
-  const { createObjectURL } = URL;
-  return (source) =>
-    isDeno
-      ? createObjectURL(new Blob([source], { type: "text/javascript" }))
-      : `data:text/javascript;base64,${Buffer.from(source).toString("base64")}`;
+/** Makes a module importable: as a blob in Deno, as data in Node. `script`: what stack traces call it. Call it before sealing. */
+function createModule(code: string, comments: string): { readonly address: string; readonly script: string } {
+  if ("Deno" in globalThis) {
+    const address = URL.createObjectURL(new Blob([code, comments], { type: "text/javascript" }));
+    return { address, script: address };
+  }
+  // Without a name, each frame of a trace would hold the whole module.
+  const script = "plugin:bundle";
+  const source = `${code}\n${comments || `//# sourceURL=${script}`}`;
+  return { address: `data:text/javascript;base64,${Buffer.from(source).toString("base64")}`, script };
 }
 
 function send(message: Readonly<Record<string, unknown>>, when: "now" | "soon" = "now"): void {
@@ -74,17 +82,25 @@ const link: HostLink = {
       waiting.set(id, { call, resolve, reject });
     });
   },
-  tell: (method, params, when) => send({ method, params }, when),
+  tell(method, params, when) {
+    const { text } = params;
+    // An author may log the stack of an error.
+    const isLog = method === "log" && typeof text === "string";
+    send({ method, params: isLog ? { ...params, text: stacks.translate(text) } : params }, when);
+  },
   listen: (call, socket, receive) => void sockets.set(socket, { call, receive }),
   forget: (socket) => void sockets.delete(socket),
 };
 
+const STACK_FRAMES = 30;
 const MAX_ERROR_CHARACTERS = 4_096;
+const MAX_POSITION_CHARACTERS = 500;
 const MAX_LOG_CHARACTERS = 16_384;
 
 /** Writes to the log, one entry for each line. Without `call`, the text belongs to no call. */
 function log(level: Level, text: string, call?: number): void {
-  for (const line of text.slice(0, MAX_LOG_CHARACTERS).split("\n")) link.tell("log", { call, level, text: line });
+  const lines = stacks.translate(text).slice(0, MAX_LOG_CHARACTERS).split("\n");
+  for (const line of lines) link.tell("log", { call, level, text: line });
 }
 
 function errorText(error: unknown): string {
@@ -122,15 +138,22 @@ async function sha512(text: string): Promise<string> {
 async function load(id: number, request: LoadRequest): Promise<void> {
   try {
     const digest = await sha512(request.source);
-    await sealGlobals(request.source, createConsole({ ...(await formattersFor(request.source)), write: log }));
-    const module = await importModule(createAddress(`${request.source}${request.debugComments ?? ""}`));
+    const { code, map } = splitMap(request.source);
+    const { address, script } = createModule(code, request.debugComments ?? "");
+    stacks = new Stacks(script, map);
+    errors = new ErrorLog(stacks, log);
+    if (hasFullTrust) Object.assign(console, createConsole({ ...(await import("node:util")), write: log }));
+    else await sealGlobals(code, createConsole({ ...(await formattersFor(code)), write: log }));
+    const module = await importModule(address);
     const exported = isRecord(module) ? module["default"] : undefined;
     const summary = summarize(exported, request.kinds, request.apis);
     const spec = isRecord(exported) && summary.spec !== undefined ? exported["spec"] : undefined;
     plugin = { spec };
     send({ id, result: { digest, summary } });
   } catch (error) {
-    send({ id, error: wireError(error, isSyntaxError(error) ? "plugin-syntax" : "plugin-import") });
+    const failure = wireError(error, isSyntaxError(error) ? "plugin-syntax" : "plugin-import");
+    const at = errors.loadFailed(error)?.slice(-MAX_POSITION_CHARACTERS);
+    send({ id, error: at === undefined ? failure : { ...failure, message: `${failure.message} (at ${at})` } });
   }
 }
 
@@ -157,7 +180,10 @@ async function performCall(id: number, request: CallRequest): Promise<void> {
     if (request.announce) send({ method: "begun", params: { call: id } });
     const result = await functionAt(plugin?.spec, request.member)(...args);
     send({ id, result: result ?? null }, "soon");
+    errors.callSucceeded(request.resource, request.member);
   } catch (error) {
+    // After a cancellation, the error is only its consequence.
+    if (!controller.signal.aborted) errors.callFailed(id, request.resource, request.member, error);
     send({ id, error: wireError(error) });
   } finally {
     calls.delete(id);
@@ -182,13 +208,17 @@ function answered(id: number, message: Record<string, unknown>): void {
   if (question === undefined) return;
   waiting.delete(id);
   const { error } = message;
-  if (!isRecord(error)) {
-    question.resolve(message["result"]);
-    return;
-  }
-  const code = isRecord(error["data"]) ? error["data"]["code"] : undefined;
-  const failure = new AgentError("generic", String(error["message"]));
-  question.reject(typeof code === "string" ? Object.assign(failure, { code }) : failure);
+  question.resolve(isRecord(error) ? rejectWithStack(error) : message["result"]);
+}
+
+/**
+ * The host's error, with the plugin's `await` in its stack trace. V8 finds that only for an error that is made in a function
+ * which the plugin already waits for: so wait until the promise of the question follows this one.
+ */
+async function rejectWithStack(error: Record<string, unknown>): Promise<never> {
+  await undefined;
+  await undefined;
+  throw hostError(error);
 }
 
 /** What the host tells without waiting for an answer. */
@@ -250,8 +280,8 @@ function callRequest(params: unknown): CallRequest {
 
 /** The last resort for errors that no call has caught. They are logged: to end the process would fail every other call. */
 function catchUncaught(): void {
-  const rejected = (error: unknown): void => log("warn", `Unhandled promise rejection: ${wireError(error).message}`);
-  const thrown = (error: unknown): void => log("error", `Uncaught exception: ${wireError(error).message}`);
+  const rejected = (error: unknown): void => errors.uncaught("warn", "Unhandled promise rejection", error);
+  const thrown = (error: unknown): void => errors.uncaught("error", "Uncaught exception", error);
   if (!("Deno" in globalThis)) {
     process.on("unhandledRejection", rejected).on("uncaughtException", thrown);
     return;
@@ -266,6 +296,8 @@ function catchUncaught(): void {
   });
 }
 
+// The author's frames come after those of the standard APIs and of libraries.
+Error.stackTraceLimit = STACK_FRAMES;
 catchUncaught();
 send({ method: "ready", params: { magic: MAGIC, protocol: PROTOCOL_VERSION, runtime: pipe.runtime } });
 // Without the host there is nothing left to do, also when reading fails.

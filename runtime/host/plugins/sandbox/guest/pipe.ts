@@ -1,6 +1,8 @@
 // The guest's end of the pipe: takes standard input and output for itself, in Deno as in Node, so that nothing else in this
 // process writes where the host listens. The host does not rely on it: it takes every line for hostile.
 
+import { hostStreams } from "./full-trust.ts";
+
 /** Lines in, lines out. */
 export interface Pipe {
   /** "deno 2.9.6" or "node 20.20.0". */
@@ -99,7 +101,8 @@ function denoPipe(deno: DenoNamespace): Pipe {
 }
 
 function nodePipe(): Pipe {
-  const { stdin, stdout, versions } = process;
+  const { stdin, stdout } = hostStreams();
+  const { versions } = process;
   const write = stdout.write.bind(stdout);
   const exit = process.exit.bind(process);
   return {

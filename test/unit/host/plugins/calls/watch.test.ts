@@ -44,3 +44,24 @@ test("long texts and endless deeds are cut", async () => {
   assert.equal((seen?.deeds.length ?? 0) + (seen?.more ?? 0), 1_000);
   assert.ok(JSON.stringify(seen).length < 200_000);
 });
+
+test("a call has the lines of its resource and of its plugin's console, in the order of its deeds", async () => {
+  const watch = new CallWatch();
+  const { last } = await watch.after("resource-agent", "shop");
+  const plugin = "Plugin ocf:systole:shop";
+  watch.log({ level: "info", text: "loaded", plugin });
+  const call = Promise.resolve().then(() => {
+    watch.wish(deed);
+    watch.log({ level: "warn", text: "logged", plugin: "agents/shop", resource: "web" });
+    watch.log({ level: "info", text: "printed", plugin });
+    watch.log({ level: "info", text: "of another plugin", plugin: "Plugin ocf:systole:db" });
+    watch.log({ level: "info", text: "of another resource", plugin: "agents/db", resource: "db" });
+    return { outcome: "done" };
+  });
+  await watch.follow("resource-agent", "start", web, call);
+  assert.deepEqual((await watch.after("resource-agent", "shop", last)).calls[0]?.log, [
+    { level: "info", text: "loaded", afterDeeds: 0 },
+    { level: "warn", text: "logged", afterDeeds: 1 },
+    { level: "info", text: "printed", afterDeeds: 1 },
+  ]);
+});

@@ -1,0 +1,38 @@
+// The module that a test gets for a plugin's file: the bundle that `systole plugin add` would make, after the same checks.
+
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { strayTimeout } from "../catalogue/manifest.ts";
+import { bundlePackage } from "../package/bundler.ts";
+import { openPackage, type PackageSource } from "../package/source.ts";
+import { PluginError } from "../plugin-error.ts";
+import { describeInSandbox } from "../sandbox/describe.ts";
+import { withSandboxGlobals } from "./sandbox-scope.ts";
+
+/** An export besides the default one, which a test may import. */
+const NAMED_EXPORT = /\bexport\s*(?!\s|default\b|type\b|interface\b)[{*a-z]/;
+
+/** The package whose entry the file is; otherwise the file alone. */
+async function packageOf(file: string): Promise<PackageSource> {
+  const shown = relative(process.cwd(), file).startsWith("..") ? file : relative(process.cwd(), file);
+  let folder = dirname(file);
+  while (!existsSync(join(folder, "package.json")) && dirname(folder) !== folder) folder = dirname(folder);
+  const whole = await openPackage(folder, "/", shown).catch(() => undefined);
+  return whole !== undefined && join(whole.folder, whole.entry) === file ? whole : await openPackage(file, "/", shown);
+}
+
+/** Undefined for a plugin with full trust, which a node does not bundle either. Throws the PluginError of a node that refuses the plugin. */
+export async function testModuleOf(file: string): Promise<string | undefined> {
+  const source = await packageOf(file);
+  if ("asksFullTrust" in source && source.asksFullTrust === true) return undefined;
+  const textOf = ({ bytes }: { readonly bytes: Uint8Array }): string => Buffer.from(bytes).toString("utf8");
+  const text = textOf(await bundlePackage(source));
+  const { manifest } = await describeInSandbox({ shown: `Plugin ${source.shown}`, module: file, text });
+  const stray = strayTimeout(manifest);
+  if (stray !== undefined) throw new PluginError("plugin-manifest", stray);
+  const hasNamedExports = NAMED_EXPORT.test(readFileSync(file, "utf8"));
+  return await withSandboxGlobals(
+    hasNamedExports ? textOf(await bundlePackage(source, false, { allExports: true })) : text,
+    source.folder,
+  );
+}

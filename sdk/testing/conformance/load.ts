@@ -1,0 +1,85 @@
+// Replaces the plugin that a test has imported by what a node would load from its file: the bundle, with the sandbox's globals.
+
+import { basename } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { Plugin } from "../../plugin.ts";
+import { type AnySpec, saidBy } from "./bench.ts";
+import { Broken, type Work } from "./finding.ts";
+import { BUNDLE_QUERY, requireHooks } from "./hooks.ts";
+import { loadedModules, scriptOf } from "./place.ts";
+import { isPluginFile, testBeside } from "./plugin-file.ts";
+import type { Check } from "./report.ts";
+
+type AnyPlugin = Plugin<string, AnySpec>;
+
+/** A plugin as the kit runs it. */
+export interface Loaded<Given> {
+  /** Its bundle; the plugin as it was given, if it has no file or a node refuses it. */
+  readonly plugin: Given;
+  /** To be checked before any function is called: it breaks a rule if a node refuses the plugin. */
+  readonly checks: readonly Check[];
+  /** The plugin with new variables, as after a restart of its process. Absent if it has no file. */
+  readonly anew?: () => Promise<Given>;
+}
+
+let loads = 0;
+
+async function defaultExport(url: string): Promise<unknown> {
+  const exported: unknown = Reflect.get(await import(url), "default");
+  // Outside of a package of ES modules, TypeScript is loaded as CommonJS.
+  return Reflect.get(Object(exported), "default") ?? exported;
+}
+
+function isNamedAfter(file: string, name: string): boolean {
+  return basename(file.replace(/(\/mod)?\.m?[jt]s$/, "")) === name;
+}
+
+/** The loaded module that exports this very plugin. `definedIn`: the module of one of its functions. */
+async function moduleOf(plugin: AnyPlugin, definedIn: string | undefined): Promise<string | undefined> {
+  for (const url of loadedModules()) {
+    const file = fileURLToPath(url);
+    const isLikely = url === definedIn || isNamedAfter(file, plugin.spec.name) || testBeside(file) === process.argv[1];
+    if (isLikely && isPluginFile(file) && (await defaultExport(url)) === plugin) return url;
+  }
+  return undefined;
+}
+
+function isSame<Given extends AnyPlugin>(value: unknown, { kind, api, spec }: Given): value is Given {
+  const member = (owner: unknown, name: string): unknown => Reflect.get(Object(owner), name);
+  return (
+    member(value, "kind") === kind &&
+    member(value, "api") === api &&
+    member(member(value, "spec"), "name") === spec.name
+  );
+}
+
+/** Imports a module once more, with new variables. */
+async function importAnew<Given extends AnyPlugin>(url: string, query: string, like: Given): Promise<Given> {
+  loads += 1;
+  const loaded = await defaultExport(`${url.replace(/[?#].*$/, "")}?${query}=${loads}`);
+  return isSame(loaded, like) ? loaded : like;
+}
+
+/** A plugin that is part of a test runs as it is. Only from a file of its own name can it be loaded again: a test would run again. */
+function asGiven<Given extends AnyPlugin>(plugin: Given, url: string | undefined): Loaded<Given> {
+  const hasFile = url?.startsWith("file:") === true && isNamedAfter(fileURLToPath(url), plugin.spec.name);
+  return hasFile ? { plugin, checks: [], anew: () => importAnew(url, "anew", plugin) } : { plugin, checks: [] };
+}
+
+/** `work`: one of the plugin's functions, by which its file is found. */
+export async function loadAsNode<Given extends AnyPlugin>(
+  plugin: Given,
+  work: Work | undefined,
+): Promise<Loaded<Given>> {
+  const definedIn = typeof work === "function" ? scriptOf(work)?.url : undefined;
+  const url = await moduleOf(plugin, definedIn);
+  if (url === undefined) return asGiven(plugin, definedIn);
+  requireHooks();
+  const anew = (): Promise<Given> => importAnew(url, BUNDLE_QUERY, plugin);
+  try {
+    return { plugin: await anew(), checks: [], anew };
+  } catch (error) {
+    const refusal = new Broken("is-well-defined", saidBy(error));
+    return { plugin, checks: [["is-well-defined", () => Promise.reject(refusal)]] };
+  }
+}

@@ -1,0 +1,61 @@
+// Recognises the file of a sandboxed plugin by its text. It has to be decided before anything of the file runs.
+
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+
+const DEFAULT_EXPORT = /\bexport\s+default\b|\bexport\s*\{[^}]*\bdefault\b/;
+const FORWARDED_DEFAULT = /\bexport\s*\{\s*default\s*\}\s*from\b/;
+const SANDBOXED_DEFINITION = /\bdefine(ResourceAgent|FenceDevice|AlertSink|Arbiter)\b/;
+const SDK_IMPORT = /^import\s[^"']*["']systole\/sdk["']/m;
+const TRANSPORT_DEFINITION = /\bdefineTransport\b/;
+const CONFIGURATION_IMPORT = /\bfrom\s*["']systole\/config["']/;
+const TEST_IMPORT = /\bfrom\s*["'](systole\/(sdk\/)?testing|node:test)["']/;
+const RELATIVE_IMPORT = /\bfrom\s*["'](\.{1,2}\/[^"']+)["']/g;
+const TEST_FILE = /\.test\.\w+$/;
+
+function textOf(file: string): string {
+  return statSync(file, { throwIfNoEntry: false })?.isFile() === true ? readFileSync(file, "utf8") : "";
+}
+
+/** The texts of a file and of all that it imports by relative paths, by file. */
+function textsFrom(file: string): Map<string, string> {
+  const texts = new Map([[file, textOf(file)]]);
+  for (const [importer, text] of texts) {
+    for (const [, specifier = ""] of text.matchAll(RELATIVE_IMPORT)) {
+      const path = resolve(dirname(importer), specifier);
+      const found = [path, path.replace(/js$/, "ts"), `${path}.ts`].find(existsSync);
+      if (found !== undefined && !texts.has(found)) texts.set(found, textOf(found));
+    }
+  }
+  return texts;
+}
+
+function definesPlugin(text: string): boolean {
+  return SDK_IMPORT.test(text) && SANDBOXED_DEFINITION.test(text);
+}
+
+/** The test beside a plugin; the file itself if it is one. */
+export function testBeside(file: string): string | undefined {
+  if (TEST_FILE.test(file)) return file;
+  const base = file.replace(/(\/mod)?\.\w+$/, "");
+  return [".test.ts", ".test.mts", ".test.mjs", ".test.js"].map((end) => `${base}${end}`).find(existsSync);
+}
+
+/** What a file exports by default, as far as its text says. */
+export function defaultExportOf(file: string): "nothing" | "transport" | "other" {
+  if (!DEFAULT_EXPORT.test(textOf(file))) return "nothing";
+  const all = [...textsFrom(file).values()].join("\n");
+  return TRANSPORT_DEFINITION.test(all) && !SANDBOXED_DEFINITION.test(all) ? "transport" : "other";
+}
+
+/** Whether a file exports a plugin that runs in the sandbox. One that imports test code is part of a test, unless it has a test of its own. */
+export function isPluginFile(file: string): boolean {
+  if (!/\.m?[jt]s$/.test(file) || TEST_FILE.test(file) || file.includes("/node_modules/")) return false;
+  const text = textOf(file);
+  if (!DEFAULT_EXPORT.test(text) || CONFIGURATION_IMPORT.test(text)) return false;
+  const texts = [...textsFrom(file).values()];
+  if (testBeside(file) !== undefined) return texts.some(definesPlugin);
+  // A mock may import the plugin, and have a default export of its own.
+  const isOwn = (one: string): boolean => one === text || FORWARDED_DEFAULT.test(text) || !DEFAULT_EXPORT.test(one);
+  return texts.filter(isOwn).some(definesPlugin) && !texts.some((one) => TEST_IMPORT.test(one));
+}
