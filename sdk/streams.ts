@@ -85,6 +85,8 @@ export interface TcpPeer {
   readonly port: number;
   /** With it (an empty object will do) the connection is TLS. */
   readonly tls?: TlsOptions;
+  /** Gives up connecting after this time, with the system code `ETIMEDOUT`. Without it, the call's deadline or the system decides. */
+  readonly timeoutMs?: number;
 }
 
 /** A connection. It is closed when the call ends. */

@@ -105,7 +105,7 @@ export function describeRequest(request: GrantRequest): { readonly action: strin
     case "daemon":
       return { action: `start the daemon ${request.program}`, line: request.program };
     case "shell":
-      return { action: `run the shell script ${JSON.stringify(request.script.slice(0, 200))}`, line: request.script };
+      return { action: `run the shell script ${request.script}`, line: request.script };
     case "env": {
       const [name = ""] = request.variable.split("=");
       return { action: `set ${name} for a program, which decides what code runs`, line: request.variable };

@@ -18,9 +18,6 @@ import type { Deed } from "./deed.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 
-/** The permission of a capability whose request has no pattern to match; others have a permission of their own name. */
-const KINDS: Readonly<Record<string, string>> = { udp: "net" };
-
 /** Undefined when it does; otherwise what is missing, in words. */
 export function permitted(deed: Deed, permissions: Permissions, values: Values): string | undefined {
   let requests: GrantRequest[];
@@ -41,9 +38,9 @@ export function permitted(deed: Deed, permissions: Permissions, values: Values):
   return `${what}. ${allowedBy(missing).replace(/\.$/, "")}`;
 }
 
+/** For a request that has no pattern to match: its permission has the name of its capability. */
 function undeclared({ name }: Deed, permissions: Permissions): string | undefined {
-  const [capability = ""] = name.split(".");
-  const kind = KINDS[capability] ?? capability;
+  const [kind = ""] = name.split(".");
   if (Reflect.get(permissions, kind) !== undefined) return undefined;
   const value = PERMISSION_FLAGS.some((flag) => flag === kind) ? "true" : '["..."]';
   return `\`permissions\` has no \`${kind}\`. Allowed by: permissions: { ${kind}: ${value} }`;
@@ -123,6 +120,8 @@ function requestsOf({ name, args }: Deed, permissions: Permissions, values: Valu
     }
     case "tcp.connect":
       return [{ kind: "net", address: String(member(first, "host")), port, protocol: "tcp" }];
+    case "udp.bind":
+      return [{ kind: "net", address: String(member(first, "address")), port, protocol: "udp" }];
     case "udp.resolve":
       return [{ kind: "net", address: String(first), port: Number(second), protocol: "udp" }];
     case "tcp.listen":

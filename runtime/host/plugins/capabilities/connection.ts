@@ -29,6 +29,8 @@ export class HostConnection {
   readonly #closing = new AbortController();
   readonly #release: () => void;
   #socket: Socket | undefined;
+  /** The first reason for which it was closed here. */
+  #failure: unknown;
   #detach = (): void => undefined;
   /** Settles with the handshake. Writes wait for it, so that nothing is sent to a server that has not been verified. */
   #handshake: Promise<unknown> | undefined;
@@ -40,7 +42,18 @@ export class HostConnection {
   }
 
   /** Connects. Rejects with AgentError, or a denial. */
-  async open(dial: (signal: AbortSignal) => Promise<Socket>, tls?: TlsOptions): Promise<Connection> {
+  async open(
+    dial: (signal: AbortSignal) => Promise<Socket>,
+    tls?: TlsOptions,
+    timeoutMs?: number,
+  ): Promise<Connection> {
+    const giveUp = (): void =>
+      this.#close(
+        new AgentError("generic", `${this.#peer.name} did not answer within ${timeoutMs} ms.`, {
+          systemCode: "ETIMEDOUT",
+        }),
+      );
+    const timer = timeoutMs === undefined ? undefined : setTimeout(giveUp, timeoutMs);
     try {
       const socket = await dial(this.#closing.signal);
       this.#socket = socket;
@@ -49,9 +62,11 @@ export class HostConnection {
       const connection = this.#connection(socket);
       return { ...connection, tls: await this.#startTls(tls) };
     } catch (error) {
+      const failure = this.#failure ?? networkFailure(this.#peer.name, error);
       this.#close();
-      this.#scope.lifetime.throwIfOver();
-      throw networkFailure(this.#peer.name, error);
+      throw failure;
+    } finally {
+      clearTimeout(timer);
     }
   }
 
@@ -126,6 +141,7 @@ export class HostConnection {
 
   /** Reads get the end, or this failure. */
   #close(failure?: unknown): void {
+    this.#failure ??= failure;
     this.#reader.abort(failure);
     this.#closing.abort();
     this.#socket?.destroy();

@@ -6,13 +6,7 @@
 import { type ClientRequest, type IncomingMessage, request as startRequest } from "node:http";
 import type { Socket } from "node:net";
 import { httpRequests, httpUrl } from "../../../../sdk/grants/requests.ts";
-import {
-  AgentError,
-  type HeaderPairs,
-  type Http,
-  type HttpRequestOptions,
-  type HttpResponse,
-} from "../../../../sdk/mod.ts";
+import { AgentError, type HeaderPairs, type HttpRequestOptions, type HttpResponse } from "../../../../sdk/mod.ts";
 import type { CallScope } from "./call-scope.ts";
 import type { PathGrants } from "./grants.ts";
 import { networkFailure } from "./network-failure.ts";
@@ -158,14 +152,15 @@ function exchange(
   });
 }
 
-/** `ctx.http` under these grants. */
-export function grantedHttp(grants: PathGrants, scope: CallScope): Http {
-  return {
-    async request(url, options = {}) {
-      // Over a Unix socket the URL names no peer: the socket's path is checked instead.
-      if (options.socketPath === undefined)
-        for (const request of httpRequests(url, options.headers ?? [], options.tls)) grants.check(request);
-      return await exchange(grants, scope, url, options);
-    },
-  };
+/** `ctx.http.request` under these grants. */
+export async function requestHttp(
+  grants: PathGrants,
+  scope: CallScope,
+  url: string,
+  options: HttpRequestOptions = {},
+): Promise<HttpResponse> {
+  // Over a Unix socket the URL names no peer: the socket's path is checked instead.
+  if (options.socketPath === undefined)
+    for (const request of httpRequests(url, options.headers ?? [], options.tls)) grants.check(request);
+  return await exchange(grants, scope, url, options);
 }

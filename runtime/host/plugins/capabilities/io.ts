@@ -14,7 +14,6 @@ import type { Lifetime } from "../lifetime.ts";
 import { CallScope } from "./call-scope.ts";
 import type { Guard } from "./cluster.ts";
 import { grantedFiles } from "./files.ts";
-import { grantedHttp } from "./http-request.ts";
 import type { InstanceLimits } from "./limits.ts";
 import { grantedPrograms, type ProgramParts } from "./programs.ts";
 import { grantedTcp, grantedUnix } from "./tcp.ts";
@@ -68,6 +67,10 @@ export function grantedIo(parts: ProgramParts & { readonly limits: InstanceLimit
   const { grants } = parts;
   const scope = new CallScope(lifetime, parts.limits);
   const { spawn, shell } = grantedPrograms(parts, scope);
-  const [http, tcp, unix] = [grantedHttp(grants, scope), grantedTcp(grants, scope), grantedUnix(grants, scope)];
+  // Loaded late: a node whose plugins do not use it needs no HTTP client in memory.
+  const http: Http = {
+    request: async (url, options) => (await import("./http-request.ts")).requestHttp(grants, scope, url, options),
+  };
+  const [tcp, unix] = [grantedTcp(grants, scope), grantedUnix(grants, scope)];
   return guardedIo({ fs: grantedFiles(grants), spawn, shell, http, tcp, unix }, whileWanted(lifetime));
 }

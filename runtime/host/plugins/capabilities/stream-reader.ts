@@ -3,8 +3,8 @@
 import type { Readable } from "node:stream";
 import type { ByteReader } from "../../../../sdk/mod.ts";
 
-/** A read brings at most this, and so much is read ahead. */
-const READ_LIMIT_BYTES = 64 * 1024;
+/** A read brings at most this, and so much is read ahead. One read of each stream of an instance must fit into the queue of its guest. */
+const READ_LIMIT_BYTES = 32 * 1024;
 
 interface Waiting {
   resolve(bytes: Uint8Array | undefined): void;

@@ -80,10 +80,10 @@ async function listen(scope: CallScope, host: string, port: number): Promise<Lis
 /** `ctx.tcp` under these grants. */
 export function grantedTcp(grants: Grants, scope: CallScope): TcpClient & TcpServer {
   return {
-    async connect({ host, port, tls }) {
+    async connect({ host, port, tls, timeoutMs }) {
       grants.check({ kind: "net", address: host, port, protocol: "tcp" });
       const connection = new HostConnection(scope, "connections", { name: `${host}:${port}`, host });
-      return await connection.open((signal) => dialTcp(grants, host, port, signal), tls);
+      return await connection.open((signal) => dialTcp(grants, host, port, signal), tls, timeoutMs);
     },
     async listen({ address, port }) {
       grants.check({ kind: "listen", address, port });

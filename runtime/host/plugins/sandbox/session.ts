@@ -16,6 +16,7 @@ import { answerQuestion } from "./host-calls.ts";
 import type { GuestSockets } from "./host-method.ts";
 import { activityOf, type GuestActivity, limitOwnTime, type OwnTimeLimit } from "./own-time.ts";
 import type { GuestProgram } from "./program.ts";
+import { WAITING_METHODS } from "./stream-calls.ts";
 import { APPLICATION_ERROR, type CallRequest, type LoadRequest, type WireError } from "./wire.ts";
 
 /** Of the guest's own time (own-time.ts), from the start of the process to its first line. */
@@ -366,13 +367,14 @@ export class GuestSession {
       this.end(`asked for ${JSON.stringify(method)}, which there is not`);
       return;
     }
-    this.#weigh(1, characters);
+    const count = WAITING_METHODS.has(method) ? 0 : 1;
+    this.#weigh(count, characters);
     answer
       .then(
         (result) => this.#tell({ id, result: result ?? null }),
         (error: unknown) => this.#refuse(id, asWireError(error)),
       )
-      .finally(() => this.#weigh(-1, -characters));
+      .finally(() => this.#weigh(-count, -characters));
   }
 
   /** Counts questions under way; the guest is listened to as long as they are few and small. */

@@ -13,7 +13,11 @@ const path = Text();
 const tls = Optional(tlsOptions);
 const programOptions = { env, directory: Optional(Text()), user: Optional(Text()) };
 const spawnOptions = Form({ ...programOptions, pipeline: Optional(List(List(Text()), { maxItems: 64 })) }, strict);
-const peer = Form({ host: Text({ maxLength: 255 }), port: Integer({ minimum: 1, maximum: 65_535 }), tls }, strict);
+const timeoutMs = Optional(Integer({ minimum: 1, maximum: 2_147_483_647 }));
+const peer = Form(
+  { host: Text({ maxLength: 255 }), port: Integer({ minimum: 1, maximum: 65_535 }), tls, timeoutMs },
+  strict,
+);
 const local = Form({ address: Text({ maxLength: 255 }), port: Integer({ minimum: 0, maximum: 65_535 }) }, strict);
 const writeOptions = Optional(
   Form({ mode: Optional(Integer()), append: Optional(Flag()), exclusive: Optional(Flag()) }, strict),
@@ -219,6 +223,9 @@ const STREAM_METHODS: readonly HostMethod[] = [
   method("stream.end", Form({ id }), ({ lifetime }, { id }) => Handles.of(lifetime).get(id, "input").end(), "hidden"),
   method("stream.close", Form({ id }), ({ lifetime }, { id }) => Handles.of(lifetime).close(id), "hidden"),
 ];
+
+/** These only wait for a stream. They cost the host nothing meanwhile, and may depend on later requests of the guest. */
+export const WAITING_METHODS: ReadonlySet<string> = new Set(["stream.read", "subprocess.wait", "listener.accept"]);
 
 export const IO_METHODS: readonly HostMethod[] = [
   ...FILE_METHODS,

@@ -56,6 +56,7 @@ function context(signal: AbortSignal, lines: string[] = []): HostContext {
     state: { get: async () => "value", set: async () => undefined, remove: async () => undefined },
     crypto: hostCrypto,
     redact: (text) => text,
+    io: () => assert.fail("no files or streams here"),
     refuseWithheld: () => undefined,
     remainingMs: () => Number.POSITIVE_INFINITY,
     sleep: async () => undefined,

@@ -129,6 +129,28 @@ test("STARTTLS: a read that is waiting gets the first decrypted bytes", LIMIT, a
   await allClosed();
 });
 
+const impatient = plugin.add(async ({ tcp, params: { port } }, { outcome }) =>
+  outcome(tcp.connect({ host: "127.0.0.1", port, tls: {}, timeoutMs: 50 })),
+);
+
+test("connecting gives up after its timeout, also in the handshake", LIMIT, async () => {
+  assert.equal(await impatient({ port: await serve(createServer((socket) => socket.resume())) }), "ETIMEDOUT");
+  await allClosed();
+});
+
+const pending = plugin.add(async ({ tcp, params: { port } }, { bytes }) => {
+  const connection = await tcp.connect({ host: "127.0.0.1", port });
+  const reads = Array.from({ length: 3_000 }, () => connection.read());
+  await tcp.listen({ address: "127.0.0.1", port: 0 });
+  await connection.write(bytes("x"));
+  await connection.end();
+  return (await Promise.all(reads)).filter((one) => one !== undefined).length;
+});
+
+test("reads that wait do not keep the host from the write that they wait for", LIMIT, async () => {
+  assert.equal(await pending({ port: await serve(echo()) }), 1);
+});
+
 const exhaust = plugin.add(async ({ tcp, params: { port } }, { outcome }) => {
   const count = async (times: number, attempt: () => Promise<unknown>) => {
     const outcomes = await Promise.all(Array.from({ length: times }, () => outcome(attempt())));

@@ -1,0 +1,85 @@
+// The matcher that the host and the kit share, for listeners, Unix sockets, directories and the shell.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { canRunAnything } from "../../../sdk/grants/interpreters.ts";
+import type { Permissions } from "../../../sdk/mod.ts";
+import { permitted } from "../../../sdk/testing/conformance/permitted.ts";
+
+/** The manifest line that the kit misses; undefined if it allows the call. */
+function missing(permissions: Permissions, name: string, ...args: unknown[]): string | undefined {
+  const said = permitted({ name, args, trace: new Error(name) }, permissions, {
+    host: "2001:db8::1",
+    port: 80,
+    odd: "/a/*",
+  });
+  return said && (/permissions: \{ (.*) \}$/.exec(said)?.[1] ?? said);
+}
+
+test("no kind of permission grants another", () => {
+  const broad = { net: ["*:*/tcp"], read: ["/**"], write: ["/**"], run: ["*"] };
+  assert.equal(missing(broad, "tcp.listen", { address: "::1", port: 1 }), 'listen: ["::1:1/tcp"]');
+  assert.equal(missing(broad, "unix.connect", "/run/s"), 'unix: ["/run/s"]');
+  assert.equal(missing(broad, "http.request", "http://h/", { socketPath: "/run/s" }), 'unix: ["/run/s"]');
+  assert.equal(missing(broad, "shell", "true"), "shell: true");
+  assert.equal(missing({ net: ["http://h/*"] }, "tcp.connect", { host: "h", port: 80 }), 'net: ["h:80/tcp"]');
+  assert.equal(missing({ listen: ["h:80/tcp"] }, "tcp.connect", { host: "h", port: 80 }), 'net: ["h:80/tcp"]');
+  assert.equal(missing({ unix: ["/run/s"] }, "http.request", "http://h/"), 'net: ["http://h/"]');
+  assert.equal(missing({ shell: true }, "daemon.start", "d"), 'daemon: ["d"]');
+  assert.equal(missing({ shell: true }, "spawn", "anything", ["at", "all"]), undefined);
+});
+
+test("the kit is as strict as the host", () => {
+  assert.equal(missing({ run: ["rm *"] }, "spawn", "rm", ["-rf"]), 'run: ["rm"]');
+  assert.equal(missing({ run: ["ip link"] }, "run", "ip", ["link", "del"]), 'run: ["ip"]');
+  assert.equal(missing({ run: ["a"] }, "spawn", "a", [], { pipeline: [["b"]] }), 'run: ["b"]');
+  assert.equal(missing({ run: ["a"] }, "run", "a", [], { env: { PATH: "/x" } }), 'env: ["PATH=/x"]');
+  assert.equal(missing({ run: ["a"] }, "run", "a", [], { user: "u" }), 'user: ["u"]');
+  assert.equal(missing({ net: ["http://h/a"] }, "fetch", "http://h/a/b"), 'net: ["http://h/a/b"]');
+  assert.equal(
+    missing({ net: ["http://h/a"] }, "fetch", "http://h/a", { headers: { Host: "i" } }),
+    'net: ["http://i/a"]',
+  );
+  assert.equal(missing({ read: ["{odd}"] }, "fs.readBytes", "/a/b"), 'read: ["/a/b"]');
+  assert.equal(missing({ write: ["/a/*"], read: ["/a/c"] }, "fs.rename", "/a/b", "/a/c"), 'read: ["/a/b"]');
+  assert.equal(
+    missing({ listen: ["{host}:{port}/tcp"] }, "tcp.listen", { address: "2001:DB8:0::1", port: 80 }),
+    undefined,
+  );
+});
+
+test("a directory can be listed if something below it may be read", () => {
+  const listable = (pattern: string): string[] =>
+    ["/", "/a", "/a/b", "/a/b/c", "/ab"].filter((path) => missing({ read: [pattern] }, "fs.list", path) === undefined);
+  assert.deepEqual(listable("/a/b"), ["/", "/a"]);
+  assert.deepEqual(listable("/a/*/c"), ["/", "/a", "/a/b"]);
+  assert.deepEqual(listable("/a/**"), ["/", "/a", "/a/b", "/a/b/c"]);
+  assert.deepEqual(listable("{unset}/**"), []);
+});
+
+test("shells and interpreters with free arguments can run anything", () => {
+  const anything = [
+    "sh",
+    "/bin/bash -c *",
+    "python3.11 ...",
+    "bash -s",
+    "*",
+    "/usr/bin/*",
+    "sudo",
+    "env sh",
+    "timeout 5 ...",
+  ];
+  const limited = [
+    "ip",
+    "ssh-keygen",
+    "sh /opt/check.sh *",
+    "python3 {script} ...",
+    "/opt/tool/bin/*",
+    "timeout 5 ping *",
+  ];
+  assert.deepEqual(
+    [...anything, ...limited].filter((pattern) => canRunAnything("run", pattern)),
+    anything,
+  );
+  assert.deepEqual([canRunAnything("shell", "true"), canRunAnything("read", "*")], [true, false]);
+});
