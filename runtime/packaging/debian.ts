@@ -3,7 +3,7 @@
 //   /usr/lib/systole/release   the program; debian/postinst says why nodes run from a copy of it
 //   /usr/bin/systole           the command
 //   /usr/lib/systemd/system    the unit, neither enabled nor started
-//   /etc/systole               for the configuration and the key
+//   /etc/systole               for the configuration, the key and drop-in plugins (plugins.d)
 
 import { createHash } from "node:crypto";
 import {
@@ -53,7 +53,7 @@ const COMPLETIONS = {
 };
 
 /** Folders that only root may enter: keys, configuration with passwords, log. */
-const PRIVATE = ["etc/systole", "var/log/systole"];
+const PRIVATE = ["etc/systole", "etc/systole/plugins.d", "var/log/systole"];
 
 function fail(text: string): never {
   process.stderr.write(`${text}\n`);

@@ -57,6 +57,7 @@ test("installed, upgraded while a service runs, and removed", { skip }, async (t
   assert.equal(show("ActiveState"), "inactive", "there is no configuration yet");
   assert.equal(run("find", "/etc/systemd", "-name", "systole*"), "", "it is not enabled");
   assert.equal(run("stat", "--format=%a %U", "/etc/systole"), "700 root");
+  assert.equal(run("stat", "--format=%a %U", "/etc/systole/plugins.d"), "700 root");
   assert.match(run("getent", "group", "systole", "systole-admin"), /^systole:.*\nsystole-admin:/);
   const completed =
     'source /usr/share/bash-completion/completions/systole; COMP_LINE="systole tick" COMP_POINT=12; _systole; echo "$COMPREPLY"';
