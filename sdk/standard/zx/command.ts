@@ -138,8 +138,7 @@ class Execution {
 
   #piping(pipe: ProcessPromise["pipe"]["stdout"]) {
     const piping = (target: unknown, ...values: unknown[]): unknown => {
-      if (typeof target === "string") return pipe(this.#fileWriter(target));
-      let destination = target;
+      let destination = typeof target === "string" ? this.#fileWriter(target) : target;
       if (Array.isArray(target)) {
         const settings = { ...this.#inherited, signal: this.promise.signal };
         const template = { pieces: target, values, origin: originOf(piping) };
@@ -151,6 +150,8 @@ class Execution {
         const connected = new Set([...this.#connected, ...next.#connected]);
         for (const member of connected) member.#connected = connected;
       }
+      // zx keeps open pipes in a global table, where those of a call that timed out would stay.
+      findCall()?.onEnd(() => Reflect.apply(this.promise.unpipe, this.promise, [destination]));
       return Reflect.apply(pipe, undefined, [destination]);
     };
     return piping;

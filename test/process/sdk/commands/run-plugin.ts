@@ -55,6 +55,9 @@ export const PASSING: Scenarios = {
     assert.equal(await $({ env: { A: "b", C: undefined } })`printenv A`.text(), "b\n");
     assert.equal(await $`printenv FROM_TOP_LEVEL`.text(), "yes\n");
   },
+  async "commands that have ended do not count against the limit of a call"($) {
+    for (let count = 0; count < 40; count += 1) await $`true | true`;
+  },
   async "nothrow gives exit codes"($) {
     assert.equal((await $`sh -c 'exit 3'`.nothrow()).exitCode, 3);
     assert.equal((await $({ nothrow: true })`systole-test-missing`).exitCode, 127);
