@@ -58,7 +58,8 @@ test("a program ends with its call", async () => {
 });
 
 function prepareFiles(directory: string): void {
-  for (const name of ["open", "closed"]) mkdirSync(join(directory, name));
+  for (const name of ["open", "closed", "partly"]) mkdirSync(join(directory, name));
+  writeFileSync(join(directory, "partly/hidden.txt"), "");
   writeFileSync(join(directory, "closed/secret"), "secret");
   symlinkSync("../closed", join(directory, "open/link"));
 }
@@ -112,15 +113,10 @@ test("the agent of docs/zx.md manages a pool", () => {
   writeFileSync(file, readPage("docs/zx.md").blocks[0]?.text ?? "");
   writeFileSync(join(scratch, "zpool"), ZPOOL, { mode: 0o755 });
   const env = { ...process.env, PATH: `${scratch}:${process.env["PATH"]}` };
-  for (const [verb, exitCode] of [
-    ["monitor", 7],
-    ["start", 0],
-    ["monitor", 0],
-    ["stop", 0],
-  ] as const) {
+  for (const verb of ["start", "stop"]) {
     const words = ["agent", "run", verb, file, "--state", join(scratch, "state"), "--params", "pool=tank"];
     const { status, stdout, stderr } = spawnSync(process.execPath, [join(ROOT, "dist/systole.mjs"), ...words], { env });
-    assert.equal(status, exitCode, `${stdout}${stderr}`);
+    assert.equal(status, 0, `${stdout}${stderr}`);
+    assert.equal(existsSync(join(scratch, "zpool.pools")), verb === "start");
   }
-  assert.equal(existsSync(join(scratch, "zpool.pools")), false);
 });

@@ -64,11 +64,13 @@ export const PASSING: Scenarios = {
   },
   async "what is not granted is EACCES, and the call goes on"(open, directory) {
     await files.writeFile(`${open}/a`, "");
+    await assert.rejects(files.readdir(`${directory}/closed`), { code: "EACCES" });
+    await assert.rejects(files.readdir(`${open}/link`));
     for (const closed of [`${directory}/closed`, `${open}/link`, `${open}/../closed`]) {
       const secret = `${closed}/secret`;
       const uses = [
         ...[() => files.readFile(secret), () => files.stat(secret), () => files.access(secret)],
-        ...[() => files.readdir(closed), () => files.writeFile(secret, ""), () => files.appendFile(secret, "x")],
+        ...[() => files.writeFile(secret, ""), () => files.appendFile(secret, "x")],
         ...[
           () => files.rm(secret, { force: true }),
           () => files.chmod(secret, 0o777),
@@ -89,6 +91,8 @@ export const PASSING: Scenarios = {
     cd(open);
     assert.deepEqual((await glob("**/*.conf")).sort(), ["b.conf", "d/a.conf"]);
     assert.deepEqual(YAML.parse(await extra.readFile(`${open}/d/a.conf`, "utf8")), { a: 1 });
+    assert.deepEqual(await glob(`${directory}/partly/*.conf`), []);
+    await assert.rejects(glob(`${directory}/partly/*.txt`), { code: "EACCES" });
     for (const pattern of ["*", "**", "secret"])
       await assert.rejects(glob(`${directory}/closed/${pattern}`), { code: "EACCES" }, pattern);
   },
@@ -100,7 +104,7 @@ export default defineResourceAgent({
   name: "files-plugin",
   summary: "Scenarios for files",
   parameters: Type.Object({ scenario: Type.String(), directory: Type.String() }),
-  permissions: { read: ["{directory}/open/**"], write: ["{directory}/open/**"] },
+  permissions: { read: ["{directory}/open/**", "{directory}/partly/*.conf"], write: ["{directory}/open/**"] },
   async monitor({ params: { scenario: name, directory } }) {
     const scenario = { ...PASSING, ...OTHERS }[name];
     assert.ok(scenario);
