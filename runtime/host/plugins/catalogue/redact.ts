@@ -1,5 +1,6 @@
 // Blots secrets out of texts, also where somebody has written them otherwise: in an address, in a header of a request, in JSON.
 
+import { inspect } from "node:util";
 import { BLOT } from "../../../model/secrets.ts";
 
 /** Shorter pieces of a Base64 text could be anything. */
@@ -36,12 +37,23 @@ function inAddress(secret: string): string[] {
 /** A longer secret is a file, such as a private key. Nobody puts that into an address, and all its forms would take twenty times its size. */
 const LONGEST_ENCODED = 4_096;
 
+/** As `console.log` prints it within an object. */
+function inspected(secret: string): string {
+  return inspect(secret, { breakLength: Number.POSITIVE_INFINITY }).slice(1, -1);
+}
+
 function formsOf(secret: string): string[] {
   if (secret.length > LONGEST_ENCODED) return [secret, JSON.stringify(secret).slice(1, -1)];
   const pieces = base64Pieces(secret).filter((piece) => piece.length >= SHORTEST_PIECE);
   const forAddress = pieces.map((piece) => piece.replaceAll("+", "-").replaceAll("/", "_"));
   const hexadecimal = Buffer.from(secret, "utf8").toString("hex");
-  const others = [...inAddress(secret), JSON.stringify(secret).slice(1, -1), ...pieces, ...forAddress];
+  const others = [
+    ...inAddress(secret),
+    JSON.stringify(secret).slice(1, -1),
+    inspected(secret),
+    ...pieces,
+    ...forAddress,
+  ];
   return [secret, ...others, ...(hexadecimal.length >= SHORTEST_PIECE ? [hexadecimal, hexadecimal.toUpperCase()] : [])];
 }
 

@@ -14,13 +14,16 @@ import { eventually } from "../../../../eventually.ts";
 const folder = mkdtempSync(join(tmpdir(), "systole-diagnostics-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
+/** `console` escapes it otherwise than JSON does. */
+const SECRET = 'hush"hush\\hush';
+
 const AGENT = `import { AgentError, defineResourceAgent, Secret, Type } from "systole/sdk";
 import { parse } from "parser";
 import { nameOf } from "./lib/names.ts";
 const fail = (text: string) => () => { throw new Error(text); };
 export default defineResourceAgent({
   name: "noisy", summary: "Throws and prints", permissions: { run: ["true"] },
-  parameters: Type.Object({ does: Type.String(), secret: Secret("A secret", { default: "hush-hush" }) }),
+  parameters: Type.Object({ does: Type.String(), secret: Secret("A secret", { default: ${JSON.stringify(SECRET)} }) }),
   async monitor({ params, run, sleep }) {
     if (params.does === "uncaught") {
       const signal = AbortSignal.timeout(1);

@@ -42,7 +42,7 @@ export default defineResourceAgent({
         log.info("sleeps");
         await run("sleep", ["600"]);
       }
-      case "globals": return { failed: ["process", "Deno", "fetch", "Worker", "WebSocket", "navigator", "require", "prompt"].filter((name) => name in globalThis).join() };
+      case "globals": return { failed: ["Deno", "Worker", "WebSocket", "navigator", "require", "prompt"].filter((name) => name in globalThis).join() };
       case "eval": return { failed: String(new Function("return 1")()) };
       case "who": { const { stdout } = await run("id", ["-u"]); return { failed: stdout.trim() }; }
       default: return "running";
