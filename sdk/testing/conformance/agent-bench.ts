@@ -23,8 +23,8 @@ export interface ResourceAgentSetup {
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** A world in which the service is installed and stopped; a new one for each rule. */
   readonly world?: () => FakeWorld | TruthfulService;
-  /** The parameters in which a second instance in the same world differs. Without it, the kit derives them from `parameters`. */
-  readonly sibling?: Readonly<Record<string, unknown>>;
+  /** The parameters in which a second instance in the same world differs. Without it, the kit derives them. False: a machine can run only one. */
+  readonly sibling?: Readonly<Record<string, unknown>> | false;
 }
 
 /** Functions of an agent that need nothing but a context. */

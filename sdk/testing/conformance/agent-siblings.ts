@@ -64,6 +64,7 @@ async function starts(agent: AgentBench, options: CallOptions): Promise<boolean>
 async function siblingParameters({ enter }: Stage): Promise<Given> {
   const agent = await enter();
   const { parameters, sibling } = agent.setup;
+  if (sibling === false) return agent.bench.params;
   if (sibling !== undefined) return filledParameters(agent.spec.parameters, { ...parameters, ...sibling });
   let params = agent.bench.params;
   for (const identifier of identifiersOf(agent)) {
@@ -84,8 +85,12 @@ async function startBoth(
   stage: Stage,
   params: Given,
 ): Promise<{ agent: AgentBench; sibling: CallOptions } | undefined> {
-  const agent = await prepared(stage, "stop");
+  const agent = await stage.enter();
+  const { resource } = agent.bench.world.context({});
+  const namesResource = (await agent.call("start")).call.deeds.some((deed) => mentions(deed, resource));
   const sibling = asSibling(params);
+  // An agent that goes by `ctx.state` reads "stopped" for any new instance, also where the world has only one service.
+  if (!namesResource && (await agent.sees(asSibling(agent.bench.params))) !== "running") return undefined;
   // A world has one daemon.
   if (agent.bench.world.daemon() !== undefined || (await agent.sees(sibling)) !== "stopped") return undefined;
   return (await starts(agent, sibling)) && (await agent.sees()) === "running" ? { agent, sibling } : undefined;
@@ -135,9 +140,10 @@ async function stopsStranger({ enter }: Stage, params: Given): Promise<boolean> 
 }
 
 const ADD_SIBLING =
-  "Let the world keep a state for each name, and if the kit cannot derive a second instance, give its parameters as `sibling`.";
+  "Let the world keep a state for each name, and if the kit cannot derive a second instance, give its parameters as `sibling`. If a machine can run only one, set `sibling: false`.";
 
 async function stopsNoOther(stage: Stage): Promise<void> {
+  if ((await stage.enter()).setup.sibling === false) return;
   const params = await siblingParameters(stage);
   const agent = await prepared(stage, "stop");
   const sibling = `a second instance (${spellDifference(agent, params)})`;

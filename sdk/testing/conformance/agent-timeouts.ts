@@ -12,8 +12,10 @@ import { checkTimeout, spellLateness, timeoutMsOf } from "./timeouts.ts";
 /** As the host stops a daemon: it kills after the grace period, and at the latest after this share of the remaining time. */
 const DEFAULT_GRACE_MS = 5_000;
 const GRACE_SHARE = 0.8;
+const ENGINE_GRACE_SECONDS = 10;
 
 const NO_CONNECTION = /refused|ECONN|(not|n't|unable to|failed to) (be reached|connect)|unreachable/i;
+const NO_OBJECT = /no such|not found|unknown/i;
 const LOOPBACK = /^(localhost:|127\.|\[?::1\]?:|\/)/;
 const FORCE = /^-(9|0)$|^9$|^-*(SIG)?KILL$|^--signal=(9|(SIG)?KILL)$|force|immediate|^--retry/i;
 const KILLERS = /^(kill|pkill|killall)$/;
@@ -33,29 +35,46 @@ function keyOf(deed: Deed): string {
   return serverOf(deed) ?? wordsOf(deed).join(" ");
 }
 
-/** Whether the request finds nobody to talk to in a world where the service has never run. */
-async function needsService({ enter }: Stage, deed: Deed): Promise<boolean> {
-  const context = (await enter()).bench.world.context({});
-  const [first, ...rest] = wordsOf(deed);
+/** Repeats a request in another world. Resolves with the complaint if it fails there. */
+async function replay({ bench }: AgentBench, deed: Deed): Promise<string | undefined> {
+  const context = bench.world.context({});
+  const [program, ...args] = wordsOf(deed);
   const [host, port] = [String(optionOf(deed, "host")), Number(optionOf(deed, "port"))];
   try {
-    if (first !== undefined) {
-      const { code, stdout, stderr } = await context.run(first, rest, { allowFailure: true });
-      return code !== 0 && NO_CONNECTION.test(stdout + stderr);
+    if (program !== undefined) {
+      const { code, stdout, stderr } = await context.run(program, args, { allowFailure: true });
+      return code === 0 ? undefined : `${stdout}${stderr}`;
     }
     if (deed.name === "tcp.connect") await context.tcp.connect({ host, port });
     else if (deed.name === "unix.connect") await context.unix.connect(String(deed.args[0]));
     else await context.fetch(String(deed.args[0]));
-    return false;
+    return undefined;
   } catch (error) {
-    return NO_CONNECTION.test(saidBy(error));
+    return saidBy(error);
   }
+}
+
+/** Whether the request finds nobody to talk to in a world where the service has never run. */
+async function needsService(stage: Stage, deed: Deed): Promise<boolean> {
+  const complaint = await replay(await stage.enter(), deed);
+  if (complaint === undefined || NO_CONNECTION.test(complaint)) return complaint !== undefined;
+  if (channelOf(deed) === "command" || NO_OBJECT.test(complaint)) return false;
+  return (await replay(await prepared(stage, "stop"), deed)) === undefined;
+}
+
+/** How long a container engine waits for a hung container before it kills it; undefined for any other request. */
+function engineGraceMs(deed: Deed): number | undefined {
+  const line = wordsOf(deed).join(" ");
+  if (!/^(docker|podman|nerdctl)$/.test(programOf(deed)) || !/^\S+ (container )?stop /.test(line)) return undefined;
+  const seconds = Number(/ (?:-t|--time|--timeout)[ =]?(-?\d+)\b/.exec(line)?.[1] ?? ENGINE_GRACE_SECONDS);
+  return seconds < 0 ? Number.POSITIVE_INFINITY : seconds * 1_000;
 }
 
 async function survey(stage: Stage): Promise<Survey> {
   const agent = await prepared(stage, "stop");
   const { world } = agent.bench;
   const hasDaemon = world.daemon() !== undefined;
+  const isMarker = world.daemon()?.program === "sleep";
   const monitor = (await agent.call("monitor")).call.deeds;
   let lastWithDaemon: Deed | undefined;
   const observe: FateOf = (_at, deed) => {
@@ -63,7 +82,9 @@ async function survey(stage: Stage): Promise<Survey> {
     return undefined;
   };
   const stop = (await agent.call("stop", { fate: observe })).call.deeds;
-  const monitored = new Set(monitor.map(serverOf));
+  // Many worlds let the daemon's own port answer at all times. A server that is also asked while the service is stopped is another one.
+  const others = (await (await stage.enter()).call("monitor")).call.deeds.map(serverOf);
+  const own = isMarker ? [] : monitor.map(serverOf).filter((server) => !others.includes(server));
   const served = new Map<string, Fate>();
   for (const deed of [...monitor, ...stop]) {
     const server = serverOf(deed);
@@ -71,8 +92,10 @@ async function survey(stage: Stage): Promise<Survey> {
     if ((server === undefined && !isCommand) || deed.error !== undefined) continue;
     if (wordsOf(deed).some((word) => FORCE.test(word))) continue;
     const isLocal = hasDaemon && server !== undefined && LOOPBACK.test(server);
-    if (isCommand && KILLERS.test(programOf(deed))) served.set(keyOf(deed), IGNORED);
-    else if ((isLocal && monitored.has(server)) || (await needsService(stage, deed))) served.set(keyOf(deed), "hang");
+    const takesMs = engineGraceMs(deed);
+    if (takesMs !== undefined) served.set(keyOf(deed), { takesMs });
+    else if (isCommand && KILLERS.test(programOf(deed))) served.set(keyOf(deed), IGNORED);
+    else if ((isLocal && own.includes(server)) || (await needsService(stage, deed))) served.set(keyOf(deed), "hang");
     else if (deed === lastWithDaemon) served.set(keyOf(deed), isCommand ? IGNORED : "hang");
   }
   return { usual: new Set([...monitor, ...stop].map(requestOf)), served, hasDaemon, stop };

@@ -2,6 +2,7 @@
 // The kit learns how the device says "off" by switching the victim in one world, and never blames a driver for believing that same reply.
 
 import { AgentError } from "../../errors.ts";
+import type { Ended } from "./caller.ts";
 import { channelOf, type Deed, isQuestion, type Reply, requestOf, spellDeed } from "./deed.ts";
 import type { Fate, FateOf } from "./deeds.ts";
 import type { DeviceBench, DeviceRule, Enter, Scenario } from "./device-bench.ts";
@@ -19,10 +20,11 @@ async function readsOff(device: DeviceBench, target: string, fate?: FateOf): Pro
   return (await device.reads(target, { ...(fate && { fate }), isTrial: true })).power === "off";
 }
 
+const NOT_FOUND: Reply = { code: 404, text: '{"error":"Not found"}' };
 const HTTP_ERRORS: readonly Reply[] = [
   { code: 401, text: '{"error":"Unauthorized"}' },
   { code: 403, text: "Forbidden" },
-  { code: 404, text: '{"error":"Not found"}' },
+  NOT_FOUND,
   { code: 409, text: '{"error":"Conflict"}' },
   { code: 429, text: "Too many requests" },
   { code: 500, text: '{"error":"Internal server error"}' },
@@ -60,6 +62,13 @@ const VALUES = /(?<![\w-])[A-Za-z0-9][\w-]*(?![\w-]|"\s*:|=)/g;
 /** Two-valued by nature: there is no third state to put in their place. */
 const BINARY = /^(true|false|null|0|1|yes|no)$/i;
 
+/** A state in the style of the word that it replaces. */
+function spelledLike(word: string, state: string): string {
+  if (/^\d+$/.test(word)) return "99";
+  if (word === word.toUpperCase()) return state.toUpperCase();
+  return /^[A-Z]/.test(word) ? `${state.charAt(0).toUpperCase()}${state.slice(1)}` : state;
+}
+
 /** The reply for a machine that is on, with another state in each place where it differs from the reply for one that is off. */
 function inState(on: string, off: string, state: string, names: readonly string[]): string {
   const [before, after] = [[...on.matchAll(VALUES)], [...off.matchAll(VALUES)].map(([word]) => word)];
@@ -74,12 +83,11 @@ function inState(on: string, off: string, state: string, names: readonly string[
       names.some((name) => (name.includes(word) && word.length > 2) || name === word)
     )
       return text;
-    const spelled = /^\d+$/.test(word) ? "99" : word === word.toUpperCase() ? state.toUpperCase() : state;
-    return `${text.slice(0, index)}${spelled}${text.slice(index + word.length)}`;
+    return `${text.slice(0, index)}${spelledLike(word, state)}${text.slice(index + word.length)}`;
   }, on);
 }
 
-const OTHER_STATES = ["paused", "suspended", "stopping", "migrating", "unknown", "Paused", "PoweringOff"];
+const OTHER_STATES = ["paused", "suspended", "stopping", "migrating", "unknown", "shutting-down", "PoweringOff"];
 
 /** Whether the world itself says "off" of the stranger: to a request with its name, it gave the reply that it gives for a machine that is off. */
 function worldSaysOff(asked: readonly Deed[], stranger: string, off: readonly Deed[], victim: string): boolean {
@@ -102,6 +110,15 @@ function strangersOf({ victim, bystander }: DeviceBench): string[] {
         .slice(0, 1)
         .filter((name) => !/\d/.test(name));
   return [...names, "no-such-machine"].filter((name) => name !== bystander);
+}
+
+/** A world has no URLs for a stranger, and would refuse the connection. A real device answers 404. */
+async function askAbout(device: DeviceBench, stranger: string): Promise<Ended> {
+  const isAbout = (deed: Deed): boolean => channelOf(deed) === "http" && mentions(deed, stranger);
+  const ended = await device.callPower(stranger, { isTrial: true });
+  if (!ended.call.deeds.some((deed) => isAbout(deed) && deed.error !== undefined)) return ended;
+  const fate: FateOf = (_at, deed) => (isAbout(deed) ? { reply: NOT_FOUND } : undefined);
+  return await device.callPower(stranger, { fate, isTrial: true });
 }
 
 /** `other` is renamed to resemble `target`, and must be neither read nor switched in its place. */
@@ -132,7 +149,9 @@ export const READING_SCENARIOS = {
   async "error-is-not-off"(enter) {
     const off = await reading(enter, "off");
     for (const [position, deed] of (await reading(enter, "on")).entries()) {
-      const offCodes = off.filter((other) => requestOf(other) === requestOf(deed)).map(({ reply }) => reply?.code);
+      const offCodes = off
+        .filter((other, at) => at === position || requestOf(other) === requestOf(deed))
+        .map(({ reply }) => reply?.code);
       for (const [what, fault] of faultsOf(deed, offCodes)) {
         // A driver may retry, so the fault comes once, and then for good.
         for (const lasts of [false, true]) {
@@ -157,7 +176,7 @@ export const READING_SCENARIOS = {
     const off = await reading(enter, "off");
     const device = enter();
     for (const stranger of strangersOf(device)) {
-      const { call, outcome } = await device.callPower(stranger, { isTrial: true });
+      const { call, outcome } = await askAbout(device, stranger);
       if (outcome.answer !== "off") continue;
       const seen = `\`power\` answered "off" for "${stranger}"`;
       if (off.length === 0) throw new NotChecked(`${seen}. Make sure that a misspelled target cannot count as fenced.`);

@@ -4,13 +4,14 @@
 import type { FetchResult, RunResult } from "../../context.ts";
 import { AgentError } from "../../errors.ts";
 import type { ByteReader, ExitStatus, HttpResponse, Subprocess } from "../../streams.ts";
-import { channelOf, type Deed, optionOf, type Reply, wordsOf } from "./deed.ts";
+import { channelOf, type Deed, isQuestion, optionOf, type Reply, wordsOf } from "./deed.ts";
 
 /** What a scenario does to a reply. */
 export type Tampering =
   /** The world is not asked. */
   | { readonly reply: Reply }
-  | { readonly rewrite: (reply: Reply) => Reply }
+  /** `request`: rewrites the arguments, URL and body on their way to the world. */
+  | { readonly rewrite: (reply: Reply) => Reply; readonly request?: (text: string) => string }
   /** The world is not asked, and nothing answers. Only a timeout of the plugin ends the wait. */
   | "hang";
 
@@ -24,7 +25,9 @@ export interface Exchange {
   readonly wait: (ms: number) => Promise<void>;
 }
 
-/** The kit cannot read every program's syntax for a timeout. A command that seems to have one gives up after this time. */
+/** The timeouts of `timeout` and `curl`. */
+const SECONDS = /^(?:\S*\/)?(?:timeout|curl(?: .*)? (?:-m|--max-time)) ([\d.]+)s?(?: |$)/;
+/** The kit cannot read every program's syntax for a timeout. Any other command that seems to have one gives up after this time. */
 const COMMAND_TIMEOUT_MS = 1_000;
 const TIMEOUT_WORD = /timeout|max-time|^--wait|^-[mtwTW]\d*$/i;
 const TIMED_OUT: Reply = { code: 124, text: "", stderr: "Timed out" };
@@ -80,9 +83,16 @@ function readerOf(content: () => Promise<Uint8Array>): ByteReader {
   };
 }
 
+function commandTimeoutMs(deed: Deed): number {
+  const words = wordsOf(deed);
+  const [, seconds] = SECONDS.exec(words.join(" ")) ?? [];
+  if (seconds !== undefined) return Number(seconds) * 1_000;
+  const hasTimeout = [...words, ...Object.keys(Object(optionOf(deed, "env")))].some((word) => TIMEOUT_WORD.test(word));
+  return hasTimeout ? COMMAND_TIMEOUT_MS : Number.POSITIVE_INFINITY;
+}
+
 async function hungCommand({ deed, wait }: Exchange): Promise<Reply> {
-  const words = [...wordsOf(deed), ...Object.keys(Object(optionOf(deed, "env")))];
-  await wait(words.some((word) => TIMEOUT_WORD.test(word)) ? COMMAND_TIMEOUT_MS : Number.POSITIVE_INFINITY);
+  await wait(commandTimeoutMs(deed));
   return TIMED_OUT;
 }
 
@@ -252,9 +262,20 @@ export async function finishProgram(result: unknown): Promise<void> {
   await result.wait();
 }
 
+function rewritten(arg: unknown, rewrite: ((text: string) => string) | undefined): unknown {
+  if (rewrite === undefined) return arg;
+  if (typeof arg === "string") return rewrite(arg);
+  if (arg instanceof Uint8Array) return bytesOf({ code: 0, text: rewrite(decode(arg)) }, arg);
+  if (Array.isArray(arg)) return arg.map((each) => rewritten(each, rewrite));
+  return hasMember(arg, "body") ? { ...Object(arg), body: rewritten(Reflect.get(Object(arg), "body"), rewrite) } : arg;
+}
+
 /** Performs the request, and resolves with what the capability gives the plugin. */
-export async function perform(exchange: Exchange): Promise<unknown> {
-  const { deed } = exchange;
+export async function perform(given: Exchange): Promise<unknown> {
+  const { deed, tampering } = given;
+  const rewrite = typeof tampering === "object" && "request" in tampering ? tampering.request : undefined;
+  const send: Exchange["send"] = (args) => given.send(args.map((arg) => rewritten(arg, rewrite)));
+  const exchange = isQuestion(deed) ? { ...given, send } : given;
   switch (channelOf(deed)) {
     case "command":
       return deed.name === "run" ? await run(exchange) : await spawn(exchange);

@@ -53,7 +53,10 @@ export function mentions(deed: Deed, name: string): boolean {
   return [name, encodeURIComponent(name)].some((spelling) => renamed(request, spelling, "") !== request);
 }
 
-/** In all replies, what was called `name` is called `other`. */
+/** What the world calls `name`, the plugin knows as `other`. */
 export function renaming(name: string, other: string): FateOf {
-  return () => ({ rewrite: (reply) => ({ ...reply, text: renamed(reply.text, name, other) }) });
+  return () => ({
+    rewrite: (reply) => ({ ...reply, text: renamed(reply.text, name, other) }),
+    request: (text) => renamed(text, other, name),
+  });
 }

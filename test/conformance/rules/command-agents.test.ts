@@ -201,6 +201,20 @@ const NAMES: Record<string, Case> = {
       if (await isListed(t)) for (const name of await listed(t)) await t.sh(`ctl kill ${name}`);
     },
   },
+  "stops all services, where a machine can run only one": {
+    setup: { sibling: false },
+    stop: ({ sh }) => sh("ctl stop-all"),
+  },
+  "remembers its start, in a world with one service": {
+    unchecked: "stops-no-other",
+    setup: { world: singleWorld },
+    async monitor(t) {
+      if (!(await holds(t, "ctl exists"))) return "stopped";
+      return state((await t.state.get("started")) !== undefined);
+    },
+    start: (t) => t.state.set("started", "yes").then(() => CORRECT.start(t)),
+    stop: ({ sh }) => sh("ctl kill"),
+  },
   "is correct beside a given sibling": { setup: { sibling: { name: "mail" } } },
   "is correct in a world with one service": { unchecked: "stops-no-other", setup: { world: singleWorld } },
   "is correct in a world that ignores names": {
@@ -248,6 +262,20 @@ const HANGS: Record<string, Case> = {
   "asks the service through its client, with a timeout": {
     setup: { world: plainWorld },
     stop: (t) => t.attempt(`timeout 5 ctl quit ${t.name}`).then(() => CORRECT.stop(t)),
+  },
+  "gives its client more time than it has itself": {
+    broken: "stops-a-hung-service",
+    setup: { world: plainWorld },
+    stop: (t) => t.attempt(`timeout 30 ctl quit ${t.name}`).then(() => CORRECT.stop(t)),
+  },
+  "gives a container more time than it has itself": {
+    broken: "stops-a-hung-service",
+    setup: { world: plainWorld },
+    stop: ({ sh, name }) => sh(`docker stop ${name} --time 60`),
+  },
+  "lets the container engine kill in time": {
+    setup: { world: plainWorld },
+    stop: ({ sh, name }) => sh(`docker stop ${name}`),
   },
   "sends SIGTERM and waits for ever": {
     broken: "stops-a-hung-service",

@@ -12,7 +12,7 @@ const BYTES = new TextEncoder().encode("SHUTDOWN\r\n");
 /** A server that answers while its daemon lives, beside a load balancer and a container engine that always answer. */
 function machine(): FakeWorld {
   const served = <Answer>(answer: Answer, ends = false): Answer => {
-    if (world.daemon() === undefined) throw new Error("connection refused");
+    if (world.daemon() === undefined) throw new Error("The server is down.");
     if (ends) world.endDaemon("It was asked to end");
     return answer;
   };

@@ -138,6 +138,19 @@ const BY_HTTP: Record<string, Case<Rest>> = {
       return status === 404 ? "off" : status === 200 ? "on" : "unknown";
     },
   },
+  "reads any missing instance as off": {
+    broken: "unknown-target-is-not-off",
+    async power(target, rest) {
+      const { status } = await rest.ask(`/instances/${target}`);
+      return status === 404 ? "off" : status === 200 ? "on" : "unknown";
+    },
+  },
+  "switches all machines that contain the target": {
+    broken: "matches-whole-names",
+    async setPower(target, want, rest) {
+      for (const { name } of await list(rest)) if (name.includes(target)) await REST.setPower(name, want, rest);
+    },
+  },
   "reads all but running as off": {
     broken: "paused-is-not-off",
     power: byState((state) => (state === "running" ? "on" : "off")),
