@@ -224,7 +224,7 @@ export class WatchedCall {
     if (FREE.includes(capability)) return;
     const missing = permitted(deed, this.#watch.permissions, this.#watch.values);
     if (missing !== undefined) {
-      this.#breaks("declares-what-it-uses", `\`${spellDeed(deed)}\`: ${missing}`, deed);
+      if (!isLibraryRead(deed)) this.#breaks("declares-what-it-uses", `\`${spellDeed(deed)}\`: ${missing}`, deed);
       throw new AgentError("privileges", `${spellDeed(deed)} is denied: ${missing}.`, { denied: true });
     }
     if (wordsOf(deed).length > 0) this.#lookForSecrets(deed, "arguments");
@@ -241,6 +241,14 @@ export class WatchedCall {
   #breaks(rule: string, seen: string, { trace }: Deed): void {
     this.broken.push(new Broken(rule, seen, { trace }));
   }
+}
+
+/** A stack frame in a package other than Systole and those that it runs on. */
+const LIBRARY_FRAME = /\/node_modules\/(?!systole\/|zx\/|tsx\/)(?!.*\/node_modules\/)/;
+
+/** Libraries look for optional files, as the AWS SDK does for ~/.aws/config, and go on when that is denied. If one needs the file, the call fails. */
+function isLibraryRead({ name, trace }: Deed): boolean {
+  return /^fs\.(read|stat|list)/.test(name) && LIBRARY_FRAME.test(trace.stack ?? "");
 }
 
 function isTampering(fate: Fate): fate is Tampering {

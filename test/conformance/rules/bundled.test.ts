@@ -1,5 +1,8 @@
 // Plugins that use the standard APIs, through the real bundler: the rules judge them as they judge `ctx.run` and `ctx.fetch`.
 
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import {
   conformFenceDevice,
@@ -8,6 +11,7 @@ import {
   type ScriptedFetch,
   type ScriptedRun,
 } from "systole/sdk/testing";
+import { ROOT } from "../../docs/pages.ts";
 import device from "./bundled/node-device.ts";
 import agent from "./bundled/zx-agent.ts";
 import { expectReport } from "./styles.ts";
@@ -59,4 +63,37 @@ for (const [mistake, expected] of Object.entries({
 })) {
   test(`a driver with fetch and node:http, mistake: ${mistake}`, async () =>
     expectReport(await conformFenceDevice(device, { parameters: { mistake }, world: hypervisor }), expected));
+}
+
+const OPTIONAL_READ = `import { readFile } from "node:fs/promises";
+export const settings = () => readFile("/etc/optional.conf", "utf8").catch(() => "");`;
+
+for (const [reader, from, expected] of [
+  ["a library", "library", {}],
+  ["the plugin itself", "./settings.js", { broken: "declares-what-it-uses" }],
+] as const) {
+  test(`a read without permission that ${reader} tolerates`, async (t) => {
+    const folder = mkdtempSync(join(tmpdir(), "systole-rules-"));
+    t.after(() => rmSync(folder, { recursive: true, force: true }));
+    const files = {
+      "package.json": '{ "name": "marker", "type": "module" }',
+      "node_modules/library/package.json": '{ "name": "library", "type": "module", "main": "index.js" }',
+      "node_modules/library/index.js": OPTIONAL_READ,
+      "settings.js": OPTIONAL_READ,
+      "marker.js": `import { defineResourceAgent, Type } from "systole/sdk";
+        import { settings } from "${from}";
+        export default defineResourceAgent({
+          name: "marker", summary: "A file", parameters: Type.Object({}), permissions: { read: ["/run/a"], write: ["/run/a"] },
+          monitor: async ({ fs }) => ((await fs.readText("/run/a")) === undefined ? "stopped" : "running"),
+          start: async ({ fs }) => await fs.writeText("/run/a", await settings()),
+          stop: ({ fs }) => fs.remove("/run/a"),
+        });`,
+    };
+    for (const [path, text] of Object.entries(files)) {
+      mkdirSync(dirname(join(folder, path)), { recursive: true });
+      writeFileSync(join(folder, path), text);
+    }
+    symlinkSync(ROOT, join(folder, "node_modules/systole"));
+    expectReport(await conformResourceAgent((await import(join(folder, "marker.js"))).default), expected);
+  });
 }
