@@ -21,6 +21,7 @@ interface NodeRequestOptions extends NodeTlsOptions {
   readonly signal?: AbortSignal;
   readonly agent?: { readonly options?: NodeRequestOptions } | boolean | null;
   readonly checkServerIdentity?: unknown;
+  readonly createConnection?: (options: object) => unknown;
 }
 
 export interface RequestTarget {
@@ -34,6 +35,8 @@ export interface RequestTarget {
   readonly socketPath: string | undefined;
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal | undefined;
+  /** The caller's own way to a raw connection, for an upgrade. */
+  readonly connect: () => unknown;
 }
 
 function optionsOf(argument: unknown): NodeRequestOptions {
@@ -76,6 +79,7 @@ export function requestTarget(protocol: string, args: readonly unknown[]): Reque
     socketPath: options.socketPath || undefined,
     timeoutMs: given.timeout ?? options.timeout,
     signal: given.signal,
+    connect: () => given.createConnection?.({ ...options }),
   };
 }
 
@@ -85,6 +89,7 @@ function definedMembers(options: NodeRequestOptions = {}): NodeRequestOptions {
 
 export function urlOf({ protocol, hostname, port }: RequestTarget, path: string): string {
   // Any other form could move the request to another host.
-  if (!path.startsWith("/")) throw unsupported(`The request path ${JSON.stringify(path)}`, "Begin it with a slash.");
+  if (!/^\/[!-\xff]*$/.test(path))
+    throw unsupported(`The request path ${JSON.stringify(path)}`, "Begin it with a slash, and escape it.");
   return `${protocol}//${hostname.includes(":") ? `[${hostname}]` : hostname}:${port}${path}`;
 }

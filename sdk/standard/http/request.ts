@@ -12,6 +12,9 @@ import { setImmediate } from "../node/timers.ts";
 import { endToEndHeaders, validateHeaderName, validateHeaderValue } from "./headers.ts";
 import { type HeaderValue, type RequestTarget, urlOf } from "./options.ts";
 import { IncomingMessage } from "./response.ts";
+import { requestUpgrade, type UpgradeResponse } from "./upgrade.ts";
+
+const SWITCHING_PROTOCOLS = 101;
 
 type Done = (error?: Error | null) => void;
 
@@ -143,13 +146,13 @@ export class ClientRequest extends Writable {
   }
 
   async #send(body: HttpRequestOptions["body"]): Promise<HttpResponse> {
-    if (this.hasHeader("upgrade") || this.method === "CONNECT")
-      throw unsupported("Upgrading a request of node:http", "Use undici, which has a WebSocket client.");
     const headers: HeaderPairs = [...this.#headers.values()].flatMap(([name, value]) =>
       [value].flat().map((one) => [name, String(one)] as const),
     );
+    const url = urlOf(this.#target, this.path);
+    if (this.hasHeader("upgrade") || this.method === "CONNECT") return await this.#upgrade(new URL(url), headers);
     const { tls, socketPath } = this.#target;
-    return await this.#call.context.http.request(urlOf(this.#target, this.path), {
+    return await this.#call.context.http.request(url, {
       ...{ method: this.method, headers: endToEndHeaders(headers), signal: this.#controller.signal },
       ...(body && { body }),
       ...(tls && { tls }),
@@ -157,10 +160,28 @@ export class ClientRequest extends Writable {
     });
   }
 
-  #received(response: HttpResponse): void {
+  async #upgrade({ host }: URL, headers: HeaderPairs): Promise<UpgradeResponse> {
+    const socket = this.#target.connect();
+    if (!(socket instanceof Socket))
+      throw unsupported("An upgrade without the option createConnection", "Connect with node:net or node:tls.");
+    this.socket = socket;
+    this.#controller.signal.addEventListener("abort", () => socket.destroy());
+    const all: HeaderPairs = this.hasHeader("host") ? headers : [["Host", host], ...headers];
+    const response = await requestUpgrade(socket, `${this.method} ${this.path} HTTP/1.1`, all);
+    if (response.status !== SWITCHING_PROTOCOLS) socket.destroy();
+    return response;
+  }
+
+  #received(response: HttpResponse | UpgradeResponse): void {
     if (this.destroyed) return;
     this.touch();
     this.res = new IncomingMessage(this.#call, response, this);
+    if ("rest" in response && response.status === SWITCHING_PROTOCOLS) {
+      this.res.complete = true;
+      if (!this.emit("upgrade", this.res, this.socket, response.rest)) this.socket.destroy();
+      this.destroy();
+      return;
+    }
     this.res.once("close", () => this.destroy());
     if (!this.emit("response", this.res)) this.res.resume();
   }

@@ -8,6 +8,8 @@ import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import { TLSSocket } from "node:tls";
 import { gzipSync } from "node:zlib";
+import fc from "fast-check";
+import { parseResponseHead } from "../../../sdk/standard/http/upgrade.ts";
 import { listen, sandboxed, scratchDirectory, selfSigned } from "./sandboxed.ts";
 
 const directory = scratchDirectory();
@@ -42,8 +44,15 @@ const secureUrl = `https://127.0.0.1:${await listen(secure)}/api`;
 const socketPath = join(directory, "api.sock");
 createServer(answer).listen(socketPath).unref();
 
+const upgradePort = await listen(
+  createServer().on("upgrade", (_, socket) => {
+    socket.write("HTTP/1.1 101 Switching Protocols\r\nUpgrade: echo\r\n\r\nhello ");
+    socket.pipe(socket);
+  }),
+);
+
 const agent = sandboxed(
-  { net: ["{url}/*", `${otherUrl}/*`], unix: ["{path}"] },
+  { net: ["{url}/*", "127.0.0.1:{port}/tcp", `${otherUrl}/*`], unix: ["{path}"] },
   `import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import http from "node:http";
@@ -109,6 +118,12 @@ const steps = {
       await answerOf(http.get(url + "/silent", { signal: AbortSignal.timeout(5) })).catch((error) => error.name)];
   },
   listener: ({ params: { url } }) => new Promise(() => http.get(url + "/echo", () => { throw new Error("in a listener"); })),
+  async upgrade() {
+    const createConnection = ({ hostname, port }) => net.connect(port, hostname);
+    const request = http.get("http://127.0.0.1:${upgradePort}/", { headers: { connection: "upgrade", upgrade: "echo" }, createConnection });
+    const [response, socket, rest] = await once(request, "upgrade");
+    return [response.headers.upgrade, rest + (await text(socket.end("there")))];
+  },
   unix: () => answerOf(http.get({ socketPath: "${socketPath}", path: "/api/echo" })),
 };`,
 );
@@ -164,4 +179,26 @@ test("an exception in a listener fails its call", async () => {
 test("HTTP over a Unix socket needs the permission for that socket", async () => {
   assert.equal(await agent.result("unix", { path: socketPath }), "GET");
   assert.match(await agent.failure("unix", { url: "http://localhost" }), /Allowed by: permissions: \{ unix: \[/);
+});
+
+test("an upgrade hands over the connection, and needs a grant for TCP", async () => {
+  assert.deepEqual(await agent.result("upgrade", { port: upgradePort }), ["echo", "hello there"]);
+  assert.match(await agent.failure("upgrade", { url: `http://127.0.0.1:${upgradePort}` }), /net: \[".*\/tcp"\]/);
+});
+
+test("the head of an upgrade is parsed, awaited or refused, whatever arrives", () => {
+  const pieces = fc.constantFrom("HTTP/1.1 101", " OK", "\r\n", "\r\n\r\n", "a: b", ":", "\0", "\xff", "\n");
+  const check = (parts: string[]) => {
+    const received = Buffer.from(parts.join(""), "latin1");
+    try {
+      const head = parseResponseHead(received);
+      assert.equal(head === undefined, !received.includes("\r\n\r\n"));
+      if (head !== undefined)
+        assert.ok(head.status === 101 && received.includes(`\r\n\r\n${head.rest.toString("latin1")}`, "latin1"));
+    } catch (error) {
+      assert.equal(error.code, "HPE_INVALID_CONSTANT");
+    }
+  };
+  fc.assert(fc.property(fc.array(pieces), check), { seed: 1, numRuns: 2_000 });
+  assert.throws(() => parseResponseHead(Buffer.alloc(100_000, "a")), { code: "HPE_INVALID_CONSTANT" });
 });

@@ -9,7 +9,7 @@ import { errorText } from "../../errors.ts";
 import { PluginError } from "../plugin-error.ts";
 import { cutSourceMap } from "../sandbox/debugging.ts";
 import { WEB_GLOBALS } from "../sandbox/guest/seal.ts";
-import { refuseOpenBundle } from "./closed.ts";
+import { checkClosed } from "./closed-check.ts";
 import { buildProblem } from "./own-file.ts";
 import { PROVIDED } from "./provided.ts";
 import { ENTRY_FILE, isDependency, Resolver } from "./resolver.ts";
@@ -82,9 +82,9 @@ export async function bundlePackage(
   const [code = "", map = ""] = [OUTPUT_FILE, `${OUTPUT_FILE}.map`].map(
     (name) => outputFiles.find(({ path }) => basename(path) === name)?.text,
   );
-  if (!forDebugger) return closedBundle(withSourceMap(code, map, source.folder), source);
+  if (!forDebugger) return await closedBundle(withSourceMap(code, map, source.folder), source);
   const cut = cutSourceMap(code, source.folder);
-  return { ...closedBundle(cut.code, source), debugComments: cut.comments };
+  return { ...(await closedBundle(cut.code, source)), debugComments: cut.comments };
 }
 
 /** Compiles the package's own code alone, to see what it refers to. */
@@ -148,9 +148,9 @@ async function build(
   }
 }
 
-function closedBundle(code: string, source: PackageSource): Bundle {
+async function closedBundle(code: string, source: PackageSource): Promise<Bundle> {
   const bytes = new TextEncoder().encode(code);
-  refuseOpenBundle(bytes, `Plugin ${source.shown}`);
+  await checkClosed(bytes, `Plugin ${source.shown}`);
   return { bytes, sha512: digestOf(bytes) };
 }
 
