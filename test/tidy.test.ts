@@ -269,7 +269,7 @@ test("the check for impure names sees what it should see", () => {
   ]);
 });
 
-/** `node:zlib` computes only, too: Heartbeat's daemons compress. No sandbox has it, and transports run in none. */
+/** `node:zlib` computes only, too: Heartbeat's daemons compress. */
 const PLUGIN_BUILTINS = ["node:crypto", "node:buffer", "node:zlib"];
 const EFFECTS = new Set([
   "fetch",
@@ -282,14 +282,12 @@ const EFFECTS = new Set([
   "globalThis",
 ]);
 
-test("plugins and templates touch the world through ctx only", () => {
+// Templates go through the bundler, and may use the standard APIs. The release's plugins are built without it.
+test("the release's plugins touch the world through ctx only", () => {
   const wrong: string[] = [];
-  const authored = sources.filter(
-    (s) => ["plugins", "templates"].includes(layer(s.path)) && !s.path.endsWith(".test.ts"),
-  );
-  for (const source of authored) {
+  for (const source of sources.filter(({ path }) => layer(path) === "plugins")) {
     for (const { specifier } of source.imports) {
-      if (!specifier.startsWith(".") && !["systole/sdk", "systole/config", ...PLUGIN_BUILTINS].includes(specifier)) {
+      if (!specifier.startsWith(".") && !["systole/sdk", ...PLUGIN_BUILTINS].includes(specifier)) {
         wrong.push(`${source.path} imports ${specifier}`);
       }
     }

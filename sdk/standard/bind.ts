@@ -96,14 +96,14 @@ function withDollar(call: Call, createDollar: DollarFactory | undefined): object
   if (createDollar === undefined) return call.context;
   let dollar: unknown;
   const get = (): unknown => {
-    dollar ??= createDollar(call.context, (error) => call.fail(error));
+    dollar ??= createDollar(call.use().context, (error) => call.fail(error));
     return dollar;
   };
   return Object.defineProperty({ ...call.context }, "$", { get, enumerable: true });
 }
 
 function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }
 
 /** A denial that a library has wrapped or replaced still fails the call as a denial, with the manifest line to add. */
