@@ -5,7 +5,6 @@ import { chmod, lstat, mkdir, opendir, realpath, rmdir, stat } from "node:fs/pro
 import { dirname, join } from "node:path";
 import { AgentError } from "../../../../sdk/errors.ts";
 import { checkMode, DIRECTORY_MODE } from "../../../../sdk/grants/modes.ts";
-import { plainPath } from "../../../../sdk/grants/spellings.ts";
 import type { DirectoryEntry, FileStatus, FileType } from "../../../../sdk/mod.ts";
 import { systemCode } from "../../errors.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -41,11 +40,11 @@ function isVisible(grants: PathGrants, path: string, type: FileType): boolean {
 }
 
 export async function listDirectory(grants: PathGrants, path: string): Promise<DirectoryEntry[] | undefined> {
-  const list = async (directory: string): Promise<DirectoryEntry[]> => {
+  const list = async (directory: string, granted: string): Promise<DirectoryEntry[]> => {
     const entries: DirectoryEntry[] = [];
     for await (const entry of await opendir(directory, { bufferSize: ENTRIES_AT_A_TIME })) {
       const type = typeOf(entry);
-      if (isVisible(grants, join(plainPath(path), entry.name), type)) entries.push({ name: entry.name, type });
+      if (isVisible(grants, join(granted, entry.name), type)) entries.push({ name: entry.name, type });
       if (entries.length > MAXIMUM_ENTRIES)
         throw new AgentError("generic", `${path} has more than ${MAXIMUM_ENTRIES} entries.`, { systemCode: "EFBIG" });
     }
@@ -53,7 +52,12 @@ export async function listDirectory(grants: PathGrants, path: string): Promise<D
   };
   return await holding(
     await hold(grants, { kind: "read", path, scope: "content" }, true),
-    (held) => unlessMissing("list", path, pinned(held, list)),
+    (held) =>
+      unlessMissing(
+        "list",
+        path,
+        pinned(held, (name) => list(name, held.granted)),
+      ),
     () => undefined,
   );
 }
@@ -63,12 +67,12 @@ export async function statPath(
   path: string,
   followLinks: boolean,
 ): Promise<FileStatus | undefined> {
-  const examine = async ({ file }: Held): Promise<FileStatus | undefined> => {
+  const examine = async ({ file, granted }: Held): Promise<FileStatus | undefined> => {
     const status = await lstat(file);
     // A link that the grant does not name leads only to what is granted by itself.
     if (followLinks && status.isSymbolicLink()) return await statPath(grants, await realpath(file), false);
     const type = typeOf(status);
-    if (!isVisible(grants, plainPath(path), type)) grants.check({ kind: "read", path: plainPath(path) });
+    if (!isVisible(grants, granted, type)) grants.check({ kind: "read", path: granted });
     const { size: sizeBytes, uid, gid, mtimeMs: modifiedAtMs } = status;
     return { type, sizeBytes, mode: status.mode & ~constants.S_IFMT, uid, gid, modifiedAtMs };
   };

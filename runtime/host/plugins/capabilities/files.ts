@@ -215,8 +215,8 @@ async function renameFile(grants: PathGrants, from: string, to: string): Promise
   await changing(grants, "rename", from, false, (source) =>
     changing(grants, `rename ${from} to`, to, true, async (target) => {
       // Writing does not include reading, under another name either.
-      const isReadable = (path: string): boolean => grants.allows({ kind: "read", path: plainPath(path) });
-      if (isReadable(to) || isReadable(target.real)) grants.check({ kind: "read", path: plainPath(from) });
+      const isReadable = (path: string): boolean => grants.allows({ kind: "read", path });
+      if ([target.granted, target.real].some(isReadable)) grants.check({ kind: "read", path: source.granted });
       const status = await lstat(source.file);
       checkRegular(status, from);
       checkChangeable(status, from);
@@ -231,7 +231,7 @@ async function changeMode(grants: PathGrants, path: string, mode: number): Promi
   await changing(grants, "change the mode of", path, true, (held) =>
     pinned(held, async (name, status) => {
       // The mode of a directory decides who can replace what is in it.
-      if (status.isDirectory()) grants.check({ kind: "write", path: plainPath(path), scope: "tree" });
+      if (status.isDirectory()) grants.check({ kind: "write", path: held.granted, scope: "tree" });
       else checkRegular(status, path);
       checkChangeable(status, path);
       await chmod(name, mode);

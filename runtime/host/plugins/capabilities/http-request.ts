@@ -119,9 +119,9 @@ function exchange(
     const onAbort = (): void => abort(signal?.reason);
     const release = scope.add("fetch", abort);
     signal?.addEventListener("abort", onAbort);
-    let isAnswered = false;
+    let answer: IncomingMessage | undefined;
     const onResponse = (response: IncomingMessage): void => {
-      isAnswered = true;
+      answer = response;
       reader.attach(response, (error) => networkFailure(peer, error, "broke off its response"));
       response.once("close", disconnect);
       const [status, statusText] = [response.statusCode ?? 0, response.statusMessage ?? ""];
@@ -143,9 +143,9 @@ function exchange(
         createConnection: () => connected,
       });
       request.once("response", onResponse);
-      // A complete response stays readable although the server did not take the whole body.
-      request.on("error", (error) => (isAnswered ? undefined : fail(error)));
-      request.once("close", () => (isAnswered ? undefined : fail(new Error("it closed the connection"))));
+      // A complete response stays readable. Node would take one without a length for complete after a reset, too.
+      request.on("error", (error) => (answer?.complete === true ? undefined : fail(error)));
+      request.once("close", () => (answer !== undefined ? undefined : fail(new Error("it closed the connection"))));
       await sendBody(request, url, options.body, lengthBytes);
     };
     send().catch(fail);

@@ -52,6 +52,8 @@ export interface Held {
   readonly name: string;
   /** Where the file is, with the links to its folder resolved. */
   readonly real: string;
+  /** The path by which the grants judge it: as it was written, unless a link that they do not name leads elsewhere. */
+  readonly granted: string;
   release(): Promise<void>;
 }
 
@@ -91,9 +93,17 @@ export async function hold(grants: PathGrants, request: PathRequest, whole = fal
     const below = `/proc/self/fd/${folder.fd}`;
     const real = IS_LINUX ? await readlink(below) : await realpath(dirname(plain));
     const there = join(real, name);
-    if (there !== plain && there !== (await meant(grants, checked, whole))) grants.check({ ...request, path: there });
+    const isElsewhere = there !== plain && there !== (await meant(grants, checked, whole));
+    if (isElsewhere) grants.check({ ...request, path: there });
     const held = IS_LINUX ? below : real;
-    return { file: `${held}/${name || "."}`, folder: held, name, real: there, release: () => folder.close() };
+    return {
+      file: `${held}/${name || "."}`,
+      folder: held,
+      name,
+      real: there,
+      granted: isElsewhere ? there : checked.path,
+      release: () => folder.close(),
+    };
   } catch (error) {
     await folder.close();
     throw error instanceof PluginError ? error : problem(action, path, error);

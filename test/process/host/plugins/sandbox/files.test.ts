@@ -35,6 +35,7 @@ function prepare(): { directory: string; at: (path: string) => string } {
   symlinkSync(at("closed"), at("open/to-directory"));
   symlinkSync(at("closed/secret"), at("open/to-file"));
   symlinkSync(at("open/plain"), at("open/to-plain"));
+  symlinkSync(directory, at("open/to-top"));
   linkSync(at("closed/secret"), at("open/hard"));
   execFileSync("mkfifo", [at("open/fifo")]);
   return { directory, at };
@@ -87,6 +88,7 @@ test("bytes, directories and modes", LIMIT, async () => {
 const visible = plugin.add(async ({ fs, params: { directory } }, { outcome }) => [
   (await fs.list(directory))?.map(({ name }) => name),
   (await fs.list(`${directory}/some`))?.map(({ name }) => name),
+  (await fs.list(`${directory}/open/to-top/some`))?.map(({ name }) => name),
   (await fs.stat(`${directory}/some`))?.type,
   (await fs.stat(`${directory}/open/to-plain`))?.type,
   (await fs.stat(`${directory}/open/to-file`, { followLinks: false }))?.type,
@@ -97,7 +99,7 @@ const visible = plugin.add(async ({ fs, params: { directory } }, { outcome }) =>
 test("a listing shows only what may be read, or leads to it", LIMIT, async () => {
   const { directory } = prepare();
   assert.deepEqual(await visible({ directory }), [
-    ...[["open", "some"], ["a.conf", "deep"], "directory", "file", "symlink"],
+    ...[["open", "some"], ["a.conf", "deep"], ["a.conf", "deep"], "directory", "file", "symlink"],
     ...[`denied read: ["${directory}/closed/*"]`, `denied read: ["${directory}/some/b.key"]`],
   ]);
   const { proposals } = proposePermissions(plugin.uses.map((use) => JSON.stringify(use)).join("\n"));
@@ -132,6 +134,8 @@ const guards = plugin.add(async ({ fs, params: { directory } }, { outcome }) => 
     "rename in": () => fs.rename(`${directory}/closed/secret`, `${open}/new`),
     "rename out": () => fs.rename(`${open}/plain`, `${open}/to-directory/new`),
     "rename to read": () => fs.rename(`${blind}/secret`, `${open}/new`),
+    "rename to read, by a link": () => fs.rename(`${open}/to-top/blind/secret`, `${open}/new`),
+    "chmod a directory, by a link": () => fs.chmod(`${open}/to-top/blind/directory`, 0o777),
     "rename a link": () => fs.rename(`${open}/to-file`, `${open}/new`),
     "rename a directory": () => fs.rename(`${blind}/directory`, `${blind}/new`),
   };
@@ -168,6 +172,8 @@ test("no operation reaches beyond its grant, through links, modes or special fil
     "rename in": 'denied write: ["/closed/secret"]',
     "rename out": 'denied write: ["/closed/new"]',
     "rename to read": 'denied read: ["/blind/secret"]',
+    "rename to read, by a link": 'denied read: ["/blind/secret"]',
+    "chmod a directory, by a link": 'denied write: ["/blind/directory/**"]',
     "rename a link": "EINVAL",
     "rename a directory": "EISDIR",
   });

@@ -334,6 +334,25 @@ test("an aborted request and a truncated response are errors, never a short body
   await allClosed();
 });
 
+const reset = urlOnly.add(async ({ http, params: { port } }, { text, outcome }) => {
+  const response = await http.request(`http://127.0.0.1:${port}/api/first`);
+  await response.read();
+  await outcome(http.request(`http://127.0.0.1:${port}/api/second`));
+  return await outcome(text(response));
+});
+
+test("a response without a length is complete only if its connection ends in order", LIMIT, async () => {
+  let first: Socket | undefined;
+  const server = createServer((socket) =>
+    socket.once("data", () => {
+      if (first === undefined) socket.write("HTTP/1.1 200 OK\r\n\r\nsome");
+      else for (const one of [first, socket]) one.resetAndDestroy();
+      first = socket;
+    }),
+  );
+  assert.equal(await reset({ port: await serve(server) }), "ECONNRESET");
+});
+
 const confined = urlOnly.add(
   async ({ http, fetch, tcp, unix, params: { port, directory } }, { bytes, text, outcome }) => {
     const url = `http://127.0.0.1:${port}/api/echo`;
@@ -379,6 +398,7 @@ const mutual = urlOnly.add(async ({ http, fetch, params: { port, input } }, { te
   return [
     (await fetch(url, { tls })).text,
     await text(await http.request(url, { tls })),
+    (await outcome(fetch(url, { tls: { cert, key: "no key" } }))).slice(0, 8),
     await outcome(fetch(url)),
     await outcome(http.request(url)),
   ];
@@ -391,6 +411,7 @@ test("HTTPS with a client certificate, by fetch and by request", LIMIT, async ()
   assert.deepEqual(await mutual({ port, input: [key, cert] }), [
     "known",
     "known",
+    "ERR_OSSL",
     ...Array(2).fill("DEPTH_ZERO_SELF_SIGNED_CERT"),
   ]);
   await new Promise((resolve) => server.close(resolve));
