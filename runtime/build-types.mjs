@@ -88,4 +88,6 @@ export function writeTypes(root, folder) {
     const text = readFileSync(path, "utf8");
     writeFileSync(path, text.replace(/(from\s+"|import\(")(\.{1,2}\/[^"]+)\.ts"/g, '$1$2.js"'));
   }
+  const sandbox = ["--import", "tsx", "runtime/build-sandbox-types.ts", join(folder, "sandbox")];
+  execFileSync(process.execPath, sandbox, { cwd: root, stdio: ["ignore", "inherit", "inherit"] });
 }

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -85,6 +85,53 @@ for (const { kind, template, directory } of ALL) {
     });
   });
 }
+
+const WORKS = [
+  'import { $, glob, type ProcessOutput, retry } from "zx";',
+  'import { Redis } from "ioredis";',
+  'import { execFile } from "node:child_process";',
+  'import { EventEmitter } from "node:events";',
+  'import fs, { type Stats } from "node:fs";',
+  'import { readFile } from "node:fs/promises";',
+  'import { connect } from "node:net";',
+  'import { promisify } from "node:util";',
+  "export const output: ProcessOutput = await retry(2, () => $`ls`.nothrow());",
+  'export const names: string[] = await glob("*");',
+  'export const text: string = await readFile("/a", "utf8");',
+  'export const stats: Stats = await fs.promises.stat("/a");',
+  'export const said: string = (await promisify(execFile)("ls")).stdout;',
+  "export const emitters: EventEmitter[] = [connect(1).setNoDelay(), new Redis().stream];",
+  'export const answer: Response = await fetch(new URL("http://a"), { signal: AbortSignal.timeout(1) });',
+  "setTimeout(() => console.log(Buffer.from(process.platform), structuredClone(crypto.randomUUID())), 1).unref();",
+];
+const FAILS = [
+  ...["document.title;", "Deno.pid;", 'require("a");', "__dirname;", "WebSocket;", "process.exit(1);"],
+  'import { readFileSync } from "node:fs"; readFileSync;',
+  'import fs from "fs"; fs.existsSync;',
+  'import * as files from "node:fs"; files.promises.symlink;',
+  'import { open } from "node:fs/promises"; open;',
+  'import { execFileSync } from "node:child_process"; execFileSync;',
+  'import { Worker } from "node:worker_threads"; Worker;',
+  'import { createServer } from "node:http"; createServer;',
+  'import { createRequire } from "node:module"; createRequire;',
+  'import { test } from "node:test"; test;',
+  'import { question } from "zx"; question;',
+  'import { $ } from "zx"; $.sync`ls`;',
+  // The types of a library, and Node's within them, have not turned into `any`.
+  'import { Redis } from "ioredis"; new Redis().stream.noSuchMember;',
+];
+
+test("the types of a plugin's files are those of the sandbox", () => {
+  const project = createProject("resource-agent", "typed", folder);
+  symlinkSync(join(TEMPLATES, "../node_modules/ioredis"), join(project, "node_modules/ioredis"));
+  writeFileSync(join(project, "works.ts"), WORKS.join("\n"));
+  writeFileSync(join(project, "fails.ts"), FAILS.join("\n"));
+  const { printed } = runScript(project, "types");
+  const flagged = [...printed.matchAll(/^(\S+)\((\d+),\d+\): error/gm)].map(([, file, line]) =>
+    file === "fails.ts" ? FAILS[Number(line) - 1] : `${file}:${line}`,
+  );
+  assert.deepEqual([...new Set(flagged)], FAILS, printed);
+});
 
 test("a project carries Systole, and names neither a registry's package of that name nor a path of this machine", () => {
   const project = createProject("alert", "carried", folder);

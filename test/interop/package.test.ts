@@ -57,7 +57,7 @@ test("it holds what runs, and neither tests nor sources", { skip }, () => {
   const files = readdirSync(join(here, "node_modules/systole"), { recursive: true, encoding: "utf8" });
   const odd = files.filter((file) => /^(test|runtime|sdk|plugins)\b|\.map$/.test(file));
   assert.deepEqual(odd, []);
-  assert.ok(files.length < 500, `${files.length} files`);
+  assert.ok(files.length < 800, `${files.length} files`);
 });
 
 test("the demonstration fails over", { skip }, async () => {
@@ -87,7 +87,7 @@ console.log(typeof testResourceAgent, await agent.spec.monitor(createFakeWorld()
 });
 
 test("a story of a cluster is told, with its types, and a plugin's rules are checked", { skip }, async () => {
-  const page = readFileSync(join(ROOT, "docs/write-a-plugin.md"), "utf8");
+  const page = readFileSync(join(ROOT, "docs/test-in-a-cluster.md"), "utf8");
   const [, story = ""] = /<!-- file: my-agent\/story\.test\.ts -->\n```ts\n(.*?)\n```/s.exec(page) ?? [];
   await done(here, "npx", "systole", "new", "resource-agent", "my-agent");
   const project = join(here, "my-agent");

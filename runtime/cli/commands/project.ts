@@ -32,6 +32,9 @@ export function newCommand(io: CliIo): Command {
     "make a project of your own from a template that works, with its test: a plugin, or a cluster's configuration",
     [
       "systole new resource-agent my-agent",
+      "systole new resource-agent my-pool --template command",
+      "systole new resource-agent my-database --template promotable",
+      "systole new fence-device my-cloud --template rest",
       "systole new resource-agent my-redis --from ocf:heartbeat:redis",
       "cd my-agent && npm test",
       "systole new cluster my-cluster",

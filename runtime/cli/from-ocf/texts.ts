@@ -6,6 +6,7 @@ import {
   reloadAction,
   restartParameters,
 } from "../../compat/agent-metadata.ts";
+import { README_END } from "../project/settings.ts";
 import { parameterSchema } from "./parameters.ts";
 
 /** An OCF agent of this machine. */
@@ -210,10 +211,12 @@ export function readmeText(name: string, { reference, metadata }: OcfOrigin): st
 A resource agent for Systole with the parameters of \`${reference}\`. It calls that OCF agent until you have replaced its functions.
 
 \`\`\`
-npm test                                    the laws of every agent, without a cluster
+npm test                                    the rules of every agent, without a cluster
 systole agent run start .${params === "" ? "" : ` --params${params}`}
 systole agent run stop .
 systole docs .                              its pages, from its schema
+systole plugin add .                        all nodes of the cluster get it
+systole resource create mine ${name}${required.map((one) => ` --param ${one.name}=VALUE`).join("")}
 \`\`\`
-`;
+${README_END}`;
 }

@@ -1,6 +1,6 @@
 // The settings of a new project: its dependencies, its scripts, and how it is type-checked.
 
-import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
@@ -8,6 +8,8 @@ import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
 /** What a project is tested with, besides Systole itself. */
 const TOOLS = ["@types/node", "tsx", "typescript"];
 const COMMANDS = { systole: "systole/dist/systole.mjs", tsc: "typescript/bin/tsc" };
+/** These run in Node.js. All other files of a plugin run in the sandbox. */
+const NODE_FILES = ["**/*.test.ts", "**/*.mock.ts"];
 
 /** As strict as Systole itself. */
 const COMPILER_OPTIONS = {
@@ -27,23 +29,59 @@ const COMPILER_OPTIONS = {
   noEmit: true,
 };
 
-export function writeSettings(project: string, name: string): void {
+/** They take the place of Node's, also for libraries that ask for those: runtime/build-sandbox-types.ts. */
+const SANDBOX_TYPES = "./node_modules/systole/dist/types/sandbox";
+const SANDBOX_CONFIGS = {
+  "tsconfig.json": {
+    compilerOptions: {
+      ...COMPILER_OPTIONS,
+      typeRoots: [SANDBOX_TYPES],
+      paths: { zx: [`${SANDBOX_TYPES}/zx/index.js`], "zx/core": [`${SANDBOX_TYPES}/zx/core.js`] },
+    },
+    exclude: ["node_modules", ...NODE_FILES],
+  },
+  "tsconfig.test.json": {
+    extends: "./tsconfig.json",
+    compilerOptions: { typeRoots: ["./node_modules/@types"] },
+    include: NODE_FILES,
+    exclude: ["node_modules"],
+  },
+};
+
+/** The end of every project's README. */
+export const README_END = `
+## This project
+
+- \`npm test\` needs no cluster. \`npm run types\` checks the types; run \`npm install\` first.
+- \`vendor/\` holds a copy of Systole, which is in no registry. Commit it: \`npm install\` then works on any machine.
+- After an upgrade of Systole, run \`systole vendor\` and \`npm install\` here.
+- The SDK reference is \`node_modules/systole/docs/sdk.md\`, beside the rest of the manual.
+`;
+
+/** `isSandboxed`: it is a plugin that runs in the sandbox. */
+export function writeSettings(project: string, name: string, isSandboxed: boolean): void {
   const write = (file: string, content: unknown): void => writeFileSync(join(project, file), jsonText(content));
   const { dependencies, devDependencies } = readManifest(RELEASE_ROOT);
   const versions = { ...devDependencies, ...dependencies };
-  const configs = { "tsconfig.json": { compilerOptions: COMPILER_OPTIONS } };
+  const configs = isSandboxed ? SANDBOX_CONFIGS : { "tsconfig.json": { compilerOptions: COMPILER_OPTIONS } };
   for (const [file, config] of Object.entries(configs)) write(file, config);
   const checks = Object.keys(configs).map((file) => `tsc -p ${file}`);
+  const mock = `${name}.mock.ts`;
   write("package.json", {
     name,
     version: "0.1.0",
     private: true,
     type: "module",
-    scripts: { test: "node --import tsx --test *.test.ts", types: checks.join(" && ") },
+    scripts: {
+      test: "node --import tsx --import systole/sdk/testing/register --test *.test.ts",
+      types: checks.join(" && "),
+      ...(existsSync(join(project, mock)) ? { mock: `node --import tsx ${mock}` } : {}),
+    },
     devDependencies: Object.fromEntries(TOOLS.map((tool) => [tool, versions[tool] ?? "*"])),
   });
   // Without a lock file, the first `npm install` would keep the links below, and record their paths on this machine.
   write("package-lock.json", { name, lockfileVersion: 3, packages: { "": { name } } });
+  appendFileSync(join(project, "README.md"), README_END);
   writeFileSync(join(project, ".gitignore"), "node_modules/\n");
 }
 

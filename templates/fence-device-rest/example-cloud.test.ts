@@ -1,0 +1,34 @@
+// The rules of every fence device, and what only this one does. No real request is sent.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createFakeWorld, type ScriptedFetch, testFenceDevice } from "systole/sdk/testing";
+import { createMock, TOKEN } from "./example-cloud.mock.ts";
+import device from "./example-cloud.ts";
+
+const parameters = { url: "https://api.example.net", token: TOKEN };
+
+/** A world with the mock in it. It knows the real power, so the kit need not believe the device. */
+function provider(names = ["victim-2", "victim", "bystander"]) {
+  const { servers, answer } = createMock(names);
+  const paths = ["/v1/servers", ...servers.map(({ id }) => `/v1/servers/${id}/power`)];
+  const urls: Record<string, ScriptedFetch> = {};
+  for (const path of paths) urls[`${parameters.url}${path}`] = (request) => answer(path, request);
+  const isOff = (target: string) => servers.some(({ name, status }) => name === target && status === "off");
+  const power = (target: string): "on" | "off" => (isOff(target) ? "off" : "on");
+  return { world: createFakeWorld({ urls }), power, servers };
+}
+
+testFenceDevice(device, { parameters, world: provider });
+
+test("a paused machine is not off", async () => {
+  const { world, servers } = provider();
+  for (const server of servers) server.status = "paused";
+  assert.equal(await device.spec.power("victim", world.context(parameters)), "unknown");
+});
+
+test("of two servers with one name, neither is switched", async () => {
+  const { world, power } = provider(["victim", "victim"]);
+  await assert.rejects(device.spec.setPower("victim", "off", world.context(parameters)), /Several servers/);
+  assert.equal(power("victim"), "on");
+});

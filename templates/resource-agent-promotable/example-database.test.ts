@@ -1,0 +1,58 @@
+// The rules of every promotable agent, and what only this one does. No real server is started.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  createFakeWorld,
+  exampleNotification,
+  type FakeWorldOptions,
+  type ScriptedRun,
+  type TruthfulService,
+  testResourceAgent,
+} from "systole/sdk/testing";
+import agent from "./example-database.ts";
+
+const parameters = {
+  addresses: ["node1=192.0.2.1:6379", "node2=192.0.2.2:6379"],
+  directory: "/var/lib/example-database",
+  password: "a-secret",
+};
+
+/** A machine with Redis. It knows the real role, so the kit need not believe `monitor`. */
+function machine(options: FakeWorldOptions = {}): TruthfulService {
+  // Both name a process, so they end with it.
+  let primary: unknown;
+  let hung: unknown;
+  const state = () => (world.daemon() === undefined ? "stopped" : world.daemon() === primary ? "promoted" : "running");
+  const redisCli: ScriptedRun = (args) => {
+    const [command, host] = args.slice(3);
+    if (state() === "stopped") return { code: 1, stderr: "Could not connect to Redis" };
+    if (world.daemon() === hung) return { code: 1, stderr: "Timed out" };
+    if (command === "INFO")
+      return { stdout: state() === "promoted" ? "role:master\r\n" : "role:slave\r\nmaster_link_status:down\r\n" };
+    primary = host === "NO" ? world.daemon() : undefined;
+    return { stdout: "OK\n" };
+  };
+  const world = createFakeWorld({ node: "node1", commands: { "redis-cli": redisCli }, ...options });
+  const hang = () => {
+    hung = world.daemon();
+  };
+  return { world, state, hang, kill: () => world.endDaemon("killed by SIGKILL") };
+}
+
+testResourceAgent(agent, { parameters, world: machine });
+
+test("a replica follows the instance that was promoted", async () => {
+  const { world } = machine();
+  await agent.spec.start(world.context(parameters));
+  const promoting = [{ instance: "database", node: "node2" }];
+  await agent.spec.notify?.(world.context(parameters), exampleNotification("post", "promote", { promoting }));
+  assert.match(world.commands.at(-1) ?? "", /REPLICAOF 192\.0\.2\.2 6379$/);
+});
+
+test("an instance that may lack data does not offer itself for promotion", async () => {
+  const { world } = machine({ record: { value: "node2" } });
+  await agent.spec.start(world.context(parameters));
+  await agent.spec.monitor(world.context(parameters));
+  assert.deepEqual(world.promotionScores, []);
+});

@@ -1,0 +1,116 @@
+// The commands in the README of each template that can work on one machine are run in a real cluster, against the real service.
+
+import assert from "node:assert/strict";
+import { execFile, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { after, before, test } from "node:test";
+import { promisify } from "node:util";
+import { DemoCluster } from "../../runtime/cli/demo/cluster.ts";
+import { configure, settledCoordinator, settledWeb } from "../../runtime/cli/demo/operator.ts";
+import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
+import { createProject } from "../../runtime/cli/new.ts";
+import { eventually } from "../eventually.ts";
+import { PROGRAM, WAIT_MS } from "./field.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "systole-readmes-"));
+let cluster: DemoCluster;
+let watch: ClusterWatch;
+
+before(async () => {
+  mkdirSync(join(directory, "bin"));
+  symlinkSync(PROGRAM, join(directory, "bin/systole"));
+  process.env["PATH"] = `${join(directory, "bin")}:${dirname(process.execPath)}:${process.env["PATH"]}:/usr/sbin`;
+  cluster = await DemoCluster.create({ program: PROGRAM, detectionTimeoutMs: 10_000 });
+  watch = new ClusterWatch(cluster.nodes);
+  for (const node of cluster.nodes) cluster.start(node);
+  const coordinator = await watch.waitFor((reports) => settledCoordinator(reports, cluster.nodes.length), WAIT_MS);
+  const client = watch.client(coordinator?.node.name ?? "");
+  assert.ok(client);
+  await configure(cluster, client);
+  assert.ok(await watch.waitFor((reports) => settledWeb(reports, cluster.nodes.length), WAIT_MS));
+});
+
+after(async () => {
+  watch.close();
+  await cluster.dispose();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+function missing(program: string): string | false {
+  const { status } = spawnSync("sh", ["-c", `PATH=$PATH:/usr/sbin command -v ${program}`]);
+  return status !== 0 && `${program} is not installed`;
+}
+
+async function shell(cwd: string, script: string): Promise<string> {
+  const env = {
+    ...process.env,
+    SYSTOLE_SOCKET: cluster.nodes[0]?.socketPath,
+    NO_COLOR: "1",
+    TMPDIR: directory,
+    XDG_STATE_HOME: directory,
+  };
+  return (await promisify(execFile)("bash", ["-euc", script], { cwd, env, timeout: 4 * WAIT_MS })).stdout;
+}
+
+/** A new project, and the blocks of commands in its README. */
+function readme(kind: string, name: string, template?: string) {
+  const project = createProject(kind, name, directory, template);
+  const text = readFileSync(join(project, "README.md"), "utf8");
+  return { project, blocks: [...text.matchAll(/^```sh\n(.*?)^```/gms)].map(([, block = ""]) => block) };
+}
+
+for (const [template, skip] of [
+  ["minimal", false],
+  ["command", missing("start-stop-daemon")],
+] as const) {
+  test(`the ${template} resource agent runs alone and in the cluster`, { skip }, async () => {
+    const { project, blocks } = readme("resource-agent", template, template);
+    const printed = await shell(project, blocks.join(""));
+    assert.match(printed, /^stop: ok/m);
+    assert.match(printed, / mine .* Started n\d/);
+  });
+}
+
+test("the promotable agent keeps a write through a switchover and a crash", {
+  skip: missing("redis-server"),
+}, async () => {
+  const { project, blocks } = readme("resource-agent", "replicated", "promotable");
+  const [create = "", moveAndDelete = ""] = blocks;
+  const [move = "", remove = ""] = moveAndDelete.split("\n");
+  const first = 20_000 + (process.pid % 10_000);
+  const ports = [first, first + 1, first + 2];
+  const ask = (port: number | undefined, command: string) =>
+    shell(project, `REDISCLI_AUTH=change-me redis-cli -p ${port} ${command} || true`);
+  const replicated = () =>
+    eventually(async () => {
+      const infos = await Promise.all(ports.map((port) => ask(port, "INFO replication")));
+      assert.equal(infos.filter((info) => info.includes("master_link_status:up")).length, 2);
+      assert.doesNotMatch(await shell(project, "systole status | sed /^Recent/q"), /follows no primary/);
+      return ports[infos.findIndex((info) => info.includes("role:master"))];
+    }, "two replicas follow a primary");
+  await shell(
+    project,
+    create.replace(/:700([123])/g, (_, node) => `:${ports[Number(node) - 1]}`),
+  );
+  const primary = await replicated();
+  assert.equal(await ask(primary, "SET patient 42"), "OK\n");
+  await shell(project, move);
+  const next = await replicated();
+  assert.notEqual(next, primary);
+  assert.equal(await ask(next, "GET patient"), "42\n");
+  await ask(next, "SHUTDOWN NOSAVE");
+  assert.equal(await ask(await replicated(), "GET patient"), "42\n");
+  await shell(project, remove);
+});
+
+test("the REST fence device reads the power from its mock", async (t) => {
+  const { project, blocks } = readme("fence-device", "provider", "rest");
+  const mock = spawn(process.execPath, ["--import", "tsx", "provider.mock.ts", "0"], { cwd: project });
+  t.after(() => mock.kill());
+  const [url = ""] = /http:\S+/.exec(String(await once(mock.stdout, "data"))) ?? [];
+  const printed = await shell(project, blocks.join("").replace("http://127.0.0.1:8700", url));
+  assert.equal(printed.match(/cloud .* reads "on"/g)?.length, 3, printed);
+});
