@@ -1,0 +1,81 @@
+// Writes docs/sdk.md from the types of the package and from the tables of the bundler and the sandbox.
+
+import { builtinModules } from "node:module";
+import { basename, join } from "node:path";
+import { workingExports, workingZxExports } from "../../runtime/build-sandbox-surface.ts";
+import { INJECTED_GLOBALS, UNAVAILABLE_MODULES } from "../../runtime/host/plugins/package/standard-modules.ts";
+import { KEPT, WEB_GLOBALS } from "../../runtime/host/plugins/sandbox/guest/seal.ts";
+import { ROOT } from "./pages.ts";
+import { type Exported, exportsOf } from "./sdk-declarations.ts";
+
+const MODULES = [
+  { name: "systole/sdk", file: "mod.d.ts", summary: "What a plugin imports." },
+  { name: "systole/sdk/testing", file: "testing/mod.d.ts", summary: "The kits and the fake world, for tests." },
+  {
+    name: "systole/testing",
+    file: "cluster/mod.d.ts",
+    summary: "A cluster in virtual time and fake devices, for tests.",
+  },
+];
+
+const listed = (names: Iterable<string>): string => [...names].map((name) => `\`${name}\``).join(", ");
+
+function modulesSection(): string {
+  const names = builtinModules.filter((name) => !/^(_|node:)/.test(name)).sort();
+  const modules = names.map((name) => ({ name: `node:${name}`, working: workingExports(name) }));
+  const { index, core } = workingZxExports();
+  const layers = [...modules, { name: "zx", working: index }, { name: "zx/core", working: core }].flatMap(
+    ({ name, working }) => (working === "all" || working.length === 0 ? [] : `| \`${name}\` | ${listed(working)} |`),
+  );
+  const reasons = new Set(Object.values(UNAVAILABLE_MODULES));
+  const unavailable = [...reasons].map((reason) => {
+    const concerned = Object.keys(UNAVAILABLE_MODULES).filter((name) => UNAVAILABLE_MODULES[name] === reason);
+    return `| ${listed(concerned.map((name) => `node:${name}`))} | ${reason} |`;
+  });
+  return `## Modules
+
+These only compute, and are available as they are: ${listed(modules.filter(({ working }) => working === "all").map(({ name }) => name))}.
+
+Of the following, the listed exports are available, within the plugin's permissions.
+
+| module | exports |
+|---|---|
+${layers.join("\n")}
+
+Any other module of Node.js can be imported, and throws when it is used.
+
+| module | instead |
+|---|---|
+${unavailable.join("\n")}`;
+}
+
+function globalsSection(): string {
+  const names = new Set(["console", ...KEPT, ...WEB_GLOBALS, ...INJECTED_GLOBALS]);
+  return `## Globals\n\nBesides those of JavaScript itself: ${listed([...names].sort())}.`;
+}
+
+/** Overloads of a function share one heading. */
+function entries(all: readonly Exported[]): string[] {
+  return all.map(({ name, markdown }, at) => (all[at - 1]?.name === name ? markdown : `### ${name}\n\n${markdown}`));
+}
+
+function moduleSection({ name, file, summary }: (typeof MODULES)[number]): string {
+  const all = exportsOf(join(ROOT, "dist/types", file));
+  const files = [...new Set(all.map((one) => one.file))];
+  const grouped = files.map((one) => all.filter((exported) => exported.file === one));
+  const index = grouped.map((group) => {
+    const links = [...new Set(group.map((one) => one.name))].map((one) => `[${one}](#${one.toLowerCase()})`);
+    return `| ${basename(group[0]?.file ?? "", ".d.ts")} | ${links.join(", ")} |`;
+  });
+  const table = `| topic | exports |\n|---|---|\n${index.join("\n")}`;
+  return [`## ${name}`, summary, table, ...grouped.flatMap(entries)].join("\n\n");
+}
+
+export function sdkPage(): string {
+  const opening = `# SDK reference
+
+This page is generated from the types of the SDK. To begin, read [Write a plugin](write-a-plugin.md).
+
+[Modules](#modules) · [Globals](#globals) · ${MODULES.map(({ name }) => `[${name}](#${name.replaceAll("/", "")})`).join(" · ")}`;
+  return `${[opening, modulesSection(), globalsSection(), ...MODULES.map(moduleSection)].join("\n\n")}\n`;
+}
