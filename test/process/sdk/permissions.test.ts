@@ -28,9 +28,10 @@ export default defineResourceAgent({
 /** What people will paste from the manual, under the names that it has there. */
 const PASTED = Object.fromEntries(
   Array.from(
-    readFileSync(join(ROOT, "docs/write-a-plugin.md"), "utf8").matchAll(
-      /(?:<!-- file: my-agent\/(\S+) -->\n)?```ts\n([\s\S]*?)```/g,
-    ),
+    ["write-a-plugin", "test-in-a-cluster", "conformance"]
+      .map((page) => readFileSync(join(ROOT, `docs/${page}.md`), "utf8"))
+      .join("")
+      .matchAll(/(?:<!-- file: my-agent\/(\S+) -->\n)?```ts\n([\s\S]*?)```/g),
     ([, file, text = ""], index) => [file ?? `pasted-${index}.ts`, { text }],
   ),
 );
