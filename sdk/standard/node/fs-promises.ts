@@ -7,6 +7,7 @@ import type { FileReader, FileWriter } from "../../mod.ts";
 import { currentCall } from "../call.ts";
 import { systemError, toSystemError, unsupported } from "../errors.ts";
 import { constants, Dirent, Stats } from "../files/metadata.ts";
+import { homedir } from "./os.ts";
 
 export type PathLike = string | URL | Uint8Array;
 type Files = FileReader & FileWriter;
@@ -48,6 +49,11 @@ function creationMode(mode: Mode | undefined): { readonly mode?: number } {
   return mode === undefined ? {} : { mode: toMode(mode) & ~UMASK };
 }
 
+/** Libraries probe the home directory for their settings. A plugin has none, and each probe would be reported as a denial. */
+function isAlwaysMissing(path: string): boolean {
+  return path === "" || `${path}/`.startsWith(`${homedir()}/`);
+}
+
 /** Runs one operation, with errors as Node reports them. An `undefined` result is a missing file. */
 async function perform<Result>(
   syscall: string,
@@ -58,7 +64,7 @@ async function perform<Result>(
   const path = given === "" ? given : toPath(given);
   let result: Result | undefined;
   try {
-    if (path !== "") result = await operation(currentCall("node:fs").context.fs, path);
+    if (!isAlwaysMissing(path)) result = await operation(currentCall("node:fs").context.fs, path);
   } catch (error) {
     throw toSystemError(error, { syscall, path });
   }

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import fs, { createReadStream, createWriteStream, existsSync } from "node:fs";
 import * as files from "node:fs/promises";
+import { homedir } from "node:os";
 import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { defineResourceAgent, Type } from "systole/sdk";
@@ -23,8 +24,8 @@ export const PASSING: Scenarios = {
     await assert.rejects(files.writeFile(`${open}/a`, "", { flag: "wx" }), { code: "EEXIST" });
     await files.unlink(`${open}/c`);
     await files.unlink(`${open}/c`);
-    for (const use of [files.readFile, files.stat, files.access, files.readdir])
-      await assert.rejects(use(`${open}/c`), { code: "ENOENT", path: `${open}/c` });
+    const uses: ((path: string) => Promise<unknown>)[] = [files.readFile, files.stat, files.access, files.readdir];
+    for (const use of uses) await assert.rejects(use(`${open}/c`), { code: "ENOENT", path: `${open}/c` });
   },
   async "modes are private by default, and never setuid"(open) {
     await files.writeFile(`${open}/a`, "");
@@ -81,6 +82,10 @@ export const PASSING: Scenarios = {
       ];
       for (const use of uses) await assert.rejects(use, { code: "EACCES" }, `${closed}: ${use}`);
     }
+  },
+  async "the home directory does not exist"() {
+    await assert.rejects(files.readFile(`${homedir()}/.aws/config`), { code: "ENOENT" });
+    await assert.rejects(files.writeFile(`${homedir()}/cache`, ""), { code: "ENOENT" });
   },
   async "glob finds files, and rejects when it is denied"(open, directory) {
     await files.unlink(`${open}/link`);
