@@ -181,6 +181,8 @@ function pluginSettings(config: NodeConfig) {
   return {
     ...{ nodeName: self.name, stateDirectory, plugins, alertFolders, fenceFolders, agentFolders, socket, sandbox },
     ...given({ arbiter: config.arbiter }),
+    dropInDirectory: config.dropInDirectory,
+    trustedPlugins: config.trustedPlugins,
     pluginsBase: config.baseDirectory,
     version: SYSTOLE_VERSION,
     childEnvironment: childEnvironment(),

@@ -81,6 +81,8 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
       const names = (await plugins.list()).map((plugin) => plugin.name);
       throw new SystoleError("not-found", `There is no plugin "${name}" on this node.${didYouMean(name, names)}`);
     },
+    "plugin-drop-ins": async () => ({ dropIns: await plugins.dropIns.list() }),
+    "plugin-drop-in": ({ file }) => dropInBundle(plugins, file),
     "plugin-offer": async ({ bytes, signatures }) => {
       open();
       return asRefusal(plugins.trust.offer(Uint8Array.from(Buffer.from(bytes, "base64")), signatures));
@@ -159,6 +161,18 @@ async function checkConfiguration(plugins: PluginHost, configuration: Element): 
   }
   await nextTurn();
   return { problems: [...rivalProblems(configuration), ...(await plugins.check(configuration))] };
+}
+
+/** @throws SystoleError `not-found` */
+function dropInBundle(plugins: PluginHost, file: string): ApiResult<"plugin-drop-in"> {
+  const found = plugins.dropIns.bundle(file);
+  if (found === undefined)
+    throw new SystoleError(
+      "not-found",
+      `${file} is not offered by this node. "systole plugin list" shows its drop-ins.`,
+    );
+  const { bytes, source, version, signatures } = found;
+  return { bytes: Buffer.from(bytes).toString("base64"), source, signatures: [...signatures], ...given({ version }) };
 }
 
 /** What is wrong with a plugin is no bug of the node. */

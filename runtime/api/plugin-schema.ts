@@ -20,7 +20,7 @@ const pluginSchema = Type.Object(
     summary: Type.String(),
     file: Type.String(),
     origin: Type.Enum(["bundled", "configured", "agreed", "installed"]),
-    trust: Type.Union([Type.Literal("in-process, trusted"), Type.Literal("sandboxed"), Type.Literal("not sandboxed")]),
+    trust: Type.Enum(["in-process, trusted", "sandboxed", "not sandboxed", "full trust"]),
     api: Type.Optional(Type.Number()),
     verbs: texts,
     parameters: Type.Array(

@@ -31,7 +31,13 @@ import {
 import type { Proven, Same } from "../host/schema/proof.ts";
 import { eventSchema, fenceRecordSchema, requestOutcomeSchema, serviceRequestSchema } from "../host/schema/services.ts";
 import { KINDS, SANDBOXED_KINDS } from "../model/plugin-kinds.ts";
-import { type ClusterStatus, ClusterStatusSchema, MoveSchema, type PluginsStatus } from "../model/status/schema.ts";
+import {
+  type ClusterStatus,
+  ClusterStatusSchema,
+  DropInSchema,
+  MoveSchema,
+  type PluginsStatus,
+} from "../model/status/schema.ts";
 import { sentSchema } from "./alert-test.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
 import { MEMBER_METHODS } from "./members-schema.ts";
@@ -118,6 +124,8 @@ const pluginsStatusSchema = Type.Object(
   {
     confinement: Type.Union([Type.Literal("sandboxed"), Type.Literal("not sandboxed"), Type.Literal("refused")]),
     held: Type.String(),
+    fullTrust: Type.Optional(texts),
+    dropIns: Type.Optional(Type.Array(DropInSchema)),
     used: Type.Array(
       Type.Object(
         {
@@ -311,6 +319,16 @@ export const API = {
   "plugin-list": { params: empty, result: plugins },
   /** Those of one name: `ocf:systole:NAME`, `systole:NAME` (fence devices) or NAME; or an installed agent, `ocf:PROVIDER:TYPE`. Refused with `not-found` when there is none. */
   "plugin-describe": { params: Type.Object({ name: id }, closed), result: plugins },
+  /** Scans this node's drop-in directory, and examines what is new in it. */
+  "plugin-drop-ins": { params: empty, result: Type.Object({ dropIns: Type.Array(DropInSchema) }, closed) },
+  /** The bundle of one of them, to be offered like any other. Refused with `not-found`. */
+  "plugin-drop-in": {
+    params: Type.Object({ file: Type.String({ maxLength: 8_192 }) }, closed),
+    result: Type.Object(
+      { bytes: bundleBytes, source: Type.String(), version: Type.Optional(Type.String()), signatures: texts },
+      closed,
+    ),
+  },
   /** Bytes of a plugin: looked at, evaluated without grants, and kept on this node. Refused with `plugin-invalid`. */
   "plugin-offer": {
     params: Type.Object({ bytes: bundleBytes, signatures: Type.Array(signature, { maxItems: 16 }) }, closed),

@@ -45,6 +45,7 @@ const FALLBACKS: Readonly<Record<string, string>> = {
   severity: "warning",
   step: "waiting",
   topic: "cluster",
+  trust: "not sandboxed",
 };
 
 /** The value without members that the shape lacks, and with fallbacks for enum values that it lacks. */

@@ -3,7 +3,7 @@
 import { localZone } from "../host/time-zone.ts";
 import { given } from "../kernel/members.ts";
 import { momentAt } from "../model/cib/moment.ts";
-import type { ClusterStatus, InFlight, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
+import type { ClusterStatus, InFlight, PluginsStatus, StatusEvent, TransitionStatus } from "../model/status/schema.ts";
 import { type StatusExtras, statusSteps } from "../model/status.ts";
 import { atOnce, type Steps } from "../model/steps.ts";
 import { sharedPlugs, unfenceableNodes } from "../services/fence-coverage.ts";
@@ -35,11 +35,19 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     ...given({ changedAt: report.changedAt }),
     ...(report.transition === undefined ? {} : { transition: underWay(report.transition) }),
     inFlight: [...report.operations, ...report.inFlight.filter((call) => call.overdue).map(hanging)],
-    plugins: { ...report.plugins, used: [...report.plugins.used] },
+    plugins: pluginsOf(report),
     problems: [...problemsOf(report), ...sharedPlugs(report.cib, moment, names), ...pluginProblems(report)],
   };
   const status = yield* statusSteps(report.cib, report.standing, extras);
   return { ...status, ...given({ advice: report.advice }), problems: [...status.problems, ...failedFences(status)] };
+}
+
+function pluginsOf({ plugins: { used, fullTrust, dropIns, ...rest } }: StatusReport): PluginsStatus {
+  return {
+    ...rest,
+    used: [...used],
+    ...given({ fullTrust: fullTrust && [...fullTrust], dropIns: dropIns && [...dropIns] }),
+  };
 }
 
 function underWay({ moves = [], ...rest }: NonNullable<StatusReport["transition"]>): TransitionStatus {

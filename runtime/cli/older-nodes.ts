@@ -10,9 +10,14 @@ const STATUS_TIMEOUT_MS = 10_000;
 const FIRST_LEVEL = 1;
 
 /** The members that run the first release, by name. */
-export async function firstReleaseMembers(client: ApiClient): Promise<string[]> {
+export function firstReleaseMembers(client: ApiClient): Promise<string[]> {
+  return membersBelow(client, FIRST_LEVEL + 1);
+}
+
+/** The members with a lower feature level, by name. */
+export async function membersBelow(client: ApiClient, level: number): Promise<string[]> {
   const { node, nodes, standing } = await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS });
-  const old = (standing?.view.members ?? [node]).filter(({ featureLevel }) => featureLevel === FIRST_LEVEL);
+  const old = (standing?.view.members ?? [node]).filter(({ featureLevel }) => featureLevel < level);
   return old.map(({ id }) => nodes.find((one) => one.id === id)?.name ?? `node ${id}`);
 }
 

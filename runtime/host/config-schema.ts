@@ -49,6 +49,8 @@ export const configSchema = Type.Object(
     ),
     gatherMonitors: flag,
     plugins: Type.Optional(Type.Array(path, { maxItems: 256 })),
+    trustedPlugins: Type.Optional(Type.Array(path, { maxItems: 256 })),
+    dropInDirectory: Type.Optional(path),
     alertFolders: Type.Optional(Type.Array(path, { maxItems: 64 })),
     fenceFolders: Type.Optional(Type.Array(path, { maxItems: 64 })),
     agentFolders: Type.Optional(Type.Array(path, { maxItems: 64 })),

@@ -62,6 +62,10 @@ export interface NodeConfig {
   /** Whether recurring monitors that are due at nearly the same time start together; true if not given. */
   readonly gatherMonitors: boolean;
   readonly plugins: readonly string[];
+  /** Plugins of this node that get full trust if they ask for it. */
+  readonly trustedPlugins: readonly string[];
+  /** Plugins that are put here are offered for approval. */
+  readonly dropInDirectory: string;
   /** Folders whose programs an alert of the CIB may name; those of Pacemaker, if it does not say. */
   readonly alertFolders: readonly string[];
   readonly fenceFolders: readonly string[];
@@ -294,6 +298,8 @@ function complete(config: ConfigFile, text: string, file: string): NodeConfig {
     ...arbiter(config, file),
     gatherMonitors: config.gatherMonitors ?? true,
     plugins: config.plugins ?? [],
+    trustedPlugins: config.trustedPlugins ?? [],
+    dropInDirectory: absolute(config.dropInDirectory ?? "plugins.d"),
     alertFolders: config.alertFolders?.map(absolute) ?? ALERT_FOLDERS,
     fenceFolders: config.fenceFolders?.map(absolute) ?? FENCE_FOLDERS,
     agentFolders: config.agentFolders?.map(absolute) ?? AGENT_FOLDERS,

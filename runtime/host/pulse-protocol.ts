@@ -32,6 +32,7 @@ export interface PulseStart extends PulseSettings {
   readonly chain: ChainPosition;
   readonly transport: { readonly name: string; readonly parameters: Readonly<Record<string, unknown>> };
   readonly plugins: readonly string[];
+  readonly trustedPlugins?: readonly string[];
   readonly pluginsBase: string;
   readonly stateDirectory: string;
   readonly watchdog: WatchdogSettings;

@@ -14,7 +14,7 @@ export function pulseStart(
   featureLevel: number,
   chain: ChainPosition,
 ): PulseStart {
-  const { cluster, self, nodes, transport, plugins, baseDirectory, stateDirectory, watchdog } = config;
+  const { cluster, self, nodes, transport, plugins, trustedPlugins, baseDirectory, stateDirectory, watchdog } = config;
   const { heartbeatIntervalMs, detectionTimeoutMs, mainSilenceMs } = config;
   return {
     cluster,
@@ -27,6 +27,7 @@ export function pulseStart(
     chain,
     transport,
     plugins,
+    trustedPlugins,
     pluginsBase: baseDirectory,
     stateDirectory,
     watchdog,

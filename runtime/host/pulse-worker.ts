@@ -349,6 +349,7 @@ async function run(): Promise<void> {
         },
       },
       plugins: start.plugins,
+      trustedPlugins: start.trustedPlugins,
       pluginsBase: start.pluginsBase,
       stateDirectory: start.stateDirectory,
       log: (line) => say({ type: "log", line }),

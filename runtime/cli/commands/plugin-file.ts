@@ -1,13 +1,16 @@
 // A plugin that is no plugin of a node yet: what lies in a file or folder, or one of the release, as the module that would run.
 
-import { existsSync, readFileSync } from "node:fs";
-import { basename, resolve } from "node:path";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join, resolve } from "node:path";
 import type { PluginKind } from "../../../sdk/mod.ts";
 import { EXIT, SystoleError } from "../../host/errors.ts";
 import { bundledFiles } from "../../host/plugins/catalogue/bundled.ts";
 import { describePlugin } from "../../host/plugins/catalogue/describe.ts";
 import type { PluginDescription } from "../../host/plugins/catalogue/description.ts";
-import type { PluginSource } from "../../host/plugins/catalogue/loader.ts";
+import { type PluginSource, trustOf } from "../../host/plugins/catalogue/loader.ts";
+import { openPackage } from "../../host/plugins/package/source.ts";
+import { trustedSource } from "../../host/plugins/package/trusted.ts";
 import { PluginError } from "../../host/plugins/plugin-error.ts";
 import { describeInSandbox } from "../../host/plugins/sandbox/describe.ts";
 import { given } from "../../kernel/members.ts";
@@ -22,34 +25,64 @@ export interface PluginModule {
   readonly source: PluginSource;
 }
 
+/** What the person at the command line has allowed. */
+export interface TrustFlags {
+  /** A plugin that asks for full trust gets it, with the rights of that person. */
+  readonly fullTrust?: true;
+}
+
 /** The module of a file or folder. Nothing is fetched from anywhere. */
-async function sourceOfFile(file: string): Promise<PluginModule> {
-  const { bytes } = await prepare(resolve(file), false);
-  return moduleOf(file, bytes);
+async function sourceOfFile(file: string, flags: TrustFlags): Promise<PluginModule> {
+  return (await trustedModule(file, flags)) ?? moduleOf(file, (await prepare(resolve(file), false)).bytes);
+}
+
+/** Undefined for a plugin that does not ask for full trust. */
+async function trustedModule(file: string, { fullTrust }: TrustFlags): Promise<PluginModule | undefined> {
+  const opened = await orPluginFailure(openPackage(resolve(file), process.cwd()));
+  try {
+    if (opened.asksFullTrust !== true) return undefined;
+    if (!fullTrust) {
+      const text = `Plugin ${file} asks for full trust: it runs outside the sandbox, so it was not loaded. With --full-trust it runs here with your rights.`;
+      throw new CliFailure("plugin-trust", EXIT.data, text);
+    }
+    const folder = mkdtempSync(join(tmpdir(), "systole-trusted-"));
+    process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
+    const source = await orPluginFailure(trustedSource({ ...opened, shown: file }, folder, { checksOwners: false }));
+    return { name: nameOf(file), source };
+  } finally {
+    opened.dispose();
+  }
 }
 
 /** The same for a debugger, which shows the author's files. */
-export async function sourceForDebugger(file: string): Promise<PluginModule> {
+export async function sourceForDebugger(file: string, flags: TrustFlags = {}): Promise<PluginModule> {
   if (!existsSync(file))
     throw new SystoleError(
       "not-found",
       `There is no file or folder ${file}. A debugger needs the source of the agent.`,
     );
+  const trusted = await trustedModule(file, flags);
+  // Its module has a source map already.
+  if (trusted !== undefined) return { ...trusted, source: { ...trusted.source, debugComments: "\ndebugger;" } };
   const { bytes, debugComments } = await prepare(resolve(file), false, true);
   const { name, source } = moduleOf(file, bytes);
   return { name, source: { ...source, ...given({ debugComments }) } };
 }
 
+function nameOf(file: string): string {
+  return basename(resolve(file)).replace(/\.[cm]?[jt]s$/, "");
+}
+
 function moduleOf(file: string, bytes: Uint8Array): PluginModule {
   return {
-    name: basename(resolve(file)).replace(/\.[cm]?[jt]s$/, ""),
+    name: nameOf(file),
     source: { shown: `Plugin ${file}`, module: resolve(file), text: Buffer.from(bytes).toString("utf8") },
   };
 }
 
 /** The same, or that of a plugin of the release. */
-export async function sourceOfPlugin(kind: PluginKind, spec: string): Promise<PluginModule> {
-  if (existsSync(spec)) return await sourceOfFile(spec);
+export async function sourceOfPlugin(kind: PluginKind, spec: string, flags: TrustFlags = {}): Promise<PluginModule> {
+  if (existsSync(spec)) return await sourceOfFile(spec, flags);
   const own = bundledFiles(kind);
   const name = KINDS[kind].prefixes.reduce((bare, prefix) => bare.replace(prefix, ""), spec);
   const released = own.get(name);
@@ -58,7 +91,7 @@ export async function sourceOfPlugin(kind: PluginKind, spec: string): Promise<Pl
     throw new CliFailure("plugin-not-found", EXIT.data, text + didYouMean(name, [...own.keys()]));
   }
   // They are bundles already, unless Systole runs from its source.
-  return released.endsWith(".mjs") ? moduleOf(released, readFileSync(released)) : await sourceOfFile(released);
+  return released.endsWith(".mjs") ? moduleOf(released, readFileSync(released)) : await sourceOfFile(released, {});
 }
 
 /** Whether somebody means a file or folder of this machine rather than the name of a plugin. */
@@ -77,9 +110,9 @@ export async function orPluginFailure<Result>(work: Promise<Result>): Promise<Re
 }
 
 /** What lies in a file or folder, in the form in which a node describes its plugins. */
-export async function describeFile(spec: string): Promise<PluginDescription> {
-  const { source } = await sourceOfFile(spec);
+export async function describeFile(spec: string, flags: TrustFlags = {}): Promise<PluginDescription> {
+  const { source } = await sourceOfFile(spec, flags);
   const { manifest, trust } = await orPluginFailure(describeInSandbox(source));
   const { kind, name } = manifest;
-  return describePlugin({ origin: "configured", file: spec, kind, name, trust, manifest });
+  return describePlugin({ origin: "configured", file: spec, kind, name, trust: trustOf(kind, trust), manifest });
 }

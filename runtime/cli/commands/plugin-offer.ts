@@ -1,6 +1,7 @@
 // From a package to what the node says of its bytes, and from there to the operator's approval: what the commands that change the
 // cluster's plugins have in common.
 
+import { existsSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import type { ApiClient } from "../../api/client.ts";
 import type { ApiResult } from "../../api/schema.ts";
@@ -44,6 +45,7 @@ export async function prepare(spec: string, bundled: boolean, forDebugger = fals
     }
     const source = await openPackage(spec, process.cwd());
     try {
+      if (source.asksFullTrust === true) throw fullTrustRefusal(spec);
       const bundle = await bundlePackage(source, forDebugger);
       return {
         ...bundle,
@@ -57,6 +59,13 @@ export async function prepare(spec: string, bundled: boolean, forDebugger = fals
     if (error instanceof PluginError) throw new CliFailure(error.code, EXIT.data, error.message);
     throw error;
   }
+}
+
+/** Nothing that goes to the cluster or into a bundle can carry full trust. */
+function fullTrustRefusal(spec: string): PluginError {
+  const path = existsSync(spec) ? resolve(spec) : spec;
+  const text = `Plugin ${spec} asks for full trust, which no command can grant. Install it on each node, and add "trustedPlugins": [${JSON.stringify(path)}] to the node's configuration file. To try an agent here: systole agent run --full-trust.`;
+  return new PluginError("plugin-trust", text);
 }
 
 function readBytes(file: string): Uint8Array {

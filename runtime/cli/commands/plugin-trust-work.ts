@@ -7,7 +7,9 @@ import type { ApiResult } from "../../api/schema.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../host/bounded-read.ts";
 import { EXIT, errorText, SystoleError } from "../../host/errors.ts";
 import { fingerprintOf, signDigest } from "../../host/plugins/trust/signature.ts";
+import { given } from "../../kernel/members.ts";
 import { parseMilliseconds } from "../../model/duration.ts";
+import { plan } from "../../model/edits/plan.ts";
 import {
   addPluginEdits,
   approvePluginEdits,
@@ -17,7 +19,7 @@ import {
   updatePluginEdits,
   usersOf,
 } from "../../model/edits/plugin.ts";
-import { type PermissionPatterns, patternsOf } from "../../model/plugin-lock.ts";
+import { type LockedPlugin, type PermissionPatterns, patternsOf } from "../../model/plugin-lock.ts";
 import { CliFailure, refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import {
@@ -30,17 +32,20 @@ import {
   tell,
   withClient,
 } from "../session.ts";
+import { fetchDropIn, findDropIn, listDropIns } from "./plugin-drop-in.ts";
 import {
   approve,
   grantsAfter,
   type Offer,
   offer,
+  type Prepared,
   prepare,
   readSignatures,
   refuseReleaseName,
   versionOf,
   withoutEmpty,
 } from "./plugin-offer.ts";
+import { olderNodesLines } from "./plugin-older-nodes.ts";
 import { addedText, approvalText, proofText, unprovenText, updatedText, verifiedText } from "./plugin-trust-text.ts";
 
 /** Beyond the time for which a new version is watched. */
@@ -51,6 +56,22 @@ interface PackageFlags extends ChangeOptions {
   readonly yes?: true;
   readonly bundled?: true;
   readonly signature?: readonly string[];
+  readonly allowOlderNodes?: true;
+}
+
+/** A version on its way into the lock. */
+interface Candidate {
+  readonly prepared: Prepared;
+  readonly signatures: readonly string[];
+  /** Permissions that it is not to get, as `approve --without` names them. */
+  readonly without?: readonly string[] | undefined;
+}
+
+/** What came of it. */
+interface Installed {
+  readonly changed: Changed;
+  readonly shown: readonly string[];
+  readonly offered: Offer;
 }
 
 export interface AddFlags extends PackageFlags {
@@ -66,6 +87,8 @@ export interface UpdateFlags extends PackageFlags {
 export interface ApproveFlags extends ChangeOptions {
   readonly kind?: string;
   readonly without?: readonly string[];
+  readonly update?: true;
+  readonly allowOlderNodes?: true;
   readonly yes?: true;
 }
 
@@ -80,22 +103,31 @@ export interface SignFlags {
 export async function addPlugin(io: CliIo, options: AddFlags, spec: string): Promise<void> {
   const signatures = readSignatures(options.signature);
   const prepared = await prepare(spec, options.bundled === true);
-  const done = await withClient(io, options, async (client) => {
-    const offered = await offer(client, prepared, signatures);
-    await refuseReleaseName(client, offered);
-    const version = versionOf(prepared, offered, signatures);
-    const { kind, name } = offered.plugin;
-    const { cib } = await queryCib(client);
-    const known = findLocked(cib, name, kind);
-    const shown = addedText(offered, prepared, renderOptions(io));
-    const isNew = "refused" in known || known.current.sha512 !== offered.sha512;
-    if (isNew) refuseIfRefused(addPluginEdits(cib, kind, name, version));
-    if (isNew && !options.pending) await approve(io, options, shown, `May ${name} do this?`);
-    const granted = options.pending ? version : { ...version, grants: version.permissions };
-    const changed = await change(client, authorOf(io, options), (now) => addPluginEdits(now, kind, name, granted));
-    return { changed, shown, offered };
-  });
+  const done = await withClient(io, options, (client) => add(io, options, client, { prepared, signatures }));
   say(io, options, done.changed, done.offered, options.yes || options.pending ? done.shown : []);
+}
+
+async function add(io: CliIo, options: AddFlags, client: ApiClient, candidate: Candidate): Promise<Installed> {
+  const { prepared, signatures, without = [] } = candidate;
+  const offered = await offer(client, prepared, signatures);
+  await refuseReleaseName(client, offered);
+  const version = versionOf(prepared, offered, signatures);
+  const { kind, name } = offered.plugin;
+  const grants = without.length === 0 ? version.permissions : grantsWithout(version.permissions, without, name);
+  const { cib } = await queryCib(client);
+  const known = findLocked(cib, name, kind);
+  const shown = [...addedText(offered, prepared, renderOptions(io)), ...withheldLines(without)];
+  const isNew = "refused" in known || known.current.sha512 !== offered.sha512;
+  if (isNew) refuseIfRefused(addPluginEdits(cib, kind, name, version));
+  if (isNew) shown.push(...(await olderNodesLines(client, offered.plugin, prepared.bytes, options)));
+  if (isNew && !options.pending) await approve(io, options, shown, `May ${name} do this?`);
+  const granted = options.pending ? version : { ...version, grants };
+  const changed = await change(client, authorOf(io, options), (now) => addPluginEdits(now, kind, name, granted));
+  return { changed, shown, offered };
+}
+
+function withheldLines(without: readonly string[]): string[] {
+  return without.length === 0 ? [] : [`Not granted: ${without.join(", ")}.`];
 }
 
 function refuseIfRefused(result: ReturnType<typeof addPluginEdits>): void {
@@ -119,31 +151,42 @@ export async function updatePlugin(io: CliIo, options: UpdateFlags, spec: string
   const shadowMs = options.canary ? watchTimeMs(options.for) : 0;
   const signatures = readSignatures(options.signature);
   const prepared = await prepare(spec, options.bundled === true);
-  const done = await withClient(io, options, async (client) => {
-    const offered = await offer(client, prepared, signatures);
-    const { kind, name } = offered.plugin;
-    const { cib } = await queryCib(client);
-    const known = findLocked(cib, name, kind);
-    if ("refused" in known) throw refused(known.code ?? "not-found", known.refused);
-    const version = versionOf(prepared, offered, signatures);
-    const shown = updatedText(known, offered, prepared, renderOptions(io));
-    if (known.current.sha512 !== offered.sha512) {
-      if (!options.yes && (!io.inIsTerminal || options.json)) await approve(io, options, shown, "");
-      const proof = await prove(client, offered, signatures, shadowMs);
-      const proven = [...shown, "", ...proofText(proof, shadowMs, renderOptions(io))];
-      if (!options.force) refuseUnproven(proof, options.json ? [] : proven);
-      shown.push(...proven.slice(shown.length));
-      await approve(io, options, shown, `Shall ${name} be updated?`);
-      // Who has joined while somebody watched or thought about it has proven nothing yet.
-      if (!options.force && (await someCame(client, proof)))
-        refuseUnproven(await prove(client, offered, signatures, 0), []);
-    }
-    const unproven = options.force ? ({ unproven: true } as const) : {};
-    const granted = { ...version, ...unproven, grants: grantsAfter(known, version.permissions) };
-    const changed = await change(client, authorOf(io, options), (now) => updatePluginEdits(now, kind, name, granted));
-    return { changed, shown, offered };
-  });
+  const done = await withClient(io, options, (client) =>
+    update(io, options, client, { prepared, signatures }, shadowMs),
+  );
   say(io, options, done.changed, done.offered, options.yes ? done.shown : []);
+}
+
+async function update(
+  io: CliIo,
+  options: Omit<UpdateFlags, "for">,
+  client: ApiClient,
+  { prepared, signatures, without = [] }: Candidate,
+  shadowMs: number,
+): Promise<Installed> {
+  const offered = await offer(client, prepared, signatures);
+  const { kind, name } = offered.plugin;
+  const { cib } = await queryCib(client);
+  const known = findLocked(cib, name, kind);
+  if ("refused" in known) throw refused(known.code ?? "not-found", known.refused);
+  const version = versionOf(prepared, offered, signatures);
+  const grants = grantsAfter(known, grantsWithout(version.permissions, without, name));
+  const shown = [...updatedText(known, offered, prepared, renderOptions(io)), ...withheldLines(without)];
+  if (known.current.sha512 !== offered.sha512) {
+    shown.push(...(await olderNodesLines(client, offered.plugin, prepared.bytes, options)));
+    if (!options.yes && (!io.inIsTerminal || options.json)) await approve(io, options, shown, "");
+    const proof = await prove(client, offered, signatures, shadowMs);
+    const proven = [...shown, "", ...proofText(proof, shadowMs, renderOptions(io))];
+    if (!options.force) refuseUnproven(proof, options.json ? [] : proven);
+    shown.push(...proven.slice(shown.length));
+    await approve(io, options, shown, `Shall ${name} be updated?`);
+    // Who has joined while somebody watched or thought about it has proven nothing yet.
+    if (!options.force && (await someCame(client, proof)))
+      refuseUnproven(await prove(client, offered, signatures, 0), []);
+  }
+  const granted = { ...version, ...(options.force ? ({ unproven: true } as const) : {}), grants };
+  const changed = await change(client, authorOf(io, options), (now) => updatePluginEdits(now, kind, name, granted));
+  return { changed, shown, offered };
 }
 
 function refuseUnproven(proof: ApiResult<"plugin-prove">, shown: readonly string[]): void {
@@ -195,31 +238,50 @@ export async function removePlugin(
   options: ChangeOptions & { readonly kind?: string },
   name: string,
 ): Promise<void> {
-  const done = await withClient(io, options, (client) =>
-    change(client, authorOf(io, options), (cib) => {
+  await withClient(io, options, async (client) => {
+    const done = await change(client, authorOf(io, options), (cib) => {
       const known = findLocked(cib, name, options.kind);
       if ("refused" in known) return known;
       return removePluginEdits(cib, name, usersOf(cib, known.kind, name), known.kind);
-    }),
-  );
-  tell(io, options, done, done.summary);
+    });
+    // The plugin is removed, whatever comes of this question.
+    const left = (await listDropIns(client).catch(() => [])).filter(
+      (one) => one.name === name && one.state === "pending",
+    );
+    const notes = left.map(({ file }) => `${file} is still there and is offered again. Delete it on each node.`);
+    tell(io, options, { ...done, notes: [...done.notes, ...notes] }, [done.summary, ...notes].join("\n"));
+  });
 }
 
-/** systole plugin approve */
+/** systole plugin approve. It replaces code of the cluster by a drop-in only with --update. */
 export async function approvePlugin(io: CliIo, options: ApproveFlags, name: string): Promise<void> {
-  const done = await withClient(io, options, async (client) => {
-    const { cib } = await queryCib(client);
-    const known = findLocked(cib, name, options.kind);
-    if ("refused" in known) throw refused(known.code ?? "not-found", known.refused);
-    const grants = grantsWithout(known.current.permissions, options.without ?? [], name);
-    const shown = approvalText(known, grants, renderOptions(io));
-    await approve(io, options, shown, `May ${name} do this?`);
-    const changed = await change(client, authorOf(io, options), (now) =>
-      approvePluginEdits(now, name, grants, known.kind),
-    );
-    return { changed, shown };
+  await withClient(io, options, async (client) => {
+    const known = findLocked((await queryCib(client)).cib, name, options.kind);
+    const isNew = "refused" in known && known.code === undefined;
+    const dropIn = isNew || options.update ? await findDropIn(client, name, options.kind) : undefined;
+    if (dropIn === undefined && options.update) {
+      const text = `${client.hello.node} has no drop-in "${name}". "systole plugin list" shows its drop-ins.`;
+      throw refused("not-found", text);
+    }
+    if (dropIn?.state === "approved" && options.without === undefined) {
+      const unchanged = await change(client, authorOf(io, options), () => plan([], dropIn.text));
+      tell(io, options, unchanged, unchanged.summary);
+    } else if (dropIn !== undefined && dropIn.state !== "approved" && (isNew || dropIn.state !== "pending")) {
+      const candidate = { ...(await fetchDropIn(client, dropIn)), without: options.without };
+      const done = await (isNew ? add(io, options, client, candidate) : update(io, options, client, candidate, 0));
+      say(io, options, done.changed, done.offered, options.yes ? done.shown : []);
+    } else if ("refused" in known) throw refused(known.code ?? "not-found", known.refused);
+    else await approveLocked(io, options, client, known);
   });
-  tell(io, options, done.changed, done.changed.summary, options.yes ? done.shown : []);
+}
+
+async function approveLocked(io: CliIo, options: ApproveFlags, client: ApiClient, known: LockedPlugin): Promise<void> {
+  const { kind, name, current } = known;
+  const grants = grantsWithout(current.permissions, options.without ?? [], name);
+  const shown = approvalText(known, grants, renderOptions(io));
+  await approve(io, options, shown, `May ${name} do this?`);
+  const changed = await change(client, authorOf(io, options), (now) => approvePluginEdits(now, name, grants, kind));
+  tell(io, options, changed, changed.summary, options.yes ? shown : []);
 }
 
 /** Permissions less what was named: a kind, or KIND:PATTERN. */
@@ -272,13 +334,18 @@ export async function writeBundle(
   spec: string,
   file: string,
 ): Promise<void> {
-  const { bytes, sha512 } = await prepare(spec, false);
+  const { bytes, sha512, version } = await prepare(spec, false);
   try {
     writeFileSync(file, bytes);
   } catch (error) {
     throw new SystoleError("directory-unwritable", `The bundle cannot be written to ${file}: ${errorText(error)}.`);
   }
-  tell(io, options, { file, sha512, bytes: bytes.length }, `${file} has the bundle, ${bytes.length} bytes, ${sha512}.`);
+  tell(
+    io,
+    options,
+    { file, sha512, bytes: bytes.length, ...given({ version }) },
+    `${file} has the bundle, ${bytes.length} bytes, ${sha512}.`,
+  );
 }
 
 /** systole plugin sign */

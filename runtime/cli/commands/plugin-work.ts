@@ -3,8 +3,11 @@
 import type { ApiClient } from "../../api/client.ts";
 import type { ApiResult } from "../../api/schema.ts";
 import { didYouMean } from "../../model/nearest.ts";
+import { isPluginKind, referenceOf } from "../../model/plugin-kinds.ts";
+import type { DropIn } from "../../model/status/schema.ts";
 import { refused } from "../failure.ts";
 import { columns, line, type RenderOptions, span, wrap } from "../render/text.ts";
+import { findDropIn, listDropIns, nameOfDropIn } from "./plugin-drop-in.ts";
 
 const TIMEOUT_MS = 30_000;
 
@@ -36,6 +39,8 @@ export async function findPlugin(client: ApiClient, name: string, kind: string |
   const same = usable.length > 0 ? usable : unknown;
   const [first] = same;
   if (first === undefined) {
+    const dropIn = await findDropIn(client, bare, kind);
+    if (dropIn !== undefined) throw refused("plugin-approval", dropIn.text);
     const hint = didYouMean(name, [...new Set(plugins.map((plugin) => plugin.name))]);
     const of = kind === undefined ? "" : ` of kind "${kind}"`;
     const next = hint === "" ? ' "systole plugin list" names all.' : hint;
@@ -52,25 +57,57 @@ function isFileOf(plugin: Plugin, name: string): boolean {
   return plugin.name === name || plugin.file === name || plugin.file.endsWith(`/${name}`);
 }
 
+/** A row of the list. A drop-in has the form of a plugin that cannot be used. */
+type Listed = Omit<Plugin, "origin"> & { readonly origin: Plugin["origin"] | "drop-in" };
+
+/** The plugins of the node, and then its drop-ins that the cluster does not run. */
+export async function listPlugins(client: ApiClient): Promise<readonly Listed[]> {
+  const { plugins } = await client.call("plugin-list", {}, { timeoutMs: TIMEOUT_MS });
+  const dropIns = (await listDropIns(client)).filter(({ state }) => state !== "approved");
+  return [...plugins, ...dropIns.map(asListed)];
+}
+
+function asListed(dropIn: DropIn): Listed {
+  const { file, kind, summary = "", state, text } = dropIn;
+  const name = nameOfDropIn(dropIn);
+  return {
+    ...(isPluginKind(kind) ? { kind, reference: referenceOf(kind, name) } : { kind: "unknown", reference: "" }),
+    ...{ name, summary, file, origin: "drop-in", trust: "sandboxed", problem: { code: `drop-in-${state}`, text } },
+    ...{ verbs: [], parameters: [], permissions: {}, timeouts: {} },
+  };
+}
+
+/** What the list points out. */
+const OUTSIDE: ReadonlySet<Plugin["trust"]> = new Set(["not sandboxed", "full trust"]);
+
+/** Where the plugin's code runs. */
+function placeOf({ kind, trust, origin }: Plugin): string {
+  if (kind === "transport") return "inside the node, with all its rights";
+  if (trust === "sandboxed") return "in the sandbox";
+  if (origin === "installed") return "as a program, with all rights of the node";
+  return `in a process of its own, ${trust === "full trust" ? "with all rights of the node" : "outside the sandbox"}`;
+}
+
 /** One line a plugin. */
-export function listText(plugins: readonly Plugin[], options: RenderOptions): string[] {
+export function listText(plugins: readonly Listed[], options: RenderOptions): string[] {
   if (plugins.length === 0) return ["This node has no plugins."];
   const rows = plugins.map((plugin) => [
     span(plugin.name, plugin.problem === undefined ? "bold" : "bad"),
     span(plugin.kind, "dim"),
     plugin.problem === undefined
-      ? span(plugin.trust === "not sandboxed" ? `${plugin.summary} (not sandboxed)` : plugin.summary)
-      : span(`${doubt(plugin)}: ${plugin.problem.text}`, "bad"),
+      ? span(OUTSIDE.has(plugin.trust) ? `${plugin.summary} (${plugin.trust})` : plugin.summary)
+      : span(`${doubt(plugin)}: ${plugin.problem.text}`, plugin.origin === "drop-in" ? "warn" : "bad"),
   ]);
   return columns(rows, "  ", options);
 }
 
 /** Something is wrong: nothing of it runs, or an older version than the cluster has agreed on. */
-function doubt(plugin: Plugin): string {
+function doubt(plugin: Listed): string {
+  if (plugin.origin === "drop-in") return "drop-in";
   return isUsable(plugin) ? "an older version runs" : "cannot be used";
 }
 
-function isUsable(plugin: Plugin): boolean {
+function isUsable(plugin: Listed): boolean {
   return plugin.problem === undefined || plugin.verbs.length > 0;
 }
 
@@ -93,6 +130,7 @@ export function describeText(
         [span("from"), span(from)],
         [span("can"), span(plugin.verbs.join(", "))],
         [span("trust"), span(plugin.trust)],
+        [span("runs"), span(placeOf(plugin))],
       ],
       "  ",
       options,

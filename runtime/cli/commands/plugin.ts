@@ -8,12 +8,13 @@ import type { ChangeOptions, SessionOptions } from "../session.ts";
 import { permissionsCommand } from "./plugin-permissions.ts";
 import type { AddFlags, ApproveFlags, SignFlags, UpdateFlags } from "./plugin-trust-work.ts";
 
-const TIMEOUT_MS = 30_000;
-
 const PACKAGE = "a file, a folder, a tarball (.tgz) or the name of an npm package";
 const NAME = "as the list has it";
 const KIND = `where several plugins have the name: ${PLUGIN_KINDS.join(", ")}`;
+const OLDER_NODES = "also when it may use what nodes of an older release lack; they may be fenced for it";
 const BUNDLED = "the package is a bundle already (systole plugin bundle): take its bytes as they are";
+
+const list = (value: string, before: readonly string[] = []): readonly string[] => [...before, value];
 
 /** The commands. */
 export function pluginCommand(io: CliIo): Command {
@@ -21,6 +22,7 @@ export function pluginCommand(io: CliIo): Command {
     listCommand(io),
     describeCommand(io),
     ...changingCommands(io),
+    approveCommand(io),
     ...reviewingCommands(io),
     permissionsCommand(io),
     ...authorCommands(io),
@@ -31,14 +33,9 @@ function listCommand(io: CliIo): Command {
   return nodeVerb("list", "list the plugins of the node that answers", ["systole plugin list"]).action(
     async (options: SessionOptions) => {
       const { withClient } = await import("../session.ts");
-      const { plugins } = await withClient(io, options, (client) =>
-        client.call("plugin-list", {}, { timeoutMs: TIMEOUT_MS }),
-      );
-      if (options.json) io.out(`${JSON.stringify(plugins)}\n`);
-      else {
-        const { listText } = await import("./plugin-work.ts");
-        io.out(`${listText(plugins, renderOptions(io)).join("\n")}\n`);
-      }
+      const { listPlugins, listText } = await import("./plugin-work.ts");
+      const plugins = await withClient(io, options, listPlugins);
+      io.out(`${options.json ? JSON.stringify(plugins) : listText(plugins, renderOptions(io)).join("\n")}\n`);
     },
   );
 }
@@ -52,11 +49,12 @@ function describeCommand(io: CliIo): Command {
   ])
     .argument("<name>", "as the list has it, or as the CIB names it; or a file or folder, which needs no node")
     .option("--kind <kind>", KIND)
-    .action(async (name: string, options: SessionOptions & { kind?: string }) => {
+    .option("--full-trust", "load a file or folder that asks for full trust; its code runs with your rights")
+    .action(async (name: string, options: SessionOptions & { kind?: string; fullTrust?: true }) => {
       const { describeText, findPlugin } = await import("./plugin-work.ts");
       const { describeFile, isPluginPath } = await import("./plugin-file.ts");
       if (isPluginPath(name)) {
-        const described = await describeFile(name);
+        const described = await describeFile(name, options);
         if (options.json) io.out(`${JSON.stringify({ ...described, origin: "file" })}\n`);
         else io.out(`${describeText(described, renderOptions(io), name).join("\n")}\n`);
         return;
@@ -71,13 +69,13 @@ function describeCommand(io: CliIo): Command {
 /** Those that change what the cluster agrees on. */
 function changingCommands(io: CliIo): Command[] {
   const work = () => import("./plugin-trust-work.ts");
-  const list = (value: string, before: readonly string[] = []): readonly string[] => [...before, value];
   const withPackage = (command: Command): Command =>
     command
       .argument("<package>", PACKAGE)
       .option("--yes", "approve all permissions that it asks for")
       .option("--signature <file>", "a detached signature (systole plugin sign); may be given several times", list)
-      .option("--bundled", BUNDLED);
+      .option("--bundled", BUNDLED)
+      .option("--allow-older-nodes", OLDER_NODES);
   return [
     withPackage(
       changeVerb("add", "add a plugin to the cluster; on further nodes: copy it there", [
@@ -109,17 +107,25 @@ function changingCommands(io: CliIo): Command[] {
       .action(async (name: string, options: ChangeOptions & { kind?: string }) =>
         (await work()).removePlugin(io, options, name),
       ),
-    changeVerb("approve", "grant a plugin its permissions, or fewer", [
-      "systole plugin approve my-agent",
-      "systole plugin approve my-agent --without net",
-      `systole plugin approve my-agent --without "read:/etc/*"`,
-    ])
-      .argument("<name>", NAME)
-      .option("--kind <kind>", KIND)
-      .option("--without <permission>", "all of a kind (net), or one pattern (KIND:PATTERN); several times", list)
-      .option("--yes", "without being asked")
-      .action(async (name: string, options: ApproveFlags) => (await work()).approvePlugin(io, options, name)),
   ];
+}
+
+function approveCommand(io: CliIo): Command {
+  return changeVerb("approve", "grant a plugin its permissions, or fewer; install a drop-in", [
+    "systole plugin approve my-agent",
+    "systole plugin approve my-agent --without net",
+    `systole plugin approve my-agent --without "read:/etc/*"`,
+    "systole plugin approve my-agent --update",
+  ])
+    .argument("<name>", NAME)
+    .option("--kind <kind>", KIND)
+    .option("--without <permission>", "all of a kind (net), or one pattern (KIND:PATTERN); several times", list)
+    .option("--update", "take this node's drop-in, also when the cluster has another version")
+    .option("--allow-older-nodes", OLDER_NODES)
+    .option("--yes", "without being asked")
+    .action(async (name: string, options: ApproveFlags) =>
+      (await import("./plugin-trust-work.ts")).approvePlugin(io, options, name),
+    );
 }
 
 /** Those that look. */

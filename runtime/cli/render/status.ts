@@ -59,9 +59,24 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions): str
     ),
     ...section("Fencing", options, status.fencingHistory.slice(-MAX_FENCINGS).map(fencingWords).flatMap(wrapped)),
     ...section("Under way", options, renderInFlight(status, options)),
+    ...section("Plugins", options, pluginWords(status).flatMap(wrapped)),
     ...section("Problems", options, status.problems.flatMap(warning)),
     ...section("Advice", options, status.advice === undefined ? [] : wrap(status.advice, "  ", options)),
     ...section("Recent", options, renderEvents(status.events, options)),
+  ];
+}
+
+/** What is special about the plugins of the node that answers. */
+function pluginWords({ plugins, localNode = "this node" }: ClusterStatus): Words[] {
+  const { fullTrust = [], dropIns = [] } = plugins ?? {};
+  return [
+    ...fullTrust.map(
+      (plugin): Words => ({
+        text: `${plugin} has full trust on ${localNode}: it runs outside the sandbox.`,
+        tone: "plain",
+      }),
+    ),
+    ...dropIns.map(({ text }): Words => ({ text, tone: "warn" })),
   ];
 }
 

@@ -4,6 +4,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { given } from "../../kernel/members.ts";
 import { isFenceAgent, KINDS } from "../../model/plugin-kinds.ts";
+import type { DropIn, PluginsStatus } from "../../model/status/schema.ts";
 import type { AgentCall, DeviceCall } from "../../services/calls.ts";
 import type { DeviceUse } from "../../services/fencer/terms.ts";
 import { withDeadline } from "../deadline.ts";
@@ -35,9 +36,11 @@ import type { FoundPlugin } from "./catalogue/loader.ts";
 import { strayTimeout } from "./catalogue/manifest.ts";
 import { type AgentSources, secretNames, shownArbiter } from "./catalogue/secret-names.ts";
 import { checkUse, type Lookup } from "./catalogue/use-check.ts";
+import { DropIns } from "./drop-ins/drop-ins.ts";
 import { PluginError } from "./plugin-error.ts";
 import { NOBODY } from "./sandbox/program.ts";
 import { openResidents, type Residents } from "./sandbox/residents.ts";
+import type { AgreedPlugins } from "./trust/agreed.ts";
 import { Probes } from "./trust/probes.ts";
 import { openAgreed, withAgreed } from "./trust/with-agreed.ts";
 import type { PluginHost, PluginHostOptions } from "./types.ts";
@@ -140,6 +143,11 @@ function openDevices(
   };
 }
 
+function openAlerts(options: PluginHostOptions, plugins: Pick<Residents, "load">, around: InstanceSurroundings) {
+  const { alertFolders: folders = [], version = "", sandbox } = options;
+  return new AlertCalls(plugins, around, { folders, version, nobody: sandbox.uid ?? NOBODY });
+}
+
 /** Everything that is run as a script. */
 function scriptKinds({ socket }: PluginHostOptions, installed: OcfAgents): readonly ScriptKind[] {
   return [ocfScripts(installed, toolVariables(socket)), ...systemServices()];
@@ -180,9 +188,19 @@ function openInstalled({ agentFolders = [], socket }: PluginHostOptions, around:
 }
 
 function residentsOf(options: PluginHostOptions, folder: string): ReturnType<typeof openResidents> {
-  const { plugins, pluginsBase, sandbox: policy, apis, log, onEvent } = options;
+  const { plugins, trustedPlugins, pluginsBase, sandbox: policy, apis, log, onEvent } = options;
   const folders = { bundleFolder: join(folder, "bundles"), folder: join(folder, "empty") };
-  return openResidents({ plugins, pluginsBase, ...folders, policy, ...given({ apis }), log, onEvent });
+  return openResidents({ plugins, pluginsBase, ...folders, policy, ...given({ apis, trustedPlugins }), log, onEvent });
+}
+
+function openDropIns(options: PluginHostOptions, folder: string, { start }: Residents, agreed: AgreedPlugins): DropIns {
+  const { dropInDirectory: directory, signatures: rules, onEvent } = options;
+  const scratch = join(folder, "drop-in");
+  return new DropIns({ directory, scratch, rules, start, onEvent, locked: (kind, name) => agreed.locked(kind, name) });
+}
+
+function withDropIns(status: PluginsStatus, dropIns: DropIn[]): PluginsStatus {
+  return dropIns.length === 0 ? status : { ...status, dropIns };
 }
 
 /** The watch for `systole dev`, and the options with a log that it hears. */
@@ -225,13 +243,10 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const probes = new Probes(quiet, closing.signal);
   const agreed = openAgreed(options, residents, probes);
   const plugins = withAgreed(residents, agreed);
+  const dropIns = openDropIns(options, folder, residents, agreed);
   const installed = openInstalled(options, around);
   const sources: AgentSources = { lookup: lookupIn(plugins), installed: (agent) => installed.look(agent) };
-  const alerts = new AlertCalls(plugins, around, {
-    folders: options.alertFolders ?? [],
-    version: options.version ?? "",
-    nobody: options.sandbox.uid ?? NOBODY,
-  });
+  const alerts = openAlerts(options, plugins, around);
   const devices = openDevices(options, plugins, around);
   const arbiter = new ArbiterCalls(options.arbiter, plugins, around);
   const named = options.arbiter === undefined ? [] : [{ kind: "arbiter", name: options.arbiter.plugin } as const];
@@ -266,12 +281,14 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     shownArbiter: (setting) => shownArbiter(setting, sources),
     keepReady: (used) => plugins.keepReady([...used, ...named]),
     inFlight: () => calls.inFlight(),
-    status: () => plugins.status(),
+    status: () => withDropIns(plugins.status(), dropIns.open()),
+    dropIns,
     trust: agreed,
     async close({ stopDaemons = false } = {}) {
       await calls.close(CLOSE_GRACE_MS);
       reports.close();
       closing.abort();
+      await dropIns.close();
       await agreed.close();
       await residents.close();
       if (stopDaemons) await withDeadline(STOP_DAEMONS_MS, (signal) => daemons.stopAll(signal));

@@ -6,9 +6,21 @@ import { createInstance, ownContext } from "./calls/instance.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { openStateStore } from "./capabilities/state.ts";
-import { createLoader, importTransport } from "./catalogue/loader.ts";
+import { createLoader, importTransport, type Loader } from "./catalogue/loader.ts";
 import { Lifetime } from "./lifetime.ts";
 import type { OpenedTransport, OpenTransportOptions } from "./types.ts";
+
+/** Finds transports as the pulse does. */
+export function transportLoader(
+  options: Pick<OpenTransportOptions, "plugins" | "trustedPlugins" | "pluginsBase" | "stateDirectory">,
+): Loader {
+  const { plugins, trustedPlugins = [], pluginsBase, stateDirectory } = options;
+  return createLoader({
+    ...{ plugins, trustedPlugins, pluginsBase, bundleFolder: join(stateDirectory, "plugins", "bundles") },
+    // The sandbox is a lot of code, and a node without transports of its own needs none of it in this thread.
+    evaluate: async (source) => (await import("./sandbox/describe.ts")).describeInSandbox(source),
+  });
+}
 
 /**
  * Opens it. Throws PluginError (no such transport, wrong settings), or what the transport says: an AgentError whose
@@ -16,14 +28,7 @@ import type { OpenedTransport, OpenTransportOptions } from "./types.ts";
  */
 export async function openTransport(options: OpenTransportOptions): Promise<OpenedTransport> {
   const folder = join(options.stateDirectory, "plugins");
-  const loader = createLoader({
-    plugins: options.plugins,
-    pluginsBase: options.pluginsBase,
-    bundleFolder: join(folder, "bundles"),
-    // The sandbox is a lot of code, and a node without transports of its own needs none of it in this thread.
-    evaluate: async (source) => (await import("./sandbox/describe.ts")).describeInSandbox(source),
-  });
-  const found = await loader.find("transport", options.name);
+  const found = await transportLoader(options).find("transport", options.name);
   const { plugin, manifest } = await importTransport(found.source);
   const states = openStateStore(join(folder, "state"));
   const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });

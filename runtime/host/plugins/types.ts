@@ -10,13 +10,14 @@ import type {
 } from "../../../sdk/mod.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { KINDS, SandboxedKind } from "../../model/plugin-kinds.ts";
-import type { PluginsStatus } from "../../model/status/schema.ts";
+import type { DropIn, PluginsStatus } from "../../model/status/schema.ts";
 import type { Problem } from "../../model/validate/problem.ts";
 import type { CalledKind, CallId, PluginCalls } from "../../services/calls.ts";
 import type { DeviceUse } from "../../services/fencer/terms.ts";
 import type { CallNews } from "./calls/watch.ts";
 import type { Audit } from "./capabilities/audit.ts";
 import type { PluginDescription } from "./catalogue/description.ts";
+import type { DropInBundle } from "./drop-ins/bundle.ts";
 import type { SignatureRules } from "./trust/signature.ts";
 import type { PluginTrust } from "./trust/types.ts";
 
@@ -82,8 +83,12 @@ export interface PluginHostOptions {
   readonly stateDirectory: string;
   /** Plugins besides those of the release: paths of files (`./my-agent.ts`, absolute ones) or names of npm packages. */
   readonly plugins: readonly string[];
+  /** Likewise; these get full trust if they ask for it. From the node's configuration file, and from nowhere else. */
+  readonly trustedPlugins?: readonly string[];
   /** Relative paths and package names in `plugins` count from here (the folder of the configuration file). */
   readonly pluginsBase: string;
+  /** Plugins that are put here are offered for approval; there is no such directory if not given. */
+  readonly dropInDirectory?: string;
   /** Folders whose programs may be told of alerts; none, if not given. */
   readonly alertFolders?: readonly string[];
   /** Where fence agents (`fence_NAME`) lie; nowhere if not given. */
@@ -179,6 +184,12 @@ export interface PluginHost {
   status(): PluginsStatus;
   /** The plugins that the cluster agrees on. */
   readonly trust: PluginTrust;
+  /** The plugins in this node's drop-in directory. */
+  readonly dropIns: {
+    /** Scans the directory first. */
+    list(): Promise<DropIn[]>;
+    bundle(file: string): DropInBundle | undefined;
+  };
   /** Aborts what is under way. Daemons stay (a planned restart adopts them), unless told otherwise. */
   close(options?: { readonly stopDaemons?: boolean }): Promise<void>;
 }
@@ -193,6 +204,7 @@ export interface OpenTransportOptions {
   readonly peers: readonly TransportPeer[];
   readonly sink: TransportViewSink;
   readonly plugins: readonly string[];
+  readonly trustedPlugins?: readonly string[] | undefined;
   readonly pluginsBase: string;
   readonly stateDirectory: string;
   readonly log: (line: PluginLogLine) => void;

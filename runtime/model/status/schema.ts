@@ -161,12 +161,29 @@ const InFlightSchema = Type.Object({
 });
 export type InFlight = Static<typeof InFlightSchema>;
 
+/** A file or directory in the drop-in directory of the node that answers. */
+export const DropInSchema = Type.Object({
+  file: Type.String(),
+  state: Type.Enum(["pending", "changed", "approved", "superseded", "refused"], {
+    description: "pending: new; changed: an update; both need approval. superseded: the cluster's previous version.",
+  }),
+  kind: Type.Optional(Type.String()),
+  name: Type.Optional(Type.String()),
+  summary: Type.Optional(Type.String()),
+  text: Type.String({ description: "The state in a sentence, with the command that approves it." }),
+});
+export type DropIn = Static<typeof DropInSchema>;
+
 /** How plugins are held on the node that answers. */
 const PluginsSchema = Type.Object({
   confinement: Type.Union([Type.Literal("sandboxed"), Type.Literal("not sandboxed"), Type.Literal("refused")], {
     description: "refused: none is started, because nothing could hold it and requireSandbox is set.",
   }),
   held: Type.String({ description: "What their processes are, or why there are none." }),
+  dropIns: Type.Optional(Type.Array(DropInSchema, { description: "Those that are pending, changed or refused." })),
+  fullTrust: Type.Optional(
+    Type.Array(Type.String(), { description: "Plugins that run outside the sandbox, with all rights of the node." }),
+  ),
   used: Type.Array(
     Type.Object({
       plugin: Type.String({ description: "ocf:systole:NAME, stonith:systole:NAME." }),

@@ -16,9 +16,10 @@ export interface ParameterDescription {
 
 /**
  * How far a plugin is held. Transports run inside the node; everything else in a process of its own: in Deno without any
- * grant, or where there is no Deno, in Node, which holds nothing back.
+ * grant, or where there is no Deno, in Node, which holds nothing back. With full trust, which only the node's configuration
+ * file grants, a plugin has all of Node.js and the rights of the node.
  */
-export type Trust = "in-process, trusted" | "sandboxed" | "not sandboxed";
+export type Trust = "in-process, trusted" | "sandboxed" | "not sandboxed" | "full trust";
 
 /** A plugin that was found, usable or not. */
 export interface PluginDescription extends AgentTraits {

@@ -5,18 +5,21 @@
 // at without running it: that happens in the sandbox (`evaluate`). Only a transport is then imported into this process.
 
 import { readFile } from "node:fs/promises";
-import { basename, dirname } from "node:path";
+import { basename, dirname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { PluginKind } from "../../../../sdk/mod.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { KINDS, PLUGIN_KINDS, referenceOf } from "../../../model/plugin-kinds.ts";
 import { errorText } from "../../errors.ts";
 import { knowReleased } from "../package/closed.ts";
+import type { PluginSource } from "../package/module-file.ts";
 import { FROM_SOURCE } from "../package/release-file.ts";
 import { PluginError } from "../plugin-error.ts";
 import { bundledFiles } from "./bundled.ts";
 import type { Trust } from "./description.ts";
 import { checkTransport, type Manifest } from "./manifest.ts";
+
+export type { PluginSource };
 
 /** A transport that has not finished loading by then never will, however busy the machine: it awaits something at its top level. */
 const IMPORT_TIMEOUT_MS = 60_000;
@@ -38,17 +41,6 @@ export interface FoundPlugin {
   readonly problem?: PluginError;
 }
 
-/** A plugin's bytes. */
-export interface PluginSource {
-  /** How messages call it: `plugins/agents/dummy`, `Plugin ./mine.ts`. */
-  readonly shown: string;
-  /** Where the module is. */
-  readonly module: string;
-  readonly text: string;
-  /** For a debugger: comments that go behind the text. */
-  readonly debugComments?: string;
-}
-
 /** Looks at a plugin by running it where it can do no harm. Rejects with PluginError. */
 export type Evaluate = (source: PluginSource) => Promise<{ readonly manifest: Manifest; readonly trust: Trust }>;
 
@@ -56,10 +48,20 @@ export type Evaluate = (source: PluginSource) => Promise<{ readonly manifest: Ma
 export interface LoaderOptions {
   /** Paths or package names, counted from `pluginsBase`. */
   readonly plugins: readonly string[];
+  /** Likewise; these get full trust if they ask for it. */
+  readonly trustedPlugins?: readonly string[];
   readonly pluginsBase: string;
   /** Where bundles of plugins are kept. */
   readonly bundleFolder: string;
   readonly evaluate: Evaluate;
+}
+
+/** An entry of the configuration. */
+interface ConfiguredEntry {
+  readonly entry: string;
+  readonly base: string;
+  /** It stands in `trustedPlugins`. */
+  readonly isTrusted: boolean;
 }
 
 /** A plugin that can be used. */
@@ -103,7 +105,8 @@ async function loadBundled(kind: PluginKind, name: string, file: string, options
   const found = { origin: "bundled", file, kind, name } as const;
   try {
     const imported = kind === "transport" || !FROM_SOURCE;
-    const module = imported ? file : await bundleLate(file, dirname(file), options.bundleFolder);
+    const entry = { entry: file, base: dirname(file), isTrusted: false };
+    const module = imported ? file : (await bundleLate(entry, options.bundleFolder)).module;
     const bytes = await readFile(module);
     if (module === file) knowReleased(bytes);
     const source = { shown, module, text: bytes.toString("utf8") };
@@ -126,9 +129,9 @@ async function importedTransport(source: PluginSource): ReturnType<Evaluate> {
   return { manifest, trust: "in-process, trusted" };
 }
 
-/** Transports run in the pulse. */
-function trustOf(kind: PluginKind | undefined, trust: Trust): Trust {
-  return kind === "transport" ? "in-process, trusted" : trust;
+/** Transports run in the pulse, wherever they were looked at. */
+export function trustOf(kind: PluginKind | undefined, trust: Trust): Trust {
+  return kind === "transport" && trust !== "full trust" ? "in-process, trusted" : trust;
 }
 
 function asPluginError(error: unknown, shown: string): PluginError {
@@ -143,13 +146,15 @@ function nameOfFile(entry: string): string {
   return bare === "mod" || bare === "index" ? basename(dirname(entry)) : bare;
 }
 
-async function loadConfigured(entry: string, options: LoaderOptions): Promise<FoundPlugin> {
+async function loadConfigured(configured: ConfiguredEntry, options: LoaderOptions): Promise<FoundPlugin> {
+  const { entry } = configured;
   const shown = `Plugin ${entry}`;
   try {
-    const module = await bundleLate(entry, options.pluginsBase, options.bundleFolder);
-    const source = { shown, module, text: await readFile(module, "utf8") };
-    const { manifest, trust } = await options.evaluate(source);
+    const bundled = await bundleLate(configured, options.bundleFolder);
+    const { manifest, trust } = await options.evaluate(bundled);
     const { kind, name } = manifest;
+    const isInside = trustOf(kind, trust) === "in-process, trusted";
+    const source = isInside ? await bundleLate(configured, options.bundleFolder, true) : bundled;
     return { origin: "configured", file: entry, kind, name, trust: trustOf(kind, trust), source, manifest };
   } catch (error) {
     return {
@@ -200,9 +205,23 @@ class Looks {
 }
 
 /** Bundles a plugin; what that takes is loaded when it is needed. */
-async function bundleLate(entry: string, base: string, folder: string): Promise<string> {
+async function bundleLate(
+  { entry, base, isTrusted }: ConfiguredEntry,
+  folder: string,
+  realGlobals = false,
+): Promise<PluginSource> {
   const { bundlePlugin } = await import("../package/configured.ts");
-  return await bundlePlugin(entry, base, folder);
+  return await bundlePlugin(entry, base, folder, { isTrusted, realGlobals });
+}
+
+/** Each entry once. One that stands in both lists is trusted. */
+function entriesOf({ plugins, trustedPlugins = [], pluginsBase: base }: LoaderOptions): ConfiguredEntry[] {
+  const trusted = new Map(trustedPlugins.map((entry) => [resolve(base, entry), entry]));
+  const others = [...new Set(plugins)].filter((entry) => !trusted.has(resolve(base, entry)));
+  return [
+    ...others.map((entry) => ({ entry, base, isTrusted: false })),
+    ...[...trusted.values()].map((entry) => ({ entry, base, isTrusted: true })),
+  ];
 }
 
 /** Of all that can be used. */
@@ -219,8 +238,7 @@ export function createLoader(options: LoaderOptions): Loader {
   const loadOne = (kind: PluginKind, name: string, file: string): Promise<FoundPlugin> =>
     remembered.look(file, () => loadBundled(kind, name, file, options));
   const loadAllConfigured = async (): Promise<readonly FoundPlugin[]> => {
-    const entries = [...new Set(options.plugins)];
-    const found = entries.map((entry) => remembered.look(entry, () => loadConfigured(entry, options)));
+    const found = entriesOf(options).map((one) => remembered.look(one.entry, () => loadConfigured(one, options)));
     return refuseDuplicates(await Promise.all(found), filesOf);
   };
 
@@ -239,6 +257,9 @@ export function createLoader(options: LoaderOptions): Loader {
       const meant = others.find((one) => one.kind === undefined && one.name === name)?.problem;
       if (meant !== undefined) throw meant;
       const broken = others.filter((one) => one.problem !== undefined).map((one) => one.file);
+      const untrusted = others.find((one) => one.problem?.code === "plugin-trust")?.problem;
+      // Its name is not known, since nothing of it has run.
+      if (untrusted !== undefined && kind === "transport") throw untrusted;
       const perhaps =
         broken.length === 0 ? "" : ` It may be one of those that could not be loaded: ${broken.join(", ")}.`;
       throw new PluginError(

@@ -1,14 +1,13 @@
-// Plugins that the node's configuration names: bundled as closed modules when the node starts, written below its state
-// directory under their digest, and imported from there.
+// Plugins that the node's configuration names: bundled when the node starts, written below its state directory under their digest, and
+// imported from there. This is the only place where a node gives full trust, and only for an entry of `trustedPlugins`.
 
-import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdir, rename, writeFile } from "node:fs/promises";
 import { basename, dirname, isAbsolute, join } from "node:path";
-import { errorText } from "../../errors.ts";
 import { PluginError } from "../plugin-error.ts";
 import { bundlePackage } from "./bundler.ts";
+import { type PluginSource, writeModule } from "./module-file.ts";
 import { openPackage } from "./source.ts";
+import { trustedSource } from "./trusted.ts";
 
 /** Whether an entry of `plugins` is a path; otherwise it is the name of a package. */
 function isPath(entry: string): boolean {
@@ -28,31 +27,34 @@ function installed(name: string, base: string): string {
   );
 }
 
-/**
- * Bundles a plugin and returns the path of the module. `entry`: a path or a package name, counted from `base`;
- * `folder`: where bundles are kept. Throws PluginError.
- */
-export async function bundlePlugin(entry: string, base: string, folder: string): Promise<string> {
+/** How to bundle an entry. */
+export interface EntryOptions {
+  /** It stands in `trustedPlugins`. One that does not ask for full trust gets none. */
+  readonly isTrusted?: boolean;
+  /** For a transport, which runs inside the node: `process`, `fetch` and the other globals stay those of Node.js. */
+  readonly realGlobals?: boolean;
+}
+
+/** Bundles a plugin into `folder`. `entry`: a path or a package name, counted from `base`. Throws PluginError. */
+export async function bundlePlugin(
+  entry: string,
+  base: string,
+  folder: string,
+  { isTrusted = false, realGlobals = false }: EntryOptions = {},
+): Promise<PluginSource> {
   const source = await openPackage(isPath(entry) ? entry : installed(entry, base), base, entry);
-  let bundle: Awaited<ReturnType<typeof bundlePackage>>;
+  const shown = `Plugin ${entry}`;
   try {
-    bundle = await bundlePackage(source);
+    if (source.asksFullTrust === true) {
+      if (isTrusted) return await trustedSource(source, folder, { checksOwners: true });
+      const grant = `"trustedPlugins": [${JSON.stringify(entry)}]`;
+      const text = `${shown} asks for full trust, and was not loaded. To grant it, add ${grant} to the node's configuration file.`;
+      throw new PluginError("plugin-trust", text);
+    }
+    const { bytes } = await bundlePackage(source, false, { realGlobals });
+    const module = await writeModule(folder, basename(entry), bytes);
+    return { shown, module, text: Buffer.from(bytes).toString("utf8") };
   } finally {
     source.dispose();
   }
-  const digest = Buffer.from(bundle.sha512.slice("sha512-".length), "base64").toString("hex").slice(0, 16);
-  const file = join(folder, `${basename(entry).replace(/[^\w.-]/g, "_")}-${digest}.mjs`);
-  try {
-    await mkdir(folder, { recursive: true, mode: 0o700 });
-    // The pulse's thread may bundle the same plugin at the same time.
-    const fresh = `${file}.${randomUUID()}`;
-    await writeFile(fresh, bundle.bytes, { mode: 0o600 });
-    await rename(fresh, file);
-  } catch (error) {
-    throw new PluginError(
-      "plugin-unreadable",
-      `The bundle of plugin ${entry} cannot be written to ${folder}: ${errorText(error)}.`,
-    );
-  }
-  return file;
 }

@@ -22,6 +22,10 @@ export interface PackageSource {
   readonly shown: string;
   /** Of its package.json, where it says so. */
   readonly version?: string;
+  /** Its package.json says `"systole": { "fullTrust": true }`. That is known without running any of its code. */
+  readonly asksFullTrust?: boolean;
+  /** `folder` is temporary: it was unpacked from a tarball. */
+  readonly isUnpacked?: boolean;
   /** Removes what was made for it. May be called twice. */
   dispose(): void;
 }
@@ -70,7 +74,21 @@ function openPath(spec: string, path: string): PackageSource | Promise<PackageSo
     );
   }
   const file = realpathSync(path);
-  return { folder: dirname(file), entry: basename(file), shown: spec, dispose: () => undefined };
+  const folder = dirname(file);
+  return { folder, entry: basename(file), shown: spec, asksFullTrust: fileAsks(folder), dispose: () => undefined };
+}
+
+function asksFullTrust({ systole }: Record<string, unknown>): boolean {
+  return isRecord(systole) && systole["fullTrust"] === true;
+}
+
+/** A file needs no package.json, so one beside it that cannot be read is no error. */
+function fileAsks(folder: string): boolean {
+  try {
+    return asksFullTrust(packageSettings(folder, folder));
+  } catch {
+    return false;
+  }
 }
 
 async function inScratch(make: (scratch: string) => Promise<PackageSource>): Promise<PackageSource> {
@@ -106,7 +124,7 @@ function unpacked(tarball: string, spec: string, scratch: string): PackageSource
   const [only, ...more] = existsSync(folder) ? readdirSync(folder) : [];
   const top =
     only !== undefined && more.length === 0 && !existsSync(join(folder, "package.json")) ? join(folder, only) : folder;
-  return folderSource(top, spec, () => rmSync(scratch, { recursive: true, force: true }));
+  return { ...folderSource(top, spec, () => rmSync(scratch, { recursive: true, force: true })), isUnpacked: true };
 }
 
 function folderSource(path: string, spec: string, dispose: () => void): PackageSource {
@@ -120,6 +138,7 @@ function folderSource(path: string, spec: string, dispose: () => void): PackageS
     folder,
     entry: entryOf(folder, settings, spec),
     shown: spec,
+    asksFullTrust: asksFullTrust(settings),
     ...(typeof version === "string" && /^[\w.+-]{1,64}$/.test(version) ? { version } : {}),
     dispose,
   };

@@ -1,19 +1,25 @@
-// Looks at a plugin by running it once in the sandbox, without a grant, and ending it again.
+// Looks at a plugin by running it once in the sandbox, without a grant, and ending it again. One that has full trust already runs with that.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { given } from "../../../kernel/members.ts";
 import type { Evaluate, PluginSource } from "../catalogue/loader.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { findDeno, guestProgram, NOBODY } from "./program.ts";
 import { Resident } from "./resident.ts";
+import { trustedProgram } from "./trusted-program.ts";
 
 /** What a plugin says of itself: its manifest, or PluginError with what is wrong. Nothing of it runs afterwards. */
-export const describeInSandbox: Evaluate = async ({ shown, text }: PluginSource) => {
+export const describeInSandbox: Evaluate = async ({ shown, text, module, fullTrust }: PluginSource) => {
   const folder = await mkdtemp(join(tmpdir(), "systole-look-"));
   const deno = findDeno();
   const resident = new Resident(shown, text, {
-    program: (heapMiB) => guestProgram(deno, { uid: NOBODY, gid: NOBODY, heapMiB, wall: true }),
+    program: (heapMiB) =>
+      fullTrust
+        ? trustedProgram(module, heapMiB)
+        : guestProgram(deno, { uid: NOBODY, gid: NOBODY, heapMiB, wall: true }),
+    ...given({ fullTrust }),
     folder,
     startTurn: (start) => start(),
     log: () => undefined,
@@ -21,7 +27,7 @@ export const describeInSandbox: Evaluate = async ({ shown, text }: PluginSource)
   });
   try {
     const manifest: Manifest = await resident.describe();
-    return { manifest, trust: deno === undefined ? "not sandboxed" : "sandboxed" };
+    return { manifest, trust: fullTrust ? "full trust" : deno === undefined ? "not sandboxed" : "sandboxed" };
   } finally {
     await resident.close();
     await rm(folder, { recursive: true, force: true });

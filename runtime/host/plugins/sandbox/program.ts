@@ -60,9 +60,14 @@ const DENO_OPTIONS = [
 /** Deno looks for a newer Deno on the net unless told not to; and where it would keep a cache, there is nothing. */
 const DENO_ENVIRONMENT = { DENO_NO_UPDATE_CHECK: "1", DENO_DIR: "/nonexistent", NO_COLOR: "1" };
 
-let guestSource: Promise<string> | undefined;
+let knownSource: Promise<string> | undefined;
 
 /** The guest as one closed module. */
+export function guestSource(): Promise<string> {
+  knownSource ??= readGuestSource();
+  return knownSource;
+}
+
 async function readGuestSource(): Promise<string> {
   if (!FROM_SOURCE) return readFileSync(releaseFile("", "guest.mjs"), "utf8");
   const esbuild = await import("esbuild");
@@ -98,8 +103,7 @@ function address(source: string): string {
 
 /** How guests are started here. `deno`: its file, or undefined for a Node child. */
 export async function guestProgram(deno: string | undefined, limits: GuestLimits): Promise<GuestProgram> {
-  guestSource ??= readGuestSource();
-  const source = await guestSource;
+  const source = await guestSource();
   const executable = deno ?? process.execPath;
   const env = deno === undefined ? {} : DENO_ENVIRONMENT;
   const { debugging } = limits;

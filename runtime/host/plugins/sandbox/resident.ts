@@ -64,6 +64,8 @@ export interface ResidentSurroundings {
   readonly apis?: readonly number[];
   /** Comments behind the source, when it runs in a debugger. Then nothing but the heap limits its memory, and it is started only once. */
   readonly debugComments?: string;
+  /** The source may import what it likes: `program` holds nothing back. */
+  readonly fullTrust?: true;
 }
 
 type LogLevel = "debug" | "info" | "warn" | "error";
@@ -120,7 +122,7 @@ export class Resident {
 
   /** Starts it for the first time and says what the plugin is. Rejects with PluginError; then nothing runs. */
   async describe(): Promise<Manifest> {
-    refuseOpenBundle(Buffer.from(this.#source), this.#shown);
+    if (this.#around.fullTrust !== true) refuseOpenBundle(Buffer.from(this.#source), this.#shown);
     try {
       await this.#startFirst();
       const isFinal = this.#around.debugComments !== undefined;

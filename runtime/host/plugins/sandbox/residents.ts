@@ -17,8 +17,9 @@ import type { PluginEvent, PluginLogLine, PluginReference, SandboxPolicy, UsedPl
 import type { Debugging } from "./debugging.ts";
 import { endLeftovers } from "./leftovers.ts";
 import { patiently } from "./patience.ts";
-import { findDeno, type GuestProgram, guestProgram, NOBODY } from "./program.ts";
+import { type Confinement, findDeno, type GuestProgram, guestProgram, NOBODY } from "./program.ts";
 import { Resident } from "./resident.ts";
+import { trustedProgram } from "./trusted-program.ts";
 
 /** Why no plugin runs where none can be held and all must be. */
 const NOTHING_HOLDS = "there is no Deno for this platform, and requireSandbox is set";
@@ -82,7 +83,7 @@ function createStarter({ folder, policy, apis, log, onEvent, debugging }: Reside
   mkdirSync(folder, { recursive: true, mode: 0o755 });
   endLeftovers(folder);
   const deno = policy.deno === "none" ? undefined : (policy.deno ?? findDeno());
-  const trust: Trust = deno === undefined ? "not sandboxed" : "sandboxed";
+  const trust: Confinement = deno === undefined ? "not sandboxed" : "sandboxed";
   const startTurn = turns(availableParallelism());
   const uid = policy.uid ?? NOBODY;
   /** Where nothing holds plugins, and they must be held. */
@@ -100,6 +101,8 @@ function createStarter({ folder, policy, apis, log, onEvent, debugging }: Reside
   };
   /** Those that are not closed, also while they are being looked at. */
   const all = new Set<Resident>();
+  /** The references of those that were loaded with full trust. */
+  const trusted = new Set<string>();
   let described = false;
   const program = async (heapMiB: number): Promise<GuestProgram> => {
     const found = await guestProgram(deno, {
@@ -114,27 +117,33 @@ function createStarter({ folder, policy, apis, log, onEvent, debugging }: Reside
     described = true;
     return found;
   };
-  const start = async ({ shown, text, debugComments }: PluginSource): Promise<RunningPlugin> => {
-    allowed(shown);
+  const start = async ({ shown, text, module, debugComments, fullTrust }: PluginSource): Promise<RunningPlugin> => {
+    if (!fullTrust) allowed(shown);
     const resident = new Resident(shown, text, {
-      program,
+      program: fullTrust ? (heapMiB) => trustedProgram(module, heapMiB, debugging) : program,
       folder,
       startTurn,
       log: (level, said) => log({ level, text: said, plugin: shown }),
       onEnded: (said) => onEvent({ kind: "plugin", code: "plugin-ended", text: said, severity: "error" }),
       onClosed: () => void all.delete(resident),
-      ...given({ apis, debugComments }),
+      ...given({ apis, debugComments, fullTrust }),
     });
     all.add(resident);
-    return { resident, manifest: await resident.describe() };
+    const manifest = await resident.describe();
+    if (fullTrust) trusted.add(referenceOf(manifest.kind, manifest.name));
+    return { resident, manifest };
   };
-  const confinement = (): Omit<PluginsStatus, "used"> => ({ confinement: refused ? "refused" : trust, held });
+  const confinement = (): Omit<PluginsStatus, "used"> => ({ confinement: refused ? "refused" : trust, held, ...fullTrustOf(trusted) });
   return { start, trust, confinement, closeAll: () => Promise.all([...all].map((resident) => resident.close())) };
 }
 
 /** A process that has ended is being started again. */
 function asUsed({ resident, ...used }: UsedPlugin & { readonly resident?: Resident }): UsedPlugin {
   return resident !== undefined && resident.pid === undefined ? { ...used, state: "starting" } : used;
+}
+
+function fullTrustOf(references: ReadonlySet<string>): Pick<PluginsStatus, "fullTrust"> {
+  return references.size === 0 ? {} : { fullTrust: [...references].sort() };
 }
 
 const nameOf = ({ kind, name }: Pick<Manifest, "kind" | "name">): string => `${kind} ${name}`;
@@ -159,7 +168,7 @@ export function openResidents(options: ResidentsOptions): Residents {
       // The process that was started to look at it is as good as any other, if one is wanted.
       if (wanted.has(name) && !running.has(name) && !closed) running.set(name, Promise.resolve(plugin));
       else await plugin.resident.close();
-      return { manifest: plugin.manifest, trust };
+      return { manifest: plugin.manifest, trust: source.fullTrust ? "full trust" : trust };
     },
   });
 

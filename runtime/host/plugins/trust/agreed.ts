@@ -146,6 +146,11 @@ export class AgreedPlugins implements PluginTrust {
     return this.#plugins.has(keyOf(kind, name));
   }
 
+  /** Its entry in the lock. */
+  locked(kind: string, name: string): LockedPlugin | undefined {
+    return this.#plugins.get(keyOf(kind, name))?.locked;
+  }
+
   /** The plugin that runs under this kind and name; undefined when the lock has none. Throws PluginError. */
   load(kind: PluginKind, name: string, lifetime?: Lifetime): Promise<RunningPlugin | undefined> {
     const agreed = this.#plugins.get(keyOf(kind, name));

@@ -1,0 +1,47 @@
+// Loads the plugins of a configuration as a node would, for `systole node --check`. No function of a plugin is called, so no socket is
+// opened, and the node's state directory is not touched.
+
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { referenceOf } from "../../model/plugin-kinds.ts";
+import type { NodeConfig } from "../config.ts";
+import { SystoleError } from "../errors.ts";
+import { importTransport } from "./catalogue/loader.ts";
+import { readParameters } from "./catalogue/parameters.ts";
+import { resolveSecrets } from "./catalogue/secret-references.ts";
+import { PluginError } from "./plugin-error.ts";
+import { openResidents } from "./sandbox/residents.ts";
+import { transportLoader } from "./transports.ts";
+
+/**
+ * Returns the plugins that have full trust.
+ * @throws SystoleError `plugin-invalid`
+ */
+export async function checkConfiguredPlugins(config: NodeConfig): Promise<readonly string[]> {
+  const folder = await mkdtemp(join(tmpdir(), "systole-check-"));
+  const { plugins, trustedPlugins, baseDirectory: pluginsBase, sandbox: policy, transport } = config;
+  const sources = { plugins, trustedPlugins, pluginsBase };
+  const residents = openResidents({
+    ...{ ...sources, policy, bundleFolder: join(folder, "bundles"), folder: join(folder, "empty") },
+    ...{ log: () => undefined, onEvent: () => undefined },
+  });
+  try {
+    const found = await transportLoader({ ...sources, stateDirectory: folder }).find("transport", transport.name);
+    const { manifest } = await importTransport(found.source);
+    const who = `transport-${transport.name} (${transport.name})`;
+    readParameters(manifest.parameters, resolveSecrets(transport.parameters, who).given, who);
+    const all = await residents.configured();
+    const problems = all.flatMap(({ problem }) => problem?.message ?? []);
+    if (problems.length > 0) {
+      const text = `The node would start without ${problems.length} of its plugins. ${problems.join(" ")}`;
+      throw new SystoleError("plugin-invalid", text);
+    }
+    return all.flatMap(({ kind, name, trust }) => (trust === "full trust" && kind ? [referenceOf(kind, name)] : []));
+  } catch (error) {
+    throw error instanceof PluginError ? new SystoleError("plugin-invalid", error.message) : error;
+  } finally {
+    await residents.close();
+    await rm(folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,11 @@
+// Whether somebody besides root and the node's user can change a file. Code from such a file is not taken for the operator's.
+
+import type { Stats } from "node:fs";
+
+/** Why others can change it, as a clause that says what to do; undefined if they cannot. */
+export function ownershipProblem(path: string, { uid, gid, mode }: Stats): string | undefined {
+  if (uid !== 0 && uid !== process.getuid?.()) return `${path} belongs to user ${uid} (chown root ${path})`;
+  if ((mode & 0o002) !== 0) return `every user can write to ${path} (chmod o-w ${path})`;
+  const isOwnGroup = gid === 0 || gid === process.getgid?.();
+  return (mode & 0o020) === 0 || isOwnGroup ? undefined : `group ${gid} can write to ${path} (chmod g-w ${path})`;
+}

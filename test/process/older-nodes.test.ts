@@ -1,0 +1,69 @@
+// A plugin that needs this release, in a cluster that still has a real node of an earlier one.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { eventually } from "../eventually.ts";
+import { Field } from "./field.ts";
+
+const PROJECT = join(import.meta.dirname, "../..");
+const BUILD = join(PROJECT, "../shared/compat/build-5ee2072.tar.gz");
+
+const agent = (name: string, stop: string): string => `import { defineResourceAgent, Type } from "systole/sdk";
+export default defineResourceAgent({
+  name: "${name}",
+  summary: "Does nothing",
+  parameters: Type.Object({}),
+  permissions: { run: ["true"], read: ["/none"], write: ["/none"], net: ["127.0.0.1:1/tcp"] },
+  exclusive: { reason: "It is one." },
+  monitor: async () => "stopped",
+  start: async () => {},
+  stop: ${stop},
+});
+`;
+
+const skip = existsSync(BUILD) ? false : `missing: ${BUILD}`;
+
+test("a plugin that uses newer members of ctx is refused until the older nodes are gone", { skip }, async (t) => {
+  const field = await Field.create(t, { nodes: 2 });
+  const [fresh, old] = field.nodes;
+  assert.ok(fresh && old);
+  const earlier = join(field.directory, "earlier");
+  mkdirSync(earlier);
+  assert.equal(spawnSync("tar", ["-xzf", BUILD, "-C", earlier]).status, 0);
+  symlinkSync(join(PROJECT, "node_modules"), join(earlier, "node_modules"));
+  field.start(fresh);
+  field.start(old, {}, join(earlier, "dist/systole.mjs"));
+  await field.together(fresh, old);
+  const install = async (verb: string, name: string, stop: string, ...flags: string[]) => {
+    writeFileSync(join(field.directory, `${name}.ts`), agent(name, stop));
+    return JSON.parse((await field.systole(fresh, "plugin", verb, `./${name}.ts`, "--yes", "--json", ...flags)).out);
+  };
+
+  for (const stop of [
+    'async (ctx) => void (await ctx.fs.stat("/none"))',
+    'async ({ spawn }) => void (await spawn("true"))',
+    'async ({ fs }) => fs.writeText("/none", "", { append: true })',
+  ]) {
+    assert.equal((await install("add", "newer", stop)).error?.code, "node-too-old", stop);
+  }
+  const plain = 'async ({ run }) => void (await run("true"))';
+  const newer = 'async ({ fs }) => void (await fs.list("/none"))';
+  assert.equal((await install("add", "plain", plain)).ok, true);
+  assert.equal((await install("update", "plain", newer)).error?.code, "node-too-old");
+  assert.equal((await install("add", "allowed", newer, "--allow-older-nodes")).ok, true);
+
+  mkdirSync(join(fresh.directory, "plugins.d"));
+  writeFileSync(join(fresh.directory, "plugins.d/dropped.ts"), agent("dropped", plain));
+  assert.equal((await field.systole(fresh, "plugin", "approve", "dropped", "--yes")).code, 0);
+  await eventually(async () => (await field.systole(old, "plugin", "verify", "dropped")).code === 0, "n2 can run it");
+  assert.equal((await field.systole(old, "plugin", "list")).code, 0);
+
+  field.signal(old, "SIGTERM");
+  await field.ended(old);
+  field.start(old);
+  await field.together(fresh, old);
+  assert.equal((await install("add", "newer", newer)).ok, true);
+});
