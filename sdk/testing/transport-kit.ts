@@ -11,6 +11,7 @@ import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, judge } from "./conformance/report.ts";
 import { TRANSPORT_RULES } from "./conformance/rules.ts";
 import { COMMON_LAWS, ORDER_LAWS, VIEW_LAWS as SEEN_VIEW_LAWS } from "./conformance/transport-laws.ts";
+import { FakeStreams, STREAM_LAWS, STREAM_RULES } from "./conformance/transport-streams.ts";
 import { TransportWatch } from "./conformance/transport-watch.ts";
 import { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";
 import { createFakeWorld } from "./fakes.ts";
@@ -128,6 +129,7 @@ type ToldViews = Map<string, TransportView[]>;
 
 interface Bench {
   readonly network: FakeNetwork;
+  readonly streams: FakeStreams;
   readonly corosync: TransportDaemons["corosync"];
   readonly settle: () => Promise<void>;
   readonly nodes: readonly TransportPeer[];
@@ -281,6 +283,17 @@ const VIEW_LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
 
 type Transport = Plugin<"transport", TransportSpec>;
 
+/** What is forged also goes to a TCP listener at that address. */
+function withStreams(network: FakeNetwork, streams: FakeStreams): FakeNetwork {
+  return {
+    ...network,
+    forge(bytes, from, to) {
+      network.forge(bytes, from, to);
+      streams.forge(bytes, split(from), split(to));
+    },
+  };
+}
+
 /** All three nodes open, over a network of their own; closes them afterwards. */
 async function inNetwork(
   { spec }: Transport,
@@ -289,7 +302,8 @@ async function inNetwork(
   prove: (bench: Bench) => Promise<void>,
 ): Promise<void> {
   const params = filledParameters(spec.parameters, parameters);
-  const network = createFakeNetwork();
+  const streams = new FakeStreams();
+  const network = withStreams(createFakeNetwork(), streams);
   const corosync = daemons?.corosync ?? createFakeCorosync(nodes.map(({ id }) => id));
   const arrivals: Arrival[] = [];
   const told: ToldViews = new Map(nodes.map(({ id }) => [id, []]));
@@ -310,6 +324,7 @@ async function inNetwork(
       ...base,
       sleep,
       udp: watch.udp(network.machine(self.addresses)),
+      tcp: streams.machine(self.id, split(self.addresses[0] ?? "").address),
       corosync: corosync.daemon(self.id),
       self,
       peers,
@@ -324,18 +339,26 @@ async function inNetwork(
     return found;
   };
   const settled = daemons === undefined ? settle : () => daemons.settle();
-  await prove({
-    network,
-    corosync,
-    settle: settled,
-    nodes,
-    arrivals,
-    told,
-    maxBytes: spec.provides.maxBytes,
-    watch,
-    connection,
-    open,
-  });
+  const { maxBytes } = spec.provides;
+  try {
+    await prove({
+      network,
+      streams,
+      corosync,
+      settle: settled,
+      nodes,
+      arrivals,
+      told,
+      maxBytes,
+      watch,
+      connection,
+      open,
+    });
+  } catch (error) {
+    // Their timers would keep the test from ending.
+    for (const one of connections) one.close().catch(() => undefined);
+    throw error;
+  }
   await Promise.all(connections.map(async (one) => await one.close()));
 }
 
@@ -352,15 +375,18 @@ async function watched(
   });
 }
 
+const RULES = { ...TRANSPORT_RULES, ...STREAM_RULES };
+
 /** What proves each rule that applies. */
-function lawsOf({ spec: { provides } }: Transport): typeof LAWS {
+function lawsOf({ spec: { provides, permissions } }: Transport): typeof LAWS {
   const more = {
     ...COMMON_LAWS,
     ...(provides.ordered ? ORDER_LAWS : {}),
     ...(provides.views ? SEEN_VIEW_LAWS : {}),
   };
   const others = Object.entries(more).map(([rule, law]) => [rule, (bench: Bench) => law(bench, bench.settle)] as const);
-  return { ...LAWS, ...Object.fromEntries(others), ...(provides.views ? VIEW_LAWS : {}) };
+  const ofStreams = permissions?.listen === undefined ? {} : STREAM_LAWS;
+  return { ...LAWS, ...Object.fromEntries(others), ...(provides.views ? VIEW_LAWS : {}), ...ofStreams };
 }
 
 /** Takes the transport through everything that it will meet, and tells which rules it breaks. */
@@ -373,13 +399,13 @@ export async function conformTransport(transport: Transport, setup: TransportSet
   const checks = Object.entries(lawsOf(transport)).map(
     ([rule, prove]) => [rule, async () => await watched(transport, setup, prove)] as const,
   );
-  return await judge(`transport ${name}`, TRANSPORT_RULES, [["is-well-defined", define], ...checks], open);
+  return await judge(`transport ${name}`, RULES, [["is-well-defined", define], ...checks], open);
 }
 
 /** Checks every rule that applies, each over a network of its own with all three nodes open. */
 export function testTransport(transport: Transport, setup: TransportSetup): void {
   const laws = lawsOf(transport);
-  const rules = Object.entries(TRANSPORT_RULES).filter(([rule]) => rule in laws || rule === "is-well-defined");
+  const rules = Object.entries(RULES).filter(([rule]) => rule in laws || rule === "is-well-defined");
   registerReport(`transport ${transport.spec.name}`, Object.fromEntries(rules), () =>
     conformTransport(transport, setup),
   );
