@@ -45,6 +45,7 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   request: "change",
   "agent-request": "change",
   "plugin-drop-in": "change",
+  "plugin-reload": "change",
   "plugin-offer": "change",
   "plugin-prove": "change",
   "plugin-calls": "change",

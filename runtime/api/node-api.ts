@@ -83,6 +83,7 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
     },
     "plugin-drop-ins": async () => ({ dropIns: await plugins.dropIns.list() }),
     "plugin-drop-in": ({ file }) => dropInBundle(plugins, file),
+    "plugin-reload": ({ path }) => asRefusal(plugins.reloadTrusted(path)),
     "plugin-offer": async ({ bytes, signatures }) => {
       open();
       return asRefusal(plugins.trust.offer(Uint8Array.from(Buffer.from(bytes, "base64")), signatures));

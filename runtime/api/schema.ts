@@ -329,6 +329,11 @@ export const API = {
       closed,
     ),
   },
+  /** Runs the present files of a plugin that this node's configuration names in `trustedPlugins`. Any other path is refused with `plugin-invalid`. */
+  "plugin-reload": {
+    params: Type.Object({ path: Type.String({ maxLength: 4_096 }) }, closed),
+    result: Type.Object({ kind: Type.Enum(SANDBOXED_KINDS), name: Type.String() }, closed),
+  },
   /** Bytes of a plugin: looked at, evaluated without grants, and kept on this node. Refused with `plugin-invalid`. */
   "plugin-offer": {
     params: Type.Object({ bytes: bundleBytes, signatures: Type.Array(signature, { maxItems: 16 }) }, closed),

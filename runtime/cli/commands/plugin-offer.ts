@@ -64,7 +64,7 @@ export async function prepare(spec: string, bundled: boolean, forDebugger = fals
 /** Nothing that goes to the cluster or into a bundle can carry full trust. */
 function fullTrustRefusal(spec: string): PluginError {
   const path = existsSync(spec) ? resolve(spec) : spec;
-  const text = `Plugin ${spec} asks for full trust, which no command can grant. Install it on each node, and add "trustedPlugins": [${JSON.stringify(path)}] to the node's configuration file. To try an agent here: systole agent run --full-trust.`;
+  const text = `Plugin ${spec} asks for full trust, which no command can grant. Install it on each node, and add "trustedPlugins": [${JSON.stringify(path)}] to the node's configuration file. To work on it, give --full-trust to "agent run" or "dev".`;
   return new PluginError("plugin-trust", text);
 }
 

@@ -283,6 +283,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     inFlight: () => calls.inFlight(),
     status: () => withDropIns(plugins.status(), dropIns.open()),
     dropIns,
+    reloadTrusted: residents.reload,
     trust: agreed,
     async close({ stopDaemons = false } = {}) {
       await calls.close(CLOSE_GRACE_MS);

@@ -184,6 +184,8 @@ export interface PluginHost {
   status(): PluginsStatus;
   /** The plugins that the cluster agrees on. */
   readonly trust: PluginTrust;
+  /** For `systole dev`: runs the present files of an entry of `trustedPlugins`. It grants nothing. Rejects with PluginError. */
+  reloadTrusted(path: string): Promise<PluginReference>;
   /** The plugins in this node's drop-in directory. */
   readonly dropIns: {
     /** Scans the directory first. */

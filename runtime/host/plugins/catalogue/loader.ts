@@ -4,12 +4,13 @@
 // those that the node's configuration names, which have to be looked at to learn what they are. A module cannot be looked
 // at without running it: that happens in the sandbox (`evaluate`). Only a transport is then imported into this process.
 
+import { existsSync, realpathSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { PluginKind } from "../../../../sdk/mod.ts";
 import { didYouMean } from "../../../model/nearest.ts";
-import { KINDS, PLUGIN_KINDS, referenceOf } from "../../../model/plugin-kinds.ts";
+import { KINDS, PLUGIN_KINDS, referenceOf, type SandboxedKind } from "../../../model/plugin-kinds.ts";
 import { errorText } from "../../errors.ts";
 import { knowReleased } from "../package/closed.ts";
 import type { PluginSource } from "../package/module-file.ts";
@@ -67,6 +68,12 @@ interface ConfiguredEntry {
 /** A plugin that can be used. */
 export type UsablePlugin = FoundPlugin & { readonly source: PluginSource; readonly manifest: Manifest };
 
+/** A plugin whose files were read again. */
+export interface Reloaded {
+  readonly kind: SandboxedKind;
+  readonly name: string;
+}
+
 /** Finds plugins by kind and name. */
 export interface Loader {
   /** Throws PluginError: `plugin-not-found`, or what is wrong with the plugin. */
@@ -75,6 +82,11 @@ export interface Loader {
   all(): Promise<readonly FoundPlugin[]>;
   /** Those that the node's configuration names. */
   configured(): Promise<readonly FoundPlugin[]>;
+  /**
+   * Reads the entry of `trustedPlugins` that is this file or directory again. Throws PluginError if there is none, or if its present files cannot
+   * replace what was read before; that stays then.
+   */
+  reload(path: string): Promise<Reloaded>;
 }
 
 /** Imports a transport into this process: its host sees only its `ctx`, but nothing holds it back from more. */
@@ -198,9 +210,13 @@ class Looks {
     const fresh = look();
     this.#found.set(key, fresh);
     fresh.then(({ problem }) => {
-      if (problem?.passing === true) setTimeout(() => this.#found.delete(key), LOOK_AGAIN_MS).unref();
+      if (problem?.passing === true) setTimeout(() => this.#found.get(key) === fresh && this.#found.delete(key), LOOK_AGAIN_MS).unref();
     });
     return fresh;
+  }
+
+  replace(key: string, found: FoundPlugin): void {
+    this.#found.set(key, Promise.resolve(found));
   }
 }
 
@@ -222,6 +238,24 @@ function entriesOf({ plugins, trustedPlugins = [], pluginsBase: base }: LoaderOp
     ...others.map((entry) => ({ entry, base, isTrusted: false })),
     ...[...trusted.values()].map((entry) => ({ entry, base, isTrusted: true })),
   ];
+}
+
+/** The path only chooses among the entries: what is loaded is what the configuration names. */
+function grantedEntry(path: string, options: LoaderOptions): ConfiguredEntry {
+  const real = (one: string): string => (existsSync(one) ? realpathSync(one) : one);
+  const found = entriesOf(options).find(({ entry, base, isTrusted }) => isTrusted && real(resolve(base, entry)) === real(path));
+  if (found !== undefined) return found;
+  const text = `This node grants no full trust to ${path}. Add "trustedPlugins": [${JSON.stringify(path)}] to its configuration file, and restart it.`;
+  throw new PluginError("plugin-trust", text);
+}
+
+/** Resources keep their type, so a plugin keeps its kind and name. */
+function replacementOf(before: FoundPlugin, { kind, name, file, problem }: FoundPlugin): Reloaded {
+  if (problem !== undefined) throw problem;
+  if (kind !== undefined && kind !== "transport" && (before.kind === undefined || (before.kind === kind && before.name === name)))
+    return { kind, name };
+  const what = kind === "transport" ? "is a transport" : `was the ${before.kind} ${before.name}`;
+  throw new PluginError("plugin-kind", `Plugin ${file} ${what}, so only a restart of the node loads it again.`);
 }
 
 /** Of all that can be used. */
@@ -268,6 +302,14 @@ export function createLoader(options: LoaderOptions): Loader {
       );
     },
     configured: loadAllConfigured,
+    async reload(path) {
+      const granted = grantedEntry(path, options);
+      const before = await remembered.look(granted.entry, () => loadConfigured(granted, options));
+      const fresh = await loadConfigured(granted, options);
+      const reference = replacementOf(before, fresh);
+      remembered.replace(granted.entry, fresh);
+      return reference;
+    },
     async all() {
       const own = PLUGIN_KINDS.flatMap((kind) => [...filesOf(kind)].map(([name, file]) => loadOne(kind, name, file)));
       const found = [...(await Promise.all(own)), ...(await loadAllConfigured())];

@@ -14,6 +14,7 @@ import type { Manifest } from "../catalogue/manifest.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { PluginEvent, PluginLogLine, PluginReference, SandboxPolicy, UsedPlugin } from "../types.ts";
+import { Drain } from "../trust/drain.ts";
 import type { Debugging } from "./debugging.ts";
 import { endLeftovers } from "./leftovers.ts";
 import { patiently } from "./patience.ts";
@@ -43,6 +44,8 @@ export interface Residents {
   all(): Promise<readonly FoundPlugin[]>;
   /** Those that the node's configuration names. */
   configured(): Promise<readonly FoundPlugin[]>;
+  /** Runs the present files of an entry of `trustedPlugins` in a new process. Rejects with PluginError; see Loader.reload. */
+  reload(path: string): Promise<PluginReference>;
   /** Starts a process for these bytes, whatever else runs. Whoever asks for it ends it. Rejects with PluginError. */
   start(source: PluginSource): Promise<RunningPlugin>;
   /** How far the processes of this node are held. */
@@ -148,14 +151,41 @@ function fullTrustOf(references: ReadonlySet<string>): Pick<PluginsStatus, "full
 
 const nameOf = ({ kind, name }: Pick<Manifest, "kind" | "name">): string => `${kind} ${name}`;
 
+/** The process of each plugin that has one, by kind and name. */
+class Running {
+  readonly #plugins = new Map<string, Promise<RunningPlugin>>();
+  readonly drain = new Drain();
+
+  get(key: string): Promise<RunningPlugin> | undefined {
+    return this.#plugins.get(key);
+  }
+
+  /** The one that there is, or a new one. */
+  async ensure(key: string, start: () => Promise<RunningPlugin>): Promise<RunningPlugin> {
+    const known = this.#plugins.get(key) ?? start();
+    this.#plugins.set(key, known);
+    try {
+      return await known;
+    } catch (error) {
+      if (this.#plugins.get(key) === known) this.#plugins.delete(key);
+      throw error;
+    }
+  }
+
+  /** The next call gets a new process; this one ends when its calls have. */
+  retire(key: string): void {
+    this.#plugins.get(key)?.then(({ resident }) => this.drain.add(resident), () => undefined);
+    this.#plugins.delete(key);
+  }
+}
+
 /** Opens the processes of a node; none is started before something is asked for. */
 export function openResidents(options: ResidentsOptions): Residents {
   const { start, trust, confinement, closeAll } = createStarter(options);
   /** Those that the configuration names. */
   let inUse: ReadonlySet<string> = new Set();
   const wanted = new Map<string, UsedPlugin & { readonly resident?: Resident }>();
-  /** By kind and name. */
-  const running = new Map<string, Promise<RunningPlugin>>();
+  const running = new Running();
   let closed = false;
   const ready = (one: PluginReference) =>
     wanted.get(nameOf(one))?.state === "running" && !closed ? running.get(nameOf(one)) : undefined;
@@ -166,7 +196,7 @@ export function openResidents(options: ResidentsOptions): Residents {
       const plugin = await start(source);
       const name = nameOf(plugin.manifest);
       // The process that was started to look at it is as good as any other, if one is wanted.
-      if (wanted.has(name) && !running.has(name) && !closed) running.set(name, Promise.resolve(plugin));
+      if (wanted.has(name) && running.get(name) === undefined && !closed) await running.ensure(name, async () => plugin);
       else await plugin.resident.close();
       return { manifest: plugin.manifest, trust: source.fullTrust ? "full trust" : trust };
     },
@@ -191,14 +221,7 @@ export function openResidents(options: ResidentsOptions): Residents {
   const loadFound = async (kind: SandboxedKind, name: string, key: string): Promise<RunningPlugin> => {
     const { source } = await loader.find(kind, name);
     if (closed) throw new PluginError("plugin-not-found", `${key} is not started any more: this node is closing.`);
-    const known = running.get(key) ?? start(source);
-    running.set(key, known);
-    try {
-      return await known;
-    } catch (error) {
-      if (running.get(key) === known) running.delete(key);
-      throw error;
-    }
+    return await running.ensure(key, () => start(source));
   };
 
   return {
@@ -210,12 +233,17 @@ export function openResidents(options: ResidentsOptions): Residents {
     },
     all: () => loader.all(),
     configured: () => loader.configured(),
-    start,
-    trust,
+    async reload(path) {
+      const one = await loader.reload(path);
+      running.retire(nameOf(one));
+      await loadOnce(one.kind, one.name);
+      return one;
+    },
+    ...{ start, trust },
     status: () => ({ ...confinement(), used: [...wanted.values()].map(asUsed) }),
     async close() {
       closed = true;
-      await closeAll();
+      await Promise.all([running.drain.close(), closeAll()]);
     },
   };
 }
