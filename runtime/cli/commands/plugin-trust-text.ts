@@ -13,10 +13,13 @@ export const PERMISSION_MEANINGS: Readonly<Record<string, string>> = {
   env: "set variables that decide which code programs run",
   user: "run programs as this user",
   net: "talk over the network to",
+  listen: "accept network connections at",
+  unix: "connect to this Unix socket",
   read: "read files",
   write: "write and remove files",
   attributes: "read and set node attributes",
   processes: "see and kill processes with",
+  shell: "can run anything, with all rights of the node",
   promotionScore: "say how well this node is suited for promotion",
   cluster: "see the nodes, and where the service runs",
   record: "keep a record in the cluster's configuration",
@@ -74,7 +77,7 @@ function facts(
 
 function permissionRow(kind: string, pattern: string, mark: Span): Span[] {
   const meaning = (Object.hasOwn(PERMISSION_MEANINGS, kind) ? PERMISSION_MEANINGS[kind] : undefined) ?? "";
-  return [mark, span(kind), span(isFlag(kind) ? "" : pattern), span(meaning, "dim")];
+  return [mark, span(kind), span(isFlag(kind) ? "" : pattern), span(meaning, kind === "shell" ? "warn" : "dim")];
 }
 
 function permissionLines(permissions: PermissionPatterns, options: RenderOptions): string[] {
@@ -84,6 +87,8 @@ function permissionLines(permissions: PermissionPatterns, options: RenderOptions
 
 /** A plugin that is new to the cluster. */
 export function addedText(offer: Offer, origin: Origin, options: RenderOptions): string[] {
+  const limit =
+    "shell" in offer.plugin.permissions ? "With shell, the other lines do not limit it." : "and nothing else.";
   return [
     ...heading(offer, origin, options),
     ...facts(offer, origin, undefined, options),
@@ -92,7 +97,7 @@ export function addedText(offer: Offer, origin: Origin, options: RenderOptions):
     ...permissionLines(offer.plugin.permissions, options),
     ...(Object.keys(offer.plugin.permissions).length === 0
       ? []
-      : ["and nothing else. {name} stands for a parameter of the resource."]),
+      : [`${limit} {name} stands for a parameter of the resource.`]),
   ];
 }
 

@@ -13,7 +13,7 @@ import type { Caller } from "../capabilities/context.ts";
 import { API_VERSIONS } from "../catalogue/api-version.ts";
 import { checkManifest, type Manifest } from "../catalogue/manifest.ts";
 import { Latest } from "../latest.ts";
-import { refuseOpenBundle } from "../package/closed.ts";
+import { checkClosed } from "../package/closed-check.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { MemoryWatch } from "./memory-watch.ts";
 import type { GuestProgram } from "./program.ts";
@@ -122,8 +122,8 @@ export class Resident {
 
   /** Starts it for the first time and says what the plugin is. Rejects with PluginError; then nothing runs. */
   async describe(): Promise<Manifest> {
-    if (this.#around.fullTrust !== true) refuseOpenBundle(Buffer.from(this.#source), this.#shown);
     try {
+      if (this.#around.fullTrust !== true) await checkClosed(Buffer.from(this.#source), this.#shown);
       await this.#startFirst();
       const isFinal = this.#around.debugComments !== undefined;
       if (!isFinal && this.#manifest !== undefined && this.#manifest.memoryLimitMiB !== this.#limitMiB) {

@@ -224,7 +224,8 @@ export class AgreedPlugins implements PluginTrust {
       nodeName,
       store,
       rules,
-      look: async (shown: string, bytes: Uint8Array) => this.#candidates.look(this.#candidates.source(shown, bytes)),
+      look: async (shown: string, bytes: Uint8Array) =>
+        this.#candidates.look(await this.#candidates.source(shown, bytes)),
     };
     const verified = [...this.#plugins.values()].map(({ locked, present, problem }) =>
       verifyPlugin(
@@ -324,7 +325,7 @@ export class AgreedPlugins implements PluginTrust {
       agreed.present = { ...present, version, granted: granted(present.manifest, grants) };
       return;
     }
-    const source = this.#candidates.source(shown, await this.#candidates.bytesOf(shown, version));
+    const source = await this.#candidates.source(shown, await this.#candidates.bytesOf(shown, version));
     const { manifest, resident } = await this.#options.start(source);
     try {
       refuseOther(shown, locked, version, manifest);

@@ -7,7 +7,7 @@ import type { Trust } from "../catalogue/description.ts";
 import type { PluginSource } from "../catalogue/loader.ts";
 import { type Manifest, strayTimeout } from "../catalogue/manifest.ts";
 import { digestOf } from "../package/bundler.ts";
-import { refuseOpenBundle } from "../package/closed.ts";
+import { checkClosed } from "../package/closed-check.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/residents.ts";
 import type { KnownVersions } from "./newcomer.ts";
@@ -42,8 +42,8 @@ export class Candidates {
   }
 
   /** Bytes as something that can be started. Throws PluginError when they reach for more than they bring. */
-  source(shown: string, bytes: Uint8Array): PluginSource {
-    refuseOpenBundle(bytes, shown);
+  async source(shown: string, bytes: Uint8Array): Promise<PluginSource> {
+    await checkClosed(bytes, shown);
     return { shown, module: "", text: new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes) };
   }
 
@@ -73,7 +73,7 @@ export class Candidates {
 
   /** Takes bytes in, for people to decide about. */
   async offer(bytes: Uint8Array, signatures: readonly string[]): Promise<PluginOffer> {
-    const source = this.source("The plugin", bytes);
+    const source = await this.source("The plugin", bytes);
     const manifest = await this.look(source);
     const stray = strayTimeout(manifest);
     if (stray !== undefined) throw new PluginError("plugin-manifest", stray);
@@ -103,7 +103,7 @@ export class Candidates {
     const { kind, name, sha512, signatures, shadowMs } = wish;
     const { problem } = judgeSignatures(shown, sha512, signatures, this.#options.rules);
     if (problem !== undefined && this.#options.rules.policy === "require") throw problem;
-    const source = this.source(shown, await this.bytesOf(shown, { sha512 }));
+    const source = await this.source(shown, await this.bytesOf(shown, { sha512 }));
     if (running === undefined) {
       await this.look(source);
       this.#known.note(sha512);
