@@ -11,7 +11,7 @@ import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, judge } from "./conformance/report.ts";
 import { TRANSPORT_RULES } from "./conformance/rules.ts";
 import { COMMON_LAWS, ORDER_LAWS, VIEW_LAWS as SEEN_VIEW_LAWS } from "./conformance/transport-laws.ts";
-import { FakeStreams, STREAM_LAWS, STREAM_RULES } from "./conformance/transport-streams.ts";
+import { FakeStreams, STREAM_LAWS, STREAM_RULES, withGrants } from "./conformance/transport-streams.ts";
 import { TransportWatch } from "./conformance/transport-watch.ts";
 import { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";
 import { createFakeWorld } from "./fakes.ts";
@@ -320,11 +320,13 @@ async function inNetwork(
         void arrivals.push({ at: self.id, from, link, bytes: Uint8Array.from(bytes) }),
       view: (view: TransportView) => void told.get(self.id)?.push(view),
     };
+    const tcp = streams.machine(self.id, split(self.addresses[0] ?? "").address);
+    const values = { ...params, node: self.id, self: self.addresses, peers: peers.flatMap((peer) => peer.addresses) };
     const ctx = {
       ...base,
       sleep,
       udp: watch.udp(network.machine(self.addresses)),
-      tcp: streams.machine(self.id, split(self.addresses[0] ?? "").address),
+      tcp: withGrants(tcp, spec.permissions ?? {}, values, (text) => watch.denied(text)),
       corosync: corosync.daemon(self.id),
       self,
       peers,

@@ -144,6 +144,9 @@ test("what cannot be approved says why, and leftovers of editors are ignored", a
     assert.match(await run(1, node, "plugin", "approve", name, "--yes"), why);
   assert.deepEqual(await lock(node), []);
 
+  drop(node, "script.ts", lamp("has a shell", "script").replace("permissions: {", "permissions: { shell: true,"));
+  assert.match(await run(1, node, "plugin", "approve", "script"), /shell +can run anything/);
+
   await run(0, node, "plugin", "approve", "folder", "--without", "write", "--yes");
   assert.deepEqual((await lock(node))[0]?.current.grants, { read: ["{file}"] });
   drop(node, "folder/lib/lamp.ts", lamp("changed below", "folder"));

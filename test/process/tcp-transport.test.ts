@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { eventually } from "../eventually.ts";
 import { configuration, dummy, Field, type FieldNode } from "./field.ts";
 
 /** No reconnect logic but the next send: enough for a cluster whose nodes stay. */
@@ -56,6 +57,14 @@ test("a project of the TCP template carries a cluster through a restart and a fr
   field.start(two);
   await field.together(...field.nodes);
   await carries(field, two, "second");
+
+  // Frozen until its peers have given up their connections, and not for long enough to be lost.
+  const givenUp = (): number => field.log(one, 1_000).split("no acknowledgement").length;
+  const before = givenUp();
+  field.signal(three, "SIGSTOP");
+  await eventually(() => givenUp() > before, "n1 gives up its connection");
+  field.signal(three, "SIGCONT");
+  await carries(field, three, "thawed");
 
   const since = field.watch.events.length;
   await field.freeze(three);

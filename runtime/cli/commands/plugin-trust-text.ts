@@ -1,5 +1,6 @@
 // What people see before they approve of a plugin: what it is, where it comes from, what it may do, and what would change.
 
+import { canRunAnything } from "../../../sdk/grants/interpreters.ts";
 import type { ApiResult } from "../../api/schema.ts";
 import { isFlag } from "../../host/plugins/capabilities/grants.ts";
 import { isWidened, type LockedPlugin, type PermissionPatterns, permissionChanges } from "../../model/plugin-lock.ts";
@@ -19,7 +20,7 @@ export const PERMISSION_MEANINGS: Readonly<Record<string, string>> = {
   write: "write and remove files",
   attributes: "read and set node attributes",
   processes: "see and kill processes with",
-  shell: "can run anything, with all rights of the node",
+  shell: "run shell scripts: it can run anything",
   promotionScore: "say how well this node is suited for promotion",
   cluster: "see the nodes, and where the service runs",
   record: "keep a record in the cluster's configuration",
@@ -77,7 +78,8 @@ function facts(
 
 function permissionRow(kind: string, pattern: string, mark: Span): Span[] {
   const meaning = (Object.hasOwn(PERMISSION_MEANINGS, kind) ? PERMISSION_MEANINGS[kind] : undefined) ?? "";
-  return [mark, span(kind), span(isFlag(kind) ? "" : pattern), span(meaning, kind === "shell" ? "warn" : "dim")];
+  const said = canRunAnything(kind, pattern) ? span("can run anything", "warn") : span(meaning, "dim");
+  return [mark, span(kind), span(isFlag(kind) ? "" : pattern), said];
 }
 
 function permissionLines(permissions: PermissionPatterns, options: RenderOptions): string[] {
@@ -87,8 +89,10 @@ function permissionLines(permissions: PermissionPatterns, options: RenderOptions
 
 /** A plugin that is new to the cluster. */
 export function addedText(offer: Offer, origin: Origin, options: RenderOptions): string[] {
-  const limit =
-    "shell" in offer.plugin.permissions ? "With shell, the other lines do not limit it." : "and nothing else.";
+  const isUnlimited = permissionChanges({}, offer.plugin.permissions).some(({ kind, pattern }) =>
+    canRunAnything(kind, pattern),
+  );
+  const limit = isUnlimited ? "Since it can run anything, this list does not limit it." : "and nothing else.";
   return [
     ...heading(offer, origin, options),
     ...facts(offer, origin, undefined, options),

@@ -3,6 +3,9 @@
 
 import assert from "node:assert/strict";
 import { AgentError } from "../../errors.ts";
+import { findGrant } from "../../grants/matcher.ts";
+import { allowedBy, describeRequest, type GrantRequest } from "../../grants/requests.ts";
+import type { Permissions } from "../../permissions.ts";
 import type { Connection, Endpoint, Listener, TcpClient, TcpServer } from "../../streams.ts";
 import type { TransportConnection, TransportPeer } from "../../transport.ts";
 import type { Rule } from "./finding.ts";
@@ -136,6 +139,31 @@ function connectionOf(
       outgoing.end();
     },
     startTls: () => Promise.reject(failure("The kit's network has no TLS", "ENOTSUP")),
+  };
+}
+
+/** Denies what the permissions do not allow, as a node does. `onDenied` hears why. */
+export function withGrants(
+  tcp: TcpClient & TcpServer,
+  permissions: Permissions,
+  values: Readonly<Record<string, unknown>>,
+  onDenied: (text: string) => void,
+): TcpClient & TcpServer {
+  const check = (request: GrantRequest): void => {
+    if (findGrant(permissions, request, values) !== undefined) return;
+    const text = `it may not ${describeRequest(request).action}. ${allowedBy(request)}`;
+    onDenied(text);
+    throw new AgentError("privileges", text);
+  };
+  return {
+    async connect(peer) {
+      check({ kind: "net", address: peer.host, port: peer.port, protocol: "tcp" });
+      return await tcp.connect(peer);
+    },
+    async listen(local) {
+      check({ kind: "listen", ...local });
+      return await tcp.listen(local);
+    },
   };
 }
 

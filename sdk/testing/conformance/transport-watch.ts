@@ -49,6 +49,11 @@ export class TransportWatch {
     return broken;
   }
 
+  /** It asked for something that its permissions do not allow. */
+  denied(text: string): void {
+    this.#tell("declares-what-it-uses", text);
+  }
+
   /** The sink of a node, and what becomes of its connection. */
   node(self: string, sink: TransportViewSink): NodeWatch {
     let isClosed = false;
