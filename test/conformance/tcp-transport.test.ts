@@ -62,7 +62,7 @@ for (const [mistake, rules] of [
 ] as const) {
   test(`a TCP transport is caught: ${mistake}`, async () => {
     const { verdicts } = await conformTransport(naive(mistake), { nodes });
-    const broken = verdicts.filter(({ state }) => state === "broken").map(({ rule }) => rule);
+    const broken = verdicts.filter(({ is }) => is === "broken").map(({ rule }) => rule);
     assert.deepEqual(broken, rules);
   });
 }

@@ -8,7 +8,7 @@ import { allowedBy, describeRequest, type GrantRequest } from "../../grants/requ
 import type { Permissions } from "../../permissions.ts";
 import type { Connection, Endpoint, Listener, TcpClient, TcpServer } from "../../streams.ts";
 import type { TransportConnection, TransportPeer } from "../../transport.ts";
-import type { Rule } from "./finding.ts";
+import { NotChecked, type Rule } from "./finding.ts";
 
 /** The sizes of the reads on a connection, in turn. */
 const CHUNK_BYTES = [1, 2, 7, 1_500, 65_536];
@@ -180,7 +180,7 @@ interface StreamBench {
 /** More rules for a transport with `permissions.listen`. */
 export const STREAM_RULES = {
   reconnects: {
-    law: "After a peer has restarted, datagrams must reach it again.",
+    law: "After a peer has restarted, datagrams must reach it again within 5 seconds.",
     why: "The node could never join the cluster again.",
   },
   "drops-backlog": {
@@ -190,12 +190,17 @@ export const STREAM_RULES = {
 } as const satisfies Record<string, Rule>;
 
 /** A backoff takes real time. */
-const [PROBES, PROBE_INTERVAL_MS] = [1_000, 10];
+const [PROBES, PROBE_INTERVAL_MS] = [250, 20];
 const [FLOOD_DATAGRAMS, FLOOD_BYTES, MAX_BACKLOG_BYTES] = [8_192, 512, 1024 * 1024];
 
 /** Sends a datagram of one byte from the first node until one arrives. */
-async function reaches({ connection, arrivals, settle }: StreamBench, to: string, mark: number): Promise<boolean> {
-  for (let probe = 0; probe < PROBES; probe += 1) {
+async function reaches(
+  { connection, arrivals, settle }: StreamBench,
+  to: string,
+  mark: number,
+  probes = PROBES,
+): Promise<boolean> {
+  for (let probe = 0; probe < probes; probe += 1) {
     connection(0).send(to, 0, Uint8Array.of(mark));
     await settle();
     if (arrivals.some(({ at, bytes }) => at === to && bytes.length === 1 && bytes[0] === mark)) return true;
@@ -204,11 +209,17 @@ async function reaches({ connection, arrivals, settle }: StreamBench, to: string
   return false;
 }
 
+/** Another rule says that the first datagram must arrive. */
+async function connect(bench: StreamBench, to: string): Promise<void> {
+  if (!(await reaches(bench, to, 1, 1))) throw new NotChecked("The first datagram did not arrive.");
+}
+
 /** What proves each of STREAM_RULES. */
 export const STREAM_LAWS: Readonly<Record<keyof typeof STREAM_RULES, (bench: StreamBench) => Promise<void>>> = {
   async reconnects(bench) {
     const [, peer] = bench.nodes;
-    assert.ok(peer && (await reaches(bench, peer.id, 1)), "nothing arrived before the restart");
+    assert.ok(peer);
+    await connect(bench, peer.id);
     await bench.connection(1).close();
     for (let count = 0; count < 3; count += 1) {
       bench.connection(0).send(peer.id, 0, Uint8Array.of(2));
@@ -221,7 +232,8 @@ export const STREAM_LAWS: Readonly<Record<keyof typeof STREAM_RULES, (bench: Str
   },
   async "drops-backlog"(bench) {
     const [, frozen, other] = bench.nodes;
-    assert.ok(frozen && other && (await reaches(bench, frozen.id, 1)), "nothing arrived before the peer froze");
+    assert.ok(frozen && other);
+    await connect(bench, frozen.id);
     const thaw = bench.streams.freeze(frozen.id);
     for (let count = 0; count < FLOOD_DATAGRAMS; count += 1) {
       bench.connection(0).send(frozen.id, 0, new Uint8Array(FLOOD_BYTES));
