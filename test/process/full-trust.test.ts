@@ -80,6 +80,7 @@ test("without the grant in the node's file, no code of a plugin that asks for fu
   ]) {
     assert.equal(errorOf(await field.systole(node, ...words, "--json")).code, "plugin-trust", words.join(" "));
   }
+  await assert.rejects(field.client(node).call("plugin-reload", { path: folder }), /trustedPlugins/);
   const check = async () => errorOf(await field.systole(node, "node", "--check", node.configPath, "--json")).message;
   assert.match(await check(), /trustedPlugins/);
   field.configure(node, { trustedPlugins: [folder] });
@@ -117,9 +118,14 @@ test("with the grant it has Node.js, its addon and ctx, is shown, and its crash 
   assert.equal(await field.runs(node, "app"), node.name);
   assert.deepEqual(field.status(node)?.failures, []);
 
-  const state = join(field.directory, "lone");
-  const lone = await field.systole(undefined, "agent", "run", "monitor", folder, "--full-trust", "--state", state);
-  assert.equal(lone.code, 0, lone.out + lone.err);
+  const reload = (path: string) => field.client(node).call("plugin-reload", { path }, { timeoutMs: 120_000 });
+  writeFileSync(join(folder, "native.ts"), "export default {");
+  await assert.rejects(reload(folder), { code: "plugin-invalid" });
+  assert.match(await said("plugin", "describe", "native"), /Calls libc/);
+  writeFileSync(join(folder, "native.ts"), native(marks).replace("async monitor() {", '$&console.log("anew");'));
+  assert.deepEqual(await reload(folder), { kind: "resource-agent", name: "native" });
+  await eventually(() => field.log(node).includes("anew"), "the new code monitors");
+  assert.deepEqual(field.status(node)?.failures, []);
 });
 
 test("a grant gives nothing to a plugin that does not ask for it", async (t) => {

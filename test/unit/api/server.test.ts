@@ -45,6 +45,9 @@ const handlers: ApiHandlers = {
   "plugin-offer": () => {
     throw new SystoleError("plugin-invalid", "no such plugin");
   },
+  "plugin-drop-ins": () => ({ dropIns: [] }),
+  "plugin-drop-in": () => ({ bytes: "", source: "", signatures: [] }),
+  "plugin-reload": () => ({ kind: "resource-agent", name: "" }),
   "plugin-verify": () => ({ plugins: [] }),
   "plugin-calls": () => ({ calls: [], last: 0 }),
   "plugin-prove": () => ({ good: true, text: "", comparisons: [], nodes: [] }),

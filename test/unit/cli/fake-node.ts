@@ -279,6 +279,9 @@ export class FakeNode {
         plugins: this.described.filter((plugin) => plugin.name === name || plugin.reference === name),
       }),
       "plugin-offer": (params) => this.plugins.offer(params),
+      "plugin-drop-ins": () => ({ dropIns: [] }),
+      "plugin-drop-in": () => Promise.reject(new Error("The fake node has no drop-ins.")),
+      "plugin-reload": () => Promise.reject(new Error("The fake node trusts no plugin.")),
       "plugin-verify": () => this.plugins.verify(this.cib),
       // Nothing is ever called here.
       "plugin-calls": ({ after }) => (after === undefined ? { calls: [], last: 0 } : new Promise(() => undefined)),
