@@ -79,7 +79,7 @@ const smallest = parseConfig(
     keyFile: "/key",
     stateDirectory: "/state",
   }),
-  "/node.json",
+  "/etc/systole/node.json",
 );
 
 function valueAt(key: string): unknown {

@@ -82,7 +82,7 @@ const OUTSIDE: ReadonlySet<Plugin["trust"]> = new Set(["not sandboxed", "full tr
 
 /** Where the plugin's code runs. */
 function placeOf({ kind, trust, origin }: Plugin): string {
-  if (kind === "transport") return "inside the node, with all its rights";
+  if (kind === "transport" || trust === "in-process, trusted") return "inside the node, with all its rights";
   if (trust === "sandboxed") return "in the sandbox";
   if (origin === "installed") return "as a program, with all rights of the node";
   return `in a process of its own, ${trust === "full trust" ? "with all rights of the node" : "outside the sandbox"}`;

@@ -58,7 +58,16 @@ const DENO_OPTIONS = [
   ...["--no-code-cache", ...NO_GRANTS],
 ];
 /** Deno looks for a newer Deno on the net unless told not to; and where it would keep a cache, there is nothing. */
-const DENO_ENVIRONMENT = { DENO_NO_UPDATE_CHECK: "1", DENO_DIR: "/nonexistent", NO_COLOR: "1" };
+const DENO_ENVIRONMENT = {
+  ...{ DENO_NO_UPDATE_CHECK: "1", DENO_DIR: "/nonexistent", NO_COLOR: "1" },
+  // Otherwise the memory of parsing a large bundle is never reused.
+  MALLOC_ARENA_MAX: "1",
+};
+
+/** V8's options for a heap. Without the second, a busy plugin keeps some 60 MiB of garbage, which counts against its memory limit. */
+export function heapOptions(heapMiB: number): string[] {
+  return [`--max-old-space-size=${heapMiB}`, "--optimize-for-size"];
+}
 
 let knownSource: Promise<string> | undefined;
 
@@ -111,14 +120,14 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
     limits.wall && debugging === undefined
       ? await wallAround(executable, env, limits.uid)
       : { problem: "it is switched off" };
-  const heap = `--max-old-space-size=${limits.heapMiB}`;
+  const heap = heapOptions(limits.heapMiB);
   const inspect = debugging === undefined ? [] : [await waitForDebugger()];
   // Deno says where a debugger can attach only when it is not quiet.
   const options = debugging === undefined ? DENO_OPTIONS : DENO_OPTIONS.filter((option) => option !== "--quiet");
   const args =
     deno === undefined
-      ? [heap, "--disallow-code-generation-from-strings", ...inspect, "--input-type=module", "--eval", source]
-      : [...options, ...inspect, `--v8-flags=${heap},--disallow-code-generation-from-strings`, address(source)];
+      ? [...heap, "--disallow-code-generation-from-strings", ...inspect, "--input-type=module", "--eval", source]
+      : [...options, ...inspect, `--v8-flags=${heap.join()},--disallow-code-generation-from-strings`, address(source)];
   const what = deno === undefined ? "Node child process" : "Deno";
   const confinement = deno === undefined ? "not sandboxed" : "sandboxed";
   if (!("problem" in wall)) {

@@ -7,7 +7,7 @@ import { environmentFor } from "../../programs/environment.ts";
 import { writeModule } from "../package/module-file.ts";
 import { type Debugging, waitForDebugger } from "./debugging.ts";
 import { FULL_TRUST_ARGUMENT, HOST_INPUT_DESCRIPTOR, HOST_OUTPUT_DESCRIPTOR } from "./guest/full-trust.ts";
-import { type GuestProgram, guestSource } from "./program.ts";
+import { type GuestProgram, guestSource, heapOptions } from "./program.ts";
 import { endingWithHost } from "./rights.ts";
 
 /** Moves the host's pipes off standard input and output. */
@@ -18,7 +18,7 @@ export async function trustedProgram(module: string, heapMiB: number, debugging?
   // A file, not `--eval`: the plugin's own threads and forks would inherit that option.
   const guest = await writeModule(dirname(module), "guest", Buffer.from(await guestSource()));
   const inspect = debugging === undefined ? [] : [await waitForDebugger()];
-  const node = [process.execPath, `--max-old-space-size=${heapMiB}`, "--enable-source-maps", ...inspect];
+  const node = [process.execPath, ...heapOptions(heapMiB), "--enable-source-maps", ...inspect];
   return {
     confinement: "not sandboxed",
     description: "Node.js with full trust",
