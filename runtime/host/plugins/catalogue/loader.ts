@@ -210,7 +210,8 @@ class Looks {
     const fresh = look();
     this.#found.set(key, fresh);
     fresh.then(({ problem }) => {
-      if (problem?.passing === true) setTimeout(() => this.#found.get(key) === fresh && this.#found.delete(key), LOOK_AGAIN_MS).unref();
+      if (problem?.passing === true)
+        setTimeout(() => this.#found.get(key) === fresh && this.#found.delete(key), LOOK_AGAIN_MS).unref();
     });
     return fresh;
   }
@@ -243,7 +244,9 @@ function entriesOf({ plugins, trustedPlugins = [], pluginsBase: base }: LoaderOp
 /** The path only chooses among the entries: what is loaded is what the configuration names. */
 function grantedEntry(path: string, options: LoaderOptions): ConfiguredEntry {
   const real = (one: string): string => (existsSync(one) ? realpathSync(one) : one);
-  const found = entriesOf(options).find(({ entry, base, isTrusted }) => isTrusted && real(resolve(base, entry)) === real(path));
+  const found = entriesOf(options).find(
+    ({ entry, base, isTrusted }) => isTrusted && real(resolve(base, entry)) === real(path),
+  );
   if (found !== undefined) return found;
   const text = `This node grants no full trust to ${path}. Add "trustedPlugins": [${JSON.stringify(path)}] to its configuration file, and restart it.`;
   throw new PluginError("plugin-trust", text);
@@ -252,7 +255,11 @@ function grantedEntry(path: string, options: LoaderOptions): ConfiguredEntry {
 /** Resources keep their type, so a plugin keeps its kind and name. */
 function replacementOf(before: FoundPlugin, { kind, name, file, problem }: FoundPlugin): Reloaded {
   if (problem !== undefined) throw problem;
-  if (kind !== undefined && kind !== "transport" && (before.kind === undefined || (before.kind === kind && before.name === name)))
+  if (
+    kind !== undefined &&
+    kind !== "transport" &&
+    (before.kind === undefined || (before.kind === kind && before.name === name))
+  )
     return { kind, name };
   const what = kind === "transport" ? "is a transport" : `was the ${before.kind} ${before.name}`;
   throw new PluginError("plugin-kind", `Plugin ${file} ${what}, so only a restart of the node loads it again.`);

@@ -13,8 +13,8 @@ import { createLoader, type FoundPlugin, type LoaderOptions, type PluginSource }
 import type { Manifest } from "../catalogue/manifest.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { PluginEvent, PluginLogLine, PluginReference, SandboxPolicy, UsedPlugin } from "../types.ts";
 import { Drain } from "../trust/drain.ts";
+import type { PluginEvent, PluginLogLine, PluginReference, SandboxPolicy, UsedPlugin } from "../types.ts";
 import type { Debugging } from "./debugging.ts";
 import { endLeftovers } from "./leftovers.ts";
 import { patiently } from "./patience.ts";
@@ -136,7 +136,11 @@ function createStarter({ folder, policy, apis, log, onEvent, debugging }: Reside
     if (fullTrust) trusted.add(referenceOf(manifest.kind, manifest.name));
     return { resident, manifest };
   };
-  const confinement = (): Omit<PluginsStatus, "used"> => ({ confinement: refused ? "refused" : trust, held, ...fullTrustOf(trusted) });
+  const confinement = (): Omit<PluginsStatus, "used"> => ({
+    confinement: refused ? "refused" : trust,
+    held,
+    ...fullTrustOf(trusted),
+  });
   return { start, trust, confinement, closeAll: () => Promise.all([...all].map((resident) => resident.close())) };
 }
 
@@ -174,7 +178,10 @@ class Running {
 
   /** The next call gets a new process; this one ends when its calls have. */
   retire(key: string): void {
-    this.#plugins.get(key)?.then(({ resident }) => this.drain.add(resident), () => undefined);
+    this.#plugins.get(key)?.then(
+      ({ resident }) => this.drain.add(resident),
+      () => undefined,
+    );
     this.#plugins.delete(key);
   }
 }
@@ -196,7 +203,8 @@ export function openResidents(options: ResidentsOptions): Residents {
       const plugin = await start(source);
       const name = nameOf(plugin.manifest);
       // The process that was started to look at it is as good as any other, if one is wanted.
-      if (wanted.has(name) && running.get(name) === undefined && !closed) await running.ensure(name, async () => plugin);
+      if (wanted.has(name) && running.get(name) === undefined && !closed)
+        await running.ensure(name, async () => plugin);
       else await plugin.resident.close();
       return { manifest: plugin.manifest, trust: source.fullTrust ? "full trust" : trust };
     },
