@@ -106,7 +106,7 @@ inOwnNetwork("npm libraries in a cluster", { file: import.meta.url, skip }, () =
     const [first, second] = [field.node("n1"), field.node("n2")];
     const systole = async (...words: string[]) => {
       const { code, out, err } = await field.systole(first, ...words);
-      assert.equal(code, 0, `${words.slice(0, 3).join(" ")}: ${out}${err}\n${field.log(first)}`);
+      assert.equal(code, 0, `${words.slice(0, 3).join(" ")}: ${out}${err}\n${field.log(first, 5)}`);
     };
     for (const node of field.nodes) field.start(node);
     await field.together(...field.nodes);
@@ -116,7 +116,7 @@ inOwnNetwork("npm libraries in a cluster", { file: import.meta.url, skip }, () =
         const [name, service] = [agentName(library), all[library]];
         await systole("plugin", "add", writeLibraryAgent(library, agent, field.directory), "--yes");
         const parameters = service?.parameters ?? ["target=none"];
-        await systole("resource", "create", name, name, ...parameters, "--wait");
+        await systole("resource", "create", name, name, "--params", ...parameters, "--wait");
         const target = (await field.runs(first, name)) === second.name ? first : second;
         assert.notEqual(service?.isOn(), false);
         await systole("resource", "move", name, target.name, "--yes", "--wait");
