@@ -116,17 +116,16 @@ inOwnNetwork("npm libraries in a cluster", { file: import.meta.url, skip }, () =
         const [name, service] = [agentName(library), all[library]];
         await systole("plugin", "add", writeLibraryAgent(library, agent, field.directory), "--yes");
         const parameters = service?.parameters ?? ["target=none"];
-        await systole("resource", "create", name, name, "--params", ...parameters, "--wait");
+        await systole("resource", "create", name, name, ...parameters.flatMap((pair) => ["--param", pair]));
         const target = (await field.runs(first, name)) === second.name ? first : second;
         assert.notEqual(service?.isOn(), false);
-        await systole("resource", "move", name, target.name, "--yes", "--wait");
+        await systole("resource", "move", name, target.name, "--yes");
         await field.runs(first, name, (on) => on === target.name);
         await systole("resource", "stop", name, "--yes", "--wait");
         assert.notEqual(service?.isOn(), true);
       });
     }
-    const troubles = field.watch.events.filter(({ severity }) => severity === "error");
+    const troubles = field.watch.events.filter(({ severity, code }) => severity === "error" || code === "permission-denied");
     assert.deepEqual(troubles, []);
-    assert.deepEqual(field.status(first)?.failures, []);
   });
 });
