@@ -18,8 +18,6 @@ const TEMPLATES = join(RELEASE_ROOT, "templates");
 const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 const LONGEST_NAME = 40;
 const TEST = ".test.ts";
-/** In the definition of a plugin that runs outside of the sandbox. */
-const FULL_TRUST = /\btrust: "full"/;
 
 /** The names of the templates of a kind. */
 export function templatesOf(kind: string): string[] {
@@ -79,8 +77,7 @@ export function createProject(kind: string, name: string, directory: string, tem
   checkTarget(name, target);
   try {
     copyTemplate(source, target, name);
-    const isTrusted = FULL_TRUST.test(readFileSync(join(target, `${name}.ts`), "utf8"));
-    writeSettings(target, name, kind !== "cluster" && !isTrusted);
+    writeSettings(target, name, kind !== "cluster");
     vendorRelease(target);
     linkPackages(target);
   } catch (error) {
