@@ -113,3 +113,11 @@ test("a plugin that a factory makes is found, too", () => {
   });
   assert.match(made.test().said, /Code generation from strings disallowed/);
 });
+
+test("a plugin that asks for full trust keeps the globals of Node.js, as on a node", () => {
+  const { status, said } = project({
+    "package.json": '{ "name": "marker", "type": "module", "systole": { "fullTrust": true } }',
+    "marker.ts": agent({ inStop: "new BroadcastChannel('stop').close()" }),
+  }).conform();
+  assert.equal(status, 0, said);
+});

@@ -24,7 +24,7 @@ async function packageOf(file: string): Promise<PackageSource> {
 /** Undefined for a plugin with full trust, which a node does not bundle either. Throws the PluginError of a node that refuses the plugin. */
 export async function testModuleOf(file: string): Promise<string | undefined> {
   const source = await packageOf(file);
-  if ("asksFullTrust" in source && source.asksFullTrust === true) return undefined;
+  if (source.asksFullTrust === true) return undefined;
   const textOf = ({ bytes }: { readonly bytes: Uint8Array }): string => Buffer.from(bytes).toString("utf8");
   const text = textOf(await bundlePackage(source));
   const { manifest } = await describeInSandbox({ shown: `Plugin ${source.shown}`, module: file, text });
