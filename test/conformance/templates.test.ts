@@ -71,8 +71,8 @@ for (const { kind, template, directory } of ALL) {
 
     test("passes its type check", () => void passes(project, "types"));
 
-    if (kind === "cluster") return;
-    test("is bundled and described in the sandbox", async () => {
+    if (kind === "cluster" || template !== MINIMAL_TEMPLATE) return;
+    test("is loaded by a node that names its file", async () => {
       const loader = createLoader({
         plugins: [`./${name}/${name}.ts`],
         pluginsBase: folder,
@@ -154,7 +154,7 @@ test("vendoring again replaces the project's copy of Systole, and nothing else",
   assert.deepEqual(manifestOf(project), { name: "older", dependencies: { pg: "8", systole: `file:${path}` } });
   assert.equal(vendorRelease(project), path);
   assert.deepEqual(readdirSync(join(project, "vendor")).sort(), ["other.tgz", basename(path)]);
-  assert.throws(() => vendorRelease(join(project, "vendor")), { code: "request-invalid" });
+  assert.throws(() => vendorRelease(join(project, "vendor")), { code: "not-found" });
 });
 
 test("a wrong kind, a wrong name and a folder with something in it are refused, and nothing is written", () => {

@@ -14,9 +14,11 @@ const Versions = Type.Optional(Type.Record(Type.String(), Type.String()));
 const Manifest = Type.Object({ dependencies: Versions, devDependencies: Versions, optionalDependencies: Versions });
 export type Manifest = Static<typeof Manifest>;
 
-/** The package.json of a directory. Throws SystoleError `request-invalid`. */
+/** The package.json of a directory. Throws SystoleError: `not-found`, `request-invalid`. */
 export function readManifest(directory: string): Manifest {
   const file = join(directory, "package.json");
+  if (!existsSync(file))
+    throw new SystoleError("not-found", `${directory} has no package.json. Name the directory of a project.`);
   let parsed: unknown;
   try {
     parsed = JSON.parse(readFileSync(file, "utf8"));

@@ -46,7 +46,7 @@ function replaceFile(file: string, content: string | Uint8Array): void {
 
 /**
  * Makes the project depend on a copy of this release, and removes the copy that it had. Returns the path of the copy within the project.
- * Throws SystoleError: `request-invalid` (no package.json), `directory-unwritable`.
+ * Throws SystoleError: `not-found` or `request-invalid` (package.json), `directory-unwritable`.
  */
 export function vendorRelease(project: string): string {
   const manifest = readManifest(project);
