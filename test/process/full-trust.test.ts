@@ -1,11 +1,12 @@
 // Full trust: a plugin with a native addon runs where the node's own file grants it, and nowhere else.
 
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { configuration, Field, type Said } from "./field.ts";
+import { configuration, Field, PROGRAM, type Said } from "./field.ts";
 
 /** `start` writes down what libc says of the process. Loading leaves a file, and so does nothing else here. */
 const native = (marks: string): string => `import { execFileSync } from "node:child_process";
@@ -126,6 +127,29 @@ test("with the grant it has Node.js, its addon and ctx, is shown, and its crash 
   assert.deepEqual(await reload(folder), { kind: "resource-agent", name: "native" });
   await eventually(() => field.log(node).includes("anew"), "the new code monitors");
   assert.deepEqual(field.status(node)?.failures, []);
+});
+
+test("agent run and dev load it with --full-trust, and dev only where the node's file grants it", async (t) => {
+  const { field, node, folder, marks } = await withNative(t);
+  const state = ["--state", join(field.directory, "lone")];
+  const lone = await field.systole(undefined, "agent", "run", "start", folder, "--full-trust", ...state);
+  assert.equal(lone.code, 0, lone.out + lone.err);
+  assert.ok(existsSync(join(marks, "on")));
+
+  field.configure(node, { trustedPlugins: [folder] });
+  field.start(node);
+  await field.together(node);
+  assert.match(errorOf(await field.systole(node, "dev", marks, "--full-trust", "--json")).message, /trustedPlugins/);
+  const dev = spawn(process.execPath, [PROGRAM, "dev", folder, "--full-trust", "--socket", node.socketPath]);
+  t.after(() => dev.kill("SIGKILL"));
+  let out = "";
+  dev.stdout.on("data", (chunk) => {
+    out += chunk;
+  });
+  await eventually(() => out.includes("Watching"), "dev watches");
+  writeFileSync(join(folder, "native.ts"), native(marks).replace("Calls libc", "Changed"));
+  const described = async () => (await field.systole(node, "plugin", "describe", "native")).out;
+  await eventually(async () => (await described()).includes("Changed"), "the node has the change");
 });
 
 test("a grant gives nothing to a plugin that does not ask for it", async (t) => {

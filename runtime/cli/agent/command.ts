@@ -49,6 +49,7 @@ export function agentCommand(io: CliIo): Command {
         "for notify: the node where it happens, by default that of --node; for veto: the node that would be promoted",
       )
       .option("--name <action>", "for action: its name")
+      .option("--full-trust", "run an agent that asks for full trust outside the sandbox, with your rights")
       .option("--inspect", "wait for a debugger (Chrome, VS Code) and let no call run out of time")
       .addHelpText(
         "after",

@@ -41,6 +41,7 @@ export interface RunFlags {
   readonly on?: string;
   readonly name?: string;
   readonly inspect?: true;
+  readonly fullTrust?: true;
   readonly json?: true;
 }
 
@@ -54,7 +55,9 @@ const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: string): Promise<number> {
   const parameters = readGiven(flags.params ?? []);
   if (!NAME.test(flags.node)) throw new SystoleError("request-invalid", `${flags.node} cannot be the name of a node.`);
-  const { source, name } = await (flags.inspect ? sourceForDebugger(spec) : sourceOfPlugin("resource-agent", spec));
+  const { source, name } = await (flags.inspect
+    ? sourceForDebugger(spec, flags)
+    : sourceOfPlugin("resource-agent", spec, flags));
   const report = new Report(io, flags.json === true);
   if (verb === "validate") return report.end(verb, await validate(source, parameters, flags.resource));
   const folder = resolve(

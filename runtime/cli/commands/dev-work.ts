@@ -14,7 +14,7 @@ import { reportOf } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { authorOf, type ChangeOptions, change, queryCib, withClient } from "../session.ts";
 import { showCalls } from "./dev-calls.ts";
-import { approve, offer, prepare, refuseReleaseName, versionOf } from "./plugin-offer.ts";
+import { approve, OFFER_TIMEOUT_MS, offer, prepare, refuseReleaseName, versionOf } from "./plugin-offer.ts";
 import { addedText } from "./plugin-trust-text.ts";
 
 /** Editors write a file in several steps: what comes within this time is one change. */
@@ -25,6 +25,7 @@ const TAKEOVER_MS = 5_000;
 /** Options of the command. */
 export interface DevFlags extends ChangeOptions {
   readonly yes?: true;
+  readonly fullTrust?: true;
 }
 
 /** Runs until the person wants out. */
@@ -39,11 +40,10 @@ export async function develop(io: CliIo, options: DevFlags, spec: string): Promi
     // Before anything is read or said: whoever changes a file from now on is not overlooked.
     const changes = watchFolder(folder, stop);
     try {
-      const { kind, name } = await begin(io, options, client, spec);
+      const { kind, name } = await (options.fullTrust ? reload(io, client, spec) : begin(io, options, client, spec));
       news.about = name;
-      io.out(
-        `Watching ${folder}. Each change goes to all nodes of cluster ${client.hello.cluster}; Ctrl-C ends it, and ${name} stays as it is then.\n`,
-      );
+      const where = options.fullTrust ? `${client.hello.node} alone` : `all nodes of cluster ${client.hello.cluster}`;
+      io.out(`Watching ${folder}. Each change goes to ${where}; Ctrl-C ends it, and ${name} stays as it is then.\n`);
       void showCalls(io, client, { kind, name });
       const ended = client.closed.then((cause) => {
         throw new Error(cause);
@@ -88,6 +88,13 @@ async function begin(io: CliIo, options: DevFlags, client: ApiClient, spec: stri
   return { kind, name };
 }
 
+/** A plugin with full trust is not in the CIB. The node reads the files itself, if its configuration names them. */
+async function reload(io: CliIo, client: ApiClient, spec: string): Promise<Plugin> {
+  const plugin = await client.call("plugin-reload", { path: resolve(spec) }, { timeoutMs: OFFER_TIMEOUT_MS });
+  io.out(`${client.hello.node} runs ${plugin.name} as it is now.\n`);
+  return plugin;
+}
+
 /** Has the cluster agree on the present bytes; what came of it in a sentence. */
 async function agree(io: CliIo, options: DevFlags, client: ApiClient, spec: string): Promise<string> {
   const prepared = await prepare(spec, false);
@@ -112,6 +119,10 @@ async function takeOver(io: CliIo, options: DevFlags, client: ApiClient, spec: s
   const startMs = performance.now();
   news.hold();
   try {
+    if (options.fullTrust) {
+      await reload(io, client, spec);
+      return;
+    }
     const said = await agree(io, options, client, spec);
     io.out(`${said}\n`);
     if (said.startsWith("Nothing")) return;

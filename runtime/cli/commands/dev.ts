@@ -12,5 +12,6 @@ export function devCommand(io: CliIo): Command {
   ])
     .argument("<package>", "a file or a folder")
     .option("--yes", "approve all permissions that it asks for, now and later")
+    .option("--full-trust", "for a plugin in the node's trustedPlugins: have that node alone load each change")
     .action(async (spec: string, options: DevFlags) => (await import("./dev-work.ts")).develop(io, options, spec));
 }
