@@ -53,6 +53,7 @@ test("a plugin that uses newer members of ctx is refused until the older nodes a
   const newer = 'async ({ fs }) => void (await fs.list("/none"))';
   assert.equal((await install("add", "plain", plain)).ok, true);
   assert.equal((await install("update", "plain", newer)).error?.code, "node-too-old");
+  assert.match((await field.systole(fresh, "dev", "./plain.ts", "--yes", "--json")).out, /node-too-old/);
   assert.equal((await install("add", "allowed", newer, "--allow-older-nodes")).ok, true);
 
   mkdirSync(join(fresh.directory, "plugins.d"));

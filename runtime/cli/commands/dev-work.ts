@@ -15,6 +15,7 @@ import { type CliIo, renderOptions } from "../io.ts";
 import { authorOf, type ChangeOptions, change, queryCib, withClient } from "../session.ts";
 import { showCalls } from "./dev-calls.ts";
 import { approve, OFFER_TIMEOUT_MS, offer, prepare, refuseReleaseName, versionOf } from "./plugin-offer.ts";
+import { olderNodesLines } from "./plugin-older-nodes.ts";
 import { addedText } from "./plugin-trust-text.ts";
 
 /** Editors write a file in several steps: what comes within this time is one change. */
@@ -26,6 +27,7 @@ const TAKEOVER_MS = 5_000;
 export interface DevFlags extends ChangeOptions {
   readonly yes?: true;
   readonly fullTrust?: true;
+  readonly allowOlderNodes?: true;
 }
 
 /** Runs until the person wants out. */
@@ -100,6 +102,7 @@ async function agree(io: CliIo, options: DevFlags, client: ApiClient, spec: stri
   const prepared = await prepare(spec, false);
   const offered = await offer(client, prepared, []);
   const { kind, name, permissions } = offered.plugin;
+  for (const line of await olderNodesLines(client, offered.plugin, prepared.bytes, options)) io.err(`${line}\n`);
   const known = findLocked((await queryCib(client)).cib, name, kind);
   const version = { ...versionOf(prepared, offered, []), unproven: true as const, grants: permissions };
   const changed = await change(client, authorOf(io, options), (cib) => {

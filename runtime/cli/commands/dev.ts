@@ -13,5 +13,6 @@ export function devCommand(io: CliIo): Command {
     .argument("<package>", "a file or a folder")
     .option("--yes", "approve all permissions that it asks for, now and later")
     .option("--full-trust", "for a plugin in the node's trustedPlugins: have that node alone load each change")
+    .option("--allow-older-nodes", "also when it may use what nodes of an older release lack")
     .action(async (spec: string, options: DevFlags) => (await import("./dev-work.ts")).develop(io, options, spec));
 }

@@ -93,7 +93,7 @@ test("what does not parse says where", async () => {
 test("what throws, or never ends, while it is loaded", async () => {
   assert.match(
     await problemWith("throws.ts", 'throw new Error("boom\\nbang"); export default 1;'),
-    /^plugin-import: Plugin \.\/throws\.ts failed while it was loaded: boom bang\. A plugin may only define/,
+    /^plugin-import: Plugin \.\/throws\.ts failed while it was loaded: boom bang \(at throws\.ts:1:7\)\. A plugin may only define/,
   );
   assert.match(
     await problemWith("loops.ts", "for (;;) {} export default 1;"),

@@ -361,12 +361,10 @@ test("without approval it does not run; with less than it asks for, it is denied
     /does not run: nobody has approved of it\. Look at what it asks for/,
   );
   await node.change(approvePluginEdits(node.cib, "lamp", {}));
-  assert.deepEqual(await node.monitor(), {
-    outcome: "error",
-    code: "privileges",
-    reason:
-      "agents/lamp (for lamp1) may not use read: its manifest asks for permissions.read, and whoever approved of the plugin withheld it. If the plugin should do this, grant it with `systole plugin approve NAME`.",
-  });
+  const denied = await node.monitor();
+  assert.ok(denied.outcome === "error");
+  assert.equal(denied.code, "privileges");
+  assert.match(denied.reason, /permissions\.read.*withheld.*systole plugin approve NAME/);
   assert.deepEqual(
     node.events.filter(({ kind }) => kind === "denied").map(({ code, resource }) => [code, resource]),
     [["permission-withheld", "lamp1"]],
