@@ -74,6 +74,8 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     callsAfter: async () => ({ calls: [], last: 0 }),
     secretNames: async () => new Set(),
     shownArbiter: async (setting) => setting,
+    reloadTrusted: () => Promise.reject(new Error("not used here")),
+    dropIns: { list: async () => [], bundle: () => undefined },
     trust: {
       lockChanged: () => {},
       offer: () => Promise.reject(new Error("no bytes")),
