@@ -47,7 +47,7 @@ function project(files: Readonly<Record<string, string>>) {
     return { status, said: stdout + stderr };
   };
   return {
-    conform: () => node(PROGRAM, "conform", "marker.ts"),
+    conform: (...options: readonly string[]) => node(PROGRAM, "conform", "marker.ts", ...options),
     test: (...options: readonly string[]) => node("--import", "tsx", ...options, "--test", "marker.test.ts"),
     isTouched: () => existsSync(join(folder, "touched")),
   };
@@ -114,10 +114,12 @@ test("a plugin that a factory makes is found, too", () => {
   assert.match(made.test().said, /Code generation from strings disallowed/);
 });
 
-test("a plugin that asks for full trust keeps the globals of Node.js, as on a node", () => {
-  const { status, said } = project({
+test("a plugin that asks for full trust is checked only on request, with the globals of Node.js", () => {
+  const made = project({
     "package.json": '{ "name": "marker", "type": "module", "systole": { "fullTrust": true } }',
     "marker.ts": agent({ inStop: "new BroadcastChannel('stop').close()" }),
-  }).conform();
+  });
+  assert.equal(made.conform().status, 65);
+  const { status, said } = made.conform("--full-trust");
   assert.equal(status, 0, said);
 });

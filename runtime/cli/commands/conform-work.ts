@@ -11,8 +11,9 @@ import { type Finding, textOf } from "../../../sdk/testing/conformance/finding.t
 import { EXIT, SystoleError } from "../../host/errors.ts";
 import { releaseFile } from "../../host/plugins/package/release-file.ts";
 import { openPackage } from "../../host/plugins/package/source.ts";
+import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
-import { orPluginFailure } from "./plugin-file.ts";
+import { orPluginFailure, type TrustFlags } from "./plugin-file.ts";
 
 const Rule = { rule: Type.String() };
 const Verdict = Type.Union([
@@ -41,8 +42,16 @@ type Report = Static<typeof Report>;
 type Answer = Static<typeof Answer>;
 
 /** Checks one file and shows what came of it. The exit code is 1 when a rule is broken. */
-export async function conform(io: CliIo, { json }: { readonly json?: true }, file: string): Promise<void> {
+export async function conform(
+  io: CliIo,
+  { json, fullTrust }: { readonly json?: true } & TrustFlags,
+  file: string,
+): Promise<void> {
   const path = await entryOf(resolve(file));
+  if (!fullTrust && (await orPluginFailure(openPackage(path, "/"))).asksFullTrust === true) {
+    const text = `Plugin ${file} asks for full trust, so the kit cannot keep it from running real commands. It was not checked. With --full-trust it runs here with your rights.`;
+    throw new CliFailure("plugin-trust", EXIT.data, text);
+  }
   const answer = await ask(path);
   if ("problem" in answer) throw new SystoleError("plugin-invalid", answer.problem);
   const isGood = answer.reports.every(({ verdicts }) => verdicts.every(({ is }) => is === "kept"));

@@ -13,7 +13,8 @@ export function conformCommand(io: CliIo): Command {
       "<file>",
       "the file of the plugin, or its folder; parameters and world come from the test beside it (my-agent.test.ts)",
     )
-    .action(async (file: string, options: { json?: true }) => {
+    .option("--full-trust", "check a plugin that asks for full trust; its code runs with your rights")
+    .action(async (file: string, options: { json?: true; fullTrust?: true }) => {
       const { conform } = await import("./conform-work.ts");
       await conform(io, options, file);
     });

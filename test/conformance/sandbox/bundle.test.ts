@@ -1,5 +1,5 @@
 // Attempts to take something into a plugin's bundle that is not its own, or to leave a door in it. Outside, esbuild as it is
-// takes it in, or leaves the door; here the plugin is refused before a byte of it runs.
+// takes it in, or leaves the door; here the plugin is refused before a byte of it runs, or gets a replacement without the door.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -9,6 +9,7 @@ import { basename, join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
 import { build } from "esbuild";
+import { moduleProblem } from "../../../runtime/host/plugins/package/closed.ts";
 import { bundlePlugin } from "../../../runtime/host/plugins/package/configured.ts";
 import { PluginError } from "../../../runtime/host/plugins/plugin-error.ts";
 
@@ -41,8 +42,16 @@ const ROWS: Readonly<Record<string, Row>> = {
   "a blob: address": { source: `export default (u) => import("blob:" + u);`, door: "blob:" },
   "a data: address": { source: `export default import("data:text/javascript," + "export default 1");`, door: "data:" },
   "a computed address": { source: `export default (name) => import("node:" + name);`, door: "import(" },
-  "an address in a template": { source: 'export default (name) => import("no" + `de:fs`);', door: "import(" },
   "a computed require": { source: `export default (name) => require(name);`, door: "equire" },
+  "a file by way of Systole's own modules": {
+    source: `import x from "./like-systole:entry.js"; export default x;`,
+    door: "systole:standard",
+  },
+};
+
+/** These are bundled, with Systole's own module or value in place of the real one. */
+const REPLACED: Readonly<Record<string, Required<Row>>> = {
+  "an address in a template": { source: 'export default (name) => import("no" + `de:fs`);', door: "import(" },
   "node:fs": { source: `import fs from "node:fs"; export default fs;`, door: "node:fs" },
   "fs without node:": { source: `import fs from "fs"; export default fs;`, door: `"fs"` },
   "node:child_process, handed on": {
@@ -82,6 +91,8 @@ before(() => {
   writeFileSync(join(folder, "secret.json"), JSON.stringify({ secret: PROOF }));
   symlinkSync("../secret.mjs", join(plugin, "link.mjs"));
   symlinkSync("..", join(plugin, "folder-link"));
+  const detour = `systole:standard/${"../".repeat(20)}${folder}/secret.mjs`;
+  writeFileSync(join(plugin, "like-systole:entry.js"), `export { default } from "${detour}";`);
   const imports = { "#secret": "./folder-link/secret.json" };
   writeFileSync(
     join(plugin, "package.json"),
@@ -95,7 +106,7 @@ async function outside(): Promise<string> {
   const { outputFiles } = await build({
     entryPoints: [join(plugin, "plugin.js")],
     ...{ bundle: true, write: false, platform: "node", format: "esm", logLevel: "silent" },
-    external: ["file:*", "http:*", "https:*", "npm:*", "jsr:*"],
+    external: ["file:*", "http:*", "https:*", "npm:*", "jsr:*", "systole:*"],
     loader: { ".txt": "text", ".bin": "base64" },
   });
   return outputFiles[0]?.text ?? "";
@@ -113,6 +124,17 @@ for (const [name, { source, door = PROOF }] of Object.entries(ROWS)) {
     );
     t.diagnostic(`bundler: ${refusal === undefined ? "got in" : "held"} (${String(refusal).slice(0, 160)})`);
     assert.ok(refusal instanceof PluginError, "it is refused in words");
+  });
+}
+
+for (const [name, { source, door }] of Object.entries(REPLACED)) {
+  test(`on the way into a bundle: ${name}`, async () => {
+    writeFileSync(join(plugin, "plugin.js"), source);
+    const made = await outside();
+    assert.ok(made.includes(door), made);
+    assert.notEqual(moduleProblem(made, "x"), undefined);
+    const { text: bundled } = await bundlePlugin("./plugin", folder, join(folder, "bundles"));
+    assert.equal(moduleProblem(bundled, "x"), undefined);
   });
 }
 

@@ -69,7 +69,9 @@ export class Resolver {
     const { path, importer, namespace } = asked;
     const isOurs = namespace !== "file" || importer === "" || importer.endsWith(ENTRY_FILE);
     if (path === "systole/sdk") return provided("sdk");
-    if (isOurs && path.startsWith(`${PROVIDED}:`)) return provided(path.slice(PROVIDED.length + 1));
+    // A package can have a file with the entry's name.
+    if (isOurs && path.startsWith(`${PROVIDED}:`) && !path.includes(".."))
+      return provided(path.slice(PROVIDED.length + 1));
     const builtin = builtinName(path);
     if (builtin !== undefined) return this.#resolveBuiltin(builtin, asked);
     if (Object.hasOwn(ZX, path)) {
