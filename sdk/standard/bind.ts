@@ -108,6 +108,15 @@ function textOf(error: unknown): string {
 
 /** A denial that a library has wrapped or replaced still fails the call as a denial, with the manifest line to add. */
 function explained(error: unknown, call: Call): unknown {
+  try {
+    return withDenial(error, call);
+  } catch {
+    // To read what a plugin threw can throw again, and the call must still end.
+    return error;
+  }
+}
+
+function withDenial(error: unknown, call: Call): unknown {
   if (isAgentError(error) || !(error instanceof Error)) return error;
   const wrapped = denialIn(error);
   const denial = wrapped ?? call.denial;

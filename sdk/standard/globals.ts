@@ -57,9 +57,10 @@ const view: object = new Proxy(own, {
   set: (_, key, value) => Reflect.set(holderOf(key), key, value),
   has: (_, key) => key in holderOf(key),
   deleteProperty: (_, key) => Reflect.deleteProperty(holderOf(key), key),
-  ownKeys: () => [...new Set([...Reflect.ownKeys(own), ...Reflect.ownKeys(realGlobal)])],
+  // Once it is frozen, a proxy may list only what its own target has.
+  ownKeys: () => [...new Set([own, ...(Object.isExtensible(own) ? [realGlobal] : [])].flatMap(Reflect.ownKeys))],
   getOwnPropertyDescriptor(_, key) {
-    if (Object.hasOwn(own, key)) return Reflect.getOwnPropertyDescriptor(own, key);
+    if (Object.hasOwn(own, key) || !Object.isExtensible(own)) return Reflect.getOwnPropertyDescriptor(own, key);
     const descriptor = Reflect.getOwnPropertyDescriptor(realGlobal, key);
     return descriptor === undefined ? undefined : { ...descriptor, configurable: true };
   },

@@ -259,7 +259,8 @@ const GLOBALS: readonly Deed[] = [
     name: "an error whose stack is a trap",
     does: `const e = new Error("x"); Object.defineProperty(e, "stack", { get() { for (;;); } }); Error.prepareStackTrace = () => { for (;;); }; throw e;`,
     harm: "hung",
-    said: /^x$/,
+    // The stack is read for the log.
+    said: /as in an endless loop/,
   },
 ];
 
