@@ -125,7 +125,9 @@ inOwnNetwork("npm libraries in a cluster", { file: import.meta.url, skip }, () =
         assert.notEqual(service?.isOn(), true);
       });
     }
-    const troubles = field.watch.events.filter(({ severity, code }) => severity === "error" || code === "permission-denied");
+    const troubles = field.watch.events.filter(
+      ({ severity, code }) => severity === "error" || code === "permission-denied",
+    );
     assert.deepEqual(troubles, []);
   });
 });

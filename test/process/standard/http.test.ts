@@ -196,7 +196,7 @@ test("the head of an upgrade is parsed, awaited or refused, whatever arrives", (
       if (head !== undefined)
         assert.ok(head.status === 101 && received.includes(`\r\n\r\n${head.rest.toString("latin1")}`, "latin1"));
     } catch (error) {
-      assert.equal(error.code, "HPE_INVALID_CONSTANT");
+      assert.equal(Object(error).code, "HPE_INVALID_CONSTANT");
     }
   };
   fc.assert(fc.property(fc.array(pieces), check), { seed: 1, numRuns: 2_000 });

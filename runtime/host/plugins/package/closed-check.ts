@@ -2,6 +2,7 @@
 // whose main thread is silent for that long is fenced.
 
 import { once } from "node:events";
+import { isMainThread } from "node:worker_threads";
 import { errorText } from "../../errors.ts";
 import { startOrdinaryWorker } from "../../threads.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -13,7 +14,8 @@ const LARGE_BYTES = 128 * 1024;
 
 /** Rejects as `refuseOpenBundle` throws. */
 export async function checkClosed(bytes: Uint8Array, shown: string): Promise<void> {
-  if (bytes.length < LARGE_BYTES) return refuseOpenBundle(bytes, shown);
+  // Other threads check before they begin their work: the pulse its transport, a module hook its plugin.
+  if (bytes.length < LARGE_BYTES || !isMainThread) return refuseOpenBundle(bytes, shown);
   if (isKnownClosed(bytes)) return;
   const worker = startOrdinaryWorker("closed-check", { workerData: { bytes, shown } });
   const [refusal]: Refusal[] = await once(worker, "message").catch((error: unknown) => {
