@@ -61,6 +61,16 @@ function failure(error: unknown): AgentOutcome {
   return { outcome: "error", code: "generic", reason: oneLine(errorText(error)) };
 }
 
+/** The failure of a call whose agent could not be asked. The scheduler reads a probe's `not-installed` as "stopped", and would start a second copy. */
+function withoutAgent(outcome: AgentOutcome, started: StartedResource): AgentOutcome {
+  if (outcome.outcome !== "error" || outcome.code !== "not-installed" || !started.mayRunInThisBoot()) return outcome;
+  return {
+    ...outcome,
+    code: "generic",
+    reason: `It may still run here, and its agent cannot be loaded. ${outcome.reason}`,
+  };
+}
+
 /** Verbs that make something active: they take what is configured now. */
 const STARTING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["start", "migrateFrom"]);
 /** Verbs that have to work whatever the parameters have become. */
@@ -187,7 +197,7 @@ export class AgentCalls {
       }
       if (outcome.outcome === "done") this.#done(call, as, plugin.manifest);
     } catch (error) {
-      outcome = failure(error);
+      outcome = progress.asked ? failure(error) : withoutAgent(failure(error), started);
     }
     if (!lifetime.isOver) this.#report(call, outcome === result?.outcome ? result : undefined);
     // What could do nothing in the world has started nothing.

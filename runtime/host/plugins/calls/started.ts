@@ -5,11 +5,14 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
 import type { Permissions } from "../../../../sdk/permissions.ts";
+import { bootId } from "../../processes/proc.ts";
 import type { InstanceState, StateStore } from "../capabilities/state.ts";
 
 /** In an instance's state: since when it may run here. Releases before `host:started-as` know only this. */
 const SINCE_KEY = "host:started";
 const RECORD_KEY = "host:started-as";
+/** The boot id of the machine when the record was written. Earlier releases do not write it. */
+const BOOT_KEY = "host:started-boot";
 
 const recordSchema = Type.Object({
   /** Name of its agent. */
@@ -41,6 +44,8 @@ export interface StartedResource {
   readonly as: RunsAs | undefined;
   /** Whether something may run here at all. */
   readonly mayRun: boolean;
+  /** Whether it may run, and the machine has not been restarted since. */
+  mayRunInThisBoot(): boolean;
   /** To be written down before anything is started: who cannot write cannot start. Throws AgentError `generic`. */
   begin(as: RunsAs): void;
   /** It runs already. That this cannot be written down is no reason to call it failed. */
@@ -70,13 +75,25 @@ export class StartedResources {
     const state = this.#states.of(resource);
     if (!this.#known.has(resource)) this.#known.set(resource, read(state));
     const as = this.#known.get(resource);
+    const mayRun = as !== undefined || state.get(SINCE_KEY) !== undefined;
+    const boot = bootId() ?? "";
     const write = (next: RunsAs, more?: Readonly<Record<string, string>>): void => {
-      state.set(RECORD_KEY, JSON.stringify(next), more);
+      state.set(RECORD_KEY, JSON.stringify(next), { ...more, [BOOT_KEY]: boot });
       this.#known.set(resource, next);
     };
     return {
       as,
-      mayRun: as !== undefined || state.get(SINCE_KEY) !== undefined,
+      mayRun,
+      mayRunInThisBoot() {
+        if (!mayRun) return false;
+        try {
+          // The record of an earlier release counts for this boot, but not for the next: that would fence the node again and again.
+          if (state.get(BOOT_KEY) === undefined) state.set(BOOT_KEY, boot);
+        } catch {
+          return true;
+        }
+        return state.get(BOOT_KEY) === boot;
+      },
       begin: (next) => write(next, { [SINCE_KEY]: new Date().toISOString() }),
       found: (next) => {
         this.#known.set(resource, next);
@@ -87,7 +104,7 @@ export class StartedResources {
         }
       },
       end: () => {
-        state.remove(SINCE_KEY, RECORD_KEY);
+        state.remove(SINCE_KEY, RECORD_KEY, BOOT_KEY);
         this.#known.set(resource, undefined);
       },
     };

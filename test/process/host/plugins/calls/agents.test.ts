@@ -73,11 +73,13 @@ writeFileSync(join(folder, "other.ts"), marker("other"));
 const reload = "async reload({ fs, params }) { await fs.writeText(params.file, params.text); },";
 writeFileSync(join(folder, "fluid.ts"), marker("fluid").replace("promotion: {", `${reload}\n  promotion: {`));
 
-function newLife(stateDirectory = join(folder, "state")): PluginHost {
+const PLUGINS = ["./marker.ts", "./other.ts", "./fluid.ts"];
+
+function newLife(stateDirectory = join(folder, "state"), plugins = PLUGINS): PluginHost {
   const life = createPluginHost({
     nodeName: "n1",
     stateDirectory,
-    plugins: ["./marker.ts", "./other.ts", "./fluid.ts"],
+    plugins,
     pluginsBase: folder,
     childEnvironment: {},
     sandbox: { requireSandbox: true },
@@ -221,4 +223,30 @@ test("a full state directory makes no stop fail", async () => {
   mkdirSync(join(stateDirectory, "plugins/state/f.json.new"));
   assert.deepEqual(await call("stop", "f", parameters), done);
   assert.equal(await stateOf("f", parameters), "stopped");
+});
+
+test("what was left running does not count as stopped when its plugin is gone, until the machine has rebooted", async () => {
+  const directory = join(folder, "left-running");
+  const parameters = { file: join(folder, "left") };
+  const stateFile = join(directory, "plugins/state/left.json");
+  const codeAfterRestart = async (id: string, verb: AgentVerb = "monitor") => {
+    host = newLife(directory, []);
+    const outcome = await call(verb, id, parameters);
+    return outcome.outcome === "error" ? outcome.code : outcome.outcome;
+  };
+  const setBoot = (boot?: string) =>
+    writeFileSync(
+      stateFile,
+      JSON.stringify({ ...JSON.parse(readFileSync(stateFile, "utf8")), "host:started-boot": boot }),
+    );
+  host = newLife(directory);
+  assert.deepEqual(await call("start", "left", parameters), done);
+  assert.equal(await codeAfterRestart("left"), "generic");
+  assert.equal(await codeAfterRestart("left", "stop"), "generic");
+  assert.equal(await codeAfterRestart("never-started"), "not-installed");
+  setBoot(undefined);
+  assert.equal(await codeAfterRestart("left"), "generic", "as an earlier release recorded it");
+  assert.ok(readFileSync(stateFile, "utf8").includes("host:started-boot"));
+  setBoot("an earlier boot");
+  assert.equal(await codeAfterRestart("left"), "not-installed");
 });
