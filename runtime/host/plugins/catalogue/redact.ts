@@ -34,6 +34,24 @@ function inAddress(secret: string): string[] {
   ];
 }
 
+/** Each part of a URL escapes other characters. A `#` begins a fragment, which a request leaves out. */
+function inUrlParts(secret: string): string[] {
+  const origin = "http://host/";
+  const url = new URL(origin);
+  url.password = secret;
+  const written = [origin, `${origin}?`].map((start) => new URL(start + secret).href.slice(start.length));
+  const forms = [url.password, new URLSearchParams({ "": secret }).toString().slice(1), ...written];
+  return [...forms, ...written.map((form) => form.replace(/#.*/, ""))].filter(
+    (form) => form.length >= Math.min(secret.length, SHORTEST_PIECE),
+  );
+}
+
+/** Between the single quotes of a shell script, which a message may quote again. */
+function inScript(secret: string): string[] {
+  const quoted = secret.replaceAll("'", "'\\''");
+  return [quoted, JSON.stringify(quoted).slice(1, -1)];
+}
+
 /** A longer secret is a file, such as a private key. Nobody puts that into an address, and all its forms would take twenty times its size. */
 const LONGEST_ENCODED = 4_096;
 
@@ -49,6 +67,8 @@ function formsOf(secret: string): string[] {
   const hexadecimal = Buffer.from(secret, "utf8").toString("hex");
   const others = [
     ...inAddress(secret),
+    ...inUrlParts(secret),
+    ...inScript(secret),
     JSON.stringify(secret).slice(1, -1),
     inspected(secret),
     ...pieces,

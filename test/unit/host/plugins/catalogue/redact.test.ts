@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { redact } from "../../../../../runtime/host/plugins/catalogue/redact.ts";
+import { toScript } from "../../../../../sdk/standard/commands/script.ts";
 
 const SECRETS = ["S3cr€t/+ &word"];
 
@@ -51,4 +52,16 @@ test("of the Base64 of a whole header, nothing is left that says the secret", ()
 
 test("other texts stay as they are", () => {
   assert.equal(redact("nothing to see, QUJD", ["ABC"]), "nothing to see, QUJD");
+});
+
+test("a secret is redacted as the parts of a URL and a shell script escape it", () => {
+  for (const secret of ["it's-Zebra42", "Zebra42!Tail", 'Zebra42 "ü" (a)@b#tail', "Zebra42\\^|{x}"]) {
+    const url = new URL("http://user@host/");
+    url.password = secret;
+    const script = toScript(["echo ", { value: secret }]);
+    const written = [`http://host/${secret}`, `http://host/?pw=${secret}`].map((text) => new URL(text));
+    const texts = [url.href, `${new URLSearchParams({ pw: secret })}`, script, JSON.stringify(script)];
+    for (const text of [...texts, ...written.flatMap(({ href, pathname, search }) => [href, pathname + search])])
+      assert.doesNotMatch(redact(text, [secret]), /Zebra42/, text);
+  }
 });
