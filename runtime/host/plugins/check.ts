@@ -4,15 +4,28 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { PLUGIN_ERRORS } from "../../../sdk/errors.ts";
 import { referenceOf } from "../../model/plugin-kinds.ts";
 import type { NodeConfig } from "../config.ts";
 import { SystoleError } from "../errors.ts";
 import { importTransport } from "./catalogue/loader.ts";
+import type { Manifest } from "./catalogue/manifest.ts";
 import { readParameters } from "./catalogue/parameters.ts";
 import { resolveSecrets } from "./catalogue/secret-references.ts";
 import { PluginError } from "./plugin-error.ts";
 import { openResidents } from "./sandbox/residents.ts";
 import { transportLoader } from "./transports.ts";
+
+/** These parameters are in the node's file, so the usual advice to correct the CIB would mislead. */
+function checkParameters(schema: Manifest["parameters"], given: Readonly<Record<string, unknown>>, who: string): void {
+  try {
+    readParameters(schema, resolveSecrets(given, who).given, who);
+  } catch (error) {
+    if (!(error instanceof PluginError)) throw error;
+    const advice = "Correct transport.parameters in the node's configuration file.";
+    throw new SystoleError("plugin-invalid", error.message.replace(PLUGIN_ERRORS["plugin-parameters"], advice));
+  }
+}
 
 /**
  * Returns the plugins that have full trust.
@@ -30,7 +43,7 @@ export async function checkConfiguredPlugins(config: NodeConfig): Promise<readon
     const found = await transportLoader({ ...sources, stateDirectory: folder }).find("transport", transport.name);
     const { manifest } = await importTransport(found.source);
     const who = `transport-${transport.name} (${transport.name})`;
-    readParameters(manifest.parameters, resolveSecrets(transport.parameters, who).given, who);
+    checkParameters(manifest.parameters, transport.parameters, who);
     const all = await residents.configured();
     const problems = all.flatMap(({ problem }) => problem?.message ?? []);
     if (problems.length > 0) {
