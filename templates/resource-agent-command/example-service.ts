@@ -1,53 +1,79 @@
-// A service that is controlled with a command-line tool, here Debian's start-stop-daemon. Replace the commands by those of your tool.
+// A server with a command-line tool, here Redis as a cache, with redis-cli. Replace the commands by those of your service.
+//
+// `$` asks the server whether it works, and `daemon` knows whether its processes live. Do not take that from the tool, a pid file or the
+// program's path: a server that hangs, or whose files were replaced, would read as stopped, and the cluster would start it a second time.
 
-import { defineResourceAgent, Type, Words } from "systole/sdk";
+import { AgentError, type Dollar, defineResourceAgent, Type, Words } from "systole/sdk";
 
-/** Exit codes of `start-stop-daemon --status`. Any other one means that it cannot tell. */
-const STATUS = { running: 0, died: 1, stopped: 3 };
+const POLL_MS = 100;
+
+/** Why the server does not work; undefined if it does. */
+async function problemOf($: Dollar, socket: string): Promise<string | undefined> {
+  // With nothrow, you read the result yourself. The timeout is for a server that hangs.
+  const { exitCode, stdout, stderr } = await $`redis-cli -e -s ${socket} PING`.timeout("5s").nothrow();
+  if (exitCode === 0 && stdout.trim() === "PONG") return undefined;
+  return `PING failed: ${(stderr || stdout).trim() || "no answer"}`;
+}
 
 export default defineResourceAgent({
   name: "example-service",
-  summary: "Runs a server in the background with start-stop-daemon",
+  summary: "Runs Redis as a cache, and asks it with redis-cli",
   parameters: Type.Object({
-    program: Type.String({ description: "Path of a binary that stays in the foreground; not a script", pattern: "^/" }),
-    arguments: Words("Its arguments", { default: [] }),
-    pidfile: Type.String({
-      description: "Where its process id is kept; another file for each resource",
-      pattern: "^/",
+    socket: Type.String({ description: "Path of its Unix socket; another one for each resource", pattern: "^/" }),
+    program: Type.String({
+      description: "The server, or a script that runs it in the foreground",
+      default: "redis-server",
     }),
+    arguments: Words("Further arguments of the server", { default: [] }),
   }),
   // Each command is checked word by word. Placeholders are parameters; a last "..." allows any further arguments.
   permissions: {
-    run: [
-      "start-stop-daemon --status --pidfile {pidfile} --exec {program}",
-      "start-stop-daemon --start --oknodo --background --make-pidfile --pidfile {pidfile} --exec {program} -- ...",
-      "start-stop-daemon --stop --oknodo --retry TERM/10/KILL/5 --remove-pidfile --pidfile {pidfile} --exec {program}",
-    ],
-    read: ["{pidfile}"],
+    daemon: ["{program} --port 0 --unixsocket {socket} ..."],
+    run: ["redis-cli --version", "redis-cli -e -s {socket} PING", "redis-cli -e -s {socket} DBSIZE"],
   },
-  timeouts: { monitor: "10s", start: "20s", stop: "30s" },
+  timeouts: { monitor: "10s", start: "20s", stop: "20s" },
 
-  async monitor({ $, fs, params: { program, pidfile } }) {
-    // The cluster also probes nodes where the software is not installed. The service is stopped there, not failed.
-    if ((await fs.readText(pidfile)) === undefined) return "stopped";
-    // A command rejects unless its exit code is 0. With nothrow, you read the code yourself.
-    const { exitCode, stderr } = await $`start-stop-daemon --status --pidfile ${pidfile} --exec ${program}`.nothrow();
-    if (exitCode === STATUS.running) return "running";
-    if (exitCode === STATUS.died || exitCode === STATUS.stopped) return "stopped";
-    // Never read an error as "stopped": the cluster would start the service a second time.
-    return { failed: `start-stop-daemon cannot tell whether it runs (exit code ${exitCode}): ${stderr.trim()}` };
+  // The cluster also probes nodes where the software is not installed. No command is needed to answer "stopped" there.
+  async monitor({ $, daemon, params }) {
+    const { identity, leftBehind } = await daemon.adopt();
+    if (leftBehind.length > 0) return { failed: `processes are left: ${leftBehind.join(", ")}` };
+    if (identity === undefined) return "stopped";
+    const problem = await problemOf($, params.socket);
+    return problem === undefined ? "running" : { failed: problem };
   },
 
-  // No shell is involved. A value is always one argument, and an array is one argument for each element.
-  async start({ $, params }) {
-    const service = ["--pidfile", params.pidfile, "--exec", params.program];
-    await $`start-stop-daemon --start --oknodo --background --make-pidfile ${service} -- ${params.arguments}`;
+  async start({ $, daemon, params, sleep }) {
+    // A command rejects unless its exit code is 0. Where the tool is missing, this fails with "not-installed" before anything runs.
+    await $`redis-cli --version`;
+    await daemon.start(params.program, [
+      "--port",
+      "0",
+      "--unixsocket",
+      params.socket,
+      "--save",
+      "",
+      ...params.arguments,
+    ]);
+    while ((await problemOf($, params.socket)) !== undefined) {
+      const { identity, ended } = await daemon.adopt();
+      if (identity === undefined) throw new AgentError("generic", `${params.program} ended at its start: ${ended}`);
+      await sleep(POLL_MS);
+    }
   },
 
-  // If this rejects or is late, the node is fenced. So it does not ask the server, which may hang, and it kills well within its timeout.
-  async stop({ $, fs, params }) {
-    if ((await fs.readText(params.pidfile)) === undefined) return;
-    const service = ["--pidfile", params.pidfile, "--exec", params.program];
-    await $`start-stop-daemon --stop --oknodo --retry TERM/10/KILL/5 --remove-pidfile ${service}`;
+  // If this fails or is late, the node is fenced. So it needs neither the tool nor an answer: SIGTERM, and SIGKILL well within the timeout.
+  async stop({ daemon }) {
+    await daemon.stop({ graceMs: 5_000 });
+  },
+
+  actions: {
+    keys: {
+      summary: "Count the keys in the cache",
+      // No shell is involved: a value is always one argument, whatever it contains.
+      async run({ $, params }) {
+        const { stdout } = await $`redis-cli -e -s ${params.socket} DBSIZE`;
+        return `The cache has ${stdout.trim()} keys.`;
+      },
+    },
   },
 });

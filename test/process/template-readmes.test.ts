@@ -22,7 +22,7 @@ let watch: ClusterWatch;
 before(async () => {
   mkdirSync(join(directory, "bin"));
   symlinkSync(PROGRAM, join(directory, "bin/systole"));
-  process.env["PATH"] = `${join(directory, "bin")}:${dirname(process.execPath)}:${process.env["PATH"]}:/usr/sbin`;
+  process.env["PATH"] = `${join(directory, "bin")}:${dirname(process.execPath)}:${process.env["PATH"]}`;
   cluster = await DemoCluster.create({ program: PROGRAM, detectionTimeoutMs: 10_000 });
   watch = new ClusterWatch(cluster.nodes);
   for (const node of cluster.nodes) cluster.start(node);
@@ -40,7 +40,7 @@ after(async () => {
 });
 
 function missing(program: string): string | false {
-  const { status } = spawnSync("sh", ["-c", `PATH=$PATH:/usr/sbin command -v ${program}`]);
+  const { status } = spawnSync("sh", ["-c", `command -v ${program}`]);
   return status !== 0 && `${program} is not installed`;
 }
 
@@ -64,7 +64,7 @@ function readme(kind: string, name: string, template?: string) {
 
 for (const [template, skip] of [
   ["minimal", false],
-  ["command", missing("start-stop-daemon")],
+  ["command", missing("redis-server")],
 ] as const) {
   test(`the ${template} resource agent runs alone and in the cluster`, { skip }, async () => {
     const { project, blocks } = readme("resource-agent", template, template);

@@ -99,7 +99,32 @@ test("a plugin has only as much of zx as it uses", async () => {
   );
 });
 
-/** Keeps the imported pools in a file beside itself. */
+/** The test that an author would put beside the agent. As the real zpool, it refuses to import or export a pool twice. */
+const ZPOOL_TEST = `
+import { createFakeWorld, testResourceAgent } from "systole/sdk/testing";
+import agent from "./zpool.ts";
+
+function world() {
+  const imported = new Set(["rpool"]);
+  const zpool = ([verb, pool]) => {
+    if (verb === "list") return { stdout: [...imported].map((name) => name + "\\n").join("") };
+    if (verb === "export") return imported.delete(pool) ? {} : { code: 1, stderr: "cannot open: no such pool" };
+    if (imported.has(pool)) return { code: 1, stderr: "cannot import: a pool with that name already exists" };
+    imported.add(pool);
+    return {};
+  };
+  return {
+    world: createFakeWorld({ commands: { zpool } }),
+    state: () => (imported.has("tank") ? "running" : "stopped"),
+    kill: () => imported.delete("tank"),
+    hang: () => {},
+  };
+}
+
+testResourceAgent(agent, { parameters: { pool: "tank" }, world });
+`;
+
+/** Keeps the imported pool in a file beside itself. */
 const ZPOOL = `#!/bin/sh
 case $1 in
   list) echo tank2; cat "$0.pools" 2>/dev/null || true ;;
@@ -108,15 +133,23 @@ case $1 in
 esac
 `;
 
+function withZpoolAgent(...words: readonly string[]): string {
+  writeFileSync(join(scratch, "zpool.ts"), readPage("docs/zx.md").blocks[0]?.text ?? "");
+  const options = { cwd: scratch, env: { ...process.env, PATH: `${scratch}:${process.env["PATH"]}` } };
+  const { status, stdout, stderr } = spawnSync(process.execPath, [join(ROOT, "dist/systole.mjs"), ...words], options);
+  assert.equal(status, 0, `${stdout}${stderr}`);
+  return `${stdout}${stderr}`;
+}
+
 test("the agent of docs/zx.md manages a pool", () => {
-  const file = join(scratch, "zpool.ts");
-  writeFileSync(file, readPage("docs/zx.md").blocks[0]?.text ?? "");
   writeFileSync(join(scratch, "zpool"), ZPOOL, { mode: 0o755 });
-  const env = { ...process.env, PATH: `${scratch}:${process.env["PATH"]}` };
   for (const verb of ["start", "stop"]) {
-    const words = ["agent", "run", verb, file, "--state", join(scratch, "state"), "--params", "pool=tank"];
-    const { status, stdout, stderr } = spawnSync(process.execPath, [join(ROOT, "dist/systole.mjs"), ...words], { env });
-    assert.equal(status, 0, `${stdout}${stderr}`);
+    withZpoolAgent("agent", "run", verb, "zpool.ts", "--state", "state", "--params", "pool=tank");
     assert.equal(existsSync(join(scratch, "zpool.pools")), verb === "start");
   }
+});
+
+test("the agent of docs/zx.md keeps every rule of the kit, without advice", () => {
+  writeFileSync(join(scratch, "zpool.test.ts"), ZPOOL_TEST);
+  assert.match(withZpoolAgent("conform", "zpool.ts"), /^resource agent zpool keeps all \d+ rules\.\n$/);
 });
