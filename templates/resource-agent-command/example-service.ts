@@ -45,15 +45,8 @@ export default defineResourceAgent({
   async start({ $, daemon, params, sleep }) {
     // A command rejects unless its exit code is 0. Where the tool is missing, this fails with "not-installed" before anything runs.
     await $`redis-cli --version`;
-    await daemon.start(params.program, [
-      "--port",
-      "0",
-      "--unixsocket",
-      params.socket,
-      "--save",
-      "",
-      ...params.arguments,
-    ]);
+    const options = ["--port", "0", "--unixsocket", params.socket, "--save", ""];
+    await daemon.start(params.program, [...options, ...params.arguments]);
     while ((await problemOf($, params.socket)) !== undefined) {
       const { identity, ended } = await daemon.adopt();
       if (identity === undefined) throw new AgentError("generic", `${params.program} ended at its start: ${ended}`);
