@@ -53,6 +53,11 @@ export interface WriteOptions {
   readonly append?: boolean;
   /** Rejects with the system code `EEXIST` if the file exists. */
   readonly exclusive?: boolean;
+  /**
+   * An existing file keeps its owner, group and mode, without setuid, setgid and sticky; `mode` is for a new file only. A symbolic link is
+   * followed or refused, never replaced. A file that cannot be replaced atomically, as in `/proc/sys`, is written in place.
+   */
+  readonly preserve?: boolean;
 }
 
 /** Under `permissions.write`. */

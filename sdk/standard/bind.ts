@@ -73,7 +73,11 @@ function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly u
     const goesOn = binding.outlivesResult;
     const given = args.map((one) => (one === context ? withDollar(call, binding.createDollar) : one));
     call
-      .run(async () => await invoke(given))
+      .run(async () => {
+        const result = await invoke(given);
+        await call.idle();
+        return result;
+      })
       .then(
         (result) => settle(() => resolve(goesOn ? boundTo(call, result) : result), goesOn),
         (error: unknown) => settle(() => reject(explained(error, call))),

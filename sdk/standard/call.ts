@@ -34,6 +34,7 @@ export class Call {
   readonly context: StandardContext;
   readonly #onFailure: (error: unknown) => void;
   readonly #cleanups = new Set<() => void>();
+  readonly #unfinished = new Set<Promise<unknown>>();
   #ended = false;
   #usedStandardApi = false;
   /** The last connection or request that was denied. Libraries tend to report such an error as something else. */
@@ -87,6 +88,18 @@ export class Call {
   onEnd(cleanup: () => void): () => void {
     this.#cleanups.add(cleanup);
     return () => void this.#cleanups.delete(cleanup);
+  }
+
+  /** Registers work that must be done before the call succeeds, as a process of Node.js finishes its writes before it exits. */
+  waitFor(work: Promise<unknown>): void {
+    const remove = (): void => void this.#unfinished.delete(work);
+    this.#unfinished.add(work);
+    work.then(remove, remove);
+  }
+
+  /** Resolves when all work of `waitFor` is done. */
+  async idle(): Promise<void> {
+    while (this.#unfinished.size > 0) await Promise.allSettled(this.#unfinished);
   }
 
   /** Converts the failure of a connection or request, and records a denial. */

@@ -97,12 +97,12 @@ export class FakeFileSystem {
     this.#details.set(path, file);
   }
 
-  #write(path: string, bytes: Buffer, { mode = FILE_MODE, append, exclusive }: WriteOptions = {}): void {
+  #write(path: string, bytes: Buffer, { mode = FILE_MODE, append, exclusive, preserve }: WriteOptions = {}): void {
     checkMode(mode, path);
     const before = this.#file(path);
     if (exclusive === true && before !== undefined) throw failure("EEXIST", "write", path);
-    const kept = append === true ? before : undefined;
-    const whole = kept === undefined ? bytes : Buffer.concat([kept.bytes, bytes]);
+    const kept = append === true || preserve === true ? before : undefined;
+    const whole = append === true && kept !== undefined ? Buffer.concat([kept.bytes, bytes]) : bytes;
     this.#store(path, { mode: kept?.mode ?? mode, modifiedAtMs: this.#nowMs(), bytes: whole });
   }
 

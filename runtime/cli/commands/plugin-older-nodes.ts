@@ -21,7 +21,17 @@ const OLD_MODULES: ReadonlySet<string> = new Set(
 const NEW_NAMES: Readonly<Record<string, readonly string[]>> = {
   run: ["spawn", "$"],
   read: ["readBytes", "list", "stat"],
-  write: ["writeBytes", "makeDirectory", "removeDirectory", "rename", "chmod", "mode", "append", "exclusive"],
+  write: [
+    "writeBytes",
+    "makeDirectory",
+    "removeDirectory",
+    "rename",
+    "chmod",
+    "mode",
+    "append",
+    "exclusive",
+    "preserve",
+  ],
   net: ["http", "startTls", "end", "local", "remote", "cert", "serverName", "alpn", "verify", "systemCode"],
 };
 
@@ -81,6 +91,7 @@ const OPTIONS: ReadonlySet<string> = new Set([
   "mode",
   "append",
   "exclusive",
+  "preserve",
   "cert",
   "serverName",
   "alpn",

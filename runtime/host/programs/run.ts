@@ -7,6 +7,7 @@ import { errorText, systemCode } from "../errors.ts";
 import { startAs } from "../precedence.ts";
 import { environmentFor } from "./environment.ts";
 import { isInstalled, visibleStats } from "./find-program.ts";
+import { discardOutput } from "./leftover-output.ts";
 import { startAsUser } from "./user.ts";
 
 /** Of stdout and stderr each. */
@@ -14,7 +15,7 @@ const OUTPUT_LIMIT_BYTES = 1024 * 1024;
 /** Between SIGTERM and SIGKILL, when a command is aborted. */
 export const KILL_GRACE_MS = 500;
 /** How long output may still come after the command's own end: something that it left behind may hold the pipe open. */
-export const OUTPUT_GRACE_MS = 200;
+const OUTPUT_GRACE_MS = 200;
 
 /** Why a program could not be started, as an AgentError. `path` is the PATH in which it was searched. */
 export function startError(
@@ -64,6 +65,23 @@ export function signalGroup(child: ChildProcess, signal: string): void {
   }
 }
 
+/** Calls `done` once, when a program has exited and its output has ended or is no longer waited for. It must stop reading then. */
+export function afterOutput(child: ChildProcess, done: () => void): void {
+  child.once("exit", () => {
+    let isDone = false;
+    const finish = (): void => {
+      if (isDone) return;
+      isDone = true;
+      clearTimeout(timer);
+      done();
+      for (const pipe of [child.stdout, child.stderr]) discardOutput(pipe);
+    };
+    // The pipes are polled once more first, in case this process was late.
+    const timer = setTimeout(() => setImmediate(finish), OUTPUT_GRACE_MS);
+    child.once("close", finish);
+  });
+}
+
 /** Ends a command that is no longer wanted. The caller does not wait for it. */
 function endGroup(child: ChildProcess): void {
   signalGroup(child, "SIGTERM");
@@ -84,7 +102,7 @@ function collect(stream: NodeJS.ReadableStream | null, overflow?: () => void): (
   });
   // A broken pipe is no news: how the command ended is.
   stream?.on("error", () => undefined);
-  return () => Buffer.concat(chunks).toString("utf8");
+  return () => Buffer.concat(chunks.splice(0)).toString("utf8");
 }
 
 /** What runCommand needs to know of its surroundings. */
@@ -137,17 +155,11 @@ export function runCommand(
     const stderr = collect(child.stderr, isAgent ? undefined : tooMuch);
     signal.addEventListener("abort", onAbort, { once: true });
     child.once("error", (error) => fail(startError(program, directory, error, started.env["PATH"])));
-    child.once("exit", () => {
-      setTimeout(() => {
-        child.stdout?.destroy();
-        child.stderr?.destroy();
-      }, OUTPUT_GRACE_MS).unref();
-    });
-    child.once("close", (code, ended) => {
+    afterOutput(child, () => {
       signal.removeEventListener("abort", onAbort);
-      const result = { code: code ?? -1, stdout: stdout(), stderr: stderr() };
+      const result = { code: child.exitCode ?? -1, stdout: stdout(), stderr: stderr() };
       if (result.code === 0 || options.allowFailure === true) resolve(result);
-      else reject(new AgentError("generic", failure(program, result, ended)));
+      else reject(new AgentError("generic", failure(program, result, child.signalCode)));
     });
     child.stdin?.on("error", () => undefined);
     child.stdin?.end(options.input);

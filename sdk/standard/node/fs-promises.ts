@@ -96,7 +96,7 @@ export async function writeFile(path: PathLike, data: Data, options?: OptionsOrE
   if (!/^[wa][xs]?\+?$/.test(flag)) throw unsupported(`Writing with the flag ${flag}`, "Use w, wx, a or ax.");
   const bytes = await toBytes(data, encoding ?? "utf8");
   signal?.throwIfAborted();
-  const how = { append: flag.startsWith("a"), exclusive: flag.includes("x"), ...creationMode(mode) };
+  const how = { append: flag.startsWith("a"), exclusive: flag.includes("x"), preserve: true, ...creationMode(mode) };
   await change("open", path, (files, absolute) => files.writeBytes(absolute, bytes, how));
 }
 

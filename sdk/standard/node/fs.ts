@@ -1,13 +1,11 @@
 // `node:fs`: the functions of fs-promises.ts with callbacks, and streams. The synchronous functions exist, for libraries to import, and throw.
 
-import { Buffer } from "node:buffer";
 import { Readable, Writable } from "node:stream";
 import { findCall } from "../call.ts";
 import { systemError, unsupported } from "../errors.ts";
 import { constants, Dirent, Stats } from "../files/metadata.ts";
-import promises, { type Options, type PathLike, toOptions } from "./fs-promises.ts";
-
-type StreamOptions = Options & { readonly flags?: string; readonly start?: number; readonly end?: number };
+import { createReadStream, createWriteStream } from "../files/streams.ts";
+import promises, { type PathLike } from "./fs-promises.ts";
 
 function withCallback(operation: (...args: never[]) => Promise<unknown>): (...args: unknown[]) => void {
   return (...args) => {
@@ -30,30 +28,6 @@ function synchronous(name: string): () => never {
 }
 
 const onDescriptor = withCallback(() => Promise.reject(unsupported("A file descriptor", "Use readFile or writeFile.")));
-
-/** Reads the whole file at once. */
-export function createReadStream(path: PathLike, options?: StreamOptions | BufferEncoding): Readable {
-  const { encoding, start = 0, end = Number.POSITIVE_INFINITY }: StreamOptions = toOptions(options);
-  async function* content(): AsyncGenerator<Buffer> {
-    yield Buffer.from(await promises.readFile(path)).subarray(start, end + 1);
-  }
-  return Readable.from(content(), { objectMode: false, ...(encoding ? { encoding } : {}) });
-}
-
-/** Writes the whole file when the stream ends. */
-export function createWriteStream(path: PathLike, options?: StreamOptions | BufferEncoding): Writable {
-  const { encoding, flags, mode, start }: StreamOptions = toOptions(options);
-  if (start !== undefined) throw unsupported("Writing at a position", "Write the whole file.");
-  const chunks: Buffer[] = [];
-  return new Writable({
-    defaultEncoding: encoding ?? "utf8",
-    write(chunk: Buffer, _encoding, done) {
-      chunks.push(chunk);
-      done();
-    },
-    final: (done) => void promises.writeFile(path, chunks, { flag: flags, mode }).then(() => done(), done),
-  });
-}
 
 /** A denial is not "does not exist", and this callback cannot take an error: it fails the call. */
 export function exists(path: PathLike, callback: (exists: boolean) => void): void {
@@ -153,7 +127,16 @@ export const fchownSync = synchronous("fchownSync");
 export const futimesSync = synchronous("futimesSync");
 
 export const { F_OK, R_OK, W_OK, X_OK } = constants;
-export { constants, Dirent, promises, Readable as ReadStream, Stats, Writable as WriteStream };
+export {
+  constants,
+  createReadStream,
+  createWriteStream,
+  Dirent,
+  promises,
+  Readable as ReadStream,
+  Stats,
+  Writable as WriteStream,
+};
 
 export default {
   ...{ readFile, writeFile, appendFile, readdir, stat, lstat, access, mkdir, mkdtemp, unlink, rmdir, rm, rename },

@@ -162,10 +162,12 @@ class Execution {
     const chunks: Buffer[] = [];
     const write = async (): Promise<void> => {
       await this.promise;
-      await this.#scope.context.fs.writeBytes(path, Buffer.concat(chunks)).catch((error: unknown) => {
-        if (isAgentError(error) && error.denied === true) this.#scope.fail(error);
-        throw error;
-      });
+      await this.#scope.context.fs
+        .writeBytes(path, Buffer.concat(chunks), { preserve: true })
+        .catch((error: unknown) => {
+          if (isAgentError(error) && error.denied === true) this.#scope.fail(error);
+          throw error;
+        });
     };
     const writer = new Writable({
       write(chunk: Buffer, _encoding, done) {

@@ -2,7 +2,17 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { sourceOfPlugin } from "../../../runtime/cli/commands/plugin-file.ts";
@@ -76,6 +86,36 @@ test("a denied file that nobody catches fails the call with the line to add", as
   const { result, reason } = await files("uncaught", prepareFiles);
   assert.equal(result, "privileges");
   assert.match(reason, /read.*closed\/secret/s);
+});
+
+test("a call waits for the writes of its streams, and fails with them", async () => {
+  const outcome = await files("unawaited", prepareFiles);
+  assertPassed(outcome);
+  assert.equal(readFileSync(join(outcome.directory, "open/a"), "utf8"), "one two");
+  assert.equal((await files("unawaited and denied", prepareFiles)).result, "privileges");
+});
+
+test("each way to overwrite a file keeps its owner, group and mode", async () => {
+  const names = ["written", "copied", "streamed", "piped", "linked"];
+  const { uid, gid } = process.getuid?.() === 0 ? { uid: 1234, gid: 5678 } : statSync(scratch);
+  const outcome = await files("overwrite", (directory) => {
+    prepareFiles(directory);
+    symlinkSync("linked", join(directory, "open/alias"));
+    for (const file of names.map((name) => join(directory, "open", name))) {
+      writeFileSync(file, "old and longer");
+      chownSync(file, uid, gid);
+      chmodSync(file, 0o660);
+    }
+  });
+  assertPassed(outcome);
+  for (const file of names.map((name) => join(outcome.directory, "open", name))) {
+    const status = statSync(file);
+    assert.deepEqual(
+      [readFileSync(file, "utf8"), status.uid, status.gid, status.mode & 0o7777],
+      ["new", uid, gid, 0o660],
+      file,
+    );
+  }
 });
 
 test("a plugin has only as much of zx as it uses", async () => {

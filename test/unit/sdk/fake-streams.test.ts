@@ -57,6 +57,8 @@ test("files have bytes, modes and directories", async () => {
   ]);
   world.files.set("/a/b/old", "changed");
   assert.deepEqual(await fs.readBytes("/a/b/old"), bytes("changed"));
+  await fs.writeText("/a/b/old", "kept", { preserve: true, mode: 0o666 });
+  assert.deepEqual([await fs.readText("/a/b/old"), (await fs.stat("/a/b/old"))?.mode], ["kept", 0o640]);
   await assert.rejects(fs.removeDirectory("/a"), { systemCode: "ENOTEMPTY" });
   await assert.rejects(fs.writeText("/a/given", "", { exclusive: true }), { systemCode: "EEXIST" });
   await assert.rejects(fs.chmod("/a/given", 0o4755), { systemCode: "EPERM" });

@@ -1,9 +1,7 @@
 // The contents of files for plugins. paths.ts decides what a path may lead to.
 
-import { randomUUID } from "node:crypto";
-import { constants, readFileSync, type Stats } from "node:fs";
-import { chmod, type FileHandle, lstat, open, rename, rm, unlink } from "node:fs/promises";
-import { join } from "node:path";
+import { constants, readFileSync } from "node:fs";
+import { chmod, type FileHandle, lstat, open, rename, unlink } from "node:fs/promises";
 import { AgentError } from "../../../../sdk/errors.ts";
 import { checkMode, FILE_MODE } from "../../../../sdk/grants/modes.ts";
 import { plainPath } from "../../../../sdk/grants/spellings.ts";
@@ -12,30 +10,24 @@ import { systemCode } from "../../errors.ts";
 import { turns } from "../../turns.ts";
 import { PluginError } from "../plugin-error.ts";
 import { listDirectory, makeDirectory, removeDirectory, statPath } from "./directories.ts";
+import { appendFile, checkReplaceable, createFile, overwriteFile, replaceFile } from "./file-writes.ts";
 import type { PathGrants } from "./grants.ts";
-import { type Held, hold, holding, ifMissing, noDirectory, pinned, problem } from "./paths.ts";
+import { followed } from "./links.ts";
+import {
+  checkChangeable,
+  checkRegular,
+  type Held,
+  hold,
+  holding,
+  ifMissing,
+  noDirectory,
+  pinned,
+  problem,
+} from "./paths.ts";
 
 export const FILE_LIMIT_BYTES = 1024 * 1024;
 /** Most files are smaller, and a buffer of the largest size takes longer to make than a file to read. */
 const FIRST_BYTES = 64 * 1024;
-/** setuid, setgid and sticky. */
-const SPECIAL_BITS = 0o7000;
-
-function checkRegular(status: Stats, path: string): void {
-  if (status.isFile()) return;
-  throw new AgentError("generic", `${path} is not a regular file.`, {
-    systemCode: status.isDirectory() ? "EISDIR" : "EINVAL",
-  });
-}
-
-/** Root keeps a file's setuid bit when it appends, and a hard link is also a file outside of the grant. */
-function checkChangeable(status: Stats, path: string): void {
-  const refuse = (why: string): never => {
-    throw new AgentError("privileges", `${path} was not changed, because it has ${why}.`, { systemCode: "EPERM" });
-  };
-  if ((status.mode & SPECIAL_BITS) !== 0) refuse("the setuid, setgid or sticky bit");
-  if (status.isFile() && status.nlink > 1) refuse("more than one hard link");
-}
 
 /** What is in an open file; throws when that is too much, or when it is no file that has an end. */
 async function wholeFile(file: FileHandle, path: string): Promise<Buffer> {
@@ -133,50 +125,29 @@ async function changing(
   }
 }
 
-/** Rejects with EEXIST if there is such a file. The mode does not depend on the umask. */
-async function createFile(name: string, bytes: Uint8Array, mode: number, append = false): Promise<void> {
-  const file = await open(name, append ? "ax" : "wx", FILE_MODE);
-  try {
-    await file.writeFile(bytes);
-    if (mode !== FILE_MODE) await file.chmod(mode);
-  } catch (error) {
-    await rm(name, { force: true });
-    throw error;
-  } finally {
-    await file.close();
-  }
+/** Where a trusted link leads. What is below the written-out part of a grant keeps that spelling, since the grant is matched by it. */
+async function linkTarget(grants: PathGrants, held: Held): Promise<string> {
+  const target = await followed(held.real);
+  const written = grants.writtenOut({ kind: "write", path: held.granted });
+  const base = await followed(written);
+  return target.startsWith(`${base}/`) ? written + target.slice(base.length) : target;
 }
 
-/** A device, a FIFO or a socket is never replaced by a file. */
-async function checkReplaceable({ file }: Held, path: string): Promise<void> {
-  const status = await lstat(file).catch(ifMissing);
-  if (status !== undefined && !status.isSymbolicLink()) checkRegular(status, path);
-}
-
-async function replaceFile(held: Held, path: string, bytes: Uint8Array, mode: number): Promise<void> {
-  await checkReplaceable(held, path);
-  const fresh = join(held.folder, `.${held.name}.${randomUUID()}`);
-  await createFile(fresh, bytes, mode);
-  try {
-    await rename(fresh, held.file);
-  } catch (error) {
-    await rm(fresh, { force: true });
-    throw error;
-  }
-}
-
-async function appendFile(held: Held, path: string, bytes: Uint8Array, mode: number): Promise<void> {
-  try {
-    await createFile(held.file, bytes, mode, true);
-    return;
-  } catch (error) {
-    if (systemCode(error) !== "EEXIST") throw error;
-  }
-  await pinned(held, async (name, status) => {
-    checkRegular(status, path);
-    checkChangeable(status, path);
-    const file = await open(name, constants.O_WRONLY | constants.O_APPEND);
-    await file.writeFile(bytes).finally(() => file.close());
+/** As `changing`, but a trusted link in the last place is followed too, if its target is granted by itself. */
+async function writingThrough(grants: PathGrants, path: string, write: (held: Held) => Promise<void>): Promise<void> {
+  const isLink = async ({ file }: Held): Promise<boolean> =>
+    (await lstat(file).catch(ifMissing))?.isSymbolicLink() === true;
+  const writeTarget = async (target: Held): Promise<void> => {
+    if (!(await isLink(target))) return await write(target);
+    throw new AgentError(
+      "generic",
+      `${path} was not written: it is a symbolic link of another user, or a loop of links (ELOOP). Write to its target.`,
+      { systemCode: "ELOOP" },
+    );
+  };
+  await changing(grants, "write", path, true, async (held) => {
+    if (await isLink(held)) await changing(grants, "write", await linkTarget(grants, held), true, writeTarget);
+    else await write(held);
   });
 }
 
@@ -187,12 +158,15 @@ async function writeFile(
   options: WriteOptions = {},
 ): Promise<void> {
   const mode = checkMode(options.mode ?? FILE_MODE, path);
-  await changing(grants, "write", path, true, async (held) => {
+  const write = async (held: Held): Promise<void> => {
     if (bytes.length > FILE_LIMIT_BYTES) throw tooLarge(path);
     if (options.exclusive === true) await createFile(held.file, bytes, mode);
     else if (options.append === true) await appendFile(held, path, bytes, mode);
+    else if (options.preserve === true) await overwriteFile(held, path, bytes, mode);
     else await replaceFile(held, path, bytes, mode);
-  });
+  };
+  if (options.preserve === true && options.exclusive !== true) await writingThrough(grants, path, write);
+  else await changing(grants, "write", path, true, write);
 }
 
 /** The refusal of a write above the limit. */

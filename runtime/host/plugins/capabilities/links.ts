@@ -7,7 +7,7 @@ import { join } from "node:path";
 const MOST_LINKS = 40;
 
 /** Links of root, or of whom Systole runs as: nobody else can have put them there. */
-function isTrusted(uid: number): boolean {
+export function isTrusted(uid: number): boolean {
   return uid === 0 || uid === process.geteuid?.();
 }
 

@@ -41,6 +41,25 @@ export function ifMissing(error: unknown): undefined {
   throw error;
 }
 
+/** setuid, setgid and sticky. */
+const SPECIAL_BITS = 0o7000;
+
+export function checkRegular(status: Stats, path: string): void {
+  if (status.isFile()) return;
+  throw new AgentError("generic", `${path} is not a regular file.`, {
+    systemCode: status.isDirectory() ? "EISDIR" : "EINVAL",
+  });
+}
+
+/** Root keeps a file's setuid bit when it appends, and a hard link is also a file outside of the grant. */
+export function checkChangeable(status: Stats, path: string): void {
+  const refuse = (why: string): never => {
+    throw new AgentError("privileges", `${path} was not changed, because it has ${why}.`, { systemCode: "EPERM" });
+  };
+  if ((status.mode & SPECIAL_BITS) !== 0) refuse("the setuid, setgid or sticky bit");
+  if (status.isFile() && status.nlink > 1) refuse("more than one hard link");
+}
+
 /** Opens a folder to name what is in it, without the right to read it. */
 const O_PATH = IS_LINUX ? 0o10000000 : 0;
 

@@ -15,7 +15,7 @@ import {
 import { startAs } from "../../precedence.ts";
 import { environmentFor } from "../../programs/environment.ts";
 import { visibleStats } from "../../programs/find-program.ts";
-import { KILL_GRACE_MS, OUTPUT_GRACE_MS, signalGroup, startError } from "../../programs/run.ts";
+import { afterOutput, KILL_GRACE_MS, signalGroup, startError } from "../../programs/run.ts";
 import { startAsUser } from "../../programs/user.ts";
 import type { CallScope } from "./call-scope.ts";
 import type { PathGrants } from "./grants.ts";
@@ -60,23 +60,22 @@ function terminate(child: ChildProcessWithoutNullStreams): void {
 function watch(
   child: ChildProcessWithoutNullStreams,
   program: string,
-  stdout: StreamReader,
-  stderr: StreamReader,
+  { stdout, stderr, release }: { stdout: StreamReader; stderr: StreamReader; release: () => void },
   scope: CallScope,
 ): Subprocess {
   const broken = (error: unknown): AgentError =>
     error instanceof AgentError
       ? error
       : new AgentError("generic", `${program} has closed a pipe (EPIPE).`, { cause: error, systemCode: "EPIPE" });
-  stdout.attach(child.stdout, broken);
-  stderr.attach(child.stderr, broken);
+  const attached = [stdout.attach(child.stdout, broken), stderr.attach(child.stderr, broken)];
   child.stdin.on("error", () => undefined);
   child.once("exit", () => {
     for (const reader of [stdout, stderr]) reader.readAhead(REST_OF_OUTPUT_BYTES);
-    // What it left behind may hold the pipes open. They are polled once more first, in case this process was late.
-    const cut = (): void => void [child.stdout.destroy(), child.stderr.destroy()];
-    const timer = setTimeout(() => setImmediate(cut), OUTPUT_GRACE_MS);
-    child.once("close", () => clearTimeout(timer));
+  });
+  afterOutput(child, () => {
+    for (const detach of attached) detach();
+    for (const reader of [stdout, stderr]) reader.finish();
+    release();
   });
   const exited = new Promise<ExitStatus>((resolve) => {
     child.once("exit", (code, signal) => resolve(signal === null ? { code: code ?? -1 } : { code: -1, signal }));
@@ -132,8 +131,7 @@ async function start(
     // Without a pid it emits its error instead.
     if (spawned.pid === undefined) await once(spawned, "spawn");
     child = spawned;
-    child.once("close", release);
-    return watch(child, program, stdout, stderr, scope);
+    return watch(child, program, { stdout, stderr, release }, scope);
   } catch (error) {
     release();
     throw startError(program, directory, error, started.env["PATH"]);

@@ -20,7 +20,10 @@ const peer = Form(
 );
 const local = Form({ address: Text({ maxLength: 255 }), port: Integer({ minimum: 0, maximum: 65_535 }) }, strict);
 const writeOptions = Optional(
-  Form({ mode: Optional(Integer()), append: Optional(Flag()), exclusive: Optional(Flag()) }, strict),
+  Form(
+    { mode: Optional(Integer()), append: Optional(Flag()), exclusive: Optional(Flag()), preserve: Optional(Flag()) },
+    strict,
+  ),
 );
 const headers = Optional(List(Type.Tuple([Text(), Text()])));
 const httpOptions = Form({ method: Optional(Text()), headers, tls, socketPath: Optional(Text()) }, strict);

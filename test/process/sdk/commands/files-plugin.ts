@@ -1,13 +1,14 @@
 // Scenarios for node:fs and for the libraries of zx. Those of PASSING assert by themselves.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import fs, { createReadStream, createWriteStream, existsSync } from "node:fs";
 import * as files from "node:fs/promises";
 import { homedir } from "node:os";
 import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { defineResourceAgent, Type } from "systole/sdk";
-import { cd, fs as extra, glob, YAML } from "zx";
+import { $, cd, fs as extra, glob, YAML } from "zx";
 
 type Scenarios = Readonly<Record<string, (open: string, directory: string) => Promise<unknown>>>;
 
@@ -60,8 +61,33 @@ export const PASSING: Scenarios = {
     await promisify(fs.writeFile)(`${open}/a`, "text");
     await pipeline(createReadStream(`${open}/a`, { start: 1 }), createWriteStream(`${open}/b`));
     assert.equal(await promisify(fs.readFile)(`${open}/b`, "utf8"), "ext");
+    await pipeline(extra.createReadStream(`${open}/b`), extra.createWriteStream(`${open}/a`));
+    assert.equal(await files.readFile(`${open}/a`, "utf8"), "ext");
     await assert.rejects(promisify(fs.stat)(`${open}/c`), { code: "ENOENT" });
     assert.throws(() => existsSync(`${open}/a`), { code: "unimplemented" });
+  },
+  async "a write stream confirms only what is in the file"(open) {
+    const write = (stream: fs.WriteStream, data: string | Uint8Array): Promise<unknown> =>
+      new Promise((resolve) => stream.write(data, (error) => resolve(error ?? undefined)));
+    await files.writeFile(`${open}/a`, "old ");
+    for (const [flags, expected] of Object.entries({ a: "old one", w: "one" })) {
+      const stream = createWriteStream(`${open}/a`, { flags });
+      assert.equal(await write(stream, "one"), undefined);
+      assert.equal(await files.readFile(`${open}/a`, "utf8"), expected);
+      stream.write(" two");
+      stream.write(" three");
+      await new Promise((resolve) => stream.close(resolve));
+      assert.deepEqual([await files.readFile(`${open}/a`, "utf8"), stream.bytesWritten], [`${expected} two three`, 13]);
+    }
+    const large = createWriteStream(`${open}/large`, { flags: "wx" });
+    await once(large, "ready");
+    assert.equal(await write(large, new Uint8Array(1_100_000)), undefined);
+    assert.equal((await files.stat(`${open}/large`)).size, 1_100_000);
+    const refused = createWriteStream(`${open}/a`, { flags: "wx" }).on("error", () => undefined);
+    assert.equal(Object(await write(refused, "x")).code, "EEXIST");
+    const reader = createReadStream(`${open}/a`);
+    await new Promise((resolve) => reader.close(resolve));
+    assert.ok(reader.destroyed);
   },
   async "what is not granted is EACCES, and the call goes on"(open, directory) {
     await files.writeFile(`${open}/a`, "");
@@ -103,13 +129,35 @@ export const PASSING: Scenarios = {
   },
 };
 
-const OTHERS: Scenarios = { uncaught: (_open, directory) => files.readFile(`${directory}/closed/secret`) };
+const OTHERS: Scenarios = {
+  uncaught: (_open, directory) => files.readFile(`${directory}/closed/secret`),
+  async unawaited(open) {
+    const stream = createWriteStream(`${open}/a`);
+    stream.write("one ");
+    stream.end("two");
+  },
+  async "unawaited and denied"(_open, directory) {
+    createWriteStream(`${directory}/closed/secret`).end("x");
+  },
+  async overwrite(open) {
+    await files.writeFile(`${open}/source`, "new");
+    await files.writeFile(`${open}/written`, "new", { mode: 0o666 });
+    await files.copyFile(`${open}/source`, `${open}/copied`);
+    await pipeline(["n", "ew"], createWriteStream(`${open}/streamed`));
+    await $`printf new`.pipe(`${open}/piped`);
+    await pipeline(["n", "ew"], createWriteStream(`${open}/alias`));
+  },
+};
 
 export default defineResourceAgent({
   name: "files-plugin",
   summary: "Scenarios for files",
   parameters: Type.Object({ scenario: Type.String(), directory: Type.String() }),
-  permissions: { read: ["{directory}/open/**", "{directory}/partly/*.conf"], write: ["{directory}/open/**"] },
+  permissions: {
+    run: ["printf new"],
+    read: ["{directory}/open/**", "{directory}/partly/*.conf"],
+    write: ["{directory}/open/**"],
+  },
   async monitor({ params: { scenario: name, directory } }) {
     const scenario = { ...PASSING, ...OTHERS }[name];
     assert.ok(scenario);

@@ -1,12 +1,15 @@
 // `ctx.fs` through the real sandbox, with real files, links and FIFOs.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import {
   chmodSync,
   existsSync,
+  lchownSync,
   linkSync,
+  lstatSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
   statSync,
   symlinkSync,
@@ -15,6 +18,7 @@ import {
 import { join } from "node:path";
 import { test } from "node:test";
 import { proposePermissions } from "../../../../../runtime/host/plugins/capabilities/audit.ts";
+import { ROOT } from "../../../../docs/pages.ts";
 import { sandboxedPlugin } from "./scenarios.ts";
 
 const LIMIT = { timeout: 300_000 };
@@ -182,4 +186,103 @@ test("no operation reaches beyond its grant, through links, modes or special fil
     ["secret", 0o600],
   );
   assert.deepEqual(["open/new", "far", "closed/a"].map(at).filter(existsSync), []);
+});
+
+const overwrite = plugin.add(async ({ fs, params: { directory, input } }, { outcome }) => {
+  const outcomes: string[] = [];
+  for (const name of input)
+    outcomes.push(await outcome(fs.writeText(`${directory}/open/${name}`, "new", { preserve: true })));
+  return outcomes.map((one) => one.replace(directory, ""));
+});
+
+test("preserve follows links only within the grant, and keeps no setuid bit and no hard link", LIMIT, async () => {
+  const { directory, at } = prepare();
+  symlinkSync("made", at("open/dangling"));
+  symlinkSync("loop", at("open/loop"));
+  symlinkSync("../closed/made", at("open/dangling-out"));
+  const long = "n".repeat(250);
+  writeFileSync(at(`open/${long}`), "old");
+  const expected = {
+    ...{ "to-plain": "ok", dangling: "ok", setuid: "ok", hard: "ok", [long]: "ok", fifo: "EINVAL", loop: "ELOOP" },
+    ...{ "to-file": 'denied write: ["/closed/secret"]', "dangling-out": 'denied write: ["/closed/made"]' },
+  };
+  assert.deepEqual(await overwrite({ directory, input: Object.keys(expected) }), Object.values(expected));
+  for (const name of ["plain", "made", "setuid", "hard", long])
+    assert.equal(readFileSync(at(`open/${name}`), "utf8"), "new");
+  assert.ok(lstatSync(at("open/to-plain")).isSymbolicLink());
+  assert.deepEqual(await overwrite({ directory: at("open/to-top"), input: ["to-plain"] }), ["ok"]);
+  assert.equal(statSync(at("open/setuid")).mode & 0o7777, 0o755);
+  assert.equal(readFileSync(at("closed/secret"), "utf8"), "secret");
+});
+
+const AS_ROOT = { ...LIMIT, skip: process.getuid?.() !== 0 && "needs root" };
+
+test("preserve refuses the link of another user, and that user's file in a shared directory", AS_ROOT, async () => {
+  const { directory, at } = prepare();
+  lchownSync(at("open/to-plain"), 1234, 1234);
+  lchownSync(at("open/plain"), 1234, 1234);
+  chmodSync(at("open"), 0o1777);
+  assert.deepEqual(await overwrite({ directory, input: ["to-plain", "plain"] }), ["ELOOP", "EACCES"]);
+  assert.equal(readFileSync(at("open/to-plain"), "utf8"), "secret");
+});
+
+const replace = plugin.add(async ({ fs, params: { directory } }) => {
+  for (const name of ["setuid", "to-file"]) await fs.writeText(`${directory}/open/${name}`, "new");
+});
+
+test("without preserve, a file or a link is replaced by a private file", LIMIT, async () => {
+  const { directory, at } = prepare();
+  await replace({ directory });
+  for (const name of ["setuid", "to-file"]) assert.equal(lstatSync(at(`open/${name}`)).mode, 0o100600);
+  assert.equal(readFileSync(at("closed/secret"), "utf8"), "secret");
+});
+
+const KERNEL_AGENT = `import { writeFile } from "node:fs/promises";
+import { defineResourceAgent, Type } from "systole/sdk";
+const SYSCTL = "/proc/sys/net/ipv4/ip_nonlocal_bind";
+export default defineResourceAgent({
+  name: "kernel", summary: "Writes files that cannot be replaced", parameters: Type.Object({ directory: Type.String() }),
+  permissions: { write: ["/proc/sys/net/ipv4/*", "/sys/class/net/lo/mtu", "{directory}/*"] },
+  async monitor({ fs, params: { directory } }) {
+    const code = (work) => work.then(() => "ok", (error) => error.code === "generic" ? error.systemCode : error.code);
+    const codes = [
+      await code(fs.writeText(SYSCTL, "1")),
+      await code(writeFile(SYSCTL, "1")),
+      await code(writeFile(SYSCTL, "no number")),
+      await code(writeFile("/proc/sys/net/ipv4/no_such_setting", "1")),
+      await code(writeFile("/sys/class/net/lo/mtu", "1400")),
+      await code(writeFile(directory + "/mounted", "new")),
+      await code(writeFile(directory + "/setuid", "new")),
+    ];
+    await writeFile(directory + "/codes", codes.join(" "));
+    return "running";
+  },
+  async start() {}, async stop() {},
+});`;
+
+const NAMESPACES = ["--net", "--mount", "--propagation", "private"];
+const hasNamespaces = spawnSync("unshare", [...NAMESPACES, "mount", "-t", "sysfs", "sysfs", "/sys"]).status === 0;
+const IN_NAMESPACES = { ...LIMIT, skip: !hasNamespaces && "needs network and mount namespaces" };
+
+test("settings of the kernel and mount points are written in place", IN_NAMESPACES, () => {
+  const { directory, at } = prepare();
+  writeFileSync(at("kernel.ts"), KERNEL_AGENT);
+  const script = `set -e; mount -t sysfs sysfs /sys; touch blind/mounted blind/setuid
+    mount --bind open/plain blind/mounted; mount --bind open/setuid blind/setuid
+    "$@" >&2; cat /proc/sys/net/ipv4/ip_nonlocal_bind /sys/class/net/lo/mtu blind/codes`;
+  const systole = [process.execPath, join(ROOT, "dist/systole.mjs"), "agent", "run", "monitor", "./kernel.ts"];
+  const words = [...systole, "--state", at("state"), "--params", `directory=${at("blind")}`];
+  const { stdout, stderr } = spawnSync("unshare", [...NAMESPACES, "sh", "-c", script, "sh", ...words], {
+    cwd: directory,
+    encoding: "utf8",
+  });
+  assert.equal(stdout, "1\n1400\nENOTSUP ok EINVAL ENOENT ok ok EPERM", stderr);
+  assert.deepEqual(
+    ["plain", "setuid"].map((name) => readFileSync(at(`open/${name}`), "utf8")),
+    ["new", "secret"],
+  );
+  assert.deepEqual(
+    readdirSync(at("blind")).filter((name) => name.startsWith(".")),
+    [],
+  );
 });

@@ -1,7 +1,7 @@
 // `ctx.spawn` and `ctx.shell` through the real sandbox, with real programs.
 
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { proposePermissions } from "../../../../../runtime/host/plugins/capabilities/audit.ts";
@@ -99,4 +99,24 @@ test("a shell's whole group ends with the call, and its handle serves no later c
   assert.equal(said, "any command\n");
   await eventually(() => !lives(pid), "the child that ignores SIGTERM is gone");
   assert.match(String(await stale()), /call is over/);
+});
+
+const forking = sandboxedPlugin({ run: ["sh"] });
+const forks = forking.add(async ({ run, spawn, params: { directory, input } }, { text }) => {
+  const [script = ""] = input;
+  const spawned = await spawn("sh", ["-c", script, `${directory}/spawn`]);
+  return [await text(spawned.stdout), (await run("sh", ["-c", script, `${directory}/run`])).stdout];
+});
+
+test("what a program leaves running can print after the call", LIMIT, async () => {
+  const directory = forking.directory();
+  const print = "head -c 2000000 /dev/zero";
+  const server = `until [ -e $0.go ] || [ ! -d ${directory} ]; do sleep 0.05; done; ${print} && ${print} >&2; echo $? >$0.status`;
+  assert.deepEqual(await forks({ directory, input: [`(${server}) & echo started`] }), ["started\n", "started\n"]);
+  for (const name of ["spawn", "run"]) {
+    writeFileSync(join(directory, `${name}.go`), "");
+    const file = join(directory, `${name}.status`);
+    const status = await eventually(() => existsSync(file) && (readFileSync(file, "utf8") || false), "its status");
+    assert.equal(status, "0\n", name);
+  }
 });

@@ -1,0 +1,28 @@
+// What a program leaves running has inherited its output, and would die of SIGPIPE if that were closed. So it is read and discarded.
+
+import { Socket } from "node:net";
+import type { Readable } from "node:stream";
+
+/** Each takes a file descriptor of the node. Further ones are closed. */
+const MAXIMUM_PIPES = 256;
+/** After each chunk, so that a process that prints without end does not keep the node busy. */
+const PAUSE_MS = 10;
+
+let openPipes = 0;
+
+/** Takes a pipe from its readers and discards the rest of it. It does not keep this process alive. */
+export function discardOutput(pipe: Readable | null): void {
+  if (pipe === null || pipe.destroyed) return;
+  if (!(pipe instanceof Socket) || openPipes >= MAXIMUM_PIPES) return void pipe.destroy();
+  openPipes += 1;
+  pipe.removeAllListeners("data");
+  pipe.on("data", () => {
+    pipe.pause();
+    setTimeout(() => pipe.resume(), PAUSE_MS).unref();
+  });
+  pipe.on("error", () => undefined);
+  pipe.once("close", () => {
+    openPipes -= 1;
+  });
+  pipe.unref().resume();
+}
