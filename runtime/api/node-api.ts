@@ -10,6 +10,7 @@ import type { NodeHost } from "../host/node-host.ts";
 import { PluginError } from "../host/plugins/plugin-error.ts";
 import type { PluginHost } from "../host/plugins/types.ts";
 import { precedence } from "../host/precedence.ts";
+import { LEVEL_OF_PURPOSES } from "../host/proof-exchange.ts";
 import type { PulseLink } from "../host/pulse-link.ts";
 import type { TransportReport } from "../host/pulse-protocol.ts";
 import { rivalProblems } from "../host/rivals.ts";
@@ -199,13 +200,17 @@ async function proveEverywhere(
   { host, plugins, config }: NodeApiParts,
   wish: ApiParams<"plugin-prove">,
 ): Promise<ApiResult<"plugin-prove">> {
-  const others = host.proveOnOthers(wish);
+  const members = wish.purpose === undefined ? [] : (host.standing?.view.members ?? []);
+  const older = members.filter(({ featureLevel }) => featureLevel < LEVEL_OF_PURPOSES).map(({ id }) => id);
+  const others = host.proveOnOthers(wish, older);
   const own = await plugins.trust.prove(wish);
   const answered = await others;
   const nodes = config.nodes
     .filter(({ id }) => id !== config.self.id)
     .map(({ id, name }) => {
-      const text = "it is not in the cluster now. When it joins, it tests the new version before it uses it.";
+      const text = older.includes(id)
+        ? "it runs an older release, and was not asked."
+        : "it is not in the cluster now. When it joins, it tests the new version before it uses it.";
       const { state = "absent" as const, text: said = text } = answered.find((one) => one.id === id) ?? {};
       return { node: name, state, text: said };
     });

@@ -350,6 +350,8 @@ export const API = {
       {
         ...{ kind: id, name: id, sha512, signatures: Type.Array(signature, { maxItems: 16 }) },
         shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
+        /** See PluginWish. Members of an older release are not asked then. */
+        purpose: Type.Optional(Type.Enum(["add", "rollback"])),
       },
       closed,
     ),

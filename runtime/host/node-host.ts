@@ -265,8 +265,8 @@ export class NodeHost {
   }
 
   /** What the other members of the view say of new bytes of a plugin. Never rejects, and takes no longer than a bounded time. */
-  proveOnOthers(wish: Omit<ProofWish, "request">): Promise<readonly NodeProof[]> {
-    return this.exchanges.proofs.askOthers(wish);
+  proveOnOthers(wish: Omit<ProofWish, "request">, except: readonly NodeId[]): Promise<readonly NodeProof[]> {
+    return this.exchanges.proofs.askOthers(wish, except);
   }
 
   /** What happened, as all members have written it down. Never rejects, and takes no longer than a bounded time. */

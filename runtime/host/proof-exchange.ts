@@ -9,6 +9,8 @@ import type { BundleMessage, ProofWish } from "./schema/bundle.ts";
 
 /** Beyond the time for which a new version is watched: to fetch the bytes, start them and look at everything. */
 export const PROOF_PATIENCE_MS = 45_000;
+/** The first feature level that knows the `purpose` of a wish. */
+export const LEVEL_OF_PURPOSES = 5;
 /** Proofs that one node makes for others at a time; each is a process. */
 export const MAX_PROOFS = 4;
 /** Of what another node says. */
@@ -41,9 +43,12 @@ export class ProofExchange {
     this.#options = options;
   }
 
-  /** What the other members say, by id. Never rejects. */
-  async askOthers(wish: Omit<ProofWish, "request">): Promise<readonly NodeProof[]> {
-    const peers = [...this.#options.peers()].sort((a, b) => a - b);
+  /** What the other members say, by id; those in `except` are not asked. Never rejects. */
+  async askOthers(wish: Omit<ProofWish, "request">, except: readonly NodeId[] = []): Promise<readonly NodeProof[]> {
+    const peers = this.#options
+      .peers()
+      .filter((peer) => !except.includes(peer))
+      .sort((a, b) => a - b);
     return await Promise.all(peers.map((peer) => this.#ask(peer, wish)));
   }
 

@@ -55,6 +55,7 @@ async function began(t: Parameters<typeof Field.create>[0], nodes = 3) {
   const write = (file: string, text: string): void => writeFileSync(join(field.directory, file), text);
   write("first.ts", lamp("first"));
   write("second.ts", lamp("second", "/* looks twice */"));
+  write("demanding.ts", lamp("demanding").replace("Type.String()", "Type.String(), lock: Type.String()"));
   write("third.ts", lamp("third", "", ', run: ["lampctl *"]'));
   write("blind.ts", lamp("blind", 'return "stopped";'));
   const run = async (code: number, node: FieldNode, ...words: readonly string[]): Promise<Said> => {
@@ -111,6 +112,8 @@ test("a plugin is added, fetched by the other nodes, updated, watched, refused a
     "the node that the resource runs on is asked, whoever asks",
   );
 
+  assert.match((await run(1, elsewhere, "update", "./demanding.ts", "--yes")).err, /light as started on \w+: .*lock/);
+
   const wider = await run(1, home, "update", "./third.ts");
   assert.match(wider.err, /the plugin's permissions need your approval/);
   assert.match(wider.err, /\+ {2}run {4}lampctl \* {6}run programs .*WIDER: it could not do this before/);
@@ -131,6 +134,12 @@ test("a plugin is added, fetched by the other nodes, updated, watched, refused a
     (await run(1, home, "remove", "lamp")).err,
     /is used by light, which nothing could stop or watch without it\. Delete that first\./,
   );
+
+  await run(0, home, "update", "./demanding.ts", "--yes", "--force");
+  await runsEverywhere(field, "demanding");
+  await run(0, elsewhere, "rollback", "lamp");
+  await runsEverywhere(field, "second");
+  assert.match((await run(1, elsewhere, "rollback", "lamp")).err, /light as started on \w+: .*lock/);
 
   const operations = field.watch.events
     .slice(since)

@@ -14,7 +14,7 @@ import { reportOf } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { authorOf, type ChangeOptions, change, queryCib, withClient } from "../session.ts";
 import { showCalls } from "./dev-calls.ts";
-import { approve, OFFER_TIMEOUT_MS, offer, prepare, refuseReleaseName, versionOf } from "./plugin-offer.ts";
+import { approve, OFFER_TIMEOUT_MS, offer, prepare, refuseTakenName, versionOf } from "./plugin-offer.ts";
 import { olderNodesLines } from "./plugin-older-nodes.ts";
 import { addedText } from "./plugin-trust-text.ts";
 
@@ -78,7 +78,7 @@ type Plugin = Parameters<typeof showCalls>[2];
 async function begin(io: CliIo, options: DevFlags, client: ApiClient, spec: string): Promise<Plugin> {
   const prepared = await prepare(spec, false);
   const offered = await offer(client, prepared, []);
-  await refuseReleaseName(client, offered);
+  await refuseTakenName(client, offered);
   const { kind, name } = offered.plugin;
   await approve(
     io,

@@ -111,13 +111,16 @@ export async function offer(client: ApiClient, prepared: Prepared, signatures: r
   return offered;
 }
 
-export async function refuseReleaseName(client: ApiClient, { plugin }: Offer): Promise<void> {
+/** The names of the release's plugins, and of those with full trust on the node that answers. */
+export async function refuseTakenName(client: ApiClient, { plugin }: Offer): Promise<void> {
   const { plugins } = await client.call("plugin-list", {}, { timeoutMs: OFFER_TIMEOUT_MS });
-  const taken = plugins.some((one) => one.origin === "bundled" && one.kind === plugin.kind && one.name === plugin.name);
-  if (!taken) return;
+  const namesakes = plugins.filter((one) => one.kind === plugin.kind && one.name === plugin.name);
+  const isTrusted = namesakes.some(({ trust }) => trust === "full trust");
+  if (!isTrusted && !namesakes.some(({ origin }) => origin === "bundled")) return;
+  const owner = isTrusted ? `${client.hello.node} has, with full trust,` : "The release itself has";
   throw refused(
     "plugin-duplicate",
-    `The release itself has a ${plugin.kind} ${plugin.name}, so nothing was changed. Give this one another name.`,
+    `${owner} a ${plugin.kind} ${plugin.name}, so nothing was changed. Give this one another name.`,
   );
 }
 

@@ -3,7 +3,14 @@
 import { canRunAnything } from "../../../sdk/grants/interpreters.ts";
 import type { ApiResult } from "../../api/schema.ts";
 import { isFlag } from "../../host/plugins/capabilities/grants.ts";
-import { isWidened, type LockedPlugin, type PermissionPatterns, permissionChanges } from "../../model/plugin-lock.ts";
+import {
+  isWidened,
+  type LockedPlugin,
+  type PermissionChange,
+  type PermissionPatterns,
+  patternsOf,
+  permissionChanges,
+} from "../../model/plugin-lock.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "../render/text.ts";
 import type { Offer } from "./plugin-offer.ts";
 
@@ -106,15 +113,21 @@ export function addedText(offer: Offer, origin: Origin, options: RenderOptions):
 }
 
 /** Other bytes of a plugin: what it asked for before, and what is new. */
-export function updatedText(before: LockedPlugin, offer: Offer, origin: Origin, options: RenderOptions): string[] {
+export function updatedText(
+  before: LockedPlugin,
+  offer: Offer,
+  origin: Origin,
+  grants: PermissionPatterns,
+  options: RenderOptions,
+): string[] {
   const changes = permissionChanges(before.current.permissions, offer.plugin.permissions);
   const marks = { added: span("+", "warn"), removed: span("-", "good"), kept: span(" ") };
-  const rows = changes.map(({ kind, pattern, change }) => [
-    ...permissionRow(kind, pattern, marks[change]),
-    change === "added"
-      ? span("WIDER: it could not do this before", "warn")
-      : span(change === "removed" ? "no longer" : "", "dim"),
-  ]);
+  const remark = ({ kind, pattern, change }: PermissionChange): Span => {
+    if (change === "removed") return span("no longer", "dim");
+    if (!patternsOf(grants, kind).includes(pattern)) return span("withheld: not granted", "good");
+    return change === "added" ? span("WIDER: it could not do this before", "warn") : span("", "dim");
+  };
+  const rows = changes.map((one) => [...permissionRow(one.kind, one.pattern, marks[one.change]), remark(one)]);
   const widened = isWidened(before.current.permissions, offer.plugin.permissions);
   const same = changes.every(({ change }) => change === "kept");
   return [
@@ -152,9 +165,38 @@ export function approvalText(
       options,
     ),
     "",
-    "It would be allowed:",
-    ...permissionLines(grants, options),
+    ...(Object.keys(grants).length === 0 && rows.length > 0
+      ? ["It would be allowed nothing"]
+      : ["It would be allowed:", ...permissionLines(grants, options)]),
     ...(rows.length === 0 ? [] : ["and is refused what it asks for besides:", ...columns(rows, "  ", options)]),
+  ];
+}
+
+/** What `--force` risks. */
+export function forceWarning(kind: string): string {
+  if (kind === "fence-device")
+    return 'Warning: --force overrides the test. With a wrong driver, a failed node is not fenced, or counts as off while it runs. Check it with "systole fencing".';
+  if (kind !== "resource-agent") return "Warning: --force overrides the test. Calls of this version may fail.";
+  return "Warning: --force overrides the test. This version has to stop what runs now, with the parameters of its start, and a node whose stop fails is fenced.";
+}
+
+/** For a plugin in use that loses permissions for which it still asks; nothing otherwise. */
+export function withdrawalWarnings(
+  { kind, name, current }: LockedPlugin,
+  { permissions, grants }: { readonly permissions: PermissionPatterns; readonly grants: PermissionPatterns },
+  users: readonly string[],
+): string[] {
+  const lost = permissionChanges(current.grants ?? {}, grants).filter(
+    ({ kind: what, pattern, change }) => change === "removed" && patternsOf(permissions, what).includes(pattern),
+  );
+  if (lost.length === 0 || users.length === 0) return [];
+  const risks: Readonly<Record<string, string>> = {
+    "fence-device": "Fencing through it may fail, and then nothing is recovered from a failed node.",
+    "resource-agent": "Its operations may fail, and a node whose stop fails is fenced.",
+  };
+  const kinds = [...new Set(lost.map(({ kind: what }) => what))].join(", ");
+  return [
+    `Warning: ${name} is used by ${users.join(", ")} and loses ${kinds}. ${risks[kind] ?? "Its calls may fail."}`,
   ];
 }
 
@@ -166,7 +208,7 @@ export function proofText(proof: ApiResult<"plugin-prove">, shadowMs: number, op
     span(agree ? " " : "!", agree ? "plain" : "bad"),
     span(`${verb} of ${subject}`),
     span(
-      agree
+      agree && present === candidate
         ? `both say ${present}`
         : `${present} before, ${candidate} with the new one${reason === undefined ? "" : `: ${reason}`}`,
       agree ? "plain" : "bad",

@@ -7,6 +7,7 @@ import type { ApiResult } from "../../api/schema.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../host/bounded-read.ts";
 import { EXIT, errorText, SystoleError } from "../../host/errors.ts";
 import { fingerprintOf, signDigest } from "../../host/plugins/trust/signature.ts";
+import { LEVEL_OF_PURPOSES } from "../../host/proof-exchange.ts";
 import { given } from "../../kernel/members.ts";
 import { parseMilliseconds } from "../../model/duration.ts";
 import { plan } from "../../model/edits/plan.ts";
@@ -19,7 +20,7 @@ import {
   updatePluginEdits,
   usersOf,
 } from "../../model/edits/plugin.ts";
-import { type LockedPlugin, type PermissionPatterns, patternsOf } from "../../model/plugin-lock.ts";
+import { type LockedPlugin, type PermissionPatterns, type PluginVersion, patternsOf } from "../../model/plugin-lock.ts";
 import { CliFailure, refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import {
@@ -41,12 +42,21 @@ import {
   type Prepared,
   prepare,
   readSignatures,
-  refuseReleaseName,
+  refuseTakenName,
   versionOf,
   withoutEmpty,
 } from "./plugin-offer.ts";
 import { olderNodesLines } from "./plugin-older-nodes.ts";
-import { addedText, approvalText, proofText, unprovenText, updatedText, verifiedText } from "./plugin-trust-text.ts";
+import {
+  addedText,
+  approvalText,
+  forceWarning,
+  proofText,
+  unprovenText,
+  updatedText,
+  verifiedText,
+  withdrawalWarnings,
+} from "./plugin-trust-text.ts";
 
 /** Beyond the time for which a new version is watched. */
 const PROVE_TIMEOUT_MS = 120_000;
@@ -84,6 +94,11 @@ export interface UpdateFlags extends PackageFlags {
   readonly for: string;
 }
 
+export interface RollbackFlags extends ChangeOptions {
+  readonly kind?: string;
+  readonly force?: true;
+}
+
 export interface ApproveFlags extends ChangeOptions {
   readonly kind?: string;
   readonly without?: readonly string[];
@@ -110,7 +125,7 @@ export async function addPlugin(io: CliIo, options: AddFlags, spec: string): Pro
 async function add(io: CliIo, options: AddFlags, client: ApiClient, candidate: Candidate): Promise<Installed> {
   const { prepared, signatures, without = [] } = candidate;
   const offered = await offer(client, prepared, signatures);
-  await refuseReleaseName(client, offered);
+  await refuseTakenName(client, offered);
   const version = versionOf(prepared, offered, signatures);
   const { kind, name } = offered.plugin;
   const grants = without.length === 0 ? version.permissions : grantsWithout(version.permissions, without, name);
@@ -120,10 +135,39 @@ async function add(io: CliIo, options: AddFlags, client: ApiClient, candidate: C
   const isNew = "refused" in known || known.current.sha512 !== offered.sha512;
   if (isNew) refuseIfRefused(addPluginEdits(cib, kind, name, version));
   if (isNew) shown.push(...(await olderNodesLines(client, offered.plugin, prepared.bytes, options)));
+  if (isNew) await refuseReplacement(client, offered.plugin, version);
   if (isNew && !options.pending) await approve(io, options, shown, `May ${name} do this?`);
   const granted = options.pending ? version : { ...version, grants };
   const changed = await change(client, authorOf(io, options), (now) => addPluginEdits(now, kind, name, granted));
   return { changed, shown, offered };
+}
+
+/** Any node may have a plugin of that name in its own file. One that does not answer makes the same test before it takes the new one. */
+async function refuseReplacement(client: ApiClient, plugin: Named, version: PluginVersion): Promise<void> {
+  const proof = await proveFor("add", client, plugin, version);
+  if (proof === undefined || proof.good) return;
+  const others = proof.nodes.filter(({ state }) => state === "refused");
+  // `good` is of all nodes, so with a silent one it does not say what the node that answers has found.
+  if (others.length > 0 || !proof.nodes.some(({ state }) => state === "silent"))
+    refuseUnproven({ ...proof, nodes: others }, []);
+}
+
+type Named = Pick<LockedPlugin, "kind" | "name">;
+
+/** Undefined if the node that answers runs an older release. */
+async function proveFor(
+  purpose: "add" | "rollback",
+  client: ApiClient,
+  { kind, name }: Named,
+  { sha512, signatures = [] }: PluginVersion,
+): Promise<ApiResult<"plugin-prove"> | undefined> {
+  if ((client.hello.featureLevel ?? 1) < LEVEL_OF_PURPOSES) return undefined;
+  const wish = { kind, name, sha512, signatures: [...signatures], shadowMs: 0, purpose };
+  return await client.call("plugin-prove", wish, { timeoutMs: PROVE_TIMEOUT_MS });
+}
+
+function withNotes(changed: Changed, notes: readonly string[]): Changed {
+  return { ...changed, notes: [...changed.notes, ...notes] };
 }
 
 function withheldLines(without: readonly string[]): string[] {
@@ -171,14 +215,17 @@ async function update(
   if ("refused" in known) throw refused(known.code ?? "not-found", known.refused);
   const version = versionOf(prepared, offered, signatures);
   const grants = grantsAfter(known, grantsWithout(version.permissions, without, name));
-  const shown = [...updatedText(known, offered, prepared, renderOptions(io)), ...withheldLines(without)];
+  const shown = [...updatedText(known, offered, prepared, grants, renderOptions(io)), ...withheldLines(without)];
+  const warnings: string[] = [];
   if (known.current.sha512 !== offered.sha512) {
     shown.push(...(await olderNodesLines(client, offered.plugin, prepared.bytes, options)));
     if (!options.yes && (!io.inIsTerminal || options.json)) await approve(io, options, shown, "");
     const proof = await prove(client, offered, signatures, shadowMs);
     const proven = [...shown, "", ...proofText(proof, shadowMs, renderOptions(io))];
     if (!options.force) refuseUnproven(proof, options.json ? [] : proven);
-    shown.push(...proven.slice(shown.length));
+    warnings.push(...withdrawalWarnings(known, { ...version, grants }, usersOf(cib, kind, name)));
+    if (!proof.good) warnings.push(forceWarning(kind));
+    shown.push(...proven.slice(shown.length), ...warnings);
     await approve(io, options, shown, `Shall ${name} be updated?`);
     // Who has joined while somebody watched or thought about it has proven nothing yet.
     if (!options.force && (await someCame(client, proof)))
@@ -186,7 +233,7 @@ async function update(
   }
   const granted = { ...version, ...(options.force ? ({ unproven: true } as const) : {}), grants };
   const changed = await change(client, authorOf(io, options), (now) => updatePluginEdits(now, kind, name, granted));
-  return { changed, shown, offered };
+  return { changed: withNotes(changed, warnings), shown, offered };
 }
 
 function refuseUnproven(proof: ApiResult<"plugin-prove">, shown: readonly string[]): void {
@@ -221,15 +268,18 @@ function prove(
 }
 
 /** systole plugin rollback */
-export async function rollbackPlugin(
-  io: CliIo,
-  options: ChangeOptions & { readonly kind?: string },
-  name: string,
-): Promise<void> {
-  const done = await withClient(io, options, (client) =>
-    change(client, authorOf(io, options), (cib) => rollbackPluginEdits(cib, name, options.kind)),
-  );
-  tell(io, options, done, done.summary);
+export async function rollbackPlugin(io: CliIo, options: RollbackFlags, name: string): Promise<void> {
+  await withClient(io, options, async (client) => {
+    const known = findLocked((await queryCib(client)).cib, name, options.kind);
+    if ("refused" in known) throw refused(known.code ?? "not-found", known.refused);
+    if (known.previous !== undefined && !options.force) {
+      const proof = await proveFor("rollback", client, known, known.previous);
+      if (proof !== undefined) refuseUnproven(proof, []);
+    }
+    const done = await change(client, authorOf(io, options), (cib) => rollbackPluginEdits(cib, name, options.kind));
+    const warnings = options.force ? [forceWarning(known.kind)] : [];
+    tell(io, options, withNotes(done, warnings), done.summary, warnings);
+  });
 }
 
 /** systole plugin remove */
@@ -278,10 +328,12 @@ export async function approvePlugin(io: CliIo, options: ApproveFlags, name: stri
 async function approveLocked(io: CliIo, options: ApproveFlags, client: ApiClient, known: LockedPlugin): Promise<void> {
   const { kind, name, current } = known;
   const grants = grantsWithout(current.permissions, options.without ?? [], name);
-  const shown = approvalText(known, grants, renderOptions(io));
+  const users = usersOf((await queryCib(client)).cib, kind, name);
+  const warnings = withdrawalWarnings(known, { ...current, grants }, users);
+  const shown = [...approvalText(known, grants, renderOptions(io)), ...warnings];
   await approve(io, options, shown, `May ${name} do this?`);
   const changed = await change(client, authorOf(io, options), (now) => approvePluginEdits(now, name, grants, kind));
-  tell(io, options, changed, changed.summary, options.yes ? shown : []);
+  tell(io, options, withNotes(changed, warnings), changed.summary, options.yes ? shown : []);
 }
 
 /** Permissions less what was named: a kind, or KIND:PATTERN. */

@@ -6,7 +6,7 @@ import { type CliIo, renderOptions } from "../io.ts";
 import { changeVerb, family, nodeVerb, verb } from "../options.ts";
 import type { ChangeOptions, SessionOptions } from "../session.ts";
 import { permissionsCommand } from "./plugin-permissions.ts";
-import type { AddFlags, ApproveFlags, SignFlags, UpdateFlags } from "./plugin-trust-work.ts";
+import type { AddFlags, ApproveFlags, RollbackFlags, SignFlags, UpdateFlags } from "./plugin-trust-work.ts";
 
 const PACKAGE = "a file, a folder, a tarball (.tgz) or the name of an npm package";
 const NAME = "as the list has it";
@@ -91,16 +91,15 @@ function changingCommands(io: CliIo): Command[] {
         "systole plugin update ./my-agent --canary --for 60s",
       ]),
     )
-      .option("--force", "also when the new version reports other states than the present one")
+      .option("--force", "also when the new version fails the test; a node whose stop then fails is fenced")
       .option("--canary", "first run the new version beside the present one on this node, and compare")
       .option("--for <duration>", "how long to watch", "30s")
       .action(async (spec: string, options: UpdateFlags) => (await work()).updatePlugin(io, options, spec)),
     changeVerb("rollback", "go back to the version before the last update", ["systole plugin rollback my-agent"])
       .argument("<name>", NAME)
       .option("--kind <kind>", KIND)
-      .action(async (name: string, options: ChangeOptions & { kind?: string }) =>
-        (await work()).rollbackPlugin(io, options, name),
-      ),
+      .option("--force", "without testing that it accepts the parameters; a node whose stop then fails is fenced")
+      .action(async (name: string, options: RollbackFlags) => (await work()).rollbackPlugin(io, options, name)),
     changeVerb("remove", "remove a plugin from the cluster", ["systole plugin remove my-agent"])
       .argument("<name>", NAME)
       .option("--kind <kind>", KIND)

@@ -41,6 +41,7 @@ import { PluginError } from "./plugin-error.ts";
 import { NOBODY } from "./sandbox/program.ts";
 import { openResidents, type Residents } from "./sandbox/residents.ts";
 import type { AgreedPlugins } from "./trust/agreed.ts";
+import { OwnPlugins } from "./trust/own-plugins.ts";
 import { Probes } from "./trust/probes.ts";
 import { openAgreed, withAgreed } from "./trust/with-agreed.ts";
 import type { PluginHost, PluginHostOptions } from "./types.ts";
@@ -136,6 +137,7 @@ function openDevices(
       const isAgent = isFenceAgent(call.device.type);
       return bmcs.inTurn(call, isAgent ? agents.plan(call, childEnvironment) : planDeviceCall(call, plugins, around));
     },
+    bmcs,
     inUse: (uses: readonly DeviceUse[]) => void bmcs.reserve(uses),
     cutsOff: (type: string) =>
       withDeadline(ASK_AGENT_MS, (signal) => agents.cutsOff(type, { signal, childEnvironment })).catch(() => undefined),
@@ -193,10 +195,12 @@ function residentsOf(options: PluginHostOptions, folder: string): ReturnType<typ
   return openResidents({ plugins, pluginsBase, ...folders, policy, ...given({ apis, trustedPlugins }), log, onEvent });
 }
 
-function openDropIns(options: PluginHostOptions, folder: string, { start }: Residents, agreed: AgreedPlugins): DropIns {
+function openDropIns(options: PluginHostOptions, folder: string, residents: Residents, agreed: AgreedPlugins): DropIns {
   const { dropInDirectory: directory, signatures: rules, onEvent } = options;
   const scratch = join(folder, "drop-in");
-  return new DropIns({ directory, scratch, rules, start, onEvent, locked: (kind, name) => agreed.locked(kind, name) });
+  const own = new OwnPlugins(residents, options.nodeName);
+  const locked = (kind: string, name: string) => agreed.locked(kind, name);
+  return new DropIns({ directory, scratch, rules, start: residents.start, onEvent, locked, own });
 }
 
 function withDropIns(status: PluginsStatus, dropIns: DropIn[]): PluginsStatus {
@@ -240,7 +244,8 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const around = watched(quiet, watch, reports);
   const residents = residentsOf(options, folder);
   const closing = new AbortController();
-  const probes = new Probes(quiet, closing.signal);
+  const inTurn: Bmcs["inTurn"] = (call, plan) => devices.bmcs.inTurn(call, plan);
+  const probes = new Probes({ around: quiet, inTurn, arbiter: options.arbiter, signal: closing.signal });
   const agreed = openAgreed(options, residents, probes);
   const plugins = withAgreed(residents, agreed);
   const dropIns = openDropIns(options, folder, residents, agreed);
@@ -252,10 +257,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const named = options.arbiter === undefined ? [] : [{ kind: "arbiter", name: options.arbiter.plugin } as const];
   const planners: Planners = {
     "resource-agent": agentPlanner(plugins, scriptKinds(options, installed), around, (call) => probes.noteAgent(call)),
-    "fence-device": (call) => {
-      probes.noteDevice(call);
-      return devices.plan(call);
-    },
+    "fence-device": devices.plan,
     alert: (call) => alerts.plan(call),
     arbiter: (call) => arbiter.plan(call),
   };

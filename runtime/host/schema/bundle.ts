@@ -15,6 +15,8 @@ export interface ProofWish {
   readonly sha512: string;
   readonly signatures: readonly string[];
   readonly shadowMs: number;
+  /** Only to members of level 5. */
+  readonly purpose?: "add" | "rollback";
 }
 
 /**
@@ -39,7 +41,8 @@ const text = Type.String({ maxLength: 256 });
 const request = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });
 const signatures = Type.Array(Type.String({ maxLength: 1_024 }), { maxItems: 16 });
 const shadowMs = Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS });
-const wish = Type.Object({ request, kind: text, name: text, sha512, signatures, shadowMs }, closed);
+const purpose = Type.Optional(Type.Enum(["add", "rollback"]));
+const wish = Type.Object({ request, kind: text, name: text, sha512, signatures, shadowMs, purpose }, closed);
 
 export const bundleMessageSchemas = [
   Type.Object({ type: Type.Literal("bundle-wanted"), sha512 }, closed),

@@ -285,7 +285,7 @@ export class FakeNode {
       "plugin-verify": () => this.plugins.verify(this.cib),
       // Nothing is ever called here.
       "plugin-calls": ({ after }) => (after === undefined ? { calls: [], last: 0 } : new Promise(() => undefined)),
-      "plugin-prove": () => this.plugins.prove(),
+      "plugin-prove": (wish) => this.plugins.prove(wish),
       "cib-check": async ({ configuration }) => ({ problems: await checkUse(configuration, bundledManifest) }),
       events: (question) => {
         const events = this.events.recent(question.limit).filter(eventFilter(question));

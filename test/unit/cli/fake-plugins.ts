@@ -83,8 +83,8 @@ export class FakePlugins {
   /** What it says when it is asked again. */
   saysThen: ApiResult<"plugin-prove">["nodes"][number] | undefined;
 
-  prove(): ApiResult<"plugin-prove"> {
-    const agree = this.candidateSays === "running";
+  prove({ purpose }: ApiParams<"plugin-prove">): ApiResult<"plugin-prove"> {
+    const agree = this.candidateSays === "running" || purpose !== undefined;
     const comparison = { subject: "web", verb: "monitor", present: "running", candidate: this.candidateSays, agree };
     const text = agree ? "it sees what the present one sees." : "it does not see what the present one sees.";
     const nodes = this.otherSays === undefined ? [] : [this.otherSays];

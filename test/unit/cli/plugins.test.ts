@@ -6,7 +6,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
+import { parseXml } from "../../../runtime/compat/xml.ts";
 import { readTrustedKey } from "../../../runtime/host/plugins/trust/signature.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { type LockedPlugin, readPluginLock } from "../../../runtime/model/plugin-lock.ts";
 import { FakeNode } from "./fake-node.ts";
 
@@ -48,7 +50,45 @@ test("what was withheld before stays withheld after an update, and what is new i
   const updated = await node.run(`plugin update ${folder}/second.ts`, { answer: "y" });
   assert.equal(updated.code, 0, updated.err);
   assert.match(updated.err, /It asks for MORE than before:\n[\s\S]*\+ {2}run/);
+  assert.match(updated.err, /read .*withheld/);
   assert.deepEqual(locked()?.current.grants, { run: ["lampctl"] });
+});
+
+test("taking a permission from a plugin in use is warned of", async (t) => {
+  const { node } = await started(t);
+  await node.run(`plugin add ${folder}/first.ts --yes`);
+  const unused = await node.run("plugin approve lamp --without read --yes");
+  assert.doesNotMatch(unused.out, /asks for nothing|Warning/);
+  await node.run("plugin approve lamp --yes");
+  const element = parseXml('<primitive id="light" class="ocf" provider="systole" type="lamp"/>');
+  const parent = [{ name: "configuration" }, { name: "resources" }];
+  const edited = applyEdits(node.cib, [{ edit: "put", parent, element }]);
+  assert.ok(edited.ok);
+  node.cib = edited.cib;
+  const asked = await node.run("plugin approve lamp --without read", { answer: "no" });
+  assert.match(asked.err, /Warning: lamp is used by light and loses read/);
+});
+
+test("a rollback that a node refuses needs --force, which names the risk", async (t) => {
+  const { node, locked } = await started(t);
+  await node.run(`plugin add ${folder}/first.ts --yes`);
+  await node.run(`plugin update ${folder}/second.ts --yes`);
+  node.plugins.otherSays = { node: "n2", state: "refused", text: "parameter mode is missing." };
+  assert.match((await node.run("plugin rollback lamp")).err, /Nothing was changed: On n2: parameter mode/);
+  assert.equal(locked()?.current.source, "second.ts");
+  assert.match((await node.run("plugin rollback lamp --force")).out, /Warning: .* fenced/);
+  assert.equal(locked()?.current.source, "first.ts");
+  assert.match((await node.run(`plugin update ${folder}/second.ts --yes --force`)).out, /Warning: .* fenced/);
+});
+
+test("a plugin is not added when another node refuses it in place of its own", async (t) => {
+  const { node, locked } = await started(t);
+  node.plugins.otherSays = { node: "n2", state: "refused", text: "it has full trust here." };
+  assert.equal((await node.run(`plugin add ${folder}/first.ts --yes`)).code, 1);
+  assert.equal(locked(), undefined);
+  node.plugins.otherSays = { node: "n2", state: "silent", text: "it is busy." };
+  const added = await node.run(`plugin add ${folder}/first.ts --yes`);
+  assert.equal(added.code, 0, added.err);
 });
 
 test("a version that sees something else is refused, but for --force", async (t) => {

@@ -13,6 +13,7 @@ import { strayTimeout } from "../catalogue/manifest.ts";
 import { digestOf } from "../package/bundler.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/residents.ts";
+import type { OwnPlugins } from "../trust/own-plugins.ts";
 import { judgeSignatures, type SignatureRules } from "../trust/signature.ts";
 import type { PluginEvent } from "../types.ts";
 import { bundleDropIn, DropInRefusal } from "./bundle.ts";
@@ -35,6 +36,7 @@ export interface DropInOptions {
   /** Starts a sandboxed process for these bytes. Rejects with PluginError. */
   readonly start: (source: PluginSource) => Promise<RunningPlugin>;
   readonly locked: (kind: string, name: string) => LockedPlugin | undefined;
+  readonly own: Pick<OwnPlugins, "objection">;
   readonly onEvent: (event: PluginEvent) => void;
 }
 
@@ -150,6 +152,8 @@ export class DropIns {
       await resident.close();
       const { kind, name, summary } = manifest;
       const examined = { ...bundle, sha512: digestOf(bundle.bytes), manifest: { kind, name, summary } };
+      const taken = await this.#options.own.objection(manifest);
+      if (taken !== undefined) return { problem: `${taken} Give this one another name.` };
       const objection = strayTimeout(manifest) ?? this.#objection(path, examined);
       return objection === undefined ? examined : { problem: objection };
     } catch (error) {

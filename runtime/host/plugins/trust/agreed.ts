@@ -29,18 +29,20 @@ import { patiently } from "../sandbox/patience.ts";
 import type { Resident } from "../sandbox/resident.ts";
 import type { RunningPlugin } from "../sandbox/residents.ts";
 import type { PluginEvent, PluginLogLine, UsedPlugin } from "../types.ts";
-import { type CandidateOptions, Candidates } from "./candidates.ts";
+import { type Baseline, type CandidateOptions, Candidates } from "./candidates.ts";
 import { Drain } from "./drain.ts";
 import { granted, named, refuseOther, shownName } from "./entry.ts";
 import { writeLockFile } from "./lock-file.ts";
 import { KnownVersions } from "./newcomer.ts";
-import { proofOf } from "./probes.ts";
+import type { OwnPlugins } from "./own-plugins.ts";
 import { judgeSignatures } from "./signature.ts";
 import type { PluginOffer, PluginProof, PluginTrust, PluginVerification, PluginWish } from "./types.ts";
 import { verifyPlugin } from "./verify.ts";
 
 /** Bytes that are nowhere to be had are looked for again after this time; likewise a version that saw something else is tried again. */
 const RETRY_MS = 3_000;
+/** For a fence device that saw something else: each try reads its BMCs. */
+const RETRY_DEVICE_MS = 60_000;
 
 /** Enough to tell two apart, as `systole plugin update` shows them. */
 const SHOWN_DIGEST_CHARACTERS = 23;
@@ -48,6 +50,7 @@ const SHOWN_DIGEST_CHARACTERS = 23;
 /** What it takes. */
 export interface AgreedOptions extends CandidateOptions {
   readonly lockFile: string;
+  readonly own: OwnPlugins;
   /** Versions of the plugin API that run here. */
   readonly apis: readonly number[];
   readonly log: (line: PluginLogLine) => void;
@@ -72,6 +75,9 @@ interface Agreed {
   problem: PluginError | undefined;
   /** Everything that is to be done for it, one after the other. */
   work: Promise<void>;
+  /** It has never run here, so resources may have been started by a plugin of the node's own file. */
+  isNew: boolean;
+  retry?: NodeJS.Timeout;
 }
 
 /** The plugins of the lock on this node. */
@@ -89,7 +95,7 @@ export class AgreedPlugins implements PluginTrust {
   #lockText: string | undefined;
   #config: Element | undefined;
   #resources: Element | undefined;
-  #retry: NodeJS.Timeout | undefined;
+  #isStarting = true;
   #closed = false;
 
   constructor(options: AgreedOptions) {
@@ -99,6 +105,9 @@ export class AgreedPlugins implements PluginTrust {
 
   lockChanged(cib: Element): void {
     if (this.#closed) return;
+    const isStarting = this.#isStarting;
+    this.#isStarting = false;
+    this.#options.probes.noteCib(cib);
     this.#useResources(resourcesOf(cib));
     const config = crmConfig(cib);
     if (config === this.#config) return;
@@ -113,7 +122,7 @@ export class AgreedPlugins implements PluginTrust {
       const key = keyOf(locked.kind, locked.name);
       keys.add(key);
       const known = this.#plugins.get(key);
-      if (known === undefined) this.#plugins.set(key, this.#added(locked));
+      if (known === undefined) this.#plugins.set(key, this.#added(locked, isStarting));
       else if (JSON.stringify(known.locked) !== JSON.stringify(locked)) {
         known.locked = locked;
         this.#tellOther(known);
@@ -151,7 +160,14 @@ export class AgreedPlugins implements PluginTrust {
     return this.#plugins.get(keyOf(kind, name))?.locked;
   }
 
-  /** The plugin that runs under this kind and name; undefined when the lock has none. Throws PluginError. */
+  /** Whether calls of a plugin of the lock go to the one of that name in the node's own file. */
+  async yields(named: { readonly kind: string; readonly name: string }): Promise<boolean> {
+    const agreed = this.#plugins.get(keyOf(named.kind, named.name));
+    const own = await this.#options.own.find(named);
+    return own !== undefined && (own.trust === "full trust" || agreed?.isNew === true);
+  }
+
+  /** The plugin that runs under this kind and name; undefined when the lock has none, or it yields. Throws PluginError. */
   load(kind: PluginKind, name: string, lifetime?: Lifetime): Promise<RunningPlugin | undefined> {
     const agreed = this.#plugins.get(keyOf(kind, name));
     if (agreed === undefined) return Promise.resolve(undefined);
@@ -164,6 +180,7 @@ export class AgreedPlugins implements PluginTrust {
     const agreed = this.#plugins.get(keyOf(kind, name));
     if (agreed === undefined) return undefined;
     this.#use(keyOf(kind, name));
+    if (agreed.present === undefined && (await this.yields(agreed.locked))) return undefined;
     if (agreed.present?.resident === undefined) await agreed.work;
     const running = runningOf(agreed.present);
     if (running !== undefined) return running;
@@ -209,13 +226,28 @@ export class AgreedPlugins implements PluginTrust {
   async prove(wish: PluginWish): Promise<PluginProof> {
     const { kind, name } = wish;
     const agreed = this.#plugins.get(keyOf(kind, name));
+    const { own } = this.#options;
+    const objection = await own.objection(wish);
+    if (objection !== undefined)
+      return { good: false, text: `${objection} Give this one another name.`, comparisons: [] };
+    if (agreed === undefined && wish.purpose === "add") {
+      const before = await own.running(wish);
+      if (before === undefined) return { good: true, text: "it replaces nothing here.", comparisons: [] };
+      const proof = await this.#candidates.prove(wish, `The ${kind} ${name}`, before);
+      return { ...proof, text: `it would replace the ${kind} ${name} of the node's own file: ${proof.text}` };
+    }
     if (agreed === undefined) {
       throw new PluginError(
         "plugin-missing",
         `${this.#options.nodeName} has not heard of the ${kind} ${name}, so it has nothing to compare with.`,
       );
     }
-    return this.#candidates.prove(wish, shownName(agreed.locked), runningOf(agreed.present));
+    return this.#candidates.prove(wish, shownName(agreed.locked), await this.#baseline(agreed));
+  }
+
+  async #baseline({ locked, present, isNew }: Agreed): Promise<Baseline | undefined> {
+    if (present !== undefined) return { manifest: present.granted, resident: present.resident };
+    return isNew ? await this.#options.own.running(locked) : undefined;
   }
 
   async verify(): Promise<readonly PluginVerification[]> {
@@ -252,7 +284,7 @@ export class AgreedPlugins implements PluginTrust {
 
   async close(): Promise<void> {
     this.#closed = true;
-    clearTimeout(this.#retry);
+    for (const { retry } of this.#plugins.values()) clearTimeout(retry);
     await this.settled();
     await Promise.all([...this.#plugins.values()].map(({ present }) => present?.resident?.close()));
     await this.#drain.close();
@@ -260,8 +292,9 @@ export class AgreedPlugins implements PluginTrust {
 
   // --- keeping to the lock --------------------------------------------------------------------------------------------------
 
-  #added(locked: LockedPlugin): Agreed {
-    const agreed: Agreed = { locked, present: undefined, problem: undefined, work: Promise.resolve() };
+  #added(locked: LockedPlugin, isStarting: boolean): Agreed {
+    const isNew = !isStarting || (locked.current.grants === undefined && locked.previous === undefined);
+    const agreed: Agreed = { locked, present: undefined, problem: undefined, work: Promise.resolve(), isNew };
     this.#settleSoon(agreed);
     return agreed;
   }
@@ -297,12 +330,14 @@ export class AgreedPlugins implements PluginTrust {
     }
     const news = agreed.problem?.message !== problem.message;
     agreed.problem = problem;
-    if (isPassing(problem)) this.#retrySoon();
+    if (isPassing(problem)) this.#retrySoon(agreed);
     const kept = locked.previous !== undefined && (await this.#bringUp(agreed, locked.previous)) === undefined;
     if (!kept) this.#end(agreed);
     if (!news) return;
     if (kept)
       this.#tell("warning", problem.code, `${problem.message} The version before (${named(locked.previous)}) goes on.`);
+    else if (await this.yields(locked))
+      this.#tell("warning", problem.code, `${problem.message} The plugin of this node's own file goes on.`);
     else this.#tell("error", problem.code, problem.message);
   }
 
@@ -319,6 +354,7 @@ export class AgreedPlugins implements PluginTrust {
   async #makePresent(agreed: Agreed, version: PluginVersion): Promise<void> {
     const { locked, present } = agreed;
     const shown = shownName(locked);
+    if (present === undefined) await this.#options.own.refuseTrusted(locked);
     const grants = this.#refuseUnwanted(shown, version);
     const isWanted = this.#wanted.has(keyOf(locked.kind, locked.name));
     if (present?.version.sha512 === version.sha512 && (present.resident !== undefined || !isWanted)) {
@@ -330,12 +366,13 @@ export class AgreedPlugins implements PluginTrust {
     try {
       refuseOther(shown, locked, version, manifest);
       const running = { manifest: granted(manifest, grants), resident };
-      const before = runningOf(present);
+      const before = await this.#baseline(agreed);
       if (before !== undefined && version.unproven !== true) await this.#refuseWorse(locked, before, running);
       if (this.#closed) throw new PluginError("plugin-lock", `${shown}: the node stops.`);
       // Somebody may have come to use it meanwhile.
       const kept = this.#wanted.has(keyOf(locked.kind, locked.name));
       agreed.present = { version, source, manifest, granted: running.manifest, resident: kept ? resident : undefined };
+      agreed.isNew = false;
       this.#known.note(version.sha512);
       if (!kept) await resident.close();
     } catch (error) {
@@ -365,8 +402,8 @@ export class AgreedPlugins implements PluginTrust {
     return version.grants;
   }
 
-  async #refuseWorse({ kind, name }: LockedPlugin, present: RunningPlugin, candidate: RunningPlugin): Promise<void> {
-    const { good, text } = proofOf(await this.#options.probes.compare(kind, name, present, candidate));
+  async #refuseWorse({ kind, name }: LockedPlugin, before: Baseline, candidate: RunningPlugin): Promise<void> {
+    const { good, text } = await this.#candidates.test(before, candidate);
     if (!good)
       throw new PluginError(
         "plugin-unproven",
@@ -380,12 +417,13 @@ export class AgreedPlugins implements PluginTrust {
     if (present?.resident !== undefined) this.#drain.add(present.resident);
   }
 
-  #retrySoon(): void {
-    clearTimeout(this.#retry);
-    this.#retry = setTimeout(() => {
-      for (const agreed of this.#plugins.values()) if (isPassing(agreed.problem)) this.#settleSoon(agreed);
-    }, RETRY_MS);
-    this.#retry.unref();
+  #retrySoon(agreed: Agreed): void {
+    clearTimeout(agreed.retry);
+    const readsBmcs = agreed.locked.kind === "fence-device" && agreed.problem?.code === "plugin-unproven";
+    const retry = (): void => {
+      if (isPassing(agreed.problem)) this.#settleSoon(agreed);
+    };
+    agreed.retry = setTimeout(retry, readsBmcs ? RETRY_DEVICE_MS : RETRY_MS).unref();
   }
 
   #tellUnreadable(properties: readonly string[]): void {

@@ -11,7 +11,7 @@ import { checkClosed } from "../package/closed-check.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/residents.ts";
 import type { KnownVersions } from "./newcomer.ts";
-import { type Probes, proofOf } from "./probes.ts";
+import type { Probes } from "./probes.ts";
 import { judgeSignatures, type SignatureRules } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { PluginOffer, PluginProof, PluginWish } from "./types.ts";
@@ -28,6 +28,13 @@ export interface CandidateOptions {
   readonly trust: Trust;
   /** Bytes from another node. */
   readonly fetch: (sha512: string) => Promise<Uint8Array | undefined>;
+}
+
+/** The version that a new one is to replace. */
+export interface Baseline {
+  readonly manifest: Manifest;
+  /** None as long as nobody uses it here. */
+  readonly resident: RunningPlugin["resident"] | undefined;
 }
 
 /** Looks at versions before they run. */
@@ -98,29 +105,34 @@ export class Candidates {
     return { sha512, plugin: describePlugin(found), signature };
   }
 
-  /** Whether the bytes start here and see what the running version sees; `running` is undefined where none runs. */
-  async prove(wish: PluginWish, shown: string, running: RunningPlugin | undefined): Promise<PluginProof> {
-    const { kind, name, sha512, signatures, shadowMs } = wish;
+  /** Whether the bytes start here and can replace `before`, which is undefined where no version is usable. */
+  async prove(wish: PluginWish, shown: string, before: Baseline | undefined): Promise<PluginProof> {
+    const { sha512, signatures } = wish;
     const { problem } = judgeSignatures(shown, sha512, signatures, this.#options.rules);
     if (problem !== undefined && this.#options.rules.policy === "require") throw problem;
-    const source = await this.source(shown, await this.bytesOf(shown, { sha512 }));
-    if (running === undefined) {
-      await this.look(source);
-      this.#known.note(sha512);
-      return {
-        good: true,
-        text: `it starts; the present version does not run on ${this.#options.nodeName}.`,
-        comparisons: [],
-      };
-    }
-    const candidate = await this.#options.start(source);
+    const candidate = await this.#options.start(await this.source(shown, await this.bytesOf(shown, { sha512 })));
     try {
-      const { comparisons, rounds } = await this.#options.probes.shadow(kind, name, running, candidate, shadowMs);
-      const proof = proofOf(comparisons, rounds);
+      const proof = await this.test(before, candidate, wish);
       if (proof.good) this.#known.note(sha512);
       return proof;
     } finally {
       await candidate.resident.close();
     }
+  }
+
+  /** The same for a version that was started. */
+  async test(
+    before: Baseline | undefined,
+    candidate: RunningPlugin,
+    { shadowMs, purpose }: Pick<PluginWish, "shadowMs" | "purpose"> = { shadowMs: 0 },
+  ): Promise<PluginProof> {
+    const { probes, nodeName } = this.#options;
+    const refusal = probes.refusal(before?.manifest, candidate.manifest);
+    if (refusal !== undefined) return refusal;
+    if (purpose === "rollback")
+      return { good: true, text: "it starts and accepts the parameters that are in use.", comparisons: [] };
+    if (before?.resident === undefined)
+      return { good: true, text: `it starts; the present version does not run on ${nodeName}.`, comparisons: [] };
+    return await probes.compare({ manifest: before.manifest, resident: before.resident }, candidate, shadowMs);
   }
 }

@@ -39,7 +39,7 @@ export interface PluginVerification {
 
 /** One observation of a new version beside that of the present one. */
 export interface ProbeComparison {
-  /** Id of the resource or device. */
+  /** Id of the resource or device; `NODE through DEVICE` for a power reading. */
   readonly subject: string;
   readonly verb: string;
   /** What the present process and the new one answered, in a word: running, stopped, failed, on, off, unknown, error. */
@@ -58,6 +58,11 @@ export interface PluginWish {
   /** Detached ones, which are judged by this node's own rules. */
   readonly signatures: readonly string[];
   readonly shadowMs: number;
+  /**
+   * An update if not given. `add`: it is tested only against a plugin of that name in the node's own file. `rollback`: only its parameters
+   * are tested, since what the present version sees is no measure.
+   */
+  readonly purpose?: "add" | "rollback";
 }
 
 /** How a new version did beside the present one. */

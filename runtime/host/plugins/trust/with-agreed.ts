@@ -7,6 +7,7 @@ import { PluginError } from "../plugin-error.ts";
 import type { Residents } from "../sandbox/residents.ts";
 import type { PluginHostOptions } from "../types.ts";
 import { AgreedPlugins } from "./agreed.ts";
+import { OwnPlugins } from "./own-plugins.ts";
 import type { Probes } from "./probes.ts";
 import { openBundleStore } from "./store.ts";
 
@@ -21,6 +22,7 @@ export function openAgreed(options: PluginHostOptions, residents: Residents, pro
     rules: signatures ?? { policy: "off", keys: [] },
     start: residents.start,
     probes,
+    own: new OwnPlugins(residents, nodeName),
     trust: residents.trust,
     fetch: fetchBundle ?? (async () => undefined),
     log,
@@ -28,7 +30,7 @@ export function openAgreed(options: PluginHostOptions, residents: Residents, pro
   });
 }
 
-/** What the cluster has agreed on counts before the others of its name: it is the same on every node. */
+/** What the cluster has agreed on counts before the others of its name: it is the same on every node. See own-plugins.ts for the exceptions. */
 export function withAgreed(
   residents: Residents,
   agreed: AgreedPlugins,
@@ -46,8 +48,11 @@ export function withAgreed(
     },
     async all() {
       const [first, others] = await Promise.all([agreed.all(), residents.all()]);
-      const rest = others.map((one) =>
-        one.kind !== undefined && agreed.has({ ...one, kind: one.kind }) ? outdone(one) : one,
+      const rest = await Promise.all(
+        others.map(async (one) => {
+          const named = { kind: one.kind ?? "", name: one.name };
+          return agreed.has(named) && !(await agreed.yields(named)) ? outdone(one) : one;
+        }),
       );
       const order = (one: FoundPlugin): string => `${one.kind ?? "~"} ${one.name} ${one.origin}`;
       return [...first, ...rest].sort((a, b) => (order(a) < order(b) ? -1 : 1));

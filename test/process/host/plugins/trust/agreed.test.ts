@@ -146,6 +146,14 @@ async function add(node: Node, text = FIRST): Promise<PluginVersion> {
   return version;
 }
 
+/** Only resources that are configured, or were started here, are compared. */
+async function configure(node: Node): Promise<void> {
+  const file = `<instance_attributes id="lamp1-p"><nvpair id="lamp1-file" name="file" value="${node.file}"/></instance_attributes>`;
+  const element = parseXml(`<primitive id="lamp1" class="ocf" provider="systole" type="lamp">${file}</primitive>`);
+  const parent = [{ name: "configuration" }, { name: "resources" }];
+  await node.change({ edits: [{ edit: "put", parent, element }], summary: "", notes: [] });
+}
+
 async function update(node: Node, text: string, source: string): Promise<PluginVersion> {
   const version = versionOf(await node.offer(await bundle(text)), source);
   await node.change(updatePluginEdits(node.cib, "resource-agent", "lamp", version));
@@ -173,6 +181,7 @@ test("bytes are offered, agreed on, run; taken back, they do not run any more", 
 test("an update goes over without a gap, and back", async (t) => {
   const node = start(t);
   await add(node);
+  await configure(node);
   assert.deepEqual(await node.monitor(), RUNNING);
   let over = false;
   const outcomes: AgentOutcome[] = [];
@@ -200,6 +209,7 @@ test("an update goes over without a gap, and back", async (t) => {
 test("a version that sees something else does not take over; the one before goes on", async (t) => {
   const node = start(t);
   await add(node);
+  await configure(node);
   assert.deepEqual(await node.monitor(), RUNNING);
   const offered = await node.offer(await bundle(WRONG));
   const proof = await node.host.trust.prove({
@@ -230,6 +240,7 @@ test("a node that was not asked when new bytes were proven says so as soon as th
   const node = start(t);
   const other = (): string[] => node.events.filter(({ code }) => code === "plugin-other-bytes").map(({ text }) => text);
   await add(node);
+  await configure(node);
   assert.deepEqual(await node.monitor(), RUNNING);
   const asked = versionOf(await node.offer(await bundle(SECOND)), "second.ts");
   const unasked = versionOf(await node.offer(await bundle(WRONG)), "wrong.ts");
@@ -255,6 +266,7 @@ test("a node that was not asked when new bytes were proven says so as soon as th
 test("with the operator's word it takes over all the same; a rollback asks nobody", async (t) => {
   const node = start(t);
   await add(node);
+  await configure(node);
   await node.monitor();
   const version = versionOf(await node.offer(await bundle(WRONG)), "wrong.ts");
   await node.change(updatePluginEdits(node.cib, "resource-agent", "lamp", { ...version, unproven: true }));
@@ -268,6 +280,7 @@ test("with the operator's word it takes over all the same; a rollback asks nobod
 test("a shadow watches for its time and leaves no trace", async (t) => {
   const node = start(t);
   await add(node);
+  await configure(node);
   await node.monitor();
   const { sha512 } = await node.offer(await bundle(SECOND));
   const proof = await node.host.trust.prove({
@@ -344,9 +357,7 @@ test("a plugin that a resource of the CIB names has its process before anybody c
   const node = start(t);
   const before = guests().length;
   await add(node);
-  const resource = parseXml('<primitive id="lamp1" class="ocf" provider="systole" type="lamp"/>');
-  const parent = [{ name: "configuration" }, { name: "resources" }];
-  await node.change({ edits: [{ edit: "put", parent, element: resource }], summary: "", notes: [] });
+  await configure(node);
   await eventually(async () => node.host.status().used[0]?.state === "running", "the plugin runs");
   assert.deepEqual(node.host.status().used, [{ plugin: "ocf:systole:lamp", state: "running" }]);
   assert.equal(guests().length, before + 1);

@@ -1,0 +1,46 @@
+// Plugins of the node's configuration file, when the cluster has one of the same kind and name. One with full trust keeps its name.
+// Any other is replaced as in an update: it goes on until the cluster's has passed the test against it.
+
+import type { FoundPlugin } from "../catalogue/loader.ts";
+import { PluginError } from "../plugin-error.ts";
+import type { Residents, RunningPlugin } from "../sandbox/residents.ts";
+
+interface Named {
+  readonly kind: string;
+  readonly name: string;
+}
+
+/** The usable plugins of `plugins` and `trustedPlugins`. */
+export class OwnPlugins {
+  readonly #residents: Pick<Residents, "configured" | "load">;
+  readonly #nodeName: string;
+
+  constructor(residents: Pick<Residents, "configured" | "load">, nodeName: string) {
+    this.#residents = residents;
+    this.#nodeName = nodeName;
+  }
+
+  async find({ kind, name }: Named): Promise<FoundPlugin | undefined> {
+    const all = await this.#residents.configured();
+    return all.find((one) => one.kind === kind && one.name === name && one.problem === undefined);
+  }
+
+  /** Why no plugin of the cluster can have this kind and name here, as a sentence. */
+  async objection(named: Named): Promise<string | undefined> {
+    const own = await this.find(named);
+    if (own?.trust !== "full trust") return undefined;
+    return `${this.#nodeName} runs the ${named.kind} ${named.name} with full trust (${own.file} in trustedPlugins), and no plugin of the cluster can replace that.`;
+  }
+
+  /** Throws PluginError `plugin-duplicate` with the objection. */
+  async refuseTrusted(named: Named): Promise<void> {
+    const objection = await this.objection(named);
+    if (objection !== undefined) throw new PluginError("plugin-duplicate", objection);
+  }
+
+  /** Its process, to compare a successor with. */
+  async running(named: Named): Promise<RunningPlugin | undefined> {
+    const { kind } = (await this.find(named)) ?? {};
+    return kind === undefined || kind === "transport" ? undefined : await this.#residents.load(kind, named.name);
+  }
+}

@@ -1,0 +1,51 @@
+// The verdict on a new version, in words. It claims no more than was compared.
+
+import type { PluginProof, ProbeComparison } from "./types.ts";
+
+/** What a version saw, as opposed to that it could not look. */
+export const SEEN: ReadonlySet<string> = new Set(["running", "promoted", "stopped", "on", "off", "answers"]);
+/** The BMC was needed for a fence. */
+export const BUSY = "busy";
+/** The limit of time or count was reached before. */
+export const NOT_READ = "not read";
+
+/** Entries of a list in a verdict, which has to fit into a message between nodes. */
+const LISTED = 5;
+
+function listed(entries: readonly string[], separator = ", "): string {
+  const more = entries.length > LISTED ? [`(${entries.length - LISTED} more)`] : [];
+  return [...entries.slice(0, LISTED), ...more].join(separator);
+}
+
+const subjects = (comparisons: readonly ProbeComparison[]): string =>
+  listed([...new Set(comparisons.map(({ subject }) => subject))]);
+
+/** `misfits`: sentences, at least one. */
+export function misfitProof(misfits: readonly string[]): PluginProof {
+  const text = `that version does not accept parameters that are in use. ${listed(misfits, " ")} Use a version that accepts them, for example by a default, or correct the configuration and restart what runs.`;
+  return { good: false, text, comparisons: [] };
+}
+
+/** What a comparison says. */
+export function proofOf(comparisons: readonly ProbeComparison[], rounds = 1): PluginProof {
+  const against = comparisons.filter(({ agree }) => !agree);
+  const differs = against.filter(({ present, candidate }) => present !== BUSY && candidate !== BUSY);
+  if (differs.length > 0) {
+    const all = listed(
+      differs.map(({ subject, present, candidate }) => `${subject} (${present} before, ${candidate} now)`),
+    );
+    return { good: false, text: `the new version does not see what the present one sees: ${all}.`, comparisons };
+  }
+  if (against.length > 0) {
+    const text = `${subjects(against)} could not be compared: the device is busy with other calls. Try again.`;
+    return { good: false, text, comparisons };
+  }
+  if (comparisons.length === 0)
+    return { good: true, text: "it starts; there is nothing to compare here.", comparisons };
+  const open = comparisons.filter(({ present }) => !SEEN.has(present));
+  const often = rounds === 1 ? "" : ` in ${rounds} looks at each`;
+  const same = open.length === comparisons.length ? "" : ` and sees what the present one sees${often}`;
+  const rest =
+    open.length === 0 ? "" : ` Not compared: ${subjects(open)}, for lack of a reading by the present version.`;
+  return { good: true, text: `it starts${same}.${rest}`, comparisons };
+}
