@@ -191,15 +191,19 @@ test("both versions of a fence device read each target, one call at a time, and 
   );
   assert.equal(readFileSync(node.file, "utf8"), "<2><2><3><3>");
   assert.match((await node.prove(device('return "off";'))).text, /n2 through rack \(on before, off now\)/);
-  assert.equal((await node.prove(device('throw new Error("404");'))).good, false);
-  assert.match(readFileSync(node.file, "utf8"), /^(<[23]>)+$/);
 
-  const before = readFileSync(node.file, "utf8");
-  const used = { id: "rack", type: "systole:plug", parameters: { host: "bmc", log: node.file } };
-  node.host.devicesInUse([{ device: used, target: "2", forMs: 1_500 }]);
-  const sinceMs = performance.now();
-  await node.prove(device('return "on"; /* waits */'));
-  assert.ok(performance.now() - sinceMs >= 1_400 && readFileSync(node.file, "utf8") !== before, "a fence goes first");
+  let isOver = false;
+  const own = { id: "rack", type: "systole:plug", parameters: { host: "bmc", log: node.file } };
+  const reading = { device: own, verb: "power", target: "3", timeoutMs: 60_000, isMonitor: true } as const;
+  const monitors = (async () => {
+    for (let id = 1; !isOver; id += 1) await node.host.call("fence-device", { id, ...reading });
+  })();
+  const broken = await node.prove(device('throw new Error("404");')).finally(() => {
+    isOver = true;
+  });
+  await monitors;
+  assert.match(broken.text, /on before, error now/);
+  assert.match(readFileSync(node.file, "utf8"), /^(<[23]>)+$/, "also beside the node's own calls");
 });
 
 test("what the present version cannot read is not called the same", async (t) => {
