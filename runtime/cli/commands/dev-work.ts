@@ -23,6 +23,8 @@ const QUIET_MS = 30;
 /** A version that has not taken over by then will be told of when it does, or does not. */
 const TAKEOVER_MS = 5_000;
 
+const UNCHANGED = "The plugin has not changed.";
+
 /** Options of the command. */
 export interface DevFlags extends ChangeOptions {
   readonly yes?: true;
@@ -110,7 +112,7 @@ async function agree(io: CliIo, options: DevFlags, client: ApiClient, spec: stri
     if ("refused" in now) return addPluginEdits(cib, kind, name, version);
     return updatePluginEdits(cib, kind, name, version);
   });
-  if (!changed.changed) return "The plugin has not changed.";
+  if (!changed.changed) return UNCHANGED;
   const before = "refused" in known ? permissions : known.current.permissions;
   const news = permissionChanges(before, permissions).filter(({ change: what }) => what !== "kept");
   const list = news.map(({ kind: what, pattern, change: how }) => `${how === "added" ? "+" : "-"} ${what} ${pattern}`);
@@ -128,7 +130,7 @@ async function takeOver(io: CliIo, options: DevFlags, client: ApiClient, spec: s
     }
     const said = await agree(io, options, client, spec);
     io.out(`${said}\n`);
-    if (said.startsWith("Nothing")) return;
+    if (said === UNCHANGED) return;
     const heard = news.next(startMs);
     news.release();
     if (await Promise.race([heard.then(() => true), late()])) return;
