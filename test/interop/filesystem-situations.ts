@@ -324,7 +324,8 @@ const OTHER_MOUNTS: readonly Situation[] = [
     async play(scene, resource) {
       const parameters = { ...subvolumes(scene)("one"), directory: "data" };
       const data = await started(resource(parameters));
-      scene.sh(`umount data; mount -o subvol=two ${parameters.device} data`);
+      // The tmpfs takes the device number that the btrfs had.
+      scene.sh(`umount data; mount -t tmpfs other top; mount -o subvol=two ${parameters.device} data`);
       return { state: await data.monitor(), stop: await data.stop(), mounted: scene.isMounted("data") };
     },
     expected: { state: "stopped", stop: true, mounted: true },

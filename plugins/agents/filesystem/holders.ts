@@ -16,6 +16,12 @@ export function siblingOf(mounts: readonly Mount[], mount: Mount): Mount | undef
   return mounts.find((one) => isViewOf(one, { ...mount, root: "/" }));
 }
 
+/** A btrfs gets a new device number when it is mounted after its last unmount. */
+function renumbered(mounts: readonly Mount[], mount: Mount): Mount {
+  const current = mounts.find(({ source, type }) => source === mount.source && type === mount.type);
+  return mount.type === "btrfs" && current !== undefined ? { ...mount, device: current.device } : mount;
+}
+
 export interface Hold {
   readonly why: string;
   /** The processes whose end releases the disk, if they can be found. */
@@ -23,8 +29,9 @@ export interface Hold {
 }
 
 /** Undefined if nothing on this node has the files of the mount any more. */
-export async function holdOn(ctx: Ctx, { mount, medium }: Identified): Promise<Hold | undefined> {
+export async function holdOn(ctx: Ctx, { mount: recorded, medium }: Identified): Promise<Hold | undefined> {
   const mounts = await mountTable(ctx);
+  const mount = renumbered(mounts, recorded);
   if (!ownsDisk(ctx.params, mounts, mount) || (await mediumOf(ctx, mount)) !== medium) return undefined;
   const view = mounts.find((one) => isViewOf(one, mount));
   if (view !== undefined) return { why: `it is still mounted on ${view.directory}`, pids: [] };
