@@ -33,6 +33,13 @@ async function isServing(ctx: Ctx): Promise<boolean> {
   return isAlive && (await currentJob(ctx)) === undefined && (await hasData(ctx));
 }
 
+/** A server that ends under a query is found ended by the next poll, with its reason. */
+function unlessEnding(error: unknown): undefined {
+  if (error instanceof AgentError && /closed the connection|shutting down|terminating connection/.test(error.message))
+    return undefined;
+  throw error;
+}
+
 /** Rejects if the server ends, as it does with a wrong configuration. */
 async function untilSettled(ctx: Ctx): Promise<void> {
   const hasPrimary = primaryOf(await readPeers(ctx)) !== undefined;
@@ -42,7 +49,7 @@ async function untilSettled(ctx: Ctx): Promise<void> {
     if (identity === undefined && (await repairIfBroken(ctx, ended)) === undefined)
       throw new AgentError("generic", `${ended ?? "PostgreSQL ended"}.`);
     if (identity === undefined && (await currentJob(ctx)) !== undefined) return;
-    const reading = await readIfReady(ctx);
+    const reading = await readIfReady(ctx).catch(unlessEnding);
     // The first WAL from the primary can still end it.
     if (reading?.isSettled === true && (!hasPrimary || reading.isStreaming || waitedMs >= CONNECT_MS)) return;
   }
