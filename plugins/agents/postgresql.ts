@@ -27,16 +27,21 @@ const POLL_MS = 50;
 /** A start waits so long for the end of recovery. A longer one goes on under the monitor. */
 const SHORT_RECOVERY_MS = 5_000;
 const CONNECT_MS = 500;
+/** From a failed query to the end of a server that gives up. */
+const ENDING_MS = 3_000;
 
 async function isServing(ctx: Ctx): Promise<boolean> {
   const isAlive = (await ctx.daemon.adopt()).identity !== undefined;
   return isAlive && (await currentJob(ctx)) === undefined && (await hasData(ctx));
 }
 
-/** A server that ends under a query is found ended by the next poll, with its reason. */
-function unlessEnding(error: unknown): undefined {
-  if (error instanceof AgentError && /closed the connection|shutting down|terminating connection/.test(error.message))
-    return undefined;
+/** A server that is about to end fails a query in many ways. Its end is the cause, and may be repaired. */
+async function unlessEnding(ctx: Ctx, error: unknown): Promise<undefined> {
+  if (!(error instanceof AgentError)) throw error;
+  for (let waitedMs = 0; waitedMs < ENDING_MS; waitedMs += POLL_MS) {
+    if ((await ctx.daemon.adopt()).identity === undefined) return undefined;
+    await ctx.sleep(POLL_MS);
+  }
   throw error;
 }
 
@@ -49,7 +54,7 @@ async function untilSettled(ctx: Ctx): Promise<void> {
     if (identity === undefined && (await repairIfBroken(ctx, ended)) === undefined)
       throw new AgentError("generic", `${ended ?? "PostgreSQL ended"}.`);
     if (identity === undefined && (await currentJob(ctx)) !== undefined) return;
-    const reading = await readIfReady(ctx).catch(unlessEnding);
+    const reading = await readIfReady(ctx).catch((error: unknown) => unlessEnding(ctx, error));
     // The first WAL from the primary can still end it.
     if (reading?.isSettled === true && (!hasPrimary || reading.isStreaming || waitedMs >= CONNECT_MS)) return;
   }
