@@ -234,3 +234,14 @@ test("postmaster.pid: a server that the cluster has not started is a failure, an
   await spec.start(context());
   assert.deepEqual([ran("pg_ctl "), ran("rm -f")], [[], ["rm -f /data/postmaster.pid"]]);
 });
+
+test("a start whose query fails because the server is ending is judged by that end", async () => {
+  const { world, answers, context } = instance();
+  const ctx = context();
+  answers.set("json_build_object", { code: 2, stderr: "FATAL: the database system is in recovery mode" });
+  const adopt = async () =>
+    world.commands.some((line) => line.includes("json_build_object"))
+      ? { leftBehind: [], ended: "postgres gave up" }
+      : await ctx.daemon.adopt();
+  await assert.rejects(spec.start({ ...ctx, daemon: { ...ctx.daemon, adopt } }), { message: "postgres gave up." });
+});
