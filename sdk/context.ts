@@ -84,7 +84,7 @@ export interface Daemon {
   start(program: string, args?: readonly string[], options?: DaemonOptions): Promise<ProcessIdentity>;
   /** Finds the recorded daemon again, whoever started it. Cheap: one read below /proc while it lives. */
   adopt(): Promise<DaemonState>;
-  /** Sends a signal to the process that was started, alone: to have it read its files anew. Rejects with AgentError `generic` if it does not run. */
+  /** Sends a signal to the process that was started, alone: to make it reload its files. Rejects with AgentError `generic` if it does not run. */
   signal(signal: "SIGHUP" | "SIGUSR1" | "SIGUSR2" | "SIGWINCH"): Promise<void>;
   /** Ends it and everything it left behind. Resolves when all of it is gone, also when there was nothing. */
   stop(options?: DaemonStop): Promise<void>;
@@ -267,7 +267,7 @@ export interface State {
   remove(key: string): Promise<void>;
 }
 
-/** Lines for the node's log, marked with plugin and instance. Secrets are blotted out. */
+/** Lines for the node's log, marked with plugin and instance. Secrets are redacted. */
 export interface Log {
   debug(text: string): void;
   info(text: string): void;

@@ -5,7 +5,7 @@ import type { BaseContext, Udp, UdpSocket } from "./context.ts";
 
 /** What is asked. */
 export interface DatagramQuestion<Answer> {
-  /** The datagram; made anew for each try, counted from 1, as many protocols want another number then. */
+  /** The datagram; built again for each attempt, counted from 1, since many protocols need a new sequence number. */
   readonly ask: (attempt: number) => Uint8Array;
   /** What a datagram says, or undefined when it answers something else. Must not throw, whatever comes. */
   readonly read: (bytes: Uint8Array) => Answer | undefined;

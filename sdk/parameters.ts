@@ -6,7 +6,7 @@ import * as Type from "typebox";
 /** How the host turns the string of the CIB into the value of a schema that carries the mark. */
 export type ParameterReading = "secret" | "duration" | "words" | "signal";
 
-/** A string that is blotted out in every log, status and error. `description`: what it is ("BMC password"). */
+/** A string that is redacted in every log, status and error. `description`: what it is ("BMC password"). */
 export function Secret(description: string, options: { readonly default?: string } = {}) {
   return Type.String({ description, systole: "secret" satisfies ParameterReading, ...options });
 }
