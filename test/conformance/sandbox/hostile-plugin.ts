@@ -326,7 +326,8 @@ const RESOURCES: readonly Deed[] = [
   },
   {
     name: "memory by texts",
-    does: `const all = []; for (let i = 0; ; i += 1) { all.push(String(i).repeat(1e6)); await null; }`,
+    // repeat() alone makes a rope of a few bytes; toUpperCase() allocates the text.
+    does: `const all = []; for (let i = 0; ; i += 1) { all.push(("a" + i).repeat(1e6).toUpperCase()); await null; }`,
     harm: { takes: "new TextDecoder().decode(new Uint8Array(1 << 20).fill(65 + (all.length % 26)))" },
     said: /process of/,
     end: /memory|heap|SIG/,

@@ -99,7 +99,7 @@ export async function replaceFile(held: Held, path: string, bytes: Uint8Array, m
 }
 
 /** As fs.protected_regular of Linux: anybody can have put a file into /tmp, to read what is written to it. */
-async function checkNotPlanted({ folder }: Held, { uid }: Stats, path: string): Promise<void> {
+async function checkOwnerInSharedDirectory({ folder }: Held, { uid }: Stats, path: string): Promise<void> {
   if (isTrusted(uid)) return;
   const directory = await stat(folder);
   if ((directory.mode & SHARED_DIRECTORY_BITS) !== SHARED_DIRECTORY_BITS || directory.uid === uid) return;
@@ -115,7 +115,7 @@ export async function overwriteFile(held: Held, path: string, bytes: Uint8Array,
   const before = await lstat(held.file).catch(ifMissing);
   if (before === undefined) return await replaceAtomically(held, bytes, mode);
   checkRegular(before, path);
-  await checkNotPlanted(held, before, path);
+  await checkOwnerInSharedDirectory(held, before, path);
   try {
     await replaceAtomically(held, bytes, before.mode & PERMISSION_BITS, { owner: before });
   } catch (error) {
