@@ -62,7 +62,7 @@ export function offerForce(command: Command): void {
 }
 
 /** What --wait does behind a change that may concern any resource. */
-export const WAIT_FOR_REST = "return when the cluster has done all that follows";
+export const WAIT_FOR_REST = "wait for the result; exit code 1 if it fails";
 
 /** The same for one that returns at once, unless it is told to wait. */
 export function waitVerb(name: string, description: string, examples: readonly string[]): Command {

@@ -194,10 +194,7 @@ test("mistakes: unknown agents, mistyped parameters, a plugin that throws; a fai
   writeFileSync(file, configuration(field, { resources: delayed + own(marks(field)) }));
   const refused = await field.systole(one, "cib", "apply", file);
   assert.equal(refused.code, 65);
-  assert.match(
-    refused.err,
-    /One thing could not run, so nothing was changed.*The parameter delay must be a length of time/s,
-  );
+  assert.match(refused.err, /Nothing was changed.*The parameter delay must be a length of time/s);
   assert.match(await done(field, one, "cib", "apply", file, "--force"), /Applied/);
   await field.event("app refused", mistake, (event) => event.code === "start-failed" && event.resource === "app");
   await field.until("rest", () => (field.status(one)?.transition === undefined ? true : undefined));

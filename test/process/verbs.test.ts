@@ -46,7 +46,7 @@ test("a restart happens in place, with what depends on it", async (t) => {
   const since = field.watch.events.length;
   const [, home = ""] = /runs on (n\d) now/.exec(await run("resource", "restart", "db", "--reason", "new key")) ?? [];
   const plan = await run("resource", "restart", "db", "--plan");
-  assert.match(plan, /^db is interrupted for .* s, by its last stop and 2 starts\.$/m);
+  assert.match(plan, /^db: .* s of downtime \(estimate\)\.$/m);
   const reason = await field.event("the reason", since, { code: "because", resource: "db" });
   assert.equal(reason.text, `db is restarted on ${home}, because a restart was asked for`);
   await field.event("api runs again", since, { code: "start-done", resource: "api", node: home });
@@ -59,10 +59,10 @@ test("with --wait, a change returns when all that follows is done, and fails whe
   const { field, one, run } = await begin(t);
   const slow = ["dummy", "--param", "delay=1s", "--on", "n2,n3"];
   assert.match(await run("resource", "create", "db", ...slow, "--wait"), /"db" runs on n2 now/);
-  assert.match(await run("standby", "n2", "--wait"), /The cluster has done all that follows\.\n$/);
+  assert.match(await run("standby", "n2", "--wait"), /^Done\.\n$/m);
   assert.match(await run("resource", "list"), /db .*Started n3\n/);
   const [standby = ""] = /^\d+/.exec(await run("cib", "history", "--limit", "1")) ?? [];
-  assert.match(await run("cib", "undo", standby, "--plan"), /^db is interrupted for /m);
+  assert.match(await run("cib", "undo", standby, "--plan"), /^db: .* of downtime/m);
   await run("constraint", "add", "db never-on n3", "--wait");
   assert.match(await run("resource", "list"), /db .*Stopped/);
   assert.equal(JSON.parse(await run("constraint", "remove", "db", "never-on", "n3", "--wait", "--json")).ok, true);

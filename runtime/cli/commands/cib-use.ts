@@ -54,11 +54,11 @@ export async function refuseUnusable(
   if (refused.length === 0) {
     return found.filter((problem) => !typed || !before.has(problemText(problem))).map(sentence);
   }
-  const count = refused.length === 1 ? "One thing" : `${refused.length} things`;
+  const count = refused.length === 1 ? "an error" : `${refused.length} errors`;
   throw new CliFailure(
     refused[0]?.code ?? "invalid",
     EXIT.data,
-    `${count} could not run, so nothing was changed. With --force it is applied all the same:`,
+    `Nothing was changed, because of ${count}:`,
     refused.map((problem) => (typed ? problem.text : sentence(problem))),
   );
 }

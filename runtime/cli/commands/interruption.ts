@@ -49,10 +49,8 @@ function middle(values: readonly number[]): number | undefined {
   return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)];
 }
 
-/** "web is interrupted for about 1.2 s, as its last 3 stops and 5 starts show." */
-export function interruptionText({ resource, durationMs, stops, starts }: Interruption): string {
-  const count = (number: number, what: string): string =>
-    `${number === 1 ? "" : `${number} `}${what}${number === 1 ? "" : "s"}`;
-  const time = durationMs < 100 ? "less than 0.1 s" : `about ${(durationMs / 1000).toFixed(1)} s`;
-  return `${resource} is interrupted for ${time}, by its last ${count(stops, "stop")} and ${count(starts, "start")}.`;
+/** "web: about 3 s of downtime (estimate)." */
+export function interruptionText({ resource, durationMs }: Interruption): string {
+  const time = durationMs < 1000 ? "less than 1 s" : `about ${Math.round(durationMs / 1000)} s`;
+  return `${resource}: ${time} of downtime (estimate).`;
 }

@@ -38,10 +38,7 @@ export function awaitRest(io: CliIo, options: SessionOptions, client: ApiClient,
       .map(({ resource, node, reason }) => `Reload of ${resource} failed on ${node}, and it keeps running: ${reason}`);
   return awaitDone(io, options, client, outcome, {
     resources: [...resourcePlaces(changed).keys()],
-    done: (look) =>
-      isAtWork(look) || failed(look).size > 0 || reloadErrors(look).length > 0
-        ? undefined
-        : "The cluster has done all that follows.",
+    done: (look) => (isAtWork(look) || failed(look).size > 0 || reloadErrors(look).length > 0 ? undefined : "Done."),
     isPlanned: isAtWork,
     held(look) {
       const reasons = [
