@@ -72,11 +72,10 @@ function arbiterWords({ text, given, reachable, votes }: NonNullable<ClusterStat
   return { text: words, tone: votes && reachable !== false ? "dim" : "warn" };
 }
 
-/** "online, coordinator, standby" */
+/** "online, coordinator, standby (this node)" */
 export function nodeLook(node: NodeStatus): Look {
   const extras = [
     node.coordinator ? "coordinator" : "",
-    node.local ? "answering" : "",
     node.standby ? "standby" : "",
     node.maintenance ? "maintenance" : "",
     node.kind === "member" ? "" : node.kind,
@@ -84,7 +83,7 @@ export function nodeLook(node: NodeStatus): Look {
   const because = node.reason === undefined ? "" : ` because ${node.reason}`;
   const look = (sign: Look["sign"], tone: Tone, state: string): Look => ({
     ...{ sign, tone, nameTone: tone },
-    text: [state, ...extras].join(", ") + because,
+    text: [state, ...extras].join(", ") + (node.local ? " (this node)" : "") + because,
   });
   switch (node.state) {
     case "online":
