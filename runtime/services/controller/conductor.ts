@@ -72,7 +72,7 @@ export class Conductor {
     this.#held.clear();
     const hasProbes = graph.synapses.some(({ action }) => isProbe(action));
     if (this.flights.size > 0 || hasProbes) this.#related = new Related(desk.writer.working);
-    this.#probes = hasProbes ? new Probes(this.walk, this.#related) : undefined;
+    this.#probes = hasProbes ? new Probes(this.walk, this.#related, desk) : undefined;
   }
 
   /** Another view: its members say what they do, and what was not noted before it is reported again and counts as new. */

@@ -4,6 +4,8 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeRequest } from "../../kernel/messages.ts";
 import type { Plantable } from "../../kernel/planted-fault.ts";
+import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
+import { momentAt } from "../../model/cib/moment.ts";
 import type { ZoneOffset } from "../../model/iso8601.ts";
 import type { OperationDigest } from "../executor/history.ts";
 import type { FenceOrder, FenceRecord } from "../fencer/terms.ts";
@@ -78,4 +80,9 @@ export function nodeNamed(config: ControllerConfig, name: string | undefined): C
 
 export function nodeName(config: ControllerConfig, id: NodeId): string {
   return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+}
+
+/** The configuration as it holds now. */
+export function configurationOf({ writer, epochMs, config }: Desk): Configuration {
+  return configurationAt(writer.working, momentAt(epochMs, config.timeZoneOffsetMinutes));
 }

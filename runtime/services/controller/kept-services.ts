@@ -1,4 +1,5 @@
 // Services that a node leaves running when it stops (`stop --keep-services`, maintenance) are probed when it returns, even where probes are disabled.
+// So are running services whose history a cleanup deletes.
 //
 // A new incarnation has no operation history, so without a probe its services would count as stopped and start a second time. While
 // enable-startup-probes or resource-discovery disable any probe, the coordinator therefore lists such services in an attribute of their node. That is
@@ -6,16 +7,17 @@
 // the probes are enabled, and those that nobody needs are taken out of its plan.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
 import { faultPlanted } from "../../kernel/planted-fault.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "../../model/cib/configuration.ts";
-import { lastWritten, momentAt } from "../../model/cib/moment.ts";
+import { lastWritten } from "../../model/cib/moment.ts";
 import { propertiesIn } from "../../model/cib/properties.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { KEPT_SERVICES, nodeRecord, nodeRecordEdits } from "../../model/node-records.ts";
 import { sameText } from "../../model/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { Synapse, TransitionGraph } from "../transition.ts";
-import type { Desk } from "./effects.ts";
+import { configurationOf, type Desk } from "./effects.ts";
 import { activeResources, lastCallId } from "./history.ts";
 import { type ConfiguredNode, isDown, isLeaving } from "./node-states.ts";
 import { isProbe } from "./operations.ts";
@@ -37,6 +39,13 @@ export function recordKeptServices(desk: Desk): void {
     const wanted = [...new Set([...kept, ...pending])].sort().join(" ");
     if (wanted !== listed.join(" ")) desk.writer.write(nodeRecordEdits(cib, id, KEPT_SERVICES, wanted || undefined));
   }
+}
+
+/** The edits that have these running services of a member probed once their history is deleted. None where every probe is made anyway. */
+export function probeAgainEdits(desk: Desk, id: string, services: readonly string[]): CibEdit[] {
+  if (services.length === 0 || !skipsProbes(configurationOf(desk))) return [];
+  const cib = desk.writer.working;
+  return nodeRecordEdits(cib, id, KEPT_SERVICES, [...new Set([...keptOn(cib, id), ...services])].sort().join(" "));
 }
 
 /** Why a node cannot go into maintenance now: without quorum its services cannot be listed, so nothing would probe them later. */
@@ -94,10 +103,6 @@ function leftRunning(cib: Element, configuration: Configuration, id: string): re
   const state = nodeState(cib, id);
   const isGoing = state !== undefined && (isLeaving(state) || isDown(state));
   return isGoing ? activeResources(cib, id) : unmanagedServices(cib, configuration, id);
-}
-
-function configurationOf({ writer, epochMs, config }: Desk): Configuration {
-  return configurationAt(writer.working, momentAt(epochMs, config.timeZoneOffsetMinutes));
 }
 
 const skipsProbes = cachedPerConfiguration((configuration) => {

@@ -1,8 +1,11 @@
 // The probes of a plan. The plan takes for granted that they find nothing, and orders only the start of the same resource after them. But what is found
 // may forbid other things as well (a second promoted instance), so nothing related becomes active meanwhile. It may also make a stop needless (an address
-// that is found before its database), so nothing related is stopped either.
+// that is found before its database), so nothing related is stopped either. Where resources are placed by utilization, all are related: what is
+// not found yet leaves capacity that only seems free.
 
+import { propertiesIn } from "../../model/cib/properties.ts";
 import type { GraphAction } from "../transition.ts";
+import { configurationOf, type Desk } from "./effects.ts";
 import { isProbe } from "./operations.ts";
 import type { Related } from "./related.ts";
 import type { Walk } from "./walk.ts";
@@ -19,33 +22,34 @@ function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
 /** See the head of the file. */
 export class Probes {
   readonly #walk: Walk;
-  readonly #related: Related;
+  readonly #setOf: (resource: string) => string;
   /** By the set of related resources that they look at. */
   readonly #ids = new Map<string, number[]>();
   /** Probes that wait for the unfencing of their node. Others that wait may do so for a related start, which must not wait for them in turn. */
   readonly #afterUnfencing = new Set<number>();
   readonly #byNode = new Map<string | undefined, number[]>();
 
-  constructor(walk: Walk, related: Related) {
+  constructor(walk: Walk, related: Related, desk: Desk) {
     this.#walk = walk;
-    this.#related = related;
+    const sharesCapacity = propertiesIn(configurationOf(desk)).placement !== "default";
+    this.#setOf = (resource) => (sharesCapacity ? "" : related.setOf(resource));
     for (const { action, inputs } of walk.graph.synapses) {
       if (!isProbe(action)) continue;
       if (inputs.some((id) => walk.action(id)?.operation === "stonith")) this.#afterUnfencing.add(action.id);
-      addTo(this.#ids, related.setOf(action.primitive?.id ?? ""), action.id);
+      addTo(this.#ids, this.#setOf(action.primitive?.id ?? ""), action.id);
       addTo(this.#byNode, action.nodeId, action.id);
     }
   }
 
   /** Whether the resource, or something related to it, is being looked for somewhere. */
   lookFor(resource: string): boolean {
-    return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isOwed(id)) === true;
+    return this.#ids.get(this.#setOf(resource))?.some((id) => this.#isOwed(id)) === true;
   }
 
   /** Whether the action waits for a result that may make it needless. Not for one behind an unfencing, which may in turn wait for a stop. */
   maySpare({ operation, primitive }: GraphAction): boolean {
     if (!DISTURBING.has(operation)) return false;
-    return this.#ids.get(this.#related.setOf(primitive?.id ?? ""))?.some((id) => this.#walk.isOpen(id)) === true;
+    return this.#ids.get(this.#setOf(primitive?.id ?? ""))?.some((id) => this.#walk.isOpen(id)) === true;
   }
 
   /** Whether the node has yet to look for something. */

@@ -1,4 +1,4 @@
-// What people and programs ask of the coordinator: forget failures, so that a resource is looked at afresh.
+// The cleanup: deletes the failures and the operation history of resources, so that they are probed again. probes.ts protects what runs meanwhile.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
@@ -8,6 +8,8 @@ import { nodeState } from "../attributes/edits.ts";
 import type { RequestOutcome } from "../messages.ts";
 import type { Desk } from "./effects.ts";
 import { activeResources } from "./history.ts";
+import { probeAgainEdits } from "./kept-services.ts";
+import type { ConfiguredNode } from "./node-states.ts";
 import { clearFailureEdits, forgetResourceEdits } from "./results.ts";
 
 export interface Cleanup {
@@ -26,47 +28,51 @@ export function cleanUp(request: Cleanup, desk: Desk, answer: (outcome: RequestO
     return;
   }
   const wanted = request.resource === undefined ? undefined : primitivesOf(writer.working, request.resource);
-  const edits: CibEdit[] = [];
-  const cleaned = new Set<string>();
-  const kept = new Set<string>();
-  for (const node of nodes) {
-    const id = `${node.id}`;
-    // Nobody can look afresh at what runs on a node that is away: without its history it would be started a second time.
-    const runsOn = new Set(desk.lifeOf(node.id) === undefined ? activeResources(writer.working, id) : []);
-    for (const resource of resourcesIn(writer.working, id)) {
-      if (wanted !== undefined && !wanted.has(baseId(resource)) && !wanted.has(resource)) continue;
-      if (runsOn.has(resource)) {
-        kept.add(`${resource} on ${node.name}`);
-        continue;
-      }
-      cleaned.add(resource);
-      edits.push(...forgetResourceEdits(writer.working, id, resource));
-      if (wanted !== undefined) edits.push(...clearFailureEdits(writer.working, id, resource));
-      if (desk.lifeOf(node.id) !== undefined) {
-        desk.emit({ type: "send", to: node.id, message: { type: "history-clear", resource } });
-      }
-    }
-    if (wanted === undefined) edits.push(...clearFailureEdits(writer.working, id, undefined));
-    else
-      for (const resource of wanted)
-        if (!cleaned.has(resource)) edits.push(...clearFailureEdits(writer.working, id, resource));
-  }
+  const parts = nodes.map((node) => cleanUpNode(node, wanted, desk));
+  const edits = parts.flatMap((part) => part.edits);
   if (edits.length === 0 && request.resource !== undefined && wanted?.size === 0) {
     const reason = `There is no resource ${request.resource} in the configuration, and nothing of it in the history.`;
     answer({ outcome: "refused", code: "no-such-resource", reason });
     return;
   }
-  const where = request.node ?? "all nodes";
-  const what = cleaned.size === 0 ? "nothing was recorded" : [...cleaned].sort(compareText).join(", ");
-  const text = `Forgotten on ${where}: ${what}.${keptWords(kept)}`;
+  const where = request.node === undefined ? "" : ` on ${request.node}`;
+  const skipped = parts.flatMap((part) => part.skipped);
+  const text = [`Cleared the failures of ${request.resource ?? "all resources"}${where}.`, ...skipped].join(" ");
   writer.write(edits, () => answer({ outcome: "done", text }));
   if (edits.length > 0) desk.replan("failures and history were cleaned up");
 }
 
-function keptWords(kept: ReadonlySet<string>): string {
-  if (kept.size === 0) return "";
-  const what = [...kept].sort(compareText).join(", ");
-  return ` Not forgotten, because the node is away and it may still run there: ${what}.`;
+interface NodeCleanup {
+  readonly edits: readonly CibEdit[];
+  /** A sentence on the history that stays, if any does. */
+  readonly skipped: readonly string[];
+}
+
+/** The history of a running service is deleted only if a probe follows: otherwise the service would be started a second time. */
+function cleanUpNode(node: ConfiguredNode, wanted: ReadonlySet<string> | undefined, desk: Desk): NodeCleanup {
+  const cib = desk.writer.working;
+  const id = `${node.id}`;
+  const isAway = desk.lifeOf(node.id) === undefined;
+  const isWanted = (resource: string) => wanted === undefined || wanted.has(baseId(resource)) || wanted.has(resource);
+  const running = activeResources(cib, id).filter(isWanted);
+  const probeAgain = isAway ? [] : probeAgainEdits(desk, id, running);
+  // Those edits change the configuration, which needs quorum.
+  const staying = new Set(isAway || (probeAgain.length > 0 && !desk.primary) ? running : []);
+  const forgotten = resourcesIn(cib, id).filter((resource) => isWanted(resource) && !staying.has(resource));
+  for (const resource of isAway ? [] : forgotten)
+    desk.emit({ type: "send", to: node.id, message: { type: "history-clear", resource } });
+  const failed = wanted === undefined ? [undefined] : [...new Set([...wanted, ...forgotten])];
+  const edits = [
+    ...(desk.primary ? probeAgain : []),
+    ...forgotten.flatMap((resource) => forgetResourceEdits(cib, id, resource)),
+    ...failed.flatMap((resource) => clearFailureEdits(cib, id, resource)),
+  ];
+  if (staying.size === 0) return { edits, skipped: [] };
+  const why = isAway ? `${node.name} is offline` : "probes are disabled and there is no quorum";
+  return {
+    edits,
+    skipped: [`Not probed again: ${[...staying].sort(compareText).join(", ")} on ${node.name}, because ${why}.`],
+  };
 }
 
 function resourcesIn(cib: Element, nodeId: string): string[] {

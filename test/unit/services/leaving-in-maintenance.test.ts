@@ -119,7 +119,7 @@ test("a cleanup does not forget what a node that is away has left running", () =
     cluster.run(2000);
     cluster.input(1, { type: "request", request: { id: "c", request: "cleanup", who: "test" } });
     cluster.run(1000);
-    assert.match(JSON.stringify(cluster.answers.get("c")), /Not forgotten.*web on n2/);
+    assert.match(JSON.stringify(cluster.answers.get("c")), /Not probed again: web on n2/);
     property(cluster, "maintenance-mode", "false");
     cluster.run(30_000);
     assert.deepEqual(cluster.doubles, []);
