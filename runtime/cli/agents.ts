@@ -1,17 +1,16 @@
 // The agent that a word on the command line means: `nginx`, `ocf:heartbeat:IPaddr2`, `systemd:postfix`; and what it says of itself.
 
 import type { ApiClient } from "../api/client.ts";
-import { EXIT } from "../host/errors.ts";
+import { EXIT, SystoleError } from "../host/errors.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/members.ts";
 import { agentNamed, deviceNamed } from "../model/agent-names.ts";
 import type { CloneMeta } from "../model/clone-needs.ts";
-import { didYouMean } from "../model/nearest.ts";
+import { referenceOf } from "../model/plugin-kinds.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
 import { findPlugin, type Plugin } from "./commands/plugin-work.ts";
 import { CliFailure, refused } from "./failure.ts";
 
-const TIMEOUT_MS = 30_000;
 const OURS = "systole:";
 /** As long as Pacemaker's tools give them. */
 const MACHINE_TIMEOUTS = { start: "100s", stop: "100s", monitor: "100s" } as const;
@@ -77,15 +76,20 @@ async function pluginNamed(
   word: string,
   kind: keyof typeof WORDS = "resource-agent",
 ): Promise<Plugin> {
-  const { plugins } = await client.call("plugin-list", {}, { timeoutMs: TIMEOUT_MS });
-  const usual = plugins.filter((plugin) => plugin.kind === kind);
-  const found = usual.find((plugin) => plugin.name === name);
-  if (found !== undefined && (found.problem === undefined || found.verbs.length > 0)) return found;
-  if (found?.problem !== undefined) throw refused("plugin-invalid", found.problem.text);
-  const names = usual.map((plugin) => plugin.name);
   const { what, others } = WORDS[kind];
-  const next = didYouMean(name, names) || ` ${others}`;
-  throw refused("not-found", `There is no ${what} "${word}".${next} "systole plugin list" shows what there is.`);
+  const missing = (hint = ` ${others}`): CliFailure =>
+    refused("not-found", `There is no ${what} "${word}".${hint} "systole plugin list" shows what there is.`);
+  // No timeout here: the node limits the start of a plugin, and knows how busy its machine is.
+  const { plugins } = await client
+    .call("plugin-describe", { name: referenceOf(kind, name) })
+    .catch((error: unknown) => {
+      if (!(error instanceof SystoleError) || error.code !== "not-found") throw error;
+      throw missing(/ Did you mean "[^"]+"\?$/.exec(error.message)?.[0]);
+    });
+  const found = plugins.find((plugin) => plugin.problem === undefined || plugin.verbs.length > 0);
+  if (found !== undefined) return found;
+  const problem = plugins[0]?.problem;
+  throw problem === undefined ? missing() : refused("plugin-invalid", problem.text);
 }
 
 /** Refuses a resource that lacks what its agent cannot do without, and says what that is. */

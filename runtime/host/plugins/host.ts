@@ -3,6 +3,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { given } from "../../kernel/members.ts";
+import { didYouMean } from "../../model/nearest.ts";
 import { isFenceAgent, KINDS } from "../../model/plugin-kinds.ts";
 import type { DropIn, PluginsStatus } from "../../model/status/schema.ts";
 import type { AgentCall, DeviceCall } from "../../services/calls.ts";
@@ -54,7 +55,7 @@ const WARM_AFTER_MS = 10_000;
 const STOP_DAEMONS_MS = 15_000;
 
 /** Whether a plugin is what somebody calls `ocf:systole:NAME`, `systole:NAME` or NAME. */
-function isMeant(name: string, { name: own, kind }: FoundPlugin): boolean {
+function isMeant(name: string, { name: own, kind }: Pick<FoundPlugin, "kind" | "name">): boolean {
   return name === own || (kind !== undefined && KINDS[kind].prefixes.some((prefix) => name === `${prefix}${own}`));
 }
 
@@ -179,9 +180,20 @@ async function describeNamed(
   installed: OcfAgents,
   fenceAgent: FenceAgentLookup,
 ): Promise<readonly PluginDescription[]> {
-  const found = (await plugins.all()).filter((one) => isMeant(name, one)).map(describePlugin);
+  const found = (await plugins.all((one) => isMeant(name, one))).map(describePlugin);
   if (found.length > 0) return found;
   return [...(await describeInstalled(name, installed)), ...(await describeFenceAgent(name, fenceAgent))];
+}
+
+/** " Did you mean …?" for a name that no plugin has. A prefix narrows it to the kinds that have it. No plugin of the release is loaded. */
+async function hintFor(reference: string, plugins: Pick<Residents, "all">): Promise<string> {
+  const name = reference.slice(reference.lastIndexOf(":") + 1);
+  const names: string[] = [];
+  await plugins.all((one) => {
+    if (isMeant(reference, { kind: one.kind, name })) names.push(one.name);
+    return false;
+  });
+  return didYouMean(name, names);
 }
 
 /** Agents that others have installed on this machine. */
@@ -278,6 +290,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     devicesInUse: devices.inUse,
     list: async () => (await plugins.all()).map(describePlugin),
     describe: (name) => describeNamed(name, plugins, installed, devices.agent),
+    hintFor: (name) => hintFor(name, plugins),
     check: (configuration) => checkUse(configuration, sources.lookup, sources.installed, devices.agent),
     secretNames: (configuration) => secretNames(configuration, sources),
     shownArbiter: (setting) => shownArbiter(setting, sources),

@@ -169,6 +169,8 @@ export interface PluginHost {
   list(): Promise<readonly PluginDescription[]>;
   /** By `ocf:systole:NAME` (agents), `stonith:systole:NAME` (fence devices), `systole:NAME` (those and alert sinks), or plain NAME (all kinds); empty if there is none. */
   describe(name: string): Promise<readonly PluginDescription[]>;
+  /** " Did you mean …?" for a name that `describe` does not know, or nothing. */
+  hintFor(name: string): Promise<string>;
   /** What in a <configuration> could not run on this node. */
   check(configuration: Element): Promise<readonly Problem[]>;
   /** Names of the parameters that hold secrets, of all that a <configuration> uses. */

@@ -1,6 +1,6 @@
 // `resource create`: a new resource with its parameters, operations and meta attributes, in its group or clone, and where it may run.
 
-import { type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import type { CloneMeta } from "../clone-needs.ts";
 import { parseIntervalMs } from "../duration.ts";
@@ -8,6 +8,13 @@ import { didYouMean } from "../nearest.ts";
 import { RESOURCE_META } from "../validate/options.ts";
 import { ID } from "../validate/values.ts";
 import { WATCHDOG } from "../watchdog.ts";
+import {
+  advisedId,
+  type DefaultTimeout,
+  defaultTimeouts,
+  shortDefaultNotes,
+  underDefaults,
+} from "./advised-timeouts.ts";
 import { refusedOption } from "./options.ts";
 import { type EditResult, findAnyNode, findResource, idMaker, plan, type Refused, resourcePlaces } from "./plan.ts";
 
@@ -22,7 +29,7 @@ export interface NewResource {
   readonly meta: readonly Pair[];
   /** The interval of the monitor; absent for none. */
   readonly monitor?: string;
-  /** How long each operation may take, as the agent says. */
+  /** The timeouts that the agent advises. */
   readonly timeouts: Readonly<Record<string, string>>;
   readonly clone?: "clone" | "promotable";
   /** What the agent needs of a clone; `meta` overrides it. */
@@ -56,7 +63,8 @@ export function createEdits(cib: Element, wish: NewResource): EditResult {
   if (refusal !== undefined) return refusal;
   const fresh = idMaker(cib);
   fresh(wish.id);
-  const primitive = primitiveOf(wish, fresh);
+  const defaults = defaultTimeouts(childNamed(cib, "configuration"));
+  const primitive = primitiveOf(wish, defaults, fresh);
   const placed = place(cib, wish, primitive, fresh);
   if ("refused" in placed) return placed;
   const bound = boundTo(cib, placed.whole, wish, fresh);
@@ -64,7 +72,11 @@ export function createEdits(cib: Element, wish: NewResource): EditResult {
   const { class: kind, provider, type } = wish.agent;
   const agent = [kind, provider, type].filter((part) => part !== undefined).join(":");
   const summary = `"${wish.id}" (${agent}) is added${placed.where}.`;
-  return plan([...placed.edits, ...bound.edits], summary, [...placed.notes, ...bound.notes]);
+  return plan([...placed.edits, ...bound.edits], summary, [
+    ...placed.notes,
+    ...bound.notes,
+    ...shortDefaultNotes([primitive], defaults),
+  ]);
 }
 
 /** Why something new cannot be called so. */
@@ -92,13 +104,15 @@ function isOfClone(name: string, { cloneMeta = {} }: NewResource): boolean {
   return OF_CLONES.test(name) || Object.hasOwn(cloneMeta, name);
 }
 
-function primitiveOf(wish: NewResource, fresh: (wanted: string) => string): Element {
+function primitiveOf(wish: NewResource, defaults: DefaultTimeout, fresh: (wanted: string) => string): Element {
   const { id, agent, params, clone, disabled } = wish;
   const own = wish.meta.filter(([name]) => clone === undefined || !isOfClone(name, wish));
   const meta = disabled
     ? [...own.filter(([name]) => name !== "target-role"), ["target-role", "Stopped"] as const]
     : own;
-  const operations = operationsOf({ ...wish, timeouts: calledTimeouts(wish.timeouts, clone) }, fresh);
+  const operations = operationsOf({ ...wish, timeouts: {}, advised: calledTimeouts(wish.timeouts, clone) }, fresh).map(
+    (operation) => underDefaults(operation, agent, defaults),
+  );
   return element("primitive", { id, ...agent }, [
     ...pairSet("instance_attributes", `${id}-instance_attributes`, params, fresh),
     ...pairSet("meta_attributes", `${id}-meta_attributes`, meta, fresh),
@@ -119,24 +133,28 @@ export function pairSet(
   return [element(name, { id }, nvpairs)];
 }
 
+/** For a monitor whose agent advises nothing. */
+export const MONITOR_TIMEOUT = "20s";
+
+interface WantedOperations extends Pick<NewResource, "id" | "agent" | "monitor" | "clone"> {
+  /** By operation: the timeouts that the operator has chosen, and those that the agent advises. */
+  readonly timeouts: Readonly<Record<string, string>>;
+  readonly advised?: Readonly<Record<string, string>>;
+}
+
 /** Start and stop with the time that the agent needs; a monitor for each role, because one of them would miss the other. */
-export function operationsOf(
-  wish: Pick<NewResource, "id" | "agent" | "monitor" | "timeouts" | "clone">,
-  fresh: (wanted: string) => string,
-): Element[] {
-  const { id, monitor, timeouts, clone } = wish;
-  const others = Object.entries(timeouts).filter(([name]) => name !== "monitor");
-  const operations = others.map(([name, timeout]) =>
-    element("op", { id: fresh(`${id}-${name}`), name, interval: "0s", timeout }),
-  );
+export function operationsOf(wish: WantedOperations, fresh: (wanted: string) => string): Element[] {
+  const { id, monitor, timeouts, advised = {}, clone } = wish;
+  const operation = (name: string, interval: string, role?: string): Element => {
+    const advice = timeouts[name] === undefined ? (advised[name] ?? MONITOR_TIMEOUT) : undefined;
+    const own = advisedId(`${id}-${name}${role === undefined ? "" : `-${role.toLowerCase()}`}`, advice);
+    return element("op", { id: fresh(own), name, interval, timeout: timeouts[name] ?? advice, role });
+  };
+  const others = Object.keys({ ...advised, ...timeouts }).filter((name) => name !== "monitor");
+  const operations = others.map((name) => operation(name, "0s"));
   // Nodes are watchdogs themselves, and look at them by themselves.
   if (monitor === undefined || wish.agent["type"] === WATCHDOG) return operations;
-  const add = (interval: string, role?: string): void => {
-    const timeout = timeouts["monitor"] ?? "20s";
-    const of = role === undefined ? "" : `-${role.toLowerCase()}`;
-    const own = { id: fresh(`${id}-monitor${of}`), name: "monitor", interval, timeout, role };
-    operations.push(element("op", own));
-  };
+  const add = (interval: string, role?: string): void => void operations.push(operation("monitor", interval, role));
   if (clone !== "promotable") add(monitor);
   else {
     add(monitor, "Promoted");

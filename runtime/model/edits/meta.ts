@@ -5,6 +5,7 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { didYouMean } from "../nearest.ts";
 import { OPERATION_META, RESOURCE_META } from "../validate/options.ts";
+import { followDefaultsEdits } from "./advised-timeouts.ts";
 import { deleteOption, type OptionHome, readOption, readOptions, refusedOption, setOption } from "./options.ts";
 import { type EditResult, findResource, plan, type ResourcePlace } from "./plan.ts";
 
@@ -73,6 +74,21 @@ export function defaultEdits(
   name: string,
   value: string | undefined,
   anyName = false,
+): EditResult {
+  const made = defaultOptionEdits(cib, of, name, value, anyName);
+  if ("refused" in made || of !== "operations" || name !== "timeout") return made;
+  const changed = applyEdits(cib, made.edits);
+  if (!changed.ok) return { refused: changed.reason, code: changed.code };
+  const advised = followDefaultsEdits(changed.cib);
+  return plan([...made.edits, ...advised.edits], made.summary, [...made.notes, ...advised.notes]);
+}
+
+function defaultOptionEdits(
+  cib: Element,
+  of: DefaultsOf,
+  name: string,
+  value: string | undefined,
+  anyName: boolean,
 ): EditResult {
   const home = defaultsHome(cib, of);
   if (value === undefined) {

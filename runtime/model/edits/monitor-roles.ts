@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { parseIntervalMs } from "../duration.ts";
+import { adviceOf, advisedId } from "./advised-timeouts.ts";
 
 const isPromoted = ({ attributes }: Element): boolean => /^(promoted|master)$/i.test(attributes["role"] ?? "");
 const isUnpromoted = ({ attributes }: Element): boolean => /^(unpromoted|slave)$/i.test(attributes["role"] ?? "");
@@ -16,7 +17,7 @@ export function watchedPromoted(primitive: Element, fresh: (wanted: string) => s
     const longest = Math.max(...monitors.map(({ attributes }) => parseIntervalMs(attributes["interval"])));
     // Two monitors of one resource cannot have the same interval.
     const interval = `${longest / 1_000 + 1}s`;
-    const id = fresh(`${primitive.attributes["id"]}-monitor-promoted`);
+    const id = fresh(advisedId(`${primitive.attributes["id"]}-monitor-promoted`, adviceOf(first)));
     return [...operations, withChildren(withAttributes(first, { id, interval, role: "Promoted" }), [])];
   });
 }

@@ -14,6 +14,7 @@ import type { CliIo } from "../../../runtime/cli/io.ts";
 import { runCli } from "../../../runtime/cli/program.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { readStreamBounded } from "../../../runtime/host/bounded-read.ts";
+import { SystoleError } from "../../../runtime/host/errors.ts";
 import { eventFilter } from "../../../runtime/host/event-history.ts";
 import { EventLog } from "../../../runtime/host/event-log.ts";
 import { bundledManifest } from "../../../runtime/host/plugins/catalogue/bundled.ts";
@@ -26,6 +27,7 @@ import { makePatchset } from "../../../runtime/kernel/cib/patchset.ts";
 import { durableDocument, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { ChangeOutcome, ChangeRequest, LogSnapshot, PastChange } from "../../../runtime/kernel/messages.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
+import { didYouMean } from "../../../runtime/model/nearest.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
 import { problemText, validateConfiguration } from "../../../runtime/model/validate.ts";
 import { FakePlugins } from "./fake-plugins.ts";
@@ -275,9 +277,17 @@ export class FakeNode {
       },
       "agent-request": (request) => this.askAgent(request),
       "plugin-list": () => ({ plugins: this.described }),
-      "plugin-describe": ({ name }) => ({
-        plugins: this.described.filter((plugin) => plugin.name === name || plugin.reference === name),
-      }),
+      "plugin-describe": ({ name }) => {
+        const plugins = this.described.filter((plugin) =>
+          [plugin.name, plugin.reference, `stonith:${plugin.reference}`].includes(name),
+        );
+        if (plugins.length > 0 || !name.includes("systole:")) return { plugins };
+        const hint = didYouMean(
+          name.replace(/.*:/, ""),
+          this.described.map((plugin) => plugin.name),
+        );
+        throw new SystoleError("not-found", `There is no plugin "${name}" on this node.${hint}`);
+      },
       "plugin-offer": (params) => this.plugins.offer(params),
       "plugin-drop-ins": () => ({ dropIns: [] }),
       "plugin-drop-in": () => Promise.reject(new Error("The fake node has no drop-ins.")),

@@ -68,6 +68,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     abort: (kind, id, why) => told.push(`abort ${kind} ${id} ${why}`),
     list: () => Promise.resolve([]),
     describe: () => Promise.resolve([]),
+    hintFor: () => Promise.resolve(""),
     check: () => Promise.resolve([]),
     keepReady: () => undefined,
     inFlight: () => [],

@@ -74,12 +74,15 @@ export interface Reloaded {
   readonly name: string;
 }
 
+/** Chooses plugins by what is known without running them. */
+export type PluginFilter = (plugin: Pick<FoundPlugin, "kind" | "name">) => boolean;
+
 /** Finds plugins by kind and name. */
 export interface Loader {
   /** Throws PluginError: `plugin-not-found`, or what is wrong with the plugin. */
   find(kind: PluginKind, name: string): Promise<UsablePlugin>;
-  /** Every plugin, usable or refused, by kind and name. */
-  all(): Promise<readonly FoundPlugin[]>;
+  /** Every plugin, usable or refused, by kind and name. Of the release's plugins, only those that are `wanted` are loaded. */
+  all(wanted?: PluginFilter): Promise<readonly FoundPlugin[]>;
   /** Those that the node's configuration names. */
   configured(): Promise<readonly FoundPlugin[]>;
   /**
@@ -317,9 +320,11 @@ export function createLoader(options: LoaderOptions): Loader {
       remembered.replace(granted.entry, fresh);
       return reference;
     },
-    async all() {
-      const own = PLUGIN_KINDS.flatMap((kind) => [...filesOf(kind)].map(([name, file]) => loadOne(kind, name, file)));
-      const found = [...(await Promise.all(own)), ...(await loadAllConfigured())];
+    async all(wanted = () => true) {
+      const own = PLUGIN_KINDS.flatMap((kind) =>
+        [...filesOf(kind)].flatMap(([name, file]) => (wanted({ kind, name }) ? [loadOne(kind, name, file)] : [])),
+      );
+      const found = [...(await Promise.all(own)), ...(await loadAllConfigured()).filter(wanted)];
       const order = (one: FoundPlugin): string => `${one.kind ?? "~"} ${one.name}`;
       return found.sort((a, b) => (order(a) < order(b) ? -1 : 1));
     },

@@ -9,7 +9,13 @@ import type { PluginsStatus } from "../../../model/status/schema.ts";
 import { errorText } from "../../errors.ts";
 import { turns } from "../../turns.ts";
 import type { Trust } from "../catalogue/description.ts";
-import { createLoader, type FoundPlugin, type LoaderOptions, type PluginSource } from "../catalogue/loader.ts";
+import {
+  createLoader,
+  type FoundPlugin,
+  type Loader,
+  type LoaderOptions,
+  type PluginSource,
+} from "../catalogue/loader.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -41,7 +47,7 @@ export interface Residents {
   /** Starts what is used and does not run yet. What cannot be started is told when it is called. */
   keepReady(used: readonly PluginReference[]): void;
   /** Every plugin, usable or refused, by kind and name. */
-  all(): Promise<readonly FoundPlugin[]>;
+  all: Loader["all"];
   /** Those that the node's configuration names. */
   configured(): Promise<readonly FoundPlugin[]>;
   /** Runs the present files of an entry of `trustedPlugins` in a new process. Rejects with PluginError; see Loader.reload. */
@@ -239,7 +245,7 @@ export function openResidents(options: ResidentsOptions): Residents {
       for (const [key, { state }] of wanted) if (state === "refused" && !inUse.has(key)) wanted.delete(key);
       for (const one of used) if (!wanted.has(nameOf(one))) loadOnce(one.kind, one.name).catch(() => undefined);
     },
-    all: () => loader.all(),
+    all: (wanted) => loader.all(wanted),
     configured: () => loader.configured(),
     async reload(path) {
       const one = await loader.reload(path);

@@ -20,7 +20,7 @@ import {
 } from "../../../model/plugin-lock.ts";
 import { errorText } from "../../errors.ts";
 import { apiProblem, isRunnableApi } from "../catalogue/api-version.ts";
-import type { FoundPlugin, PluginSource } from "../catalogue/loader.ts";
+import type { FoundPlugin, PluginFilter, PluginSource } from "../catalogue/loader.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { resourcesOf, usedPlugins } from "../catalogue/used.ts";
 import type { Lifetime } from "../lifetime.ts";
@@ -191,8 +191,10 @@ export class AgreedPlugins implements PluginTrust {
   }
 
   /** All of the lock, usable or not, by kind and name. */
-  async all(): Promise<readonly FoundPlugin[]> {
-    const all = [...this.#plugins.values()];
+  async all(wanted: PluginFilter = () => true): Promise<readonly FoundPlugin[]> {
+    const all = [...this.#plugins.values()].filter(({ locked: { kind, name } }) =>
+      wanted({ kind: isPluginKind(kind) ? kind : undefined, name }),
+    );
     await Promise.all(all.map(({ work, present }) => (present === undefined ? work : undefined)));
     return all.map(({ locked, present, problem }): FoundPlugin => {
       const sha512 = present?.version.sha512 ?? locked.current.sha512;

@@ -46,8 +46,8 @@ export function withAgreed(
       const others = used.filter(({ plugin }) => !first.some((one) => one.plugin === plugin));
       return { ...held, used: [...first, ...others].sort((a, b) => (a.plugin < b.plugin ? -1 : 1)) };
     },
-    async all() {
-      const [first, others] = await Promise.all([agreed.all(), residents.all()]);
+    async all(wanted = () => true) {
+      const [first, others] = await Promise.all([agreed.all(wanted), residents.all(wanted)]);
       const rest = await Promise.all(
         others.map(async (one) => {
           const named = { kind: one.kind ?? "", name: one.name };

@@ -1,7 +1,7 @@
 // The plugin host as the node's driver sees it: one outcome for each call, never late, whatever the plugin does.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -241,4 +241,22 @@ test("plugins are described, those that are wrong too", async () => {
     ["fence-device"],
   );
   assert.deepEqual(await host.describe("nothing"), []);
+});
+
+test("to describe a plugin, or to suggest a name, no other plugin of the release is loaded", async () => {
+  const stateDirectory = join(folder, "lazy");
+  const ignore = (): void => {};
+  const lazy = createPluginHost({
+    ...{ nodeName: "n1", stateDirectory, plugins: [], pluginsBase: folder, childEnvironment: {} },
+    ...{ sandbox: { requireSandbox: true }, log: ignore, onEvent: ignore, onAttribute: ignore },
+  });
+  try {
+    assert.equal(await lazy.hintFor("ocf:systole:ngnix"), ' Did you mean "nginx"?');
+    assert.equal(await lazy.hintFor("stonith:systole:ngnix"), "");
+    assert.equal((await lazy.describe("ocf:systole:dummy")).length, 1);
+    // Run from the sources, each plugin is bundled when it is loaded.
+    assert.equal(readdirSync(join(stateDirectory, "plugins", "bundles")).length, 1);
+  } finally {
+    await lazy.close();
+  }
 });

@@ -1,0 +1,103 @@
+// Timeouts that an agent advises, and how they give way to a default timeout of the operator.
+//
+// In a CIB, the timeout of an <op> beats op_defaults, for every release and for Pacemaker. So an advised timeout is written only while
+// no default applies. The id of the operation records the advice (`web-stop-advised-90s`): commands that change the defaults
+// recognise such a timeout by it, and can write it again.
+
+import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { makeResolver, type Resolver, valuesOf } from "../cib/attribute-sets.ts";
+import { momentAt } from "../cib/moment.ts";
+import { parseIntervalMs, parseMilliseconds } from "../duration.ts";
+import { resourcePlaces, stepTo } from "./plan.ts";
+
+type Attributes = Readonly<Record<string, string>>;
+
+/** A number follows where the id was taken. */
+const ADVICE = /-advised-([\w.]+)(?:-\d+)?$/;
+
+/** The id of an operation with that advised timeout; without one, an id that records no advice. */
+export function advisedId(id: string, timeout: string | undefined): string {
+  const plain = id.replace(ADVICE, "");
+  if (timeout === undefined) return plain;
+  return `${plain}-advised-${/^[\w.]+$/.test(timeout) ? timeout : `${parseIntervalMs(timeout)}ms`}`;
+}
+
+/** The advised timeout of an operation, unless somebody has given it another one. */
+export function adviceOf({ attributes: { id = "", timeout } }: Element): string | undefined {
+  const advice = ADVICE.exec(id)?.[1];
+  if (advice === undefined || parseIntervalMs(advice) === 0) return undefined;
+  return timeout === undefined || parseIntervalMs(timeout) === parseIntervalMs(advice) ? advice : undefined;
+}
+
+/** The default timeout for an operation of an agent (`class`, `provider`, `type`). */
+export type DefaultTimeout = (agent: Attributes, operation: Element) => string | undefined;
+
+/** Reads op_defaults. A default that depends on the date does not count: at other times the operation would be left with 20 seconds. */
+export function defaultTimeouts(configuration: Element | undefined): DefaultTimeout {
+  const section = childNamed(configuration, "op_defaults");
+  if (configuration === undefined || section === undefined) return () => undefined;
+  const resolve = makeResolver(configuration);
+  const timeless = withChildren(
+    section,
+    section.children.filter((set) => !dependsOnDate(set, resolve)),
+  );
+  return ({ class: resourceClass, provider, type }, { attributes: { name, interval } }) => {
+    const subject = { resourceClass, provider, type, operation: name, intervalMs: parseIntervalMs(interval) };
+    const timeout = valuesOf(timeless, "meta_attributes", { ...momentAt(0), resolve, ...subject }).get("timeout");
+    return (parseMilliseconds(timeout ?? "") ?? 0) > 0 ? timeout : undefined;
+  };
+}
+
+function dependsOnDate(written: Element, resolve: Resolver, seen = new Set<Element>()): boolean {
+  const part = resolve(written);
+  if (part === undefined || seen.has(part)) return false;
+  seen.add(part);
+  return part.name === "date_expression" || part.children.some((child) => dependsOnDate(child, resolve, seen));
+}
+
+/** The operation with its advised timeout, or without one where a default applies. */
+export function underDefaults(operation: Element, agent: Attributes, defaults: DefaultTimeout): Element {
+  const advice = adviceOf(operation);
+  if (advice === undefined) return operation;
+  const timeout = defaults(agent, operation) === undefined ? (operation.attributes["timeout"] ?? advice) : undefined;
+  return timeout === operation.attributes["timeout"] ? operation : withAttributes(operation, { timeout });
+}
+
+/** Warnings are cut off after this many operations. */
+const MAX_NAMED = 5;
+
+/** A warning if the default leaves operations of these primitives less time than their agents advise. */
+export function shortDefaultNotes(primitives: readonly Element[], defaults: DefaultTimeout): string[] {
+  const short = primitives.flatMap((primitive) =>
+    childrenNamed(childNamed(primitive, "operations"), "op").flatMap((operation) => {
+      const [advice, timeout] = [adviceOf(operation), defaults(primitive.attributes, operation)];
+      if (timeout === undefined || parseIntervalMs(timeout) >= parseIntervalMs(advice)) return [];
+      return [`${operation.attributes["name"]} of "${primitive.attributes["id"]}" (${advice})`];
+    }),
+  );
+  const named = [...new Set(short)];
+  if (named.length === 0) return [];
+  const more = named.length > MAX_NAMED ? ` and ${named.length - MAX_NAMED} more` : "";
+  return [
+    `Warning: the default timeout is shorter than the agent advises for ${named.slice(0, MAX_NAMED).join(", ")}${more}. A stop that times out gets its node fenced. To give an operation more time: systole resource update ID --op "stop timeout=DURATION"`,
+  ];
+}
+
+/** Makes all advised timeouts follow the defaults that this CIB has. */
+export function followDefaultsEdits(cib: Element): { readonly edits: CibEdit[]; readonly notes: string[] } {
+  const defaults = defaultTimeouts(childNamed(cib, "configuration"));
+  const places = [...resourcePlaces(cib).values()].filter(({ element }) => element.name === "primitive");
+  const edits = places.flatMap(({ element: primitive, path }) =>
+    childrenNamed(primitive, "operations").flatMap((section) =>
+      childrenNamed(section, "op").flatMap((operation): CibEdit[] => {
+        const next = underDefaults(operation, primitive.attributes, defaults);
+        if (next === operation) return [];
+        const attributes = { timeout: next.attributes["timeout"] ?? null };
+        return [{ edit: "set", path: [...path, stepTo(section), stepTo(operation)], attributes }];
+      }),
+    ),
+  );
+  const primitives = places.map(({ element }) => element);
+  return { edits, notes: shortDefaultNotes(primitives, defaults) };
+}
