@@ -103,7 +103,7 @@ async function askMembers(parts: MembersParts, step: SettingsStep): Promise<stri
 /** Refuses a list that a member could not write to its file. Where the cluster is full, the coordinator has the better reason. */
 async function checkList(parts: MembersParts, nodes: NodeList): Promise<void> {
   refuseUnready(parts);
-  if (parts.config.quorum.twoNode || nodes.length > MAX_NODES) return;
+  if (nodes.length > (parts.config.quorum.twoNode ? 2 : MAX_NODES)) return;
   const problem = await askMembers(parts, { what: "nodes", step: "check", nodes });
   if (problem !== undefined) throw refused(`${problem} Nothing was changed.`);
 }

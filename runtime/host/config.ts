@@ -147,6 +147,11 @@ function notJson(file: string, why: string): SystoleError {
  * @throws SystoleError `config-not-json`, `config-unknown-key`, `config-invalid`, `config-two-transports`, `config-lossy`, `socket-path`.
  */
 export function parseConfig(text: string, file: string): NodeConfig {
+  return complete(parseConfigFile(text, file), text, file);
+}
+
+/** The keys as they are written, without defaults. Reads no file that they name. */
+export function parseConfigFile(text: string, file: string): ConfigFile {
   if (text.length > MAX_CONFIG_BYTES) throw invalid(file, "", `is larger than ${MAX_CONFIG_BYTES} bytes`);
   let value: unknown;
   try {
@@ -159,7 +164,7 @@ export function parseConfig(text: string, file: string): NodeConfig {
   refuseUnknownKeys(configSchema, value, "", file);
   const config = validated(value, file);
   refuseContradictions(config, file);
-  return complete(config, text, file);
+  return config;
 }
 
 function invalid(file: string, where: string, what: string): SystoleError {

@@ -3,6 +3,7 @@
 import { given } from "../kernel/members.ts";
 import type { View } from "../kernel/membership/view.ts";
 import type { Standing } from "../kernel/messages.ts";
+import { hasRunningMember } from "../kernel/quorum/effective.ts";
 import type { ClusterEvent } from "./messages.ts";
 import type { Cause } from "./transition.ts";
 
@@ -39,15 +40,22 @@ export function viewEvents(
 }
 
 /** Who coordinates, and whether this view may act. */
-export function standingEvent(standing: Standing, self: number, nameOf: NameOf): UntimedEvent {
+export function standingEvent(
+  standing: Standing,
+  self: number,
+  nodes: readonly { readonly id: number }[],
+  nameOf: NameOf,
+): UntimedEvent {
   const role = standing.coordinator === self ? "this node" : nameOf(standing.coordinator);
   // Every node starts alone, also one that was removed from the cluster: too early for advice on how to go on without the others.
-  const isStarting = !standing.primary && standing.view.members.length === 1 && standing.view.departures.length === 0;
-  const reason = isStarting ? `It waits for the other nodes; "systole status" says more.` : standing.reason;
+  const { view } = standing;
+  const absent = nodes.filter(({ id }) => !view.members.some((member) => member.id === id)).map(({ id }) => nameOf(id));
+  const isStarting = !standing.primary && !hasRunningMember(view) && absent.length > 0;
+  const waiting = `${nameOf(self)} started and is waiting for ${absent.join(", ")}.`;
   return {
     kind: "standing",
     code: standing.primary ? "primary" : standing.quorate ? "quorate" : "no-quorum",
-    text: `${role} is the coordinator. ${reason}`,
+    text: isStarting ? waiting : `${role} is the coordinator. ${standing.reason}`,
     severity: standing.primary ? "info" : "warning",
     node: nameOf(standing.coordinator),
   };

@@ -414,7 +414,7 @@ class ClusterNode implements NodeMachine {
   #standingChanged(standing: Standing): void {
     if (standing.established) {
       const { coordinator, primary } = standing;
-      this.#tell(standingEvent(standing, this.#config.self, (id) => this.#nameOf(id)));
+      this.#tell(standingEvent(standing, this.#config.self, this.#config.nodes, (id) => this.#nameOf(id)));
       this.#parts.hand({ part: "fencer", input: { type: "established", coordinator, primary } });
     }
     this.#requests.coordinatorIs(standing.coordinator);

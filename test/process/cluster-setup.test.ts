@@ -1,12 +1,13 @@
 // Three machines without any file become a cluster with a running service: one command on each, and one for the service.
 
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { execFile, spawn } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
+import { loadConfig } from "../../runtime/host/config.ts";
 import { findProcesses, signalProcess } from "../../runtime/host/processes/find.ts";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, type Said } from "./field.ts";
@@ -26,9 +27,17 @@ function machines(t: TestContext, count: number) {
     rmSync(directory, { recursive: true, force: true });
   });
   const folder = (id: number) => join(directory, `n${id}`);
-  const run = async (id: number, ...words: readonly string[]): Promise<Said> => {
+  const invocation = (id: number, words: readonly string[]) => {
     const [command = "", ...rest] = [...networks.enter(id), process.execPath, PROGRAM, ...words];
     const env = { ...process.env, [MARKER]: directory, SYSTOLE_SOCKET: join(folder(id), "control.sock") };
+    return { command, rest, env };
+  };
+  const background = (id: number, ...words: readonly string[]): void => {
+    const { command, rest, env } = invocation(id, words);
+    spawn(command, rest, { env, stdio: "ignore" }).unref();
+  };
+  const run = async (id: number, ...words: readonly string[]): Promise<Said> => {
+    const { command, rest, env } = invocation(id, words);
     try {
       const { stdout, stderr } = await promisify(execFile)(command, rest, { env, timeout: 180_000 });
       return { code: 0, out: stdout, err: stderr };
@@ -44,7 +53,7 @@ function machines(t: TestContext, count: number) {
   };
   const addresses = (id: number) => LINKS.flatMap((network) => ["--address", `${network}${id}`]);
   const place = (id: number) => ["--dir", folder(id), "--node", `n${id}`];
-  return { run, does, addresses, place, folder };
+  return { run, does, background, addresses, place, folder };
 }
 
 const skip = networksMissing() ?? false;
@@ -81,6 +90,70 @@ test("from empty directories to a running service", { skip }, async (t) => {
   // Without its addresses, the machine is not taken while the token holds, either.
   const late = () => run(3, "cluster", "join", short, "--dir", join(folder(3), "late"), "--node", "late");
   await eventually(async () => /the token has expired/.test((await late()).err), "the end of the token");
+});
+
+test("two nodes are set up by flags alone, one continues without the other, and a third joins as it is told", {
+  skip,
+}, async (t) => {
+  const { run, does, background, addresses, place, folder } = machines(t, 3);
+  const flags = ["--two-node", "--detection-timeout", "3s", "--set", "persistTimeoutMs=20000"];
+  const metrics = ["--set", "metrics.address=10.99.2.1", "--set", "metrics.port=7406"];
+  const began = await does(1, "cluster", "init", "shop", ...place(1), ...addresses(1), ...flags, ...metrics);
+  const token = /systole cluster join (\S+)/.exec(began)?.[1] ?? "";
+  const joining = (id: number) => ["cluster", "join", token, ...place(id), ...addresses(id)];
+  // A join that was given up does not use up the second place.
+  await does(3, ...joining(3), "--no-start");
+  await does(1, "member", "remove", "n3");
+  rmSync(folder(3), { recursive: true });
+
+  assert.doesNotMatch(await does(2, ...joining(2)), /cannot go on/);
+  const second = loadConfig(join(folder(2), "node.json"));
+  assert.deepEqual(
+    [second.quorum.twoNode, second.detectionTimeoutMs, second.persistTimeoutMs, second.metrics],
+    [true, 3_000, 20_000, { address: "10.99.2.2", port: 7406 }],
+  );
+  assert.doesNotMatch(readFileSync(join(folder(2), "node.log"), "utf8"), /accept-loss|fence confirm/);
+  assert.match((await run(3, ...joining(3))).err, /quorum\.twoNode.*systole maintenance on/);
+
+  const shows = (id: number, text: RegExp) =>
+    eventually(async () => text.test((await run(id, "status")).out), `${text} on n${id}`);
+  await shows(1, /quorum \(2 of 2 votes\)/);
+  await does(1, "property", "set", "stonith-enabled", "false");
+  const host = /runs on (n\d)/.exec(await does(1, "resource", "create", "web", "dummy"))?.[1];
+  await does(1, "maintenance", "on");
+  for (const id of [2, 1]) {
+    await does(id, "stop");
+    if (id === 2) await shows(1, /quorum \(1 of 2 votes\)/);
+    const file = join(folder(id), "node.json");
+    writeFileSync(file, readFileSync(file, "utf8").replace(`"twoNode": true`, ""));
+    background(id, "node", file);
+    await shows(id, /quorum \(2 of 2 votes\)/);
+  }
+  const { token: next } = JSON.parse(await does(1, "cluster", "invite", "--json"));
+  await does(3, "cluster", "join", next, ...place(3), ...addresses(3));
+  await shows(3, new RegExp(`quorum \\(3 of 3 votes\\)[\\s\\S]*web .*Started ${host}`));
+});
+
+test("an arbiter is set up by flags alone, and an unknown one is refused", { skip }, async (t) => {
+  const { run, does, background, addresses, place, folder } = machines(t, 3);
+  const init = ["cluster", "init", "shop", ...place(1), ...addresses(1)];
+  assert.match((await run(1, ...init, "--set", "quorum.arbiter.plugin=http-registry")).err, /http-registry/);
+  assert.match((await run(1, ...init, "--arbiter", "10.99.1.3:7800")).err, /quorum\.arbiter\.parameters/);
+  assert.equal(existsSync(folder(1)), false);
+
+  background(3, "arbiter", "--listen", "10.99.1.3:7800", "--dir", folder(3));
+  const tokenFile = join(folder(3), "token");
+  await eventually(() => existsSync(tokenFile) && readFileSync(tokenFile).length > 0, "the arbiter's token");
+  const began = await does(
+    1,
+    ...init,
+    "--arbiter",
+    "http://10.99.1.3:7800/registers/shop",
+    "--arbiter-token-file",
+    tokenFile,
+  );
+  await does(2, "cluster", "join", /systole cluster join (\S+)/.exec(began)?.[1] ?? "", ...place(2), ...addresses(2));
+  await eventually(async () => /the arbiter has a vote; it can be asked/i.test(await does(2, "status")), "the vote");
 });
 
 test("a cluster of two becomes one of one while its service runs on, and the machine that left can come back", {

@@ -15,7 +15,7 @@ test("two nodes: one alone waits, a dead one is fenced and taken over from, and 
     return status?.quorum.established === true ? status : undefined;
   });
   assert.equal(waiting.quorum.quorate, false);
-  const reason = /wait_for_all: .*not seen yet: n2\. Start them\. If lost for good: 1\. /;
+  const reason = /n1 started and is waiting for n2\./;
   assert.match((await field.systole(one, "status")).out, reason);
   const refused = await field.systole(one, "property", "set", "no-quorum-policy", "stop");
   assert.equal(refused.code, 1);

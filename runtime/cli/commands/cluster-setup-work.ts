@@ -9,17 +9,27 @@ import { readToken } from "../../api/joining.ts";
 import { readText } from "../../compat/text.ts";
 import { STORE_FOLDER } from "../../host/backup.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../host/bounded-read.ts";
-import { type NodeConfig, parseConfig } from "../../host/config.ts";
+import { type NodeConfig, parseConfig, parseConfigFile } from "../../host/config.ts";
 import { EXIT, errorText } from "../../host/errors.ts";
 import { newKey, writeKeyFile } from "../../host/key.ts";
 import { DEFAULT_FOLDER } from "../../host/paths.ts";
-import { listText } from "../../host/settings/node-file.ts";
+import { checkConfiguredPlugins } from "../../host/plugins/check.ts";
+import { nodeFileText } from "../../host/settings/node-file.ts";
 import { parseMilliseconds } from "../../model/duration.ts";
 import { NAME } from "../../model/node-list.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { type SessionOptions, tell, withClient } from "../session.ts";
 import { whoAsks } from "../who-asks.ts";
+import {
+  type ClusterFlags,
+  clusterSettings,
+  inherit,
+  readMachineSettings,
+  readSettings,
+  type Setting,
+  withSettings,
+} from "./cluster-setup-settings.ts";
 import { askToJoin } from "./join-client.ts";
 import { readAddress } from "./member-work.ts";
 import { startThisNode } from "./start-node.ts";
@@ -31,7 +41,10 @@ export interface MachineFlags {
   readonly address?: readonly string[];
   readonly dir: string;
   readonly start: boolean;
+  readonly set?: readonly string[];
 }
+
+export interface InitFlags extends MachineFlags, ClusterFlags {}
 
 export interface JoinFlags extends MachineFlags {
   readonly tokenFile?: string;
@@ -63,10 +76,11 @@ function checkedName(name: string, how: string): string {
 }
 
 /** Where the configuration is to be. What an earlier cluster has left there must not get into this one. */
-function fileIn(options: MachineFlags): string {
+function fileIn(options: MachineFlags, settings: readonly Setting[]): string {
   const folder = resolve(options.dir);
   const file = join(folder, "node.json");
-  const data = folder === DEFAULT_FOLDER ? USUAL_DATA : join(folder, OWN_DATA);
+  const chosen = settings.findLast(({ path }) => path[0] === "stateDirectory")?.value;
+  const data = resolve(folder, typeof chosen === "string" ? chosen : placesIn(options).stateDirectory);
   if (existsSync(file)) {
     const how = `Its node is started with "systole node ${file}". If it has left that cluster, delete ${file}, ${join(folder, KEY)} and ${data} first`;
     throw failure(
@@ -138,20 +152,10 @@ function writeFiles(file: string, text: string, key: Uint8Array): NodeConfig {
 }
 
 /** In the usual folder, data and socket are where the system wants them; any other folder has everything in it. */
-function firstText(cluster: string, node: string, options: MachineFlags): string {
-  const nodes = [{ id: 1, name: node, links: ownLinks(options) }];
-  const isUsual = resolve(options.dir) === DEFAULT_FOLDER;
-  const places = isUsual
-    ? [`"stateDirectory": ${JSON.stringify(USUAL_DATA)}`]
-    : [`"stateDirectory": ${JSON.stringify(OWN_DATA)}`, `"socket": "control.sock"`];
-  const members = [
-    `"cluster": ${JSON.stringify(cluster)}`,
-    `"node": ${JSON.stringify(node)}`,
-    `"nodes": ${listText(nodes, "  ")}`,
-    `"keyFile": ${JSON.stringify(KEY)}`,
-    ...places,
-  ];
-  return `{\n${members.map((member) => `  ${member}`).join(",\n")}\n}\n`;
+function placesIn(options: MachineFlags) {
+  return resolve(options.dir) === DEFAULT_FOLDER
+    ? { keyFile: KEY, stateDirectory: USUAL_DATA }
+    : { keyFile: KEY, stateDirectory: OWN_DATA, socket: "control.sock" };
 }
 
 /** Waits until the node belongs to a cluster that may act. */
@@ -169,18 +173,25 @@ async function untilMember(client: ApiClient): Promise<number> {
 }
 
 /** Begins a cluster of one node. */
-export async function initCluster(io: CliIo, options: MachineFlags, cluster: string): Promise<void> {
+export async function initCluster(io: CliIo, options: InitFlags, cluster: string): Promise<void> {
   checkedName(cluster, "Give the cluster another one");
-  const file = fileIn(options);
+  const { arbiterTokenFile } = options;
+  const arbiterToken = arbiterTokenFile === undefined ? undefined : await readTokenFile(io, arbiterTokenFile);
+  const settings = [...clusterSettings(options, arbiterToken?.trim()), ...readSettings(options.set)];
+  const file = fileIn(options, settings);
   const node = nameOf(options);
-  const config = writeFiles(file, firstText(cluster, node, options), newKey());
+  const nodes = [{ id: 1, name: node, links: ownLinks(options) }];
+  const text = nodeFileText(withSettings({ cluster, node, nodes, ...placesIn(options) }, settings));
+  const planned = parseConfig(text, file);
+  if (planned.arbiter !== undefined) await checkConfiguredPlugins(planned);
+  const config = writeFiles(file, text, newKey());
   if (!options.start) return tell(io, options, { file }, `${file} is written. Start the node: systole node ${file}`);
   const { client, how } = await startThisNode(config);
   try {
     await untilMember(client);
     const { token, untilEpochMs } = await client.call("invite", { who: whoAsks(io), forMs: FIRST_TOKEN_MS });
     const lines = [`The cluster ${cluster} runs, with ${node} as its first node. ${how}`];
-    const next = `Run this on each further machine, within an hour:\n  systole cluster join ${token}`;
+    const next = `Run this on ${config.quorum.twoNode ? "the second" : "each further"} machine, within an hour:\n  systole cluster join ${token}`;
     tell(io, options, { cluster, node, file, token, untilEpochMs }, next, lines);
   } finally {
     client.close();
@@ -194,7 +205,10 @@ async function tokenText(io: CliIo, word: string | undefined, file: string | und
     const text = `Give the token once: as the argument, as "-" on stdin, or with --token-file. "systole cluster invite" makes one.`;
     throw new CliFailure("usage", EXIT.usage, text);
   }
-  if (file === undefined && source !== "-") return source;
+  return file === undefined && source !== "-" ? source : readTokenFile(io, source);
+}
+
+async function readTokenFile(io: CliIo, source: string): Promise<string> {
   try {
     const bytes =
       source === "-" ? await io.readStdin(MAX_CREDENTIAL_BYTES) : readFileBounded(source, MAX_CREDENTIAL_BYTES);
@@ -213,36 +227,48 @@ export async function joinCluster(io: CliIo, options: JoinFlags, word: string | 
   const token = readToken(await tokenText(io, word, options.tokenFile));
   if (token === undefined)
     throw new CliFailure("usage", EXIT.usage, "This is no token. Copy the whole word that the first node showed.");
-  const file = fileIn(options);
+  const settings = readMachineSettings(options.set);
+  const file = fileIn(options, settings);
   const node = nameOf(options);
   makeFolder(dirname(file));
   const answer = await askToJoin(token, { node, links: givenLinks(options) });
-  const config = await withPlaces(() => writeFiles(file, answer.config, Buffer.from(answer.key, "hex")), node);
+  const { config, omitted } = afterAdmission(node, () => {
+    const { content, omitted } = inherit(parseConfigFile(answer.config, file), placesIn(options), settings);
+    return { config: writeFiles(file, nodeFileText(content), Buffer.from(answer.key, "hex")), omitted };
+  });
+  const notes = omitted.map((what) => `Not copied from the inviting node: ${what}. If needed here, set it in ${file}.`);
   const { cluster } = answer;
-  if (!options.start) return tell(io, options, { file }, `${file} is written. Start the node: systole node ${file}`);
+  if (!options.start)
+    return tell(io, options, { file }, `${file} is written. Start the node: systole node ${file}`, notes);
   const { client, how } = await startThisNode(config);
   try {
     const count = await untilMember(client);
-    const hint =
-      count === 2 ? [`Two nodes cannot go on when one fails. Add a third one, or see "quorum" in the manual.`] : [];
     tell(
       io,
       options,
       { cluster, node, file, nodes: count },
       `${node} belongs to ${cluster} now, which has ${count} nodes here.`,
-      [how, ...hint],
+      [how, ...notes, ...twoNodeNotes(config)],
     );
   } finally {
     client.close();
   }
 }
 
+function twoNodeNotes({ nodes, quorum, arbiter }: NodeConfig): string[] {
+  if (nodes.length !== 2 || arbiter !== undefined) return [];
+  if (quorum.twoNode) return ["Failover between two nodes needs a fence device: systole fence-device create"];
+  return [
+    `Two nodes cannot go on when one fails. Add a third one, or set "quorum.twoNode" or an arbiter: see "quorum" in the manual.`,
+  ];
+}
+
 /** The cluster knows the node already, whatever happens to its files. */
-async function withPlaces(write: () => NodeConfig, node: string): Promise<NodeConfig> {
+function afterAdmission<Result>(node: string, write: () => Result): Result {
   try {
     return write();
   } catch (error) {
-    const text = `${errorText(error)} The cluster expects ${node} all the same. Mend this, and run the command again, or run "systole member remove ${node}" on another node.`;
+    const text = `${errorText(error)} The cluster expects ${node} all the same. Correct this and run the command again, or run "systole member remove ${node}" on another node.`;
     throw failure("file-unwritable", text);
   }
 }

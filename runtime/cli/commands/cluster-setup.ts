@@ -6,7 +6,7 @@ import type { CliIo } from "../io.ts";
 import { nodeVerb, verb } from "../options.ts";
 import { collect } from "../pairs.ts";
 import type { SessionOptions } from "../session.ts";
-import type { JoinFlags, MachineFlags } from "./cluster-setup-work.ts";
+import type { InitFlags, JoinFlags } from "./cluster-setup-work.ts";
 
 /** How long a token counts, if nobody says it. */
 const TOKEN_TIME = "1h";
@@ -16,6 +16,7 @@ function machineOptions(command: Command): Command {
     .option("--node <name>", "the name of this machine in the cluster; its host name if you do not say it")
     .option("--address <address>", "an address of this machine, one for each network between the nodes", collect)
     .option("--dir <folder>", "where to write the files", DEFAULT_FOLDER)
+    .option("--set <key=value>", "a key of the node's configuration file, such as persistTimeoutMs=10000", collect)
     .option("--no-start", "only write the files");
 }
 
@@ -27,8 +28,15 @@ export function setupVerbs(io: CliIo): readonly Command[] {
       verb("init", "begin a new cluster on this machine, and show how others join it", [
         "systole cluster init shop",
         "systole cluster init shop --address 192.0.2.1 --address 198.51.100.1",
-      ]).argument("<cluster>", "a name for the cluster"),
-    ).action(async (cluster: string, options: MachineFlags) => (await work()).initCluster(io, options, cluster)),
+        "systole cluster init shop --two-node --detection-timeout 3s",
+      ])
+        .argument("<cluster>", "a name for the cluster")
+        .option("--two-node", "for exactly two nodes: one continues alone after it has fenced the other")
+        .option("--arbiter <url>", "the register of the arbiter that breaks a tie; instead of --two-node")
+        .option("--arbiter-token-file <file>", "the file with the arbiter's token")
+        .option("--arbiter-fingerprint <sha256>", "the fingerprint of the arbiter's certificate")
+        .option("--detection-timeout <duration>", "a node that is silent for this long has failed; 1s by default"),
+    ).action(async (cluster: string, options: InitFlags) => (await work()).initCluster(io, options, cluster)),
     machineOptions(
       verb("join", "add this machine to a cluster: it gets the key and the configuration, and starts", [
         "systole cluster join TOKEN",

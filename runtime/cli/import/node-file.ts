@@ -31,24 +31,6 @@ export const STATE_DIRECTORY = "/var/lib/systole";
 /** A log file beside the others. */
 export const LOG_FILE = "/var/log/systole.log";
 
-/** A value on one line, with blanks as people write them. */
-function onOneLine(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(onOneLine).join(", ")}]`;
-  if (typeof value !== "object" || value === null) return JSON.stringify(value);
-  const members = Object.entries(value).map(([key, member]) => `${JSON.stringify(key)}: ${onOneLine(member)}`);
-  return `{ ${members.join(", ")} }`;
-}
-
-/** The text: one line for each key, and for each node. */
-export function nodeFileText(file: NodeFile): string {
-  const lines = Object.entries(file).map(([key, value]) => {
-    const text =
-      key === "nodes" ? `[\n${file.nodes.map((node) => `    ${onOneLine(node)}`).join(",\n")}\n  ]` : onOneLine(value);
-    return `  ${JSON.stringify(key)}: ${text}`;
-  });
-  return `{\n${lines.join(",\n")}\n}\n`;
-}
-
 /** What a node would say against this configuration; undefined when it would start. */
 export function nodeFileProblem(text: string): string | undefined {
   try {

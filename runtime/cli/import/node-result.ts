@@ -1,10 +1,11 @@
 // The end of every import that makes a node's configuration: which node this is, the text, and what to do next.
 
 import { dirname, join } from "node:path";
+import { nodeFileText } from "../../host/settings/node-file.ts";
 import type { Finding, Imported } from "./findings.ts";
 import type { Machine } from "./machine.ts";
 import { type ImportWishes, type Member, ownName } from "./members.ts";
-import { KEY_FILE, type NodeFile, nodeFileProblem, nodeFileText, STATE_DIRECTORY } from "./node-file.ts";
+import { KEY_FILE, type NodeFile, nodeFileProblem, STATE_DIRECTORY } from "./node-file.ts";
 
 /** What an import has found out. */
 export interface FoundCluster {

@@ -17,12 +17,17 @@ import { openResidents } from "./sandbox/residents.ts";
 import { transportLoader } from "./transports.ts";
 
 /** These parameters are in the node's file, so the usual advice to correct the CIB would mislead. */
-function checkParameters(schema: Manifest["parameters"], given: Readonly<Record<string, unknown>>, who: string): void {
+function checkParameters(
+  schema: Manifest["parameters"],
+  given: Readonly<Record<string, unknown>>,
+  who: string,
+  key: string,
+): void {
   try {
     readParameters(schema, resolveSecrets(given, who).given, who);
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
-    const advice = "Correct transport.parameters in the node's configuration file.";
+    const advice = `Correct ${key} in the node's configuration file.`;
     throw new SystoleError("plugin-invalid", error.message.replace(PLUGIN_ERRORS["plugin-parameters"], advice));
   }
 }
@@ -43,7 +48,12 @@ export async function checkConfiguredPlugins(config: NodeConfig): Promise<readon
     const found = await transportLoader({ ...sources, stateDirectory: folder }).find("transport", transport.name);
     const { manifest } = await importTransport(found.source);
     const who = `transport-${transport.name} (${transport.name})`;
-    checkParameters(manifest.parameters, transport.parameters, who);
+    checkParameters(manifest.parameters, transport.parameters, who, "transport.parameters");
+    if (config.arbiter !== undefined) {
+      const { plugin, parameters } = config.arbiter;
+      const arbiter = await residents.load("arbiter", plugin);
+      checkParameters(arbiter.manifest.parameters, parameters, `arbiter (${plugin})`, "quorum.arbiter.parameters");
+    }
     const all = await residents.configured();
     const problems = all.flatMap(({ problem }) => problem?.message ?? []);
     if (problems.length > 0) {

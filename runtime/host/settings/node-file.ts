@@ -1,10 +1,30 @@
-// Changes the list of nodes in the text of a configuration file, and nothing else in it: people write and read this file, too.
+// The text of a configuration file. A change of the nodes leaves the rest of it as it is: people write and read this file, too.
 
 import { createHash } from "node:crypto";
 import { parse } from "@humanwhocodes/momoa";
 import { assert } from "../../kernel/assert.ts";
 import type { NodeList } from "../../model/node-list.ts";
 import type { ConfiguredNode } from "../config.ts";
+
+/** A value on one line, with blanks as people write them. */
+function onOneLine(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(onOneLine).join(", ")}]`;
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  const members = Object.entries(value).map(([key, member]) => `${JSON.stringify(key)}: ${onOneLine(member)}`);
+  return `{ ${members.join(", ")} }`;
+}
+
+/** The text of a new file: one line for each key that has a value, and for each node. */
+export function nodeFileText(content: object): string {
+  const lines = Object.entries(content)
+    .filter(([, value]) => value !== undefined)
+    .map(([key, value]) => {
+      const isList = key === "nodes" && Array.isArray(value);
+      const text = isList ? `[\n${value.map((node) => `    ${onOneLine(node)}`).join(",\n")}\n  ]` : onOneLine(value);
+      return `  ${JSON.stringify(key)}: ${text}`;
+    });
+  return `{\n${lines.join(",\n")}\n}\n`;
+}
 
 /** The text with these nodes. It has a list of nodes already. */
 export function withNodes(text: string, nodes: NodeList): string {
@@ -40,7 +60,7 @@ export function listOf(nodes: readonly ConfiguredNode[]): NodeList {
 }
 
 /** One line for each node. */
-export function listText(nodes: NodeList, indent: string): string {
+function listText(nodes: NodeList, indent: string): string {
   const lines = nodes.map((node) => `${indent}  ${nodeText(node)}`);
   return `[\n${lines.join(",\n")}\n${indent}]`;
 }

@@ -56,7 +56,9 @@ export function judgeQuorum(
   const blocking = missing.filter((member) => member.account === "unaccounted");
   const quorate = obstacle === undefined && !refused;
   const primary = quorate && blocking.length === 0;
-  const reason = reasonFor({ obstacle, recovery, byWord, isWhole }, primary, config, count, missing, arbiter);
+  const reason =
+    (unstarted === undefined ? undefined : firstStartReason(config, view, states)) ??
+    reasonFor({ obstacle, recovery, byWord, isWhole }, primary, config, count, missing, arbiter);
   return {
     quorate,
     primary,
@@ -67,6 +69,15 @@ export function judgeQuorum(
     reason: obstacle === undefined && refused ? refusedReason(count) : reason,
     missing,
   };
+}
+
+/** New nodes that wait for the others are no disaster: recovery is mentioned only after the operator has begun it. */
+function firstStartReason(config: EffectiveQuorum, view: View, states: readonly MemberState[]): string | undefined {
+  const absent = config.nodes.filter(({ id, votes }) => votes > 0 && !view.members.some((member) => member.id === id));
+  if (absent.length === 0 || !states.every(({ empty, fenced }) => empty === true && fenced.length === 0))
+    return undefined;
+  const verb = view.members.length === 1 ? "is" : "are";
+  return `${names(config, view.members)} started and ${verb} waiting for ${names(config, absent)}.`;
 }
 
 function reasonFor(
@@ -158,10 +169,6 @@ function startObstacle(
   const all = config.nodeVotes;
   if (count.damaged.length > 0 && count.votes * 2 <= all) {
     const way = recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" to go on with what is there` : "";
-    if (count.votes === 0 && absent.length > 0 && states.every((state) => state.empty === true)) {
-      const here = names(config, idsOf(count.damaged));
-      return `New ${count.damaged.length === 1 ? "node" : "nodes"} ${here}: waiting for the others. Start ${names(config, absent)}${way}.`;
-    }
     return (
       `The stores of ${names(config, idsOf(count.damaged))} are new, lost or damaged, so only ${count.votes} of ${all} votes have a store that ` +
       `can be trusted: acknowledged changes could be missing, and nothing is started. Bring back the other nodes${way}.`
@@ -341,7 +348,8 @@ export function refuseImpossible(config: QuorumConfig): string | undefined {
   if (needed > sum && !config.autoTieBreaker) {
     return `expected_votes is ${expected}, so ${needed} votes would be a quorum and all nodes together have ${sum}: nothing could ever be quorate, and nobody could change it back. Use at most ${2 * sum - 1}.`;
   }
-  if (config.twoNode && (config.nodes.length !== 2 || sum !== 2 || expected !== 2)) {
+  // The first of the two is alone until the second has joined. The mode takes effect when two votes are expected.
+  if (config.twoNode && (config.nodes.length > 2 || sum !== config.nodes.length || expected !== sum)) {
     return (
       `two_node is for exactly two nodes of one vote each; ${config.nodes.length} nodes with ${sum} votes are configured ` +
       `(expected votes ${expected}). Turn two_node off.`

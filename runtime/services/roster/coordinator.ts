@@ -73,7 +73,9 @@ export function commandedChange(command: RosterCommand, situation: Situation): D
     case "add":
       return add(command, roster, situation);
     case "remove": {
-      const next = refuseListChange(`remove ${command.node}`, situation) ?? removeNode(roster, command.node, facts);
+      const isUnstarted = roster.nodes.some(({ id, name }) => name === command.node && roster.unstarted.includes(id));
+      const refusal = refuseListChange(`remove ${command.node}`, !isUnstarted, situation);
+      const next = refusal ?? removeNode(roster, command.node, facts);
       if ("refused" in next) return next;
       const stays = next.nodes.some(({ name }) => name === command.node);
       const why = `${command.node} ${stays ? "gives up its vote" : "is taken out of the cluster"}`;
@@ -118,7 +120,8 @@ function add(
   // A node that is away would not understand a new one that has only the new key.
   if (isUnderWay(keys.change)) return keyChangeUnderWay(keys.change);
   const present = roster.nodes.find((node) => node.name === name);
-  const next = (present ? undefined : refuseListChange(`add ${name}`, situation)) ?? addNode(roster, command, facts);
+  const refusal = present ? undefined : refuseListChange(`add ${name}`, roster.nodes.length >= 2, situation);
+  const next = refusal ?? addNode(roster, command, facts);
   if ("refused" in next) return next;
   const why = `${name} is added to the cluster`;
   const isUnseen = present !== undefined && nodeState(facts.cib, `${present.id}`) === undefined;
@@ -130,13 +133,14 @@ function add(
   return rosterDecision(next, why, situation);
 }
 
-function refuseListChange(what: string, { twoNode, takesPeers }: Situation): Refusal | undefined {
+/** `changesPair`: the cluster has its two nodes. Each reads `twoNode` from its file at its start, so they could not leave that mode together. */
+function refuseListChange(what: string, changesPair: boolean, { twoNode, takesPeers }: Situation): Refusal | undefined {
   if (!takesPeers) {
     const how = `Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
     return { refused: `The backend of this cluster has its own list of nodes. ${how}.` };
   }
-  if (!twoNode) return undefined;
-  const how = `Take it out of both configuration files, restart the nodes one after the other, and ${what} then`;
+  if (!twoNode || !changesPair) return undefined;
+  const how = `Run "systole maintenance on", so that services keep running. Take it out of both configuration files, restart the nodes one after the other, ${what}, and end the maintenance`;
   return { refused: `This cluster has "quorum.twoNode", which is for exactly two nodes. ${how}.` };
 }
 

@@ -49,14 +49,14 @@ test("all configured nodes with empty stores found a cluster, and a change is do
   assert.match(root["cib-last-written"] ?? "", /^Tue Nov 14 22:13:2\d 2023$/);
 });
 
-test("not all nodes with empty stores: no cluster is founded, and the reason names the command", () => {
+test("not all nodes with empty stores: no cluster is founded, and the reason names who is missing", () => {
   const cluster = new Cluster({ nodes: 3 });
   cluster.view([1, 2]);
   cluster.run(20);
   const { standing } = cluster.node(1).kernel;
   assert.equal(standing?.established, true);
   assert.equal(standing?.primary, false);
-  assert.match(standing?.reason ?? "", /systole cib recover --accept-loss/);
+  assert.match(standing?.reason ?? "", /waiting for \w*3\.$/);
   cluster.ask(1, { id: "a", edits: [property("x")] });
   cluster.run(10);
   assert.deepEqual(answersOf(cluster, 1, "a"), ["refused no-quorum"]);

@@ -70,7 +70,6 @@ const SCENES: Readonly<Record<string, Scene>> = {
   "one of two without arbiter": { nodes: 2, here: [1], before: [1, 2] },
   "one of two, and the arbiter is lost too": { nodes: 2, here: [1], before: [1, 2], config: { arbiter: "r" } },
   "one of two_node after a start": { nodes: 2, here: [1], before: [1, 2], running: false, config: TWO_NODE },
-  "a new cluster whose other nodes were never started": { nodes: 3, here: [1], before: [], running: false },
 };
 
 for (const [name, scene] of Object.entries(SCENES)) {
@@ -83,6 +82,18 @@ for (const [name, scene] of Object.entries(SCENES)) {
     assert.deepEqual(follow(scene, true).sort(), all.sort());
   });
 }
+
+test("a new node names no way out until the operator has begun it", () => {
+  const scene: Scene = { nodes: 3, here: [1], before: [], running: false };
+  for (const config of [{}, { waitForAll: true }])
+    assert.equal(
+      judge({ ...scene, config }, { confirmed: [], accepted: false }).reason,
+      "n1 started and is waiting for n2, n3.",
+    );
+  assert.match(judge(scene, { confirmed: [2], accepted: false }).reason, /fence confirm n3.*--accept-loss/);
+  assert.match(judge(scene, { confirmed: [], accepted: true }).reason, /fence confirm n2/);
+  assert.equal(judge(scene, { confirmed: [2, 3], accepted: true }).primary, true);
+});
 
 test("who was seen again after it was confirmed off has to be confirmed again", () => {
   const scene: Scene = { nodes: 3, here: [1], before: [1, 2, 3] };

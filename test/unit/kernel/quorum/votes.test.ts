@@ -248,6 +248,11 @@ describe("options that can lose changes", () => {
 
   it("impossible numbers are refused", () => {
     assert.match(refuseImpossible(config(3, { twoNode: true })) ?? "", /two_node is for exactly two nodes/);
+    assert.equal(refuseImpossible(config(1, { twoNode: true })), undefined, "before the second node has joined");
+    assert.match(
+      refuseImpossible(config(1, { twoNode: true, expectedVotes: 2, autoTieBreaker: true })) ?? "",
+      /two_node/,
+    );
     assert.match(refuseImpossible(config(2, { expectedVotes: 0 })) ?? "", /expected_votes is 0/);
     assert.match(refuseImpossible(config(1, { nodes: [{ id: 1, name: "a", votes: 0 }] })) ?? "", /No node has a vote/);
     const twice = [
