@@ -1,4 +1,4 @@
-// `npm run package`: makes a Debian package of the program, with the Node.js that runs this, Deno, and all licences.
+// `npm run package`: makes a Debian package of the program, with Node.js (node-release.ts), Deno, and all licences.
 //
 //   /usr/lib/systole/release   the program; debian/postinst says why nodes run from a copy of it
 //   /usr/bin/systole           the command
@@ -25,6 +25,8 @@ import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
 import { $ } from "zx/core";
 import { licences, type Package, packages } from "./licences.ts";
+import { type NodeRelease, nodeRelease } from "./node-release.ts";
+import { DEPENDS, RECOMMENDS, SUGGESTS } from "./relations.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const OWN = join(ROOT, "runtime/packaging");
@@ -38,6 +40,15 @@ const LEFT_OUT = "deno";
 
 /** What of the project is installed beside its packages. */
 const PROGRAM = ["dist", "templates", "docs", "package.json", "CHANGELOG.md"];
+
+/** Of these: our source maps, and libraries for another libc. */
+const UNUSED = /^dist\/.*\.map$|\/musl_\w+\//;
+
+/** Of these, the machine code that is executed. */
+const PROGRAMS = /^bin\/node$|^node_modules\/(@deno\/[^/]+\/deno|(@esbuild\/[^/]+|esbuild)\/bin\/esbuild)$/;
+
+/** Whoever builds the package, by Debian's convention. The project has no mail address. */
+const MAINTAINER = `${process.env["DEBFULLNAME"] ?? "The Systole authors"} <${process.env["DEBEMAIL"] ?? "nobody@systole.invalid"}>`;
 
 /** Files of the administrator: an upgrade keeps their changes. */
 const CONFIGURATION = {
@@ -81,39 +92,56 @@ function put(tree: string, path: string, from: string | { readonly text: string 
 }
 
 /** The program with everything that it needs to run. */
-async function putProgram(tree: string, brought: readonly Package[]): Promise<void> {
+async function putProgram(tree: string, node: NodeRelease, brought: readonly Package[]): Promise<void> {
   const release = join(tree, "usr/lib/systole/release");
   mkdirSync(join(release, "node_modules"), { recursive: true });
   await $`cp -a --parents ${PROGRAM} ${brought.map(({ path }) => path)} ${release}`;
-  for (const file of readdirSync(join(release, "dist"), { recursive: true, encoding: "utf8" }))
-    if (file.endsWith(".map")) rmSync(join(release, "dist", file));
-  put(release, "bin/node", process.execPath);
-  // Plugins run as another user, who has to read all this.
-  await $`chmod -R u=rwX,go=rX ${release}`;
-  chmodSync(join(release, "bin/node"), 0o755);
+  put(release, "bin/node", node.program);
+  for (const path of filesBelow(release)) {
+    if (UNUSED.test(path)) rmSync(join(release, path));
+    // Scripts name an interpreter that the machine need not have. They are given to bin/node.
+    else chmodSync(join(release, path), PROGRAMS.test(path) ? 0o755 : 0o644);
+  }
+}
+
+function filesBelow(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, encoding: "utf8" })
+    .filter((path) => statSync(join(directory, path)).isFile())
+    .sort();
+}
+
+/** Debian's format, with one entry. The changes themselves are in CHANGELOG.md. */
+function changelog(version: string): string {
+  const date = new Date().toUTCString().replace("GMT", "+0000");
+  return `systole (${version}) unstable; urgency=medium
+
+  * See /usr/lib/systole/release/CHANGELOG.md.
+
+ -- ${MAINTAINER}  ${date}
+`;
 }
 
 function control(version: string, architecture: string, kibibytes: number): string {
   return `Package: systole
 Version: ${version}
 Architecture: ${architecture}
-Maintainer: The Systole authors <systole@localhost>
+Maintainer: ${MAINTAINER}
 Installed-Size: ${kibibytes}
-Depends: libc6 (>= 2.28), libstdc++6, libgcc-s1, passwd
-Recommends: bubblewrap, iproute2, iputils-arping, procps
+Depends: ${DEPENDS.join(", ")}
+Recommends: ${RECOMMENDS.join(", ")}
+Suggests: ${SUGGESTS.join(", ")}
 Section: admin
 Priority: optional
 Description: keeps services alive on a set of machines
- When a machine fails, Systole switches it off and starts its services on another one.
- It does the job of Pacemaker with Corosync, and reads the same configuration.
+ When a machine fails, Systole fences it and starts its services on another
+ one. It does the job of Pacemaker with Corosync, and reads the same
+ configuration.
 `;
 }
 
 /** What dpkg wants to know of the files. */
 function putControl(tree: string, version: string, architecture: string): void {
-  const files = readdirSync(tree, { recursive: true, encoding: "utf8" })
-    .filter((path) => statSync(join(tree, path)).isFile())
-    .sort();
+  const files = filesBelow(tree);
   const sizes = files.map((path) => Math.ceil(statSync(join(tree, path)).size / 1024));
   const sums = files
     .filter((path) => !(path in CONFIGURATION))
@@ -137,7 +165,8 @@ function putControl(tree: string, version: string, architecture: string): void {
 
 async function putTogether(tree: string, version: string, architecture: string): Promise<void> {
   const brought = packages(ROOT).filter(({ name }) => name !== LEFT_OUT);
-  await putProgram(tree, brought);
+  const node = await nodeRelease();
+  await putProgram(tree, node, brought);
   put(tree, "usr/bin/systole", join(OWN, "debian/systole"), 0o755);
   put(tree, "usr/lib/systemd/system/systole.service", join(OWN, "systole.service"));
   for (const [path, file] of Object.entries(CONFIGURATION)) put(tree, path, join(OWN, "debian", file));
@@ -147,7 +176,12 @@ async function putTogether(tree: string, version: string, architecture: string):
     put(tree, path, { text: stdout });
   }
   await putManual(tree);
-  put(tree, "usr/share/doc/systole/copyright", { text: licences(ROOT, brought) });
+  put(tree, "usr/share/doc/systole/copyright", join(OWN, "debian/copyright"));
+  const notices = licences(ROOT, brought, readFileSync(node.licence, "utf8"));
+  put(tree, "usr/share/doc/systole/third-party-licences.gz", { text: gzipSync(notices, { level: 9 }) });
+  put(tree, "usr/share/doc/systole/changelog.gz", { text: gzipSync(changelog(version), { level: 9 }) });
+  put(tree, "usr/share/lintian/overrides/systole", join(OWN, "debian/lintian-overrides"));
+  // Plugins run as another user, who has to read all this.
   await $`chmod -R u=rwX,go=rX ${tree}`;
   for (const folder of PRIVATE) chmodSync(join(tree, folder), 0o700);
   putControl(tree, version, architecture);
@@ -159,8 +193,6 @@ const { values } = parseArgs({
 });
 const architecture = ARCHITECTURES[process.arch];
 if (architecture === undefined) fail(`There is no package for ${process.arch}. It can be made on x64 and arm64.`);
-if (Object.entries(process.config.variables).some(([name, value]) => name === "node_shared" && `${value}` === "true"))
-  fail("This Node.js needs libraries of its own, so it cannot go into a package. Use one from nodejs.org.");
 if (!existsSync(join(ROOT, "node_modules/@deno"))) fail("Deno is missing. Install the optional packages, too: npm ci");
 const manifest: { readonly version: string } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
 const version = values.version ?? manifest.version;

@@ -1,7 +1,8 @@
 // The packages that are brought along, and the licences of all of them in one text.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
+import { NODE_VERSION } from "./node-release.ts";
 
 /** A package that the program needs, as it is installed here. */
 export interface Package {
@@ -42,21 +43,10 @@ function licenceIn(folder: string): string | undefined {
   return name === undefined ? undefined : readFileSync(join(folder, name), "utf8").trim();
 }
 
-/** Of the Node.js that runs this: beside it, or where Debian's packages have theirs. */
-function licenceOfNode(): string {
-  const folders = [join(dirname(process.execPath), ".."), "/usr/share/doc/nodejs"];
-  const found = folders.filter((folder) => existsSync(folder)).map(licenceIn);
-  const text = found.find((licence) => licence !== undefined);
-  if (text === undefined)
-    throw new Error(`The licence of ${process.execPath} is missing: it has to be in ${folders.join(" or ")}.`);
-  return text;
-}
-
-/** The file "copyright" of the package. */
-export function licences(root: string, brought: readonly Package[]): string {
+/** The notices of all that the package contains besides Systole. */
+export function licences(root: string, brought: readonly Package[], nodeLicence: string): string {
   const part = (title: string, text: string) => `${"=".repeat(78)}\n${title}\n${"=".repeat(78)}\n\n${text}\n`;
-  const own = part("Systole: Apache-2.0", readFileSync(join(root, "LICENSE"), "utf8").trim());
-  const node = part(`Node.js ${process.versions.node}`, licenceOfNode());
+  const node = part(`Node.js ${NODE_VERSION}`, nodeLicence.trim());
   const others = brought.map(({ name, path, version, licence }) => {
     const [scope = ""] = name.split("/");
     const owner = BELONGS_TO[scope];
@@ -68,5 +58,5 @@ export function licences(root: string, brought: readonly Package[]): string {
       (text ?? `Its author has given it the licence ${licence}, without a text.`) + included,
     );
   });
-  return ["Systole, and what this package brings along, with their licences.\n", own, node, ...others].join("\n");
+  return ["Third-party software in this package, with its licences.\n", node, ...others].join("\n");
 }

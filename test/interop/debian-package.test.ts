@@ -2,8 +2,13 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { bundledFiles, bundledManifest } from "../../runtime/host/plugins/catalogue/bundled.ts";
+import { NODE_VERSION } from "../../runtime/packaging/node-release.ts";
+import { DEPENDS, SUGGESTS } from "../../runtime/packaging/relations.ts";
 import { ROOT } from "../docs/pages.ts";
 import { configuration, dummy, Field, type FieldNode, pairs, processesOf } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
@@ -62,6 +67,7 @@ test("installed, upgraded while a service runs, and removed", { skip }, async (t
   const completed =
     'source /usr/share/bash-completion/completions/systole; COMP_LINE="systole tick" COMP_POINT=12; _systole; echo "$COMPREPLY"';
   assert.equal(run("bash", "-c", completed), "ticket");
+  assert.equal(run("/usr/lib/systole/release/bin/node", "--version"), `v${NODE_VERSION}`);
   run("cp", one.configPath, "/etc/systole/node.json");
   assert.match(run("systole", "node", "--check", "/etc/systole/node.json"), /is valid/);
   run("systemctl", "start", "systole");
@@ -93,4 +99,43 @@ test("installed, upgraded while a service runs, and removed", { skip }, async (t
   const left =
     "ls -d /usr/lib/systole /usr/bin/systole /var/log/systole /etc/logrotate.d/systole /etc/systole/* 2>/dev/null || true";
   assert.equal(run("sh", "-c", left), "/etc/systole/node.json");
+});
+
+const lintianMissing = spawnSync("lintian", ["--version"]).status === 0 ? undefined : "missing: lintian";
+
+test("lintian finds no error", { skip: dpkgMissing() ?? lintianMissing ?? false }, (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-lintian-"));
+  t.after(() => rmSync(directory, { recursive: true, force: true }));
+  // Only a package made with --quick is not compressed.
+  const quick = "uses-no-compression-for-control-tarball,uses-no-compression-for-data-tarball";
+  const words = ["--allow-root", "--fail-on", "error", "--suppress-tags", quick, build(directory, "0.1.0")];
+  const { status, stdout, stderr } = spawnSync("lintian", words, { encoding: "utf8" });
+  assert.equal(status, 0, stdout + stderr);
+});
+
+/** The Debian package with this program. dpkg knows a file by the path from before /usr was merged. */
+function packageOf(program) {
+  const paths = ["/bin", "/sbin", "/usr/bin", "/usr/sbin"].map((directory) => join(directory, program));
+  return spawnSync("dpkg-query", ["--search", ...paths], { encoding: "utf8" }).stdout.match(/^[\w.+-]+(?=: )/m)?.[0];
+}
+
+test("the package depends on what the bundled plugins run", { skip: dpkgMissing() ?? false }, async () => {
+  const programs = new Set();
+  for (const kind of ["resource-agent", "fence-device"])
+    for (const name of bundledFiles(kind).keys()) {
+      const { run = [], daemon = [] } = (await bundledManifest({ kind, name })).permissions;
+      for (const line of [...run, ...daemon]) programs.add(line.split(" ")[0]);
+    }
+  // A program that is a parameter is the service itself.
+  const fixed = [...programs].filter((program) => !program.includes("{"));
+  assert.ok(fixed.includes("arping"));
+  const isEssential = (name) =>
+    /^Essential: yes$/m.test(execFileSync("dpkg", ["--status", name], { encoding: "utf8" }));
+  // Who has no systemd or libvirt has no use for their plugins either.
+  const optional = { systemctl: "systemd", virsh: "libvirt-clients" };
+  for (const program of fixed) {
+    const name = optional[program] ?? packageOf(program);
+    assert.ok(name !== undefined, `${program} is not installed`);
+    assert.ok((program in optional ? SUGGESTS : DEPENDS).includes(name) || isEssential(name), `${program} of ${name}`);
+  }
 });

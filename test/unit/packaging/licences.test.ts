@@ -7,11 +7,11 @@ import { ROOT } from "../../docs/pages.ts";
 
 test("all that is brought along is named with its licence", () => {
   const brought = packages(ROOT);
-  const text = licences(ROOT, brought);
+  const text = licences(ROOT, brought, "The licence of Node.js");
   assert.ok(brought.length > 20);
   assert.ok(!brought.some(({ name }) => name === "typescript"), "what only developers need stays out");
   for (const { name, version } of brought) assert.ok(text.includes(`\n${name} ${version}: `), name);
-  assert.match(text, /\nNode\.js \d[\s\S]+Permission is hereby granted[\s\S]+\n@deno\/[\s\S]+the Deno authors/);
+  assert.match(text, /\nNode\.js \d[\s\S]+The licence of Node\.js[\s\S]+\n@deno\/[\s\S]+the Deno authors/);
   assert.match(text, /\nzx [\s\S]+\nchalk@/, "also what is compiled into zx");
   const bare = text.match(/given it the licence \S+ without a text/g) ?? [];
   assert.ok(bare.length <= 2, "few authors leave the text out");

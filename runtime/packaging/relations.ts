@@ -1,0 +1,24 @@
+// The Debian packages that the Systole package relates to.
+
+/** Libraries of Node.js and Deno, and groupadd for the installation. */
+const RUNTIME = ["libc6 (>= 2.28)", "libstdc++6", "libgcc-s1", "passwd"];
+
+/** What the bundled agents run, beyond Debian's essential packages. A failover must not find one of them missing. */
+const AGENT_TOOLS = ["iproute2", "iputils-arping", "iputils-ping", "mount", "procps"];
+
+export const DEPENDS: readonly string[] = [...RUNTIME, ...AGENT_TOOLS];
+
+/** The outer sandbox. Plugins also run without it, and on kernels where it does not work. */
+export const RECOMMENDS: readonly string[] = ["bubblewrap"];
+
+/** What some plugins manage or call, and only their users need. */
+export const SUGGESTS: readonly string[] = [
+  "fence-agents",
+  "haproxy",
+  "libvirt-clients",
+  "nginx",
+  "postgresql",
+  "redis-server",
+  "resource-agents",
+  "systemd",
+];
