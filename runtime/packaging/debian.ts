@@ -44,8 +44,9 @@ const PROGRAM = ["dist", "templates", "docs", "package.json", "CHANGELOG.md"];
 /** Of these: our source maps, and libraries for another libc. */
 const UNUSED = /^dist\/.*\.map$|\/musl_\w+\//;
 
-/** Of these, the machine code that is executed. */
-const PROGRAMS = /^bin\/node$|^node_modules\/(@deno\/[^/]+\/deno|(@esbuild\/[^/]+|esbuild)\/bin\/esbuild)$/;
+/** Of these, what is executed: machine code, and the command that `systole new` links into a project. */
+const PROGRAMS =
+  /^bin\/node$|^dist\/systole\.mjs$|^node_modules\/(@deno\/[^/]+\/deno|(@esbuild\/[^/]+|esbuild)\/bin\/esbuild)$/;
 
 /** Whoever builds the package, by Debian's convention. The project has no mail address. */
 const MAINTAINER = `${process.env["DEBFULLNAME"] ?? "The Systole authors"} <${process.env["DEBEMAIL"] ?? "nobody@systole.invalid"}>`;

@@ -84,6 +84,13 @@ export interface ParameterNotes {
   readonly secret?: readonly string[];
 }
 
+/** The call was not begun, because the plugin's sandbox is still starting. Only the executor gets this answer, and repeats the call. */
+export interface StillStarting {
+  readonly outcome: "timeout";
+  readonly reason: string;
+  readonly isStarting: true;
+}
+
 export type AgentOutcome = AgentAnswer & { readonly notes?: ParameterNotes };
 
 type AgentAnswer =
@@ -99,6 +106,7 @@ type AgentAnswer =
   | { readonly outcome: "error"; readonly code: AgentErrorCode; readonly reason: string }
   /** The call was aborted at its deadline. */
   | { readonly outcome: "timeout"; readonly reason: string }
+  | StillStarting
   /** The plugin died or spoke nonsense: nothing is known, least of all "stopped". */
   | { readonly outcome: "unknown"; readonly reason: string };
 

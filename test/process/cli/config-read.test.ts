@@ -66,7 +66,7 @@ test("there is no clock, no chance, no network and no file but its own", async (
 });
 
 test("one that does not end is ended", async () => {
-  assert.match(await refusal("while (true) {}"), /did not finish loading within 2000 ms/);
+  assert.match(await refusal("while (true) {}"), /did not finish loading within \d+ ms/);
   assert.match(
     await refusal("const all = []; while (true) all.push(new Array(1e6).fill(0.5));"),
     /more than its memoryLimitMiB/,

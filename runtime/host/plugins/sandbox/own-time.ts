@@ -11,6 +11,8 @@ const LOOK_MS = 100;
 const PATIENCE_MS = 60_000;
 /** Linux counts processor time in hundredths of a second, whatever its clock. */
 const TICK_MS = 10;
+/** CPU time for the start of a sandbox on the slowest machine for which the limits are meant as they stand. A server needs a third of it. */
+const REFERENCE_START_MS = 100;
 
 /** What a guest does at a moment. */
 export interface GuestActivity {
@@ -44,6 +46,11 @@ function threadsOf(pid: number): string[] {
     // It has just ended, or a thread of it has: the next look sees the others.
     return [];
   }
+}
+
+/** How many times slower than the reference this machine is, by the CPU time that a guest has used before it is given any plugin. */
+export function slowdownOf(atStart: GuestActivity | undefined): number {
+  return Math.max(1, Math.floor((atStart?.usedMs ?? 0) / REFERENCE_START_MS));
 }
 
 /** A limit on a guest's own time. */

@@ -14,14 +14,14 @@ import { GuestChild } from "./child.ts";
 import { type GuestLine, readGuestLine } from "./guest-lines.ts";
 import { answerQuestion } from "./host-calls.ts";
 import type { GuestSockets } from "./host-method.ts";
-import { activityOf, type GuestActivity, limitOwnTime, type OwnTimeLimit } from "./own-time.ts";
+import { activityOf, type GuestActivity, limitOwnTime, type OwnTimeLimit, slowdownOf } from "./own-time.ts";
 import type { GuestProgram } from "./program.ts";
 import { WAITING_METHODS } from "./stream-calls.ts";
 import { APPLICATION_ERROR, type CallRequest, type LoadRequest, type WireError } from "./wire.ts";
 
-/** Of the guest's own time (own-time.ts), from the start of the process to its first line. */
-const START_LIMIT_MS = 10_000;
-/** Likewise, from being given the plugin to having loaded it. */
+/** Of the guest's own time (own-time.ts), from the start of the process to its first line. No plugin runs yet: this only catches a broken sandbox. */
+const START_LIMIT_MS = 60_000;
+/** Likewise, from being given the plugin to having loaded it. This and the next limit grow on a slow machine (`slowdownOf`). */
 const LOAD_LIMIT_MS = 2_000;
 /** Likewise, from a ping to its answer: whatever it does, a guest must turn, and who does not is in an endless loop. */
 const TURN_LIMIT_MS = 1_000;
@@ -109,6 +109,7 @@ export class GuestSession {
   #questionCharacters = 0;
   #over: string | undefined;
   #isLate = false;
+  #slowdown = 1;
   /** Ends the limit on the answer to the last ping; undefined once it is there. */
   #stopTurnLimit: (() => void) | undefined;
   #stopHangLimit: (() => void) | undefined;
@@ -151,7 +152,8 @@ export class GuestSession {
   /** Gives the guest its plugin, once. Rejects with GuestFailure (the plugin's fault) or GuestGone. */
   async load(request: LoadRequest): Promise<unknown> {
     await this.#greeting;
-    const stopLimit = this.#endAfter(LOAD_LIMIT_MS, `did not finish loading within ${LOAD_LIMIT_MS} ms`);
+    const limitMs = LOAD_LIMIT_MS * this.#slowdown;
+    const stopLimit = this.#endAfter(limitMs, `did not finish loading within ${limitMs} ms`);
     try {
       return await this.#ask("load", request).answer;
     } finally {
@@ -177,10 +179,8 @@ export class GuestSession {
     if (this.#stopTurnLimit !== undefined || this.#over !== undefined) return;
     this.#lastPing += 1;
     this.#tell({ method: "ping", params: { serial: this.#lastPing } });
-    this.#stopTurnLimit = this.#endAfter(
-      TURN_LIMIT_MS,
-      `did not respond for ${TURN_LIMIT_MS} ms, as in an endless loop`,
-    );
+    const limitMs = TURN_LIMIT_MS * this.#slowdown;
+    this.#stopTurnLimit = this.#endAfter(limitMs, `did not respond for ${limitMs} ms, as in an endless loop`);
   }
 
   /** Asks whenever a call has been under way since the last look: its deadline may be minutes away, and others wait. */
@@ -255,7 +255,7 @@ export class GuestSession {
     this.check();
     if (!this.#hangs || this.#stopHangLimit !== undefined) return;
     // Many calls may have ended at the same moment: each is to have its time to come back.
-    this.#stopHangLimit = this.#limit(TURN_LIMIT_MS, () => {
+    this.#stopHangLimit = this.#limit(TURN_LIMIT_MS * this.#slowdown, () => {
       this.#stopHangLimit = undefined;
       if (this.#hangs) this.end(`has ${MAXIMUM_HUNG_CALLS} calls that do not come back after their end`);
     });
@@ -292,6 +292,7 @@ export class GuestSession {
         return;
       }
       this.#stopStartLimit();
+      this.#slowdown = slowdownOf(this.pid === undefined ? undefined : activityOf(this.pid));
       this.#greeted.resolve();
       this.#greeted = undefined;
       return;

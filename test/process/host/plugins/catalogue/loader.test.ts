@@ -97,11 +97,11 @@ test("what throws, or never ends, while it is loaded", async () => {
   );
   assert.match(
     await problemWith("loops.ts", "for (;;) {} export default 1;"),
-    /^plugin-import: Plugin \.\/loops\.ts did not finish loading within 2000 ms/,
+    /^plugin-import: Plugin \.\/loops\.ts did not finish loading within \d+ ms/,
   );
   assert.match(
     await problemWith("waits.ts", "await new Promise(() => {}); export default 1;"),
-    /^plugin-import: Plugin \.\/waits\.ts did not finish loading within 2000 ms/,
+    /^plugin-import: Plugin \.\/waits\.ts did not finish loading within \d+ ms/,
   );
 });
 

@@ -156,7 +156,7 @@ for (const [title, name, sandbox] of [
         await bench.works();
         assert.match(
           bench.lastEnd(),
-          /^The process of Plugin \.\/worst\.ts did not respond for 1000 ms, .*; it is started again/,
+          /^The process of Plugin \.\/worst\.ts did not respond for \d+ ms, .*; it is started again/,
         );
       },
     );

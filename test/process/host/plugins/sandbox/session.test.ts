@@ -211,7 +211,7 @@ test(
     controller.abort(new Error("its deadline has passed"));
     await assert.rejects(call, GuestGone);
     await assert.rejects(other, GuestGone);
-    assert.match(await promise, /^did not respond for 1000 ms, as in an endless loop/);
+    assert.match(await promise, /^did not respond for \d+ ms, as in an endless loop/);
   },
 );
 

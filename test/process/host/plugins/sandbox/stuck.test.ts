@@ -105,7 +105,7 @@ test("a loop is found long before the deadline of its call", LIMIT, async (t) =>
   const { perform, said } = await bench(t);
   const start = await perform("start", { parameters: { start: "loop" }, timeoutMs: 3_600_000 });
   assert.equal(start.outcome, "unknown");
-  assert.match(start.reason ?? "", /did not respond for 1000 ms/);
+  assert.match(start.reason ?? "", /did not respond for \d+ ms/);
   assert.ok(said.includes("a does loop"));
 });
 
