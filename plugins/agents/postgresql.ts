@@ -26,6 +26,7 @@ import { NotCommitted } from "./shared/replication/record.ts";
 const POLL_MS = 50;
 /** A start waits so long for the end of recovery. A longer one goes on under the monitor. */
 const SHORT_RECOVERY_MS = 5_000;
+/** A replica normally connects to its primary within this. If it does not, the monitor takes over: nothing fails. */
 const CONNECT_MS = 500;
 /** From a failed query to the end of a server that gives up. */
 const ENDING_MS = 3_000;

@@ -15,6 +15,7 @@ import { narrow, variantOf } from "./shape.ts";
 /** The methods whose answers differ between levels 1 and 4. */
 const AMBIGUOUS: ReadonlySet<string> = new Set(["status", "plugin-list", "plugin-offer"]);
 const COMMAND = /^systole(\.mjs)?$/;
+/** Reading /proc/PID/cmdline blocks while that process is stuck on its memory. An answer must not wait for it. */
 const COMMAND_LINE_TIMEOUT_MS = 1_000;
 
 /** The feature level of one connection. */

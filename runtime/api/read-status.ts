@@ -5,6 +5,7 @@ import type { ClusterStatus } from "../model/status/schema.ts";
 import type { ApiClient } from "./client.ts";
 import { statusOfReport } from "./status-of-report.ts";
 
+/** A node answers from memory. By default, its peers give it up after a third of this. */
 const TIMEOUT_MS = 10_000;
 
 /** Without events: `subscribe` tells them. @throws SystoleError as `call` does */

@@ -5,6 +5,7 @@ import { epochMs } from "./clock.ts";
 import { PeerQuestions } from "./peer-questions.ts";
 import type { CheckupMessage, Finding } from "./schema/checkup.ts";
 
+/** Several times the limit of the programs that a checkup runs (examination.ts). */
 const PATIENCE_MS = 15_000;
 
 /** What it takes. */

@@ -16,6 +16,7 @@ import type { PluginHost } from "./plugins/types.ts";
 import type { PowerReading } from "./schema/powers.ts";
 import { momentNow } from "./time-zone.ts";
 
+/** A quarter of the whole, so that one dead BMC leaves time for the others. Fences have their own timeouts. */
 const READING_TIMEOUT_MS = 10_000;
 /** Of a whole look. What is not read by then is said to be so. */
 export const LOOK_TIMEOUT_MS = 40_000;

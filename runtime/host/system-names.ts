@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import { withDeadline } from "./deadline.ts";
 import { runCommand } from "./programs/run.ts";
 
+/** A directory server that is down must not hold up a command. */
 const PATIENCE_MS = 3_000;
 
 /** A group of this machine. */

@@ -52,7 +52,9 @@ import type {
 import { faultPlanted, type Plantable } from "./planted-fault.ts";
 import type { QuorumConfig } from "./quorum/terms.ts";
 
+/** The default of the setting `persistTimeoutMs`. */
 const PERSIST_TIMEOUT_MS = 2000;
+/** A change that is undecided by then is answered as unknown, so that its client can go on. It outlasts several changes of view. */
 const REQUEST_TIMEOUT_MS = 10_000;
 /** Who falls behind in a view joins it anew. Who does so again within this time has something wrong that this does not mend. */
 const FALL_BEHIND_AGAIN_MS = 60_000;

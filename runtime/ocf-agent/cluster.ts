@@ -7,6 +7,7 @@ import type { ClusterView } from "../host/plugins/types.ts";
 import { given } from "../kernel/members.ts";
 import { baseId } from "../model/cib/resources.ts";
 
+/** Half of Pacemaker's default timeout of an operation: a tool that hangs leaves the agent time to report it. */
 const TOOL_MS = 10_000;
 
 /** What is also told to the cluster. */

@@ -58,6 +58,7 @@ export async function secretOf(values: Values, name: string, script: string): Pr
   return stdout.trim();
 }
 
+/** A password script must leave most of the caller's default of 60 s to the fence. */
 const SCRIPT_TIMEOUT_MS = 10_000;
 
 /** Parameters without those that are not there. */

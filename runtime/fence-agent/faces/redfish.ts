@@ -7,6 +7,7 @@ import type { Face } from "../face.ts";
 import { PLUG, unused, type Values } from "../options.ts";
 import { accessOptions, addressOf, PORT_AS_IP, present, secretOf } from "./address.ts";
 
+/** Of silence during the TLS handshake. A BMC that is down must leave time for the next fence device. */
 const GREETING_TIMEOUT_MS = 5_000;
 
 export const redfish: Face = {

@@ -5,6 +5,7 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import { PeerQuestions } from "../peer-questions.ts";
 import type { SettingsMessage, SettingsStep } from "../schema/settings.ts";
 
+/** For a node to write and sync one small file, on a busy disk too. */
 const PATIENCE_MS = 15_000;
 
 /** What it takes. */

@@ -27,9 +27,11 @@ const STALL_REPEATS = 5;
  */
 const STALL_GRACE_MS = 1_000;
 
+/** Until a round trip has been measured. Too short a timeout only repeats a datagram. */
 const FIRST_TIMEOUT_MS = 50;
 /** Well above the time for which a receiver keeps an acknowledgement back. */
 const MIN_TIMEOUT_MS = 20;
+/** Leaves ten attempts before the channel counts as stalled. */
 const MAX_TIMEOUT_MS = 500;
 /** A piece is lost when one this much later has arrived. */
 const REORDER_FRAGMENTS = 3;

@@ -34,6 +34,7 @@ const ROW_GROWTH_DELAY_MS = 5;
 
 /** Newcomers are taken in when nobody new has come for the first, and at the latest after the second. No failure waits for them. */
 const JOIN_QUIET_MS = 25;
+/** Bounds the delay of a join while newcomers keep arriving. Later ones get the next view. */
 const JOIN_LIMIT_MS = 100;
 
 /** Rounds of decisions that may follow from one input; more wait for the next step. */

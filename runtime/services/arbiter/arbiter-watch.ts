@@ -21,6 +21,7 @@ const LOOK_MS = 30_000;
 const LOOK_SOON_MS = 5_000;
 /** After a new view, or a new configuration: others look too. */
 const SETTLE_MS = 500;
+/** A health check that fails only warns and is repeated. The vote has its own limit (kernel/quorum/claim.ts). */
 const CALL_TIMEOUT_MS = 5_000;
 
 export interface ArbiterWatchConfig {

@@ -17,6 +17,7 @@ const SHORT_TIMEOUT_S = 2;
 const HUNG = "hung";
 /** One that recovers from the crash of a child, as with a full disk, ignores that request too. */
 const HUNG_SIGNS = /timeout expired|crash of another server process|is in recovery mode/;
+/** Instead of `killAfter`: a server that is known to hang would only delay the failover. */
 const HUNG_GRACE_MS = 3_000;
 /** So much of an operation's time may pass before the server is killed. */
 const GRACE_SHARE = 0.8;

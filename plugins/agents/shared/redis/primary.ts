@@ -19,6 +19,7 @@ import type { Ctx } from "./parameters.ts";
 import { currentPosition, historyAfter, isHistoryOf, UNNAMED, writeMarker } from "./position.ts";
 import { noteMembership, type Reading, read, replicaOf } from "./server.ts";
 
+/** Short, since WAIT only prompts the replicas: the measurement afterwards waits for them. */
 const ACKNOWLEDGE_TIMEOUT_MS = 100;
 
 /** The nodes of the other instances, by the address under which the primary lists them. */

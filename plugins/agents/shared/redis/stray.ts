@@ -5,6 +5,7 @@ import { pollUntil } from "../replication/peers.ts";
 import type { Ctx } from "./parameters.ts";
 import { hasBeenMember, infoValue, withServer } from "./server.ts";
 
+/** A process that outlives SIGKILL for so long is stuck in the kernel. */
 const KILL_TIMEOUT_MS = 5_000;
 
 /** Only while the instance has no server of its own. */

@@ -44,6 +44,7 @@ export interface Peer {
 }
 
 const FIRST_POLL_MS = 5;
+/** A commit takes milliseconds, unless the cluster has no quorum or is forming a view. The caller is told. */
 const COMMIT_TIMEOUT_MS = 2_000;
 
 /** The resource's id without the number of an instance. */

@@ -38,6 +38,7 @@ export interface Measurement {
 }
 
 const FIRST_POLL_MS = 10;
+/** Bounds the time that a slow replica adds to the primary's monitor. The next monitor measures again. */
 const MEASURE_TIMEOUT_MS = 2_000;
 const RECHECK_MS = 1_000;
 /** So many lags fit into an attribute. */

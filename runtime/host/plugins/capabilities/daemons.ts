@@ -43,6 +43,7 @@ import { lastOutput, OutputGuard, openOutput } from "./daemon-output.ts";
 import type { InstanceState, StateStore } from "./state.ts";
 
 const RECORD_KEY = "host:daemon";
+/** The SDK's documented default of `graceMs`. */
 const DEFAULT_GRACE_MS = 5_000;
 /** A daemon that is being ended is looked at after 1, 2, 4, ... ms, at most this. */
 const LONGEST_LOOK_MS = 20;

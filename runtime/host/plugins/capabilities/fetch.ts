@@ -13,6 +13,7 @@ import { networkFailure } from "./network-failure.ts";
 import { pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
 
 const BODY_LIMIT_BYTES = 1024 * 1024;
+/** Where the plugin gives no `timeoutMs`. The operation's own timeout usually ends a request first. */
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { "http:": 80, "https:": 443 };
 

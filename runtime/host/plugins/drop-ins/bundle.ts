@@ -16,6 +16,7 @@ import { ownershipProblem } from "../package/ownership.ts";
 import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
 import { signatureFile } from "./scan.ts";
 
+/** Bundling takes seconds. This only ends a process that hangs. */
 const BUNDLE_TIMEOUT_MS = 120_000;
 /** Of one drop-in, with its node_modules. */
 const MAX_FILES = 100_000;

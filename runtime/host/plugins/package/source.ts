@@ -32,6 +32,7 @@ export interface PackageSource {
 
 /** Names of the npm registry only: a folder, an address or a git repository has characters that are missing here. */
 const NPM_NAME = /^(@[a-z0-9][a-z0-9._~-]*\/)?[a-z0-9][a-z0-9._~-]*(@[A-Za-z0-9.^~*+_-]{1,64})?$/;
+/** Enough for one package over a slow link. This only ends an npm that hangs. */
 const NPM_TIMEOUT_MS = 120_000;
 /** So much of what npm says about a failure is repeated. */
 const NPM_LINES = 3;
