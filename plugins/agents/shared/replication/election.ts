@@ -20,7 +20,7 @@ import { firstRefusalOf, newerThan, type Positions, type Refusal, reachOf, refus
 /** `never` is -INFINITY, which also outweighs a constraint of INFINITY such as that of `resource move`. */
 export const SCORES = { primary: 1_000, lastPrimary: 101, replica: 100, older: 10, never: -1_000_000 } as const;
 
-/** Short, since it delays every failover. It only saves a round: later monitors see what comes late. */
+/** Short, since it delays every failover. Later monitors judge again with the positions that came late. */
 const PEERS_TIMEOUT_MS = 1_000;
 /** The state key in which release 5ee2072 counted promotions. It is only read. */
 const LEGACY_GENERATION = "generation";
