@@ -62,8 +62,13 @@ export interface RecipeCluster {
   powerOff(node: FieldNode): Promise<void>;
 }
 
-/** Starts the cluster; everything goes away with the test. */
-export async function recipeCluster(t: Scope, nodes = 3, config: FieldOptions["config"] = {}): Promise<RecipeCluster> {
+/** Starts the cluster; everything goes away with the test. `install` runs before the nodes start, and returns their program. */
+export async function recipeCluster(
+  t: Scope,
+  nodes = 3,
+  config: FieldOptions["config"] = {},
+  install = (_field: Field) => PROGRAM,
+): Promise<RecipeCluster> {
   const entries = new Map<FieldNode | "client", readonly string[]>();
   const enter: RecipeCluster["enter"] = (where) => entries.get(where) ?? [];
   const machines = (node: FieldNode, command: readonly string[]) => [...enter(node), ...command];
@@ -101,7 +106,8 @@ export async function recipeCluster(t: Scope, nodes = 3, config: FieldOptions["c
     await field.powerOff(node);
   };
 
-  for (const node of field.nodes) field.start(node);
+  const nodeProgram = install(field);
+  for (const node of field.nodes) field.start(node, {}, nodeProgram);
   await field.together(...field.nodes);
   await field.give(field.node("n1"), configuration(field, { resources: "" }));
   return { field, follow, attempt, sh, enter, powerOff };

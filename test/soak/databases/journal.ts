@@ -5,10 +5,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 export class Journal {
-  readonly directory = mkdtempSync(join(tmpdir(), "systole-databases-"));
+  readonly directory: string;
   /** Each once in a round. */
   readonly findings = new Set<string>();
   round = 0;
+
+  constructor(campaign = "databases") {
+    this.directory = mkdtempSync(join(tmpdir(), `systole-${campaign}-`));
+  }
 
   note(text: string): void {
     const line = `${new Date().toISOString().slice(11, 23)} ${text.trimEnd()}\n`;

@@ -12,12 +12,14 @@ export interface Write {
 
 export class Writer {
   readonly acknowledged: Write[] = [];
+  /** Attempts without an acknowledgement. */
+  failed = 0;
   #last = 0;
   #isStopped = false;
   readonly #running: Promise<unknown>;
 
   /** Each session writes on its own, with a pause after each attempt. No number is tried twice. */
-  constructor(database: Database, sessions: readonly Session[], pauseMs: number) {
+  constructor(database: Pick<Database, "write">, sessions: readonly Session[], pauseMs: number) {
     this.#running = Promise.all(sessions.map((session) => this.#run(database, session, pauseMs)));
   }
 
@@ -31,11 +33,12 @@ export class Writer {
     await this.#running;
   }
 
-  async #run(database: Database, session: Session, pauseMs: number): Promise<void> {
+  async #run(database: Pick<Database, "write">, session: Session, pauseMs: number): Promise<void> {
     while (!this.#isStopped) {
       this.#last += 1;
       const number = this.#last;
       if (await database.write(session, number)) this.acknowledged.push({ number, atMs: performance.now() });
+      else this.failed += 1;
       await sleep(pauseMs);
     }
     session.close();

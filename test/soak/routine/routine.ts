@@ -1,0 +1,32 @@
+// `npm run soak -- routine`: every routine command in random order, on a stack whose clients never stop. The campaign itself runs in a capsule.
+
+import { fileURLToPath } from "node:url";
+import { missing } from "../../interop/agent-at-work.ts";
+import { recipesMissing } from "../../interop/recipe.ts";
+import { releaseMissing } from "../../interop/release.ts";
+import { capsuleMissing, runInCapsule } from "../chaos/capsule.ts";
+import { POSTGRESQL } from "../databases/kinds.ts";
+import { parsePlan, ROUTINE_USAGE } from "./plan.ts";
+
+const PROGRAMS = {
+  ...POSTGRESQL.programs,
+  nginx: "nginx-light",
+  "mkfs.ext4": "e2fsprogs",
+  arping: "iputils-arping",
+  ping: "iputils-ping",
+};
+
+/** Runs the campaign; whether nothing was found. */
+export async function routine(options: readonly string[]): Promise<boolean> {
+  const plan = parsePlan(options);
+  if (plan === undefined) {
+    process.stderr.write(`usage: npm run soak -- ${ROUTINE_USAGE}\n`);
+    return false;
+  }
+  const obstacle = capsuleMissing() || recipesMissing() || missing(PROGRAMS) || (plan.fromRelease && releaseMissing);
+  if (obstacle) {
+    process.stderr.write(`The campaign cannot run: ${obstacle}.\n`);
+    return false;
+  }
+  return (await runInCapsule(fileURLToPath(new URL("campaign.ts", import.meta.url)), options)) === 0;
+}

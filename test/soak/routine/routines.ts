@@ -1,0 +1,67 @@
+// The routine work of an administrator. Each routine leaves the cluster as it has found it, apart from where the web group runs.
+
+import type { Random } from "../../../runtime/sim/random.ts";
+import { LINKS } from "../../process/networks.ts";
+import type { Operator } from "./operator.ts";
+import { PLUGIN } from "./stack.ts";
+
+export type Routine = (operator: Operator, random: Random) => Promise<void>;
+
+const RESOURCES = ["", "db", "db-clone", "db-ip", "ping", "site", "web-disk", "web-ip", "web-marker", "web", "power"];
+
+/** One resource or all, on one node or all. */
+function probing(verb: string): Routine {
+  return (operator, random) => {
+    const where = random.chance(0.4) ? `--node ${random.pick(operator.nodes).name}` : "";
+    return operator.run(random.pick(operator.nodes), `systole resource ${verb} ${random.pick(RESOURCES)} ${where}`);
+  };
+}
+
+export const ROUTINES: Readonly<Record<string, Routine>> = {
+  upgrade: (operator, random) => operator.upgrade(random.pick(operator.nodes)),
+  cleanup: probing("cleanup"),
+  refresh: probing("refresh"),
+  reload: (operator, random) =>
+    operator.change(random.pick(operator.nodes), `systole resource update web --param revision=${operator.steps}`),
+  async maintenance(operator, random) {
+    const where = random.chance(0.5) ? `--node ${random.pick(operator.nodes).name}` : "";
+    await operator.change(random.pick(operator.nodes), `systole maintenance on ${where}`);
+    const meanwhile = random.pick([undefined, "cleanup", "upgrade"]);
+    if (meanwhile !== undefined) await ROUTINES[meanwhile]?.(operator, random);
+    await operator.change(random.pick(operator.nodes), `systole maintenance off ${where}`);
+  },
+  async member(operator, random) {
+    const addresses = LINKS.map((network) => `--address ${network}4`).join(" ");
+    await operator.run(random.pick(operator.nodes), `systole member add n4 ${addresses}`);
+    await operator.run(random.pick(operator.nodes), "systole member remove n4");
+  },
+  key: (operator, random) => operator.run(random.pick(operator.nodes), "systole key change"),
+  plugin: (operator, random) =>
+    operator.run(
+      random.pick(operator.nodes),
+      `sed -i 's/summary: .*/summary: "Version ${operator.steps}",/' ${PLUGIN}/marker.ts; systole plugin update ${PLUGIN} --yes`,
+    ),
+  config: (operator, random) =>
+    operator.run(
+      random.pick(operator.nodes),
+      "systole config export > /srv/cluster.ts; systole config apply /srv/cluster.ts --yes --wait",
+    ),
+  backup: (operator, random) => operator.run(random.pick(operator.nodes), "systole backup /srv/backup --overwrite"),
+  // These two do interrupt: their plans must name all that they touch, and the database must not notice.
+  restart: (operator, random) =>
+    operator.change(random.pick(operator.nodes), `systole resource restart ${random.pick(["web-ip", "web"])}`),
+  async move(operator, random) {
+    await operator.change(
+      random.pick(operator.nodes),
+      `systole resource move site ${random.pick(operator.nodes).name}`,
+    );
+    await operator.change(random.pick(operator.nodes), "systole resource clear site");
+  },
+};
+
+/** The first upgrade from an earlier release, as docs/start.md describes it. */
+export async function upgradeFromRelease(operator: Operator, random: Random): Promise<void> {
+  await operator.change(random.pick(operator.nodes), "systole maintenance on");
+  for (const node of random.shuffled(operator.nodes)) await operator.upgrade(node);
+  await operator.change(random.pick(operator.nodes), "systole maintenance off");
+}

@@ -1,0 +1,99 @@
+// The stack of the routine campaign: replicated PostgreSQL behind a virtual IP, and a group of a disk, a virtual IP, an installed plugin and nginx.
+// The group starts after the database, and runs only where a ping is answered.
+
+import { copyFileSync } from "node:fs";
+import { join } from "node:path";
+import { change } from "../../../runtime/cli/demo/operator.ts";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { Scene } from "../../interop/filesystem-scene.ts";
+import { type RecipeCluster, recipeCluster } from "../../interop/recipe.ts";
+import { unpackRelease } from "../../interop/release.ts";
+import { promotedOn } from "../../interop/replicated.ts";
+import { type Field, PROGRAM } from "../../process/field.ts";
+import type { Scope } from "../../scope.ts";
+import { POSTGRESQL, requestScript, VIRTUAL_IP } from "../databases/kinds.ts";
+
+export const WEB_IP = "192.0.2.11";
+export const PAGE = "served from the disk";
+/** The package of the plugin `marker`, on every node. */
+export const PLUGIN = "/srv/marker";
+/** What the clients depend on. */
+export const WEB_SERVICES = ["web-disk", "web-ip", "web"];
+export const DATABASE_SERVICES = ["db", "db-ip"];
+
+/** A key change replaces the file, so each node has its own. */
+const KEY_FILE = "own.key";
+
+const ON_EVERY_NODE = `mount -t tmpfs shm /dev/shm
+mkdir -p /srv/site
+echo 'server { listen 80; server_name ${WEB_IP}; root /srv/site; access_log off; }' > /etc/nginx/conf.d/site.conf
+echo 'server { listen 127.0.0.1:8081; return 200; access_log off; }' > /etc/nginx/conf.d/health.conf
+cd /srv; systole new resource-agent marker`;
+
+const webScript = (disk: string): string => `systole plugin add ${PLUGIN} --yes
+systole resource create ping ping --clone --param hosts=192.0.2.254 --wait
+systole resource create web-disk filesystem --param device=${disk} --param directory=/srv/site --param type=ext4 --disabled
+systole resource create web-ip ip-address --param address=${WEB_IP}/24 --param device=eth0 --disabled
+systole resource create web-marker marker --param file=/run/marker --disabled
+systole resource create web nginx --param url=http://127.0.0.1:8081/ --disabled
+systole resource group site web-disk web-ip web-marker web
+systole constraint add db-ip before site`;
+
+const PING_RULE = `<rsc_location id="site-connected" rsc="site"><rule id="site-connected-rule" score="-INFINITY" boolean-op="or">
+<expression id="site-connected-1" attribute="pingd" operation="not_defined"/>
+<expression id="site-connected-2" attribute="pingd" operation="lt" value="1" type="number"/></rule></rsc_location>`;
+
+/** Prints a line "service identity" for each service of the node. The identity changes when the service is started again. */
+const IDENTITIES = `set +e
+head -1 /var/lib/postgresql/15/main/postmaster.pid 2>/dev/null | sed 's/^/db /'
+sed 's/^/web /' /run/nginx.pid 2>/dev/null
+findmnt -n -o ID /srv/site | sed 's/^/web-disk /'
+stat -c 'web-marker %.Y' /run/marker 2>/dev/null
+ip -o -4 address show dev eth0 | sed -n 's|.* ${VIRTUAL_IP}/.*|db-ip up|p; s|.* ${WEB_IP}/.*|web-ip up|p'`;
+
+/** Resolves when everything runs. When the scope ends, the logs of the nodes are copied to `logDirectory`. */
+export async function startStack(scope: Scope, fromRelease: boolean, logDirectory: string): Promise<RecipeCluster> {
+  const scene = new Scene();
+  scope.after(() => scene.close());
+  scene.sh(`mkdir files; echo '${PAGE}' > files/page; truncate --size 16M site.img; mkfs.ext4 -q -d files site.img`);
+  const disk = scene.attach(scene.path("site.img"));
+  const install = (field: Field): string => {
+    for (const node of field.nodes) copyFileSync(join(field.directory, "cluster.key"), join(node.directory, KEY_FILE));
+    return fromRelease ? unpackRelease(field) : PROGRAM;
+  };
+  const cluster = await recipeCluster(scope, 3, { keyFile: KEY_FILE }, install);
+  const { field, sh } = cluster;
+  for (const { name, logPath } of field.nodes)
+    scope.after(() => copyFileSync(logPath, join(logDirectory, `${name}.log`)));
+  const first = field.node("n1");
+  for (const node of field.nodes) await sh(node, ON_EVERY_NODE);
+  await cluster.follow(POSTGRESQL.page);
+  await sh(first, webScript(disk));
+  const parent = [{ name: "configuration" }, { name: "constraints" }];
+  await change(field.client(first), [{ edit: "put", parent, element: parseXml(PING_RULE) }], "the ping rule");
+  await sh(first, "systole resource start web-disk web-ip web-marker web");
+  await settled(field);
+  await sh("client", requestScript(POSTGRESQL, VIRTUAL_IP, POSTGRESQL.requests.prepare));
+  return cluster;
+}
+
+/** Resolves when all nodes are members, everything runs, and no transition is under way. */
+export async function settled(field: Field): Promise<void> {
+  const witness = field.node("n1");
+  await field.together(...field.nodes);
+  await promotedOn(field, witness, field.nodes.length);
+  await field.runs(witness, "db-ip");
+  await field.runs(witness, "web");
+}
+
+/** By service: where it runs and as which process, read from the machines and not from the cluster. */
+export async function identities({ field, sh }: RecipeCluster): Promise<ReadonlyMap<string, string>> {
+  const found = new Map<string, string>();
+  for (const node of field.nodes) {
+    for (const line of (await sh(node, IDENTITIES)).split("\n").filter(Boolean)) {
+      const [service = "", identity] = line.split(/ +/);
+      found.set(service, `${found.get(service) ?? ""}${node.name}:${identity} `);
+    }
+  }
+  return found;
+}
