@@ -10,6 +10,7 @@ import { nodeState, transientAttribute } from "./attributes/edits.ts";
 import type { Scheduler } from "./controller/effects.ts";
 import { activeResources } from "./controller/history.ts";
 import { busyNodes, INCARNATION, isLeaving } from "./controller/node-states.ts";
+import { leavingWords } from "./controller/words.ts";
 import type { Parts } from "./parts.ts";
 import type { ScheduleOptions } from "./scheduler/result.ts";
 
@@ -109,7 +110,7 @@ export class Leaving {
     const isIdle = this.#runsOnlyWhatStays(active) && this.#lastAlertsAreOut(nowMs);
     const isHeedless = isAsked && faultPlanted(this.#config, "leave-with-resources");
     if (isHeedless || (standing !== undefined && isLetGo && isIdle && !watchdogs.wouldStrand)) {
-      return { code: 0, text: `${this.#name} ${stays(active)} and leaves the cluster`, farewell: true };
+      return { code: 0, text: leavingWords(this.#name, active), farewell: true };
     }
     if (!isAsked) return undefined;
     const others = standing?.view.members.filter(({ id }) => id !== this.#config.self);
@@ -172,10 +173,4 @@ export class Leaving {
     this.#lastAlertsSinceMs ??= nowMs;
     return this.#lastAlertsMs(nowMs) === undefined;
   }
-}
-
-function stays(active: readonly string[]): string {
-  return active.length === 0
-    ? "runs nothing any more"
-    : `leaves ${active.join(", ")} running, because nobody manages it,`;
 }

@@ -5,10 +5,11 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { attributeEdit, nodeStatePath } from "../attributes/edits.ts";
 import type { GraphAction } from "../transition.ts";
 import type { Desk } from "./effects.ts";
+import { activeResources } from "./history.ts";
 import type { ConfiguredNode } from "./node-states.ts";
 import { metaOf } from "./operations.ts";
 import { clearFailureEdits, forgetFailureEdits, forgetResourceEdits } from "./results.ts";
-import { because } from "./words.ts";
+import { leavingWords } from "./words.ts";
 
 /** Does an action of kind `cluster` that is not fencing. Its effect stands in the status at once, so it is done when this returns. */
 export function clusterAction(
@@ -35,7 +36,7 @@ export function clusterAction(
       desk.tell({
         kind: "view",
         code: "may-leave",
-        text: `${action.node ?? nodeId} runs nothing any more and may leave${because(action)}`,
+        text: leavingWords(action.node ?? nodeId, activeResources(writer.working, nodeId)),
         severity: "info",
         ...given({ node: action.node }),
       });

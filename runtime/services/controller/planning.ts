@@ -17,6 +17,7 @@ import { type Awaited, PlanAside, type Report } from "./plan-aside.ts";
 import { PlanPace } from "./plan-pace.ts";
 import { despiteReturning } from "./returning.ts";
 import { forgetOldPlaces } from "./standstill.ts";
+import { transitionWords } from "./words.ts";
 
 /** Plans made in one step; more are left to the next, so that a plan that fails at once cannot hold the node up. */
 export const MAX_PLANS_PER_STEP = 8;
@@ -224,7 +225,7 @@ export class Planning {
     this.#tellProblems(plan.problems, desk);
     if (graph.synapses.length === 0) forgetOldPlaces(desk);
     else {
-      const text = `transition ${this.#count}: ${graph.synapses.length} actions, because ${reason}`;
+      const text = transitionWords(graph, this.#count, reason);
       desk.tell({ kind: "transition", code: "begins", text, severity: "info" });
     }
     const actionIds = disturbingActions(graph);

@@ -5,7 +5,8 @@ import { isFoundActive } from "../executor/history.ts";
 import { OCF_OK, withoutDegradation } from "../executor/ocf.ts";
 import { isSurvivedReload } from "../executor/run.ts";
 import type { OperationResult } from "../messages.ts";
-import type { GraphAction } from "../transition.ts";
+import type { GraphAction, TransitionGraph } from "../transition.ts";
+import { isProbe } from "./operations.ts";
 
 const VERBS: Readonly<Record<string, string>> = {
   start: "starts",
@@ -38,7 +39,7 @@ export function actionWords(action: GraphAction): string | undefined {
 }
 
 /** ", because ..." where a cause is known. */
-export function because(action: GraphAction): string {
+function because(action: GraphAction): string {
   const text = action.cause?.text;
   if (text === undefined || text === "") return "";
   return /^(because|since|as|for)\b/i.test(text) ? ` ${text}` : ` because ${text}`;
@@ -54,9 +55,9 @@ export function resultWords(result: OperationResult, node: string, failed: boole
     const done = DONE[operation.action];
     return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;
   }
-  if (isFoundActive(result)) return probeWords(result, node);
+  if (isFoundActive(result)) return `A ${probeWords(result, node)}`;
   if (operation.action === "monitor" && operation.intervalMs === 0) {
-    return `check of ${subject} on ${node}: ${foundWords(result)}`;
+    return `probe of ${subject} on ${node}: ${foundWords(result)}${detail(result)}`;
   }
   const what = result.status === "timeout" ? "was not done in time" : `failed: ${foundWords(result)}`;
   return `${operation.action} of ${subject} on ${node} ${what}${detail(result)}`;
@@ -65,12 +66,12 @@ export function resultWords(result: OperationResult, node: string, failed: boole
 /** Why a result that the plan did not expect calls for a new plan. */
 export function surpriseWords(result: OperationResult, node: string): string {
   const { action, resource } = result.operation;
-  return isFoundActive(result) ? probeWords(result, node) : `${action} of ${resource.id} on ${node} failed`;
+  return isFoundActive(result) ? `a ${probeWords(result, node)}` : `${action} of ${resource.id} on ${node} failed`;
 }
 
 function probeWords({ operation, rc }: OperationResult, node: string): string {
   const state = withoutDegradation(rc) === OCF_OK ? "running" : "promoted";
-  return `a probe found ${operation.resource.id} ${state} on ${node}`;
+  return `probe found ${operation.resource.id} ${state} on ${node}`;
 }
 
 function foundWords(result: OperationResult): string {
@@ -98,8 +99,26 @@ function plain(step: string): string {
   return step.replace(/\[.*\]/, "");
 }
 
-/** A node has gone; what nobody managed there runs on. */
+/** A node is about to end; `running`: the services that it does not stop. */
+export function leavingWords(name: string, running: readonly string[]): string {
+  return `${name} is leaving; ${keptWords(running)}`;
+}
+
+/** A node has ended. */
 export function leftWords(name: string, running: readonly string[]): string {
-  if (running.length === 0) return `${name} has left cleanly, or is off: nothing runs there`;
-  return `${name} has left, and what is not managed there runs on: ${running.join(", ")}`;
+  return `${name} has left${running.length === 0 ? " cleanly, or is off" : ""}; ${keptWords(running)}`;
+}
+
+function keptWords(running: readonly string[]): string {
+  const last = running.at(-1);
+  if (last === undefined) return "no service runs there";
+  const subject = running.length === 1 ? `${last} keeps` : `${running.slice(0, -1).join(", ")} and ${last} keep`;
+  return `${subject} running, unmanaged`;
+}
+
+/** The first line of a transition. Until its probes are in, its other actions are guesses, and are not counted. */
+export function transitionWords({ synapses }: TransitionGraph, number: number, reason: string): string {
+  const probes = synapses.filter(({ action }) => isProbe(action)).length;
+  const [count, noun] = probes > 0 ? [probes, "probe"] : [synapses.length, "action"];
+  return `transition ${number}: ${count} ${noun}${count === 1 ? "" : "s"}${probes > 0 ? " first" : ""}, because ${reason}`;
 }

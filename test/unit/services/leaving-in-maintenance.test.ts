@@ -139,7 +139,7 @@ test("who is managed again before it has gone stops its services first", () => {
   const sinceMs = cluster.nowMs;
   property(cluster, "maintenance-mode", "false");
   cluster.run(10_000, () => cluster.node(1).exit !== undefined);
-  assert.match(cluster.node(1).exit?.text ?? "", /runs nothing any more and leaves/);
+  assert.match(cluster.node(1).exit?.text ?? "", /is leaving; no service runs there/);
   cluster.view([2, 3], "left");
   cluster.run(5000);
   assert.doesNotMatch(deeds(cluster, sinceMs).join(), /switches/, "nobody is fenced");
@@ -186,7 +186,7 @@ test("a node that was let go in maintenance, and sees that it has ended, stays u
     const options = () => ({ nowEpochSeconds: EPOCH_MS / 1000, md5Hex });
     return new Leaving({ self: 2, incarnation: 1, schedule }, "n2", parts, options).decide(0)?.text;
   };
-  assert.match(leaves(letGo) ?? "", /n2 leaves web running/);
+  assert.match(leaves(letGo) ?? "", /n2 is leaving; web keeps running, unmanaged/);
   const path = [...OPTIONS, { name: "nvpair", id: "options-maintenance-mode" }];
   const ended = applyEdits(letGo, [{ edit: "set", path, attributes: { value: "false" } }]);
   assert.ok(ended.ok);

@@ -8,7 +8,7 @@ test("a node is not let go while a probe of it has no result", () => {
   const leave: Step = { id: 1, kind: "cluster", operation: "do_shutdown", node: "n2", nodeId: "2" };
   const target = { attributes: { CRM_meta_op_target_rc: "7" } };
   const bench = started([leave, resource(2, "monitor", "a", 2, target), resource(3, "monitor", "a", 3, target)]);
-  const isLetGo = () => bench.events.some((text) => text.includes("may leave"));
+  const isLetGo = () => bench.events.some((text) => text.includes("is leaving"));
   assert.equal(isLetGo(), false);
   bench.result(0, 7);
   assert.equal(isLetGo(), true, "what is looked at elsewhere does not keep it");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { placeWords } from "../../../../runtime/services/controller/words.ts";
+import { leavingWords, placeWords } from "../../../../runtime/services/controller/words.ts";
 
 test("places in the CIB are called what people call them", () => {
   const name = (id: string): string => `n${id}`;
@@ -11,4 +11,15 @@ test("places in the CIB are called what people call them", () => {
   assert.equal(words("/cib/status/node_state[3]/lrm[3]/lrm_resources"), "what n3 has done");
   assert.equal(words("/cib/status/node_state[1]"), "the state of n1");
   assert.equal(words("/cib/status"), "the CIB");
+});
+
+test("a node that leaves names the services that keep running", () => {
+  assert.deepEqual(
+    [[], ["db"], ["db", "ping", "web"]].map((running) => leavingWords("n1", running)),
+    [
+      "n1 is leaving; no service runs there",
+      "n1 is leaving; db keeps running, unmanaged",
+      "n1 is leaving; db, ping and web keep running, unmanaged",
+    ],
+  );
 });

@@ -1,0 +1,29 @@
+// The verdict of the routine soak finds what a plan has not named.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Observed, unplanned } from "../soak/routine/verdict.ts";
+
+const operation = (code: string, resource: string) => ({
+  kind: "operation",
+  code,
+  resource,
+  text: `${code} ${resource}`,
+});
+const RESTARTED: Observed = {
+  events: [operation("monitor-done", "db"), operation("stop", "web"), operation("start", "web")],
+  replaced: ["web"],
+  clients: [{ name: "requests", needs: ["web"], errors: 2 }],
+};
+
+test("a restart is excused only by a plan that interrupts that service", () => {
+  assert.deepEqual(unplanned([{ verb: "Restart", subject: "web" }], RESTARTED), []);
+  for (const plan of [[], [{ verb: "Reload", subject: "web" }], [{ verb: "Restart", subject: "db:0" }]])
+    assert.deepEqual(unplanned(plan, RESTARTED), ["stop web", "start web", "web was replaced", "2 requests failed"]);
+});
+
+test("no plan excuses a failure or a fence", () => {
+  const events = [operation("start-failed", "web"), { kind: "fence", code: "done", text: "fenced" }];
+  const found = unplanned([{ verb: "Restart", subject: "web" }], { events, replaced: [], clients: [] });
+  assert.deepEqual(found, ["start-failed web", "fenced"]);
+});
