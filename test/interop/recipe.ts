@@ -50,8 +50,8 @@ export function recipesMissing(): string | false {
 /** A running cluster with a fence device and no other resource. */
 export interface RecipeCluster {
   readonly field: Field;
-  /** Runs the recipe of a page, such as docs/agents/nginx.md. Every command must succeed. */
-  follow(page: string): Promise<void>;
+  /** Runs the recipe of a page, such as docs/agents/nginx.md. Every command must succeed. `adapt` may change each block. */
+  follow(page: string, adapt?: (script: string) => string): Promise<void>;
   /** Runs a shell script as root on a node, or on the client (192.0.2.254). */
   attempt(where: FieldNode | "client", script: string): Promise<Said>;
   /** The same, but it must succeed. Resolves with its output. */
@@ -93,12 +93,12 @@ export async function recipeCluster(
     assert.equal(code, 0, `${script}\n${out}${err}`);
     return out.trim();
   };
-  const follow = async (page: string): Promise<void> => {
+  const follow = async (page: string, adapt = (script: string) => script): Promise<void> => {
     const blocks = readPage(page).blocks.filter(({ note }) => RECIPE_NOTE.test(note?.value ?? ""));
     assert.ok(blocks.length > 0, `${page} has no recipe`);
     for (const block of blocks) {
       const where = block.note?.value.includes("every") ? field.nodes : field.nodes.slice(0, 1);
-      for (const node of where) await sh(node, block.text);
+      for (const node of where) await sh(node, adapt(block.text));
     }
   };
   const powerOff = async (node: FieldNode): Promise<void> => {

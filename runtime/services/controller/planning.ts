@@ -220,11 +220,13 @@ export class Planning {
     const graph = withoutDone(withOnlyKeptProbes(plan.graph, desk), cib);
     this.#parts.fences.timeoutMs = graph.stonithTimeoutMs;
     desk.writer.write(stayEdits(graph, cib, desk.config.nodes));
+    // Each probe that finds a service running leads to a new plan. The finding has its own line in the log.
+    const continuesProbing = [this.#parts.conductor.walk?.graph, graph].every(hasProbes);
     this.#parts.conductor.begin(graph, this.#count, reason, desk);
     this.#planRecheck(graph.recheckAtEpochSeconds, desk);
     this.#tellProblems(plan.problems, desk);
     if (graph.synapses.length === 0) forgetOldPlaces(desk);
-    else {
+    else if (!continuesProbing) {
       const text = transitionWords(graph, this.#count, reason);
       desk.tell({ kind: "transition", code: "begins", text, severity: "info" });
     }
@@ -263,6 +265,10 @@ export class Planning {
     this.#followUps += 1;
     this.#pace.reason = `transition ${walk.number} is done`;
   }
+}
+
+function hasProbes(graph: TransitionGraph | undefined): boolean {
+  return graph?.synapses.some(({ action }) => isProbe(action)) === true;
 }
 
 /** A node that was let go stays in the plan until it is gone; when that is all, there is nothing to do. */

@@ -67,7 +67,10 @@ export async function startStack(scope: Scope, fromRelease: boolean, logDirector
     scope.after(() => copyFileSync(logPath, join(logDirectory, `${name}.log`)));
   const first = field.node("n1");
   for (const node of field.nodes) await sh(node, ON_EVERY_NODE);
-  await cluster.follow(POSTGRESQL.page);
+  // The agent of that release has no such parameter.
+  await cluster.follow(POSTGRESQL.page, (script) =>
+    fromRelease ? script.replace("--param synchronous=on", "") : script,
+  );
   await sh(first, webScript(disk));
   const parent = [{ name: "configuration" }, { name: "constraints" }];
   await change(field.client(first), [{ edit: "put", parent, element: parseXml(PING_RULE) }], "the ping rule");

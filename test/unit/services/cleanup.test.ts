@@ -90,7 +90,10 @@ for (const resource of ["db", "dbs", "web", undefined]) {
     // What a plan would do if the probes found nothing is not announced: these are probes, and then the monitors.
     const counts = events.flatMap(({ text }) => /^transition \d+: (\d+)/.exec(text)?.[1] ?? []).map(Number);
     const probed = resource === undefined ? 3 : 1;
-    assert.ok(counts.length > 0 && Math.max(...counts) <= probed * cluster.nodes.length, counts.join());
+    assert.ok(
+      counts.length > 0 && counts.length <= 2 && Math.max(...counts) <= probed * cluster.nodes.length,
+      counts.join(),
+    );
     const disturbed = cluster.actions.slice(before.actions).filter(({ action }) => action !== "notify");
     assert.deepEqual([disturbed, explained, cluster.where("web")], [[], 0, before.web]);
   });
