@@ -12,6 +12,8 @@
 // A stop that fails costs the node its power. So what a stop says is not believed either way: nothing runs where nothing is read as running. And an
 // agent that gave no answer (its process died, or was late on a busy machine) has said nothing: it is asked again while there is time.
 //
+// The time in which the agent's sandbox starts is added to the deadline: a slow machine is no failure of the service.
+//
 // After a failed reload the service is read, too. If it still runs, recovery would only stop it and then fail to start it with the same bad
 // configuration. So the operation counts as done, and keeps the error as its reason (model/failed-reload.ts).
 
@@ -40,6 +42,8 @@ export const READ_BACK_FIRST_MS = 20;
 export const READ_BACK_MAX_MS = 1000;
 /** Added to the timeout of a reload: the service is read even if the reload has used all of it. */
 export const RELOAD_READ_BACK_MS = 10_000;
+/** The most that is added for the start of a sandbox. Below the default of `cluster-delay`, after which the coordinator gives the operation up. */
+export const MAX_STARTUP_MS = 45_000;
 
 /** What was last read of a resource in this life of the node, as long as it holds: any action unsettles it. */
 export interface Seen {
@@ -59,7 +63,10 @@ type AgentState = Extract<AgentOutcome, { outcome: "state" }>["state"];
 export class Run {
   readonly operation: Operation;
   readonly startedMs: number;
-  readonly deadlineMs: number;
+  #deadlineMs: number;
+  /** When the last call was made. */
+  #calledMs = 0;
+  #startupMs = 0;
   readonly #wasPromoted: boolean;
   readonly #native: boolean;
   /** The end of the time until the deadline that is kept for reading. */
@@ -84,7 +91,11 @@ export class Run {
     this.startedMs = nowMs;
     const timeoutMs = operation.timeoutMs > 0 ? operation.timeoutMs : DEFAULT_OPERATION_TIMEOUT_MS;
     this.#reserveMs = this.#native && isReload(operation.action) ? RELOAD_READ_BACK_MS : 0;
-    this.deadlineMs = nowMs + timeoutMs + this.#reserveMs;
+    this.#deadlineMs = nowMs + timeoutMs + this.#reserveMs;
+  }
+
+  get deadlineMs(): number {
+    return this.#deadlineMs;
   }
 
   /** The first step. */
@@ -102,6 +113,7 @@ export class Run {
 
   /** The step after the outcome of a call. */
   outcome(outcome: AgentOutcome, nowMs: number): Next {
+    if ("isStarting" in outcome) return this.#repeatAfterStartup(outcome.reason, nowMs);
     if (this.#phase === "act") return this.#acted(outcome, nowMs);
     if (this.#phase === "look") return this.#looked(outcome, nowMs);
     if (this.#failedReload !== undefined) return this.#readAfterReload(this.#failedReload, outcome, nowMs);
@@ -132,11 +144,20 @@ export class Run {
       return { next: "end", ending: { rc: 3, status: "error", reason } };
     }
     this.#phase = "act";
-    return this.#call(verb, nowMs + this.#reserveMs);
+    return this.#call(verb, nowMs, this.#reserveMs);
   }
 
-  #call(verb: AgentVerb, nowMs: number): Next {
-    return { next: "call", verb, timeoutMs: Math.max(1, this.deadlineMs - nowMs) };
+  #call(verb: AgentVerb, nowMs: number, reserveMs = 0): Next {
+    this.#calledMs = nowMs;
+    return { next: "call", verb, timeoutMs: Math.max(1, this.#deadlineMs - nowMs - reserveMs) };
+  }
+
+  #repeatAfterStartup(reason: string, nowMs: number): Next {
+    const addedMs = Math.min(nowMs - this.#calledMs, MAX_STARTUP_MS - this.#startupMs);
+    this.#startupMs += addedMs;
+    this.#deadlineMs += addedMs;
+    if (this.#startupMs === MAX_STARTUP_MS) this.#lastRead = reason;
+    return this.#phase === "act" ? this.#act(nowMs) : this.#call("monitor", nowMs);
   }
 
   #looked(outcome: AgentOutcome, nowMs: number): Next {

@@ -1,0 +1,86 @@
+// The time in which a plugin's sandbox starts is no part of an operation's timeout: the plugin host and the executor's run together, on virtual time.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { deferringStartup } from "../../../../runtime/host/plugins/calls/startup.ts";
+import { Lifetime } from "../../../../runtime/host/plugins/lifetime.ts";
+import { agentCall, MAX_STARTUP_MS, Run } from "../../../../runtime/services/executor/run.ts";
+
+const TIMEOUT_MS = 5_000;
+const STEP_MS = 10;
+const RESOURCE = { id: "web", class: "ocf", provider: "systole", type: "nginx" };
+
+/** Planners of a host whose plugin is loaded after `startupMs`, and then does what it is asked at once. */
+function slowHost(t, startupMs) {
+  t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
+  const loaded = new Promise((resolve) => setTimeout(resolve, startupMs));
+  const performed = [];
+  let state = "stopped";
+  const plan = ({ verb, timeoutMs }) => ({
+    plugin: "nginx",
+    async perform() {
+      await loaded;
+      performed.push({ verb, timeoutMs });
+      if (verb === "start") state = "running";
+      return verb === "monitor" ? { outcome: "state", state } : { outcome: "done" };
+    },
+  });
+  const planners = deferringStartup({ "resource-agent": plan, "fence-device": plan }, { load: () => loaded });
+  return { planners, performed };
+}
+
+/** The outcome, or undefined if there is none by `untilMs`. */
+async function outcomeOf(t, plan, untilMs) {
+  let outcome: unknown;
+  plan.perform(new Lifetime()).then((answer) => {
+    outcome = answer;
+  });
+  for (; Date.now() < untilMs; t.mock.timers.tick(STEP_MS)) {
+    await new Promise(setImmediate);
+    if (outcome !== undefined) break;
+  }
+  return outcome;
+}
+
+async function perform(t, planners, action) {
+  const operation = { resource: RESOURCE, action, intervalMs: 0, timeoutMs: TIMEOUT_MS, parameters: {}, meta: {} };
+  const run = new Run(operation, false, Date.now());
+  for (let next = run.begin({ rc: 7, atMs: 0 }, Date.now()); ; ) {
+    if (next.next === "end") return next.ending;
+    assert.equal(next.next, "call");
+    const plan = planners["resource-agent"](agentCall(1, operation, next.verb, next.timeoutMs));
+    const outcome = await outcomeOf(t, plan, run.deadlineMs);
+    if (outcome === undefined) return run.expire(Date.now());
+    next = run.outcome(outcome, Date.now());
+  }
+}
+
+test("a probe outlasts a startup that is longer than its timeout, and keeps its time", async (t) => {
+  const { planners, performed } = slowHost(t, 4 * TIMEOUT_MS);
+  assert.deepEqual(await perform(t, planners, "monitor"), { rc: 7, status: "done", reason: "" });
+  assert.deepEqual(performed, [{ verb: "monitor", timeoutMs: TIMEOUT_MS }]);
+});
+
+test("a start that was deferred is called once", async (t) => {
+  const { planners, performed } = slowHost(t, 4 * TIMEOUT_MS);
+  assert.equal((await perform(t, planners, "start")).rc, 0);
+  assert.deepEqual(
+    performed.map(({ verb }) => verb),
+    ["start", "monitor"],
+  );
+});
+
+test("a sandbox that never starts ends the operation", async (t) => {
+  const { planners } = slowHost(t, 10 * MAX_STARTUP_MS);
+  assert.equal((await perform(t, planners, "start")).status, "timeout");
+  assert.equal(Date.now(), MAX_STARTUP_MS + TIMEOUT_MS);
+});
+
+test("the check of a fence device is deferred; a fence and an operator's action are not", async (t) => {
+  const { planners } = slowHost(t, 10 * TIMEOUT_MS);
+  const device = (verb) => planners["fence-device"]({ device: { type: "systole:ipmi" }, verb, timeoutMs: TIMEOUT_MS });
+  const action = planners["resource-agent"]({ resource: RESOURCE, verb: "action", timeoutMs: TIMEOUT_MS });
+  assert.equal((await outcomeOf(t, device("check"), Date.now() + TIMEOUT_MS)).isStarting, true);
+  assert.equal(await outcomeOf(t, device("setPower"), Date.now() + TIMEOUT_MS), undefined);
+  assert.equal(await outcomeOf(t, action, Date.now() + TIMEOUT_MS), undefined);
+});
