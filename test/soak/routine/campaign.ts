@@ -13,7 +13,7 @@ import { startClients } from "./clients.ts";
 import { Operator } from "./operator.ts";
 import { type Plan, parsePlan } from "./plan.ts";
 import { upgradeFromRelease } from "./routines.ts";
-import { startStack } from "./stack.ts";
+import { replicating, startStack } from "./stack.ts";
 
 /** Longer than the interval of every monitor of the stack. */
 const LAST_WATCH_MS = 25_000;
@@ -29,7 +29,10 @@ async function run(scope: Scope, plan: Plan, journal: Journal): Promise<string> 
   do {
     journal.round += 1;
     const random = new Random(`routine/${plan.seed}/${journal.round}`);
-    for (const routine of random.shuffled(plan.routines)) await routine(operator, random);
+    for (const routine of random.shuffled(plan.routines)) {
+      await replicating(cluster.field);
+      await routine(operator, random);
+    }
   } while (performance.now() < endMs);
   const { steps, planned } = operator;
   await operator.step("no command", [], () => sleep(LAST_WATCH_MS));

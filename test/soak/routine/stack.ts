@@ -75,6 +75,7 @@ export async function startStack(scope: Scope, fromRelease: boolean, logDirector
   const parent = [{ name: "configuration" }, { name: "constraints" }];
   await change(field.client(first), [{ edit: "put", parent, element: parseXml(PING_RULE) }], "the ping rule");
   await sh(first, "systole resource start web-disk web-ip web-marker web");
+  await replicating(field);
   await settled(field);
   await sh("client", requestScript(POSTGRESQL, VIRTUAL_IP, POSTGRESQL.requests.prepare));
   return cluster;
@@ -84,9 +85,13 @@ export async function startStack(scope: Scope, fromRelease: boolean, logDirector
 export async function settled(field: Field): Promise<void> {
   const witness = field.node("n1");
   await field.together(...field.nodes);
-  await promotedOn(field, witness, field.nodes.length);
   await field.runs(witness, "db-ip");
   await field.runs(witness, "web");
+}
+
+/** Resolves when every standby could take over, too. In maintenance nothing renews the promotion scores. */
+export async function replicating(field: Field): Promise<void> {
+  await promotedOn(field, field.node("n1"), field.nodes.length);
 }
 
 /** By service: where it runs and as which process, read from the machines and not from the cluster. */

@@ -8,7 +8,7 @@ export type Planned = Pick<PlannedAction, "verb" | "subject">;
 
 /** What was observed from the end of the step before to the end of this one. */
 export interface Observed {
-  readonly events: readonly Pick<ClusterEvent, "kind" | "code" | "text" | "resource">[];
+  readonly events: readonly Pick<ClusterEvent, "kind" | "code" | "severity" | "text" | "resource">[];
   /** The services that have another process or node than before. */
   readonly replaced: readonly string[];
   readonly clients: readonly { readonly name: string; readonly needs: readonly string[]; readonly errors: number }[];
@@ -20,9 +20,11 @@ const OPERATION = /^(start|stop|promote|demote|migrate_to|migrate_from|reload|re
 export function unplanned(plan: readonly Planned[], { events, replaced, clients }: Observed): string[] {
   const named = new Set(plan.map(({ subject }) => baseId(subject)));
   const interrupted = new Set(plan.filter(({ verb }) => verb !== "Reload").map(({ subject }) => baseId(subject)));
-  const isUnplanned = ({ kind, code, resource = "" }: Observed["events"][number]): boolean => {
+  const isUnplanned = ({ kind, code, severity, resource = "" }: Observed["events"][number]): boolean => {
     if (kind === "fence" || code === "node-unclean") return true;
     if (kind !== "operation") return false;
+    // A coordinator of release 5ee2072 reports a probe that finds a service running as a failure.
+    if (code === "monitor-failed" && severity === "info") return false;
     const excused = code.startsWith("reload") ? named : interrupted;
     return code.endsWith("-failed") || (OPERATION.test(code) && !excused.has(baseId(resource)));
   };

@@ -22,13 +22,15 @@ import { freeBytes, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { isRestored, trustData } from "./restored.ts";
 import { hasRivalData } from "./rival.ts";
-import { acksOf, positionOf, type Reading, sql } from "./server.ts";
+import { acksOf, positionOf, type Reading, readIfReady, sql } from "./server.ts";
 import { isConfigured, reconfigure, upstreamSettings } from "./settings.ts";
 import { advanceWal, DROP_SLOTS, diagnose, slotsSql } from "./upstream.ts";
 
 /** A promotion writes a WAL segment, and the next one follows soon. */
 const ROOM_TO_PROMOTE_BYTES = 32 * 1024 * 1024;
 const RECHECK_MS = 500;
+/** Twice the `wal_retrieve_retry_interval` that the agent sets. */
+const RECONNECT_MS = 2_000;
 const PAUSED =
   "Its replay of WAL is paused, by pg_wal_replay_pause() or by a setting that is lower than the primary's. To go on: SELECT pg_wal_replay_resume()";
 
@@ -102,6 +104,11 @@ export async function watchFollower(
   if (mayRepair && (await hasRivalData(ctx)) && isAdmitted(await readRecord(ctx.record), primary))
     return await replaceData(ctx, `this server was promoted by hand, and may have commits that ${primary.node} lacks.`);
   const isNew = await follow(ctx, primary);
+  // In maintenance no monitor follows the probe, as during an upgrade that changes the settings. So it reports what holds after the reconnect.
+  if (isNew && !mayRepair && reading?.isStreaming === true) {
+    await ctx.sleep(RECONNECT_MS);
+    return await watchFollower(ctx, await readIfReady(ctx), primary, mayRepair);
+  }
   if (reading?.isSettled !== true) {
     await ctx.promotionScore(SCORES.never);
     await ctx.schedule.recheck(RECHECK_MS);
