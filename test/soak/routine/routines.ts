@@ -26,8 +26,8 @@ export const ROUTINES: Readonly<Record<string, Routine>> = {
   async maintenance(operator, random) {
     const where = random.chance(0.5) ? `--node ${random.pick(operator.nodes).name}` : "";
     await operator.change(random.pick(operator.nodes), `systole maintenance on ${where}`);
-    const meanwhile = random.pick([undefined, "cleanup", "upgrade"]);
-    if (meanwhile !== undefined) await ROUTINES[meanwhile]?.(operator, random);
+    const meanwhile = random.pick(["nothing", "cleanup", "upgrade"]);
+    await ROUTINES[meanwhile]?.(operator, random);
     await operator.change(random.pick(operator.nodes), `systole maintenance off ${where}`);
   },
   async member(operator, random) {
