@@ -138,27 +138,33 @@ export async function change(
   return (await changeCib(client, author, make, check)).done;
 }
 
-/** As `change`, and with the CIB as the change has left it, before the cluster has acted on it. */
+/** The CIB without a change and with it, both before the cluster has acted on it. */
+export interface Change {
+  readonly before: Element;
+  readonly changed: Element;
+}
+
+/** As `change`, and with the CIBs that a command needs to wait for the result. */
 export async function changeCib(
   client: ApiClient,
   author: Author,
   make: (cib: Element) => EditResult,
   check?: Check,
-): Promise<{ readonly done: Changed; readonly changed: Element }> {
+): Promise<Change & { readonly done: Changed }> {
   for (let attempt = 1; ; attempt += 1) {
     const base = await queryCib(client);
     const { version, cib } = base;
     const made = make(cib);
     if ("refused" in made) throw refused(made.code ?? "not-found", made.refused);
     const { edits, summary, notes } = made;
-    if (edits.length === 0) return { done: { changed: false, summary, notes, version }, changed: cib };
+    if (edits.length === 0) return { done: { changed: false, summary, notes, version }, before: cib, changed: cib };
     const edited = applyEdits(cib, edits);
     if (!edited.ok) throw refused(edited.code, edited.reason);
     await check?.(cib, edited.cib);
     await author.agree?.(client, cib, edited.cib);
     const outcome = await requestChange(client, edits, base, { author, summary });
     if (outcome.outcome === "done")
-      return { done: { changed: true, summary, notes, version: outcome.version }, changed: edited.cib };
+      return { done: { changed: true, summary, notes, version: outcome.version }, before: cib, changed: edited.cib };
     if (outcome.outcome === "refused" && outcome.code === "stale" && attempt < STALE_ATTEMPTS) continue;
     throw changeFailure(outcome);
   }

@@ -6,6 +6,7 @@ import { oneLine } from "./one-line.ts";
 import type { Report } from "./resource-report.ts";
 
 const MAX_REASON_CHARACTERS = 400;
+const FAILED = "Reload failed, and the service keeps running";
 
 export function isReload(action: string): boolean {
   return action === "reload" || action === "reload-agent";
@@ -14,8 +15,13 @@ export function isReload(action: string): boolean {
 /** The report of a running instance whose last reload failed with `reason`. */
 export function withFailedReload(report: Report | undefined, reason: string): Report {
   const cause = oneLine(reason, MAX_REASON_CHARACTERS).replace(/\.$/, "");
-  const failure = `Reload failed, and the service keeps running: ${cause}. Correct it, then reload or restart.`;
+  const failure = `${FAILED}: ${cause}. Correct it, then reload or restart.`;
   return { ...report, degraded: report?.degraded === undefined ? failure : `${failure} ${report.degraded}` };
+}
+
+/** Unlike the history, the report survives a cleanup. */
+export function hasFailedReload({ degraded }: Report): boolean {
+  return degraded?.startsWith(FAILED) === true;
 }
 
 export interface FailedReload {

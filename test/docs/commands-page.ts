@@ -28,7 +28,7 @@ const OPENING = `# Commands
 | \`--help\` | Prints the help of the command. |`;
 
 /** Nothing is printed and nothing is asked: only definitions are read. */
-const SILENT: CliIo = {
+export const SILENT: CliIo = {
   out: () => {},
   err: () => {},
   env: {},

@@ -154,12 +154,12 @@ export async function undoChange(io: CliIo, options: UndoFlags, word: string): P
       const made = undoEdits(number, { before, after, now: cib });
       return "refused" in made || made.edits.length === 0 ? made : { ...made, summary };
     };
-    const { done, changed } = await changeCib(client, authorOf(io, options), make);
+    const { done, ...change } = await changeCib(client, authorOf(io, options), make);
     const text = done.changed
       ? `Change ${number} is taken back; the configuration is now ${formatVersion(done.version)}.`
       : done.summary;
     const data = { changed: done.changed, version: done.version };
-    await tellAndWait(io, options, client, { data, lines: [text], changed });
+    await tellAndWait(io, options, client, { data, lines: [text], ...change });
   });
 }
 

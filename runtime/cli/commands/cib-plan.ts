@@ -15,6 +15,7 @@ import { CliFailure } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { describeChanges } from "../render/changes.ts";
 import { plannedLines } from "../simulate/report.ts";
+import { deferredRestarts } from "./deferred-restarts.ts";
 
 /** What would follow, for people and as data. */
 export interface PlanAfter {
@@ -63,6 +64,7 @@ function planFor(cib: Element, next: Element): PlanAfter {
   const alreadyPlanned = all.filter((action) => now.has(keyOf(action)));
   const lines = actions.length === 0 ? ["No action follows from this."] : ["What follows:", ...plannedLines(actions)];
   if (alreadyPlanned.length > 0) lines.push("Under way or planned already:", ...plannedLines(alreadyPlanned));
+  lines.push(...deferredRestarts(cib, next).map(({ text }) => text));
   return { lines, data: { actions, alreadyPlanned } };
 }
 

@@ -9,16 +9,17 @@ import { findNode } from "../../model/edits/plan.ts";
 import { endNodesEdits, holdEdits, releaseEdits } from "../../model/edits/standstill.ts";
 import { holdOf, nodesBefore, ranBefore } from "../../model/standstill.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
+import { clusterStatus } from "../../model/status.ts";
 import { byPrimitive } from "../../services/scheduler/explain/goal.ts";
 import { askForName } from "../confirm.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { authorOf, type ChangeOptions, change, changeCib, preview, queryCib, tell, withClient } from "../session.ts";
+import { awaitGoal } from "../wait/await-goal.ts";
+import { isRunning } from "../wait/snapshot.ts";
 import { scheduleNow } from "./cib-plan.ts";
 import { isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "./left-running.ts";
-import { awaitRunning, awaitStopped } from "./run-wait.ts";
-import { isRunning } from "./wait-outcome.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
 const LOOK_EVERY_MS = 500;
@@ -50,25 +51,26 @@ export async function stopCluster(io: CliIo, options: StopFlags): Promise<void> 
     const make = (cib: Element) => holdEdits(cib, startAgain);
     // No agent may veto this, and who types the cluster's name below agrees to everything that follows.
     const agreed = { ...options, yes: true, forceSwitchover: true } as const;
-    if (options.plan) return preview(io, agreed, client, make);
     refuseOlderNodes(await firstReleaseMembers(client), "stop the whole cluster", "Upgrade all nodes first.");
     const { cib: before } = await queryCib(client);
     const left = leftRunning(before);
     refuseUnmanaged(left, options);
     const { resources } = await statusOf(client);
     if (left.length > 0) refuseBlocked(before, resources, left);
+    if (options.plan) return preview(io, agreed, client, make);
     const ids = resources.filter((one) => hasToStop(one, left)).map(({ id }) => id);
     const { cluster, node } = client.hello;
     const effect = `${ids.length} services of the cluster ${cluster} stop${keepNodes ? "" : ", and all nodes end"}.`;
     if (!options.yes) await askForName(io, "the cluster's name", cluster, effect, "nothing was stopped");
     // Maintenance may have begun while the question was open.
-    const { done: held, changed } = await changeCib(client, authorOf(io, agreed), (cib) => {
+    const { done: held, ...hold } = await changeCib(client, authorOf(io, agreed), (cib) => {
       refuseUnmanaged(leftRunning(cib), options);
       return make(cib);
     });
     if (!options.json && left.length === 0) io.out(`${held.summary}\n`);
-    const otherwise = 'the nodes run on. "systole cluster start" starts everything again';
-    if (ids.length > 0) await awaitStopped(io, options, client, changed, ids, otherwise, left);
+    const otherwise = 'The nodes keep running. "systole cluster start" starts everything again.';
+    if (ids.length > 0)
+      await awaitGoal(io, options, client, hold, { kind: "stopped", resources: ids, left, otherwise });
     const stopped = stoppedText(ids, left);
     const result = { services: ids, leftRunning: left };
     if (keepNodes) {
@@ -99,11 +101,10 @@ async function statusOf(client: ApiClient): Promise<ClusterStatus> {
   return await readStatus(client, STATUS_TIMEOUT_MS);
 }
 
-/** Whether some of it is active where the cluster can stop it. Fence devices do not count. */
+/** Whether some of it is active or failed where the cluster can stop it. Fence devices do not count. */
 function hasToStop({ id, agent = "", activities, members }: ResourceStatus, left: readonly LeftRunning[]): boolean {
   if (agent.startsWith("stonith:")) return false;
-  const active = activities.filter(({ role, pending }) => role !== "Stopped" || pending !== undefined);
-  return active.some(({ node }) => !isLeftOn(left, id, node)) || members.some((member) => hasToStop(member, left));
+  return activities.some(({ node }) => !isLeftOn(left, id, node)) || members.some((member) => hasToStop(member, left));
 }
 
 /** What nobody may stop would lose its power while it runs. */
@@ -155,14 +156,24 @@ export async function startCluster(io: CliIo, options: StartFlags): Promise<void
     const spared = without(cib, options);
     const make = (now: Element) => releaseEdits(now, [...spared]);
     if (options.plan) return preview(io, options, client, make);
-    const resources = ranBefore(cib);
+    // What was deleted or disabled in the meantime is not to start.
+    const ran = ranBefore(cib);
+    const resources = clusterStatus(cib).resources.flatMap((one) => (ran.includes(one.id) ? enabledParts(one) : []));
     if (holdOf(cib) !== undefined) await awaitNodes(io, options, client, spared);
-    const { done, changed } = await changeCib(client, authorOf(io, options), make);
+    const { done, ...release } = await changeCib(client, authorOf(io, options), make);
     if (!done.changed || !options.wait || resources.length === 0) return tell(io, options, done, done.summary);
     if (!options.json) io.out(`${done.summary}\n`);
-    const runs = await awaitRunning(io, options, client, changed, resources, "The services may start");
+    const runs = await awaitGoal(io, options, client, release, { kind: "running", resources });
     tell(io, options, { ...done, runs }, runs);
   });
+}
+
+/** The resource itself, or its members before the first disabled one: in a group, the later ones depend on that. */
+function enabledParts({ id, disabled, members }: ResourceStatus): string[] {
+  if (disabled) return [];
+  const parts = members.map(enabledParts);
+  const end = parts.findIndex((ids, at) => ids[0] !== members[at]?.id);
+  return end < 0 ? [id] : parts.slice(0, end + 1).flat();
 }
 
 /** The nodes that nobody waits for. */

@@ -5,6 +5,7 @@ import type { ApiClient } from "../../api/client.ts";
 import { readStatus } from "../../api/read-status.ts";
 import { EXIT } from "../../host/errors.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { foundingCib } from "../../kernel/cib/version.ts";
 import { parseMilliseconds } from "../../model/duration.ts";
 import {
   maintenanceEdits,
@@ -13,9 +14,8 @@ import {
   onlineEdits,
   standbyEdits,
 } from "../../model/edits/cluster.ts";
-import { findNode } from "../../model/edits/plan.ts";
+import { findAnyNode, findNode } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
-import type { ResourceStatus } from "../../model/status/schema.ts";
 import { askForName } from "../confirm.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
@@ -24,15 +24,12 @@ import { printOne, printPairs } from "../render/pairs.ts";
 import { type ChangeOptions, queryCib, requestAndTell, type SessionOptions, tell, withClient } from "../session.ts";
 import { editNodeState, withTransientAttribute } from "../simulate/status-edit.ts";
 import { changeAndTell } from "../tell-change.ts";
+import type { Goal } from "../wait/goal.ts";
 import { whoAsks } from "../who-asks.ts";
 import { leftRunning } from "./left-running.ts";
 import { refuseIfVetoed, type VetoOptions } from "./veto.ts";
 
 const STATUS_TIMEOUT_MS = 10_000;
-/** While something is waited for: a person sees what at least so often. */
-const LOOK_EVERY_MS = 1_000;
-/** Stopping moves resources away, which takes as long as their stop operations may. */
-const STOP_TIMEOUT_MS = 10 * 60_000;
 
 function nodeMeant(client: ApiClient, node: string | undefined): string {
   return node ?? client.hello.node;
@@ -40,7 +37,11 @@ function nodeMeant(client: ApiClient, node: string | undefined): string {
 
 /** Empties a node. */
 export async function standby(io: CliIo, options: ChangeOptions, node: string | undefined): Promise<void> {
-  await changeAndTell(io, options, (cib, client) => standbyEdits(cib, nodeMeant(client, node)));
+  const vacated = (cib: Element, client: ApiClient): Goal | undefined => {
+    const found = findAnyNode(cib, nodeMeant(client, node));
+    return "refused" in found ? undefined : { kind: "vacated", node: found.name };
+  };
+  await changeAndTell(io, options, (cib, client) => standbyEdits(cib, nodeMeant(client, node)), undefined, vacated);
 }
 
 /** Gives a node back. */
@@ -108,38 +109,12 @@ export async function stopNode(io: CliIo, options: StopNodeFlags): Promise<void>
     const first = options.keepServices ? "its services run on" : "its resources move away first";
     const isPlain = options.keepServices || kept.length === 0;
     if (!options.json) io.err(`${isPlain ? `${node} is stopping: ${first}.` : stopping}\n`);
-    const late = new Promise<undefined>((resolve) => setTimeout(() => resolve(undefined), STOP_TIMEOUT_MS).unref());
-    const interrupted = new Promise<undefined>((resolve) => {
-      io.interrupted().addEventListener("abort", () => resolve(undefined));
-    });
-    const telling = options.json ? undefined : setInterval(() => void tellWhatRuns(), LOOK_EVERY_MS);
-    let told = "";
-    const tellWhatRuns = async (): Promise<void> => {
-      // The node may end while it is asked.
-      const status = await readStatus(client).catch(() => undefined);
-      const runs = runningOn(status?.resources ?? [], node).filter((id) => !kept.includes(id));
-      const text = runs.length === 0 ? "" : `Waiting for ${runs.join(", ")}: still on ${node}.`;
-      if (text !== "" && text !== told) io.err(`${text}\n`);
-      told = text;
-    };
-    const ended = await Promise.race([client.closed, late, interrupted]);
-    clearInterval(telling);
-    if (ended === undefined) {
-      throw new CliFailure(
-        "still-stopping",
-        EXIT.unavailable,
-        `${node} is still stopping, and this command has stopped waiting. "systole status" on another node shows what it waits for.`,
-      );
-    }
-    tell(io, options, { node, stopped: true }, `${node} has stopped.`);
-  });
-}
-
-/** Of all resources, those that are active on a node and can be stopped. */
-function runningOn(resources: readonly ResourceStatus[], node: string): string[] {
-  return resources.flatMap(({ id, agent = "", activities, members }) => {
-    const isHere = activities.some((one) => one.node === node && one.role !== "Stopped");
-    return [...(isHere && !agent.startsWith("stonith:") ? [id] : []), ...runningOn(members, node)];
+    // The scheduler is large.
+    const { awaitGoal } = await import("../wait/await-goal.ts");
+    const before = cib ?? foundingCib();
+    const goal = { kind: "shut-down", node, otherwise: `The request to stop ${node} stays in force.` } as const;
+    const stopped = await awaitGoal(io, options, client, { before, changed: before }, goal);
+    tell(io, options, { node, stopped: true }, stopped);
   });
 }
 

@@ -32,15 +32,25 @@ async function cluster(t: TestContext, keptOnN3 = false): Promise<FakeNode> {
   return node;
 }
 
-/** The services of these nodes stop with the next change. */
+/** The services of these nodes stop with the next change, and all probes that are due find nothing. */
 function stopsWithNextChange(node: FakeNode, ...ids: string[]): void {
   node.beforeChange = () => {
     node.beforeChange = () => {};
-    const path = (id: string) => [{ name: "status" }, { name: "node_state", id }, { name: "lrm", id }];
-    const edited = applyEdits(
-      node.cib,
-      ids.map((id) => ({ edit: "delete", path: path(id) })),
-    );
+    const edits = ["1", "2"].flatMap((id) => {
+      const parent = [{ name: "status" }, { name: "node_state", id }, { name: "lrm", id }, { name: "lrm_resources" }];
+      const keeps = ids.includes(id) ? undefined : { 1: "a", 2: "b" }[id];
+      return ["power", "a", "b", "c"]
+        .filter((one) => one !== keeps)
+        .map((one) => {
+          const probe = `<lrm_rsc_op id="${one}_last_0" operation="monitor" interval="0" call-id="5" rc-code="7" op-status="0" transition-key="3:1:7:x"/>`;
+          return {
+            edit: "put" as const,
+            parent,
+            element: parseXml(`<lrm_resource id="${one}" ${AGENT}>${probe}</lrm_resource>`),
+          };
+        });
+    });
+    const edited = applyEdits(node.cib, edits);
     assert.ok(edited.ok);
     node.cib = edited.cib;
   };
@@ -61,6 +71,7 @@ for (const { command, left, stopping } of CASES) {
     const refused = await node.run("cluster stop --yes --keep-nodes", { columns: 1000 });
     assert.equal(refused.code, 1);
     assert.ok(refused.err.includes(`: ${left}.`), refused.err);
+    assert.deepEqual(await node.run("cluster stop --plan --keep-nodes", { columns: 1000 }), refused);
     assert.equal(node.cib, before);
 
     stopsWithNextChange(node, ...stopping);
@@ -118,7 +129,7 @@ for (const command of ["maintenance on", "maintenance on --node n1", "resource u
 test("cluster start does not count a service on an unclean node as running", async (t) => {
   const node = await cluster(t, true);
   stopsWithNextChange(node, "1", "2");
-  await node.run("standby n2");
+  for (const name of ["n1", "n2"]) await node.run(`standby ${name}`);
   const held = holdEdits(node.cib, false);
   assert.ok(!("refused" in held));
   const edited = applyEdits(node.cib, held.edits);

@@ -1,0 +1,65 @@
+// The primitives that a command answers for. One that was failing before, and that the change does not affect, is none of them.
+
+import { baseId } from "../../model/cib/resources.ts";
+import { Related } from "../../services/controller/related.ts";
+import { hasNewParameters } from "../commands/deferred-restarts.ts";
+import { type Goal, namedBy } from "./goal.ts";
+import type { Snapshot } from "./snapshot.ts";
+
+export interface Scope {
+  /** The command waits for these, and fails if they do. */
+  readonly judged: readonly string[];
+  /** Work on these may still lead to the goal. Includes `judged`. */
+  readonly watched: readonly string[];
+  /** The change adds, enables or repairs these, so they have to run. */
+  readonly enabled: readonly string[];
+}
+
+/** `before` and `after`: without and with the change, both before the cluster has acted on it. */
+export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
+  if (goal.kind === "shut-down") return { judged: [], watched: [], enabled: [] };
+  const all = [...new Set([...before.primitives.keys(), ...after.primitives.keys()])];
+  const related = new Related(after.cib);
+  const relatedTo = (ids: readonly string[]): ReadonlySet<string> => {
+    const sets = new Set(ids.map((id) => related.setOf(id)));
+    return new Set(all.filter((id) => sets.has(related.setOf(id))));
+  };
+  const hasFailed = new Set(before.status.failedOperations.map(({ resource }) => baseId(resource)));
+  const nearDisabled = relatedTo(all.filter((id) => after.primitives.get(id)?.disabled));
+  const enabled = all.filter((id) => {
+    if (after.configured(id) === undefined || nearDisabled.has(id)) return false;
+    if (before.configured(id) === undefined || before.primitives.get(id)?.disabled) return true;
+    return hasFailed.has(id) && hasNewParameters(before.cib, after.cib, id, after.moment);
+  });
+  const replanned = all.filter((id) => planText(before, id) !== planText(after, id));
+  const affected = relatedTo([...namedBy(goal, after), ...replanned, ...enabled]);
+  const direct = new Set([...namedBy(goal, after), ...replanned, ...enabled]);
+  const nearFailure = relatedTo([...hasFailed]);
+  const recovering = relatedTo([...hasFailed].filter((id) => isRecovering(before, id)));
+  const watched = all.filter((id) => {
+    if (direct.has(id) || !nearFailure.has(id)) return true;
+    if (recovering.has(id)) return affected.has(id) && !hasFailed.has(id) && !hasWork(before, id);
+    return hasWork(before, id) || (affected.has(id) && !hasFailed.has(id));
+  });
+  if (goal.kind === "settled" || goal.kind === "vacated") return { judged: watched, watched, enabled };
+  const judged = watched.filter((id) => (goal.kind === "stopped" ? direct : affected).has(id));
+  return { judged, watched, enabled: [] };
+}
+
+function planText(snapshot: Snapshot, id: string): string {
+  const actions = snapshot.planned(id).actions.map(({ operation, node }) => `${operation} ${node}`);
+  return actions.sort().join();
+}
+
+function hasWork(snapshot: Snapshot, id: string): boolean {
+  return snapshot.planned(id).actions.length > 0;
+}
+
+/** It is failed now, or is being tried again where it has failed. */
+function isRecovering(snapshot: Snapshot, id: string): boolean {
+  const nodes = snapshot.status.failedOperations.filter((one) => baseId(one.resource) === id).map(({ node }) => node);
+  const isRetried = snapshot
+    .planned(id)
+    .actions.some(({ operation, node = "" }) => ["start", "promote"].includes(operation) && nodes.includes(node));
+  return isRetried || snapshot.activities(id).some(({ failed }) => failed);
+}

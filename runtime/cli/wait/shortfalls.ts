@@ -1,0 +1,116 @@
+// What every change has to achieve, whatever the command: compares an idle cluster with the plan that followed from the change.
+
+import type { ConfiguredResource } from "../../model/cib/resources.ts";
+import { isPromotable } from "../../model/status/resources.ts";
+import type { InstanceExplanation, Reason } from "../../services/scheduler/result.ts";
+import type { Failure } from "./failures.ts";
+import { notRunning, notStopped, type Problem } from "./goal.ts";
+import type { Snapshot } from "./snapshot.ts";
+
+/** One primitive that a command answers for. */
+export interface Subject {
+  readonly id: string;
+  /** The command asks by name that it runs. */
+  readonly isRequested: boolean;
+  /** `Scope.enabled` has it. */
+  readonly isEnabled: boolean;
+  /** Since the change. */
+  readonly failures: readonly Failure[];
+}
+
+export interface Timeline {
+  readonly before: Snapshot;
+  /** With the change, before the cluster has acted on it. */
+  readonly after: Snapshot;
+  readonly now: Snapshot;
+}
+
+/** Reasons by which an operator keeps something stopped or unpromoted. */
+const INTENDED: ReadonlySet<string> = new Set(["target-role", "ticket", "stop-all"]);
+const STARTING: ReadonlySet<string> = new Set(["start", "migrate_from"]);
+
+export function shortfallsOf(subject: Subject, timeline: Timeline): Problem[] {
+  const { id: resource, failures } = subject;
+  const { after, now } = timeline;
+  const stops = after.planned(resource).actions.filter(({ operation }) => operation === "stop");
+  const isStuck = (node: string): boolean =>
+    [...stops, ...failures].some((one) => one.operation === "stop" && one.node === node) &&
+    now.activities(resource).some((one) => one.node === node && one.failed);
+  const reloads = failures.filter(({ operation }) => operation === "reload");
+  return [
+    ...notStopped(now, resource, isStuck),
+    ...missingInstances(subject, timeline),
+    ...missingPromotion(subject, timeline),
+    ...reloads.map(
+      ({ node }): Problem => ({
+        resource,
+        text: `${resource} keeps running on ${node} with its previous configuration.`,
+        isExplained: true,
+      }),
+    ),
+  ];
+}
+
+function missingInstances({ id, isEnabled, failures }: Subject, { after, now }: Timeline): Problem[] {
+  const { placements, actions } = after.planned(id);
+  const running = now.running(id);
+  const planned = placements.filter(({ node, role }) => node !== undefined && role !== "Stopped").length;
+  // Instances that wait for a promotion or an attribute are not in the first plan.
+  const isLeaving = (node: string) => actions.some((one) => one.operation === "stop" && one.node === node);
+  const isLost =
+    failures.some(
+      ({ operation, node }) => operation !== "probe" && !isLeaving(node) && !running.some((one) => one.node === node),
+    ) && running.length < now.planned(id).placements.length;
+  const isShort = isLost || (failures.length > 0 && running.length < planned);
+  if (running.length > 0) {
+    const text = `${id} runs only on ${running.map(({ node }) => node).join(" and ")}.`;
+    return isShort ? [{ resource: id, text }] : [];
+  }
+  const isDue = isEnabled || actions.some(({ operation }) => STARTING.has(operation));
+  return isShort || (isDue && !now.explained(id).some(isIntended)) ? notRunning(now, id) : [];
+}
+
+function missingPromotion({ id, isRequested, failures }: Subject, { before, after, now }: Timeline): Problem[] {
+  if (!wantsPrimary(now.configured(id)) || now.running(id).length === 0) return [];
+  const { placements, actions } = after.planned(id);
+  const isPlanned = [...actions, ...failures].some(({ operation }) => operation === "promote");
+  // A clone that has yet to start has no promotion scores, so its first plan promotes nothing.
+  const wanted = Math.max(1, isPlanned ? placements.filter(({ role }) => role === "Promoted").length : 0);
+  const promoted = promotedCount(now, id);
+  if (promoted >= wanted) return [];
+  const hadNone =
+    wantsPrimary(before.configured(id)) && before.running(id).length > 0 && promotedCount(before, id) === 0;
+  const isExpected = isRequested ? !now.explained(id).some(isIntended) : !hadNone && lacksPromotionScore(now, id);
+  if (!isPlanned && !isExpected) return [];
+  const text = `${id} is ${promoted === 0 ? "not promoted" : `promoted on ${promoted} of ${wanted} planned nodes`}.`;
+  return [{ resource: id, text }];
+}
+
+/** Whether it runs without a primary only because its agent has not chosen one. */
+export function lacksPromotionScore(now: Snapshot, id: string): boolean {
+  if (!wantsPrimary(now.configured(id)) || now.running(id).length === 0 || promotedCount(now, id) > 0) return false;
+  const isByAgent = ({ code, because }: Reason): boolean =>
+    code === "no-promotion-score" || (code === "promotion-forbidden" && because === undefined);
+  return now.explained(id).some((instance) => reasonsOf(instance).some(isByAgent));
+}
+
+function promotedCount(snapshot: Snapshot, id: string): number {
+  return snapshot.running(id).filter(({ role }) => role === "Promoted").length;
+}
+
+function wantsPrimary(primitive: ConfiguredResource | undefined): boolean {
+  if (/^(unpromoted|slave|stopped)$/i.test(primitive?.meta.get("target-role") ?? "")) return false;
+  for (let part = primitive; part !== undefined; part = part.parent) {
+    if (isPromotable(part)) return (part.meta.get("promoted-max") ?? part.meta.get("master-max")) !== "0";
+  }
+  return false;
+}
+
+function isIntended(instance: InstanceExplanation): boolean {
+  return reasonsOf(instance).some(({ code }) => INTENDED.has(code));
+}
+
+function reasonsOf({ because }: InstanceExplanation): Reason[] {
+  const withCauses = (reason: Reason): Reason[] => [reason, ...(reason.because ?? []).flatMap(withCauses)];
+  return because.flatMap(withCauses);
+}

@@ -1,0 +1,256 @@
+// The verdict of every command that waits. Snapshots of the cluster go in; it does no I/O and has no clock.
+
+import { failedFences } from "../../api/status-of-report.ts";
+import { EXIT } from "../../host/errors.ts";
+import { localZone } from "../../host/time-zone.ts";
+import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
+import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
+import { pendingAttributes } from "../../model/pending-attributes.ts";
+import { clusterStatus } from "../../model/status.ts";
+import type { GraphAction } from "../../services/transition.ts";
+import { deferredRestarts } from "../commands/deferred-restarts.ts";
+import { whyLines } from "../explain/explain.ts";
+import { CliFailure } from "../failure.ts";
+import type { Change } from "../session.ts";
+import { type Failure, FailureLog, failuresIn, failureText } from "./failures.ts";
+import { type Goal, namedBy, otherwiseText, type Problem, reachedText, UNFINISHED, unmet } from "./goal.ts";
+import { type Scope, scopeOf } from "./scope.ts";
+import { lacksPromotionScore, shortfallsOf } from "./shortfalls.ts";
+import { Snapshot } from "./snapshot.ts";
+
+/** A result reaches the CIB in several writes, and a service may die right after its first monitor. So a state counts once it has lasted this long. */
+const STABLE_MS = 1_000;
+/** A service that was recovered is observed for one monitor interval more, up to this. */
+const MAX_OBSERVATION_MS = 60_000;
+/** Agents choose a primary in their monitors, so this is several intervals of the default monitor. */
+const ELECTION_MS = 60_000;
+/** Each explanation costs several plans. */
+const MAX_EXPLAINED = 3;
+
+const ACTIVATING: ReadonlySet<string> = new Set(["start", "promote", "migrate_from"]);
+const WORK: ReadonlySet<string> = new Set([
+  ...ACTIVATING,
+  ...["stop", "demote", "migrate_to", "reload", "reload-agent", "clear_failcount"],
+]);
+
+export type Result =
+  /** `text` may be empty. */
+  | { readonly state: "waiting"; readonly text: string }
+  | { readonly state: "reached"; readonly text: string }
+  | { readonly state: "failed"; readonly failure: CliFailure };
+
+export class Verdict {
+  readonly #goal: Goal;
+  readonly #before: Snapshot;
+  readonly #after: Snapshot;
+  readonly #scope: Scope;
+  readonly #failures: FailureLog;
+  readonly #notified = new Set<string>();
+  #notices: string[] = [];
+  #last: Snapshot;
+  #idleSinceMs: number | undefined;
+  #observationMs = 0;
+
+  constructor(goal: Goal, { before, changed }: Change, epochMs: number) {
+    const at = (cib: Element) => new Snapshot(cib, clusterStatus(cib, undefined, { epochMs, zoneMinutes: localZone }));
+    this.#goal = goal;
+    this.#before = at(before);
+    this.#after = changed === before ? this.#before : at(changed);
+    this.#last = this.#after;
+    this.#scope = scopeOf(goal, this.#before, this.#after);
+    this.#failures = new FailureLog(this.#before);
+    if (this.#scope.judged.some((id) => isActivating(this.#after, id))) this.#observationMs = STABLE_MS;
+  }
+
+  /** What has gone wrong since the last call, also if the cluster recovers from it. */
+  takeNotices(): string[] {
+    return this.#notices.splice(0);
+  }
+
+  observe(now: Snapshot, nowMs: number): Result {
+    if (this.#isBehind(now)) return waiting("");
+    this.#last = now;
+    this.#record(now);
+    const final = this.#finalProblem(now);
+    if (final !== undefined) return this.#failed([final]);
+    const goal = this.#goal;
+    if (goal.kind === "shut-down") return waiting(activeOnText(now, goal.node));
+    const { judged, watched } = this.#scope;
+    if (judged.some((id) => isActivating(now, id))) this.#observationMs = Math.max(this.#observationMs, STABLE_MS);
+    const isBusy = (id: string) => hasWork(now, id);
+    if (judged.some(isBusy)) return this.#busy(pendingText(now, judged));
+    const problems = this.#problems(now);
+    if (problems.length > 0 && watched.some(isBusy)) return this.#busy(pendingText(now, watched));
+    const hasFailed = problems.some(({ resource }) => this.#failures.of(resource).length > 0);
+    const attribute = hasFailed ? undefined : this.#awaitedAttribute(now, problems.length > 0);
+    if (attribute !== undefined) return this.#busy(attribute);
+    this.#idleSinceMs ??= nowMs;
+    const idleMs = nowMs - this.#idleSinceMs;
+    if (problems.length === 0)
+      return idleMs < this.#observationMs ? waiting("") : { state: "reached", text: reachedText(goal, now) };
+    const electing = hasFailed ? undefined : judged.find((id) => lacksPromotionScore(now, id));
+    if (electing !== undefined && idleMs < ELECTION_MS) return waiting(`Waiting for the promotion of ${electing}.`);
+    return idleMs < STABLE_MS ? waiting("") : this.#failed(problems);
+  }
+
+  /** The node that answers has ended. After a failed stop that was a fence, not a shutdown. */
+  disconnected(): Result {
+    const failure = this.#failures.all.find(({ operation }) => operation === "stop");
+    if (failure === undefined) return { state: "reached", text: reachedText(this.#goal, this.#last) };
+    return this.#failed([
+      { resource: failure.resource, text: `${failure.node} did not stop cleanly.`, isExplained: true },
+    ]);
+  }
+
+  /** For a command that stops waiting. */
+  unfinished(): CliFailure {
+    const text = `The cluster has not finished, and this command has stopped waiting. "systole status" shows the progress.`;
+    const details = [...this.#failures.all.map((one) => `Failed: ${failureText(one)}`), otherwiseText(this.#goal)];
+    return new CliFailure(UNFINISHED[this.#goal.kind], EXIT.unavailable, text, details);
+  }
+
+  #busy(text: string): Result {
+    this.#idleSinceMs = undefined;
+    return waiting(text);
+  }
+
+  /** The coordinator has confirmed the change, but the node that answers may not have committed it yet. */
+  #isBehind({ cib }: Snapshot): boolean {
+    const [old, next] = [this.#before, this.#after].map((one) => childNamed(one.cib, "configuration"));
+    if (compareVersions({ ...versionOf(cib), numUpdates: 0 }, versionOf(this.#before.cib)) > 0) return false;
+    return old !== undefined && next !== undefined && !sameElement(old, next);
+  }
+
+  #record(now: Snapshot): void {
+    const goal = this.#goal;
+    const isRelevant = ({ resource, node, operation }: Failure): boolean =>
+      goal.kind === "shut-down" ? node === goal.node && operation === "stop" : this.#scope.judged.includes(resource);
+    for (const failure of this.#failures.observe(now, isRelevant)) {
+      this.#notices.push(
+        `Warning: ${failure.operation} of ${failure.resource} failed on ${failure.node}: ${failure.error}`,
+      );
+      this.#idleSinceMs = undefined;
+      if (failure.intervalMs === 0 || goal.kind === "stopped") continue;
+      this.#observationMs = Math.max(this.#observationMs, Math.min(failure.intervalMs + STABLE_MS, MAX_OBSERVATION_MS));
+    }
+    // A fence deletes the history of its target, and with it the failure that has caused it.
+    const fences = now.status.fencingHistory
+      .filter(({ state, epochMs }) => state === "done" && epochMs > this.#before.status.epochMs)
+      .map(({ target, cause }) => `Warning: ${target} was fenced${cause === undefined ? "." : `: ${cause.text}`}`);
+    for (const text of [...failedFences(now.status), ...fences]) {
+      if (!this.#notified.has(text)) this.#notices.push(text);
+      this.#notified.add(text);
+    }
+  }
+
+  /** What the cluster does not recover from by itself, although it stays busy. */
+  #finalProblem(now: Snapshot): Problem | undefined {
+    const { repeated, all } = this.#failures;
+    if (repeated !== undefined) {
+      const { resource, node } = repeated;
+      return { resource, text: `${resource} keeps failing on ${node}.`, isExplained: true };
+    }
+    const lastFence = (node: string) =>
+      now.status.fencingHistory.findLast(({ target, state }) => target === node && state !== "pending");
+    const isFenceFailed = (node: string): boolean => {
+      const fence = lastFence(node);
+      return fence?.state === "failed" && fence.epochMs >= this.#before.status.epochMs;
+    };
+    const goal = this.#goal;
+    const blocked = goal.kind === "shut-down" ? failuresIn(now).filter(({ node }) => node === goal.node) : [];
+    const stuck = [...all, ...blocked].find(
+      ({ resource, node, operation }) =>
+        operation === "stop" &&
+        now.activities(resource).some((one) => {
+          return one.node === node && one.failed && (isFenceFailed(node) || (one.blocked && goal.kind === "shut-down"));
+        }),
+    );
+    return stuck && { resource: stuck.resource, text: `${stuck.resource} has not stopped on ${stuck.node}.` };
+  }
+
+  #problems(now: Snapshot): Problem[] {
+    const goal = this.#goal;
+    const { judged, enabled } = this.#scope;
+    const requested = goal.kind === "running" || goal.kind === "restarted" ? namedBy(goal, now) : [];
+    const timeline = { before: this.#before, after: this.#after, now };
+    const shortfalls = judged.flatMap((id) => {
+      const subject = { id, isRequested: requested.includes(id), isEnabled: enabled.includes(id) };
+      return shortfallsOf({ ...subject, failures: this.#failures.of(id) }, timeline);
+    });
+    const deferred = deferredRestarts(this.#before.cib, this.#after.cib).map(
+      ({ resource, text }): Problem => ({ resource, text, isExplained: true }),
+    );
+    return [...unmet(goal, now), ...shortfalls, ...deferred];
+  }
+
+  /** A command without a goal of its own also waits for the moves that a first ping result may cause. */
+  #awaitedAttribute({ cib, moment }: Snapshot, hasProblems: boolean): string | undefined {
+    const isSettling = this.#goal.kind === "settled";
+    const pending = pendingAttributes(cib, moment).find(
+      ({ source }) => hasProblems || (isSettling && source !== undefined),
+    );
+    if (pending === undefined) return undefined;
+    const { name, source } = pending;
+    return `Waiting for ${source === undefined ? `the node attribute ${name}` : `the first result of ${source} (${name})`}.`;
+  }
+
+  /** Leads with the operation that has failed, then the state, its reasons, and what holds now. */
+  #failed(problems: readonly Problem[]): Result {
+    const { cib, status } = this.#last;
+    const isOfProblem = ({ resource }: Failure): boolean => problems.some((one) => one.resource === resource);
+    const { all } = this.#failures;
+    const failures = all.length > 0 ? all : failuresIn(this.#last).filter(isOfProblem);
+    const operations = [...failures.filter(isOfProblem), ...failures.filter((one) => !isOfProblem(one))];
+    const states = problems.map(({ text }) => text);
+    const lines =
+      all.length > 0 ? [...operations.map(failureText), ...states] : [...states, ...operations.map(earlier)];
+    const [first, ...others] = new Set(lines);
+    const unexplained = problems.filter(({ resource, isExplained }) => !isExplained && this.#last.configured(resource));
+    const reasons = [...new Set(unexplained.map(({ resource }) => resource))]
+      .slice(0, MAX_EXPLAINED)
+      .flatMap((id) => whyLines(cib, status, id));
+    const details = [...others, ...reasons, otherwiseText(this.#goal)];
+    return { state: "failed", failure: new CliFailure("held", EXIT.failed, `Failed: ${first}`, details) };
+  }
+}
+
+function earlier(failure: Failure): string {
+  return `Failed earlier: ${failureText(failure)}`;
+}
+
+function waiting(text: string): Result {
+  return { state: "waiting", text };
+}
+
+function isActivating(snapshot: Snapshot, id: string): boolean {
+  return snapshot.planned(id).actions.some(({ operation }) => ACTIVATING.has(operation));
+}
+
+/** A probe and the first run of a monitor count: until then the state is only assumed. A start delay may be hours. */
+function isWork({ operation, attributes }: GraphAction): boolean {
+  return WORK.has(operation) || (operation === "monitor" && Number(attributes["CRM_meta_start_delay"] ?? 0) === 0);
+}
+
+function hasWork(now: Snapshot, id: string): boolean {
+  return now.activities(id).some(({ pending, unclean }) => pending && !unclean) || now.planned(id).actions.some(isWork);
+}
+
+function pendingText(now: Snapshot, ids: readonly string[]): string {
+  return ids
+    .flatMap((id) =>
+      now.activities(id).flatMap(({ pending, node }) => (pending ? `${id} is ${pending} on ${node}` : [])),
+    )
+    .join(", ");
+}
+
+function activeOnText({ primitives, status }: Snapshot, node: string): string {
+  if (status.maintenance || status.nodes.some(({ name, maintenance }) => name === node && maintenance)) return "";
+  const active = [...primitives.values()].filter(
+    ({ agent = "", managed, maintenance, activities }) =>
+      managed &&
+      !maintenance &&
+      !agent.startsWith("stonith:") &&
+      activities.some((one) => one.node === node && one.role !== "Stopped"),
+  );
+  return active.length === 0 ? "" : `Waiting for ${active.map(({ id }) => id).join(", ")}: still on ${node}.`;
+}

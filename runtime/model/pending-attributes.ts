@@ -1,0 +1,85 @@
+// Node attributes that a rule needs and that a just started resource has yet to set, such as the first result of a ping.
+//
+// The coordinator holds a dampened value in memory until it writes it, so this is inferred from the CIB.
+
+import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { type Configuration, cachedPerConfiguration, configurationAt } from "./cib/configuration.ts";
+import type { Moment } from "./cib/moment.ts";
+import { nodeAttributes } from "./cib/node-attributes.ts";
+import { baseId, isResource, primitivesOf, readParameters, readResource } from "./cib/resources.ts";
+import { parseIntervalMs } from "./duration.ts";
+import { historiesOf } from "./status/history.ts";
+
+/** The default of the bundled ping agent and of Pacemaker's. */
+const DEFAULT_DAMPENING_MS = 5_000;
+/** Added to the dampening: the agent's first monitor, the write, and clocks that differ. */
+const MARGIN_MS = 15_000;
+
+export interface PendingAttribute {
+  readonly name: string;
+  /** The resource whose parameters name it. Absent: no node has it, and any of the just started resources may set it. */
+  readonly source?: string;
+}
+
+/** Ends by itself: an attribute that is still missing after its dampening and a margin is no longer pending. */
+export function pendingAttributes(cib: Element, moment: Moment): PendingAttribute[] {
+  const configuration = configurationAt(cib, moment);
+  const names = attributesInRules(configuration);
+  if (names.length === 0) return [];
+  const sources = sourcesIn(configuration);
+  const nodes = childrenNamed(childNamed(cib, "status"), "node_state").map((state) => ({
+    attributes: nodeAttributes(configuration, state.attributes["id"] ?? "", state),
+    started: historiesOf(state).flatMap((history) => {
+      const source = sources.get(baseId(history.attributes["id"] ?? ""));
+      if (source === undefined) return [];
+      return hasStartedSince(history, moment.nowEpochSeconds * 1000 - source.dampeningMs - MARGIN_MS) ? [source] : [];
+    }),
+  }));
+  return names.flatMap((name): PendingAttribute[] => {
+    const lacking = nodes.filter(({ attributes }) => !attributes.has(name));
+    const started = lacking.flatMap((node) => node.started);
+    const source = started.find(({ attribute }) => attribute === name);
+    if (source !== undefined) return [{ name, source: source.id }];
+    return lacking.length === nodes.length && started.length > 0 ? [{ name }] : [];
+  });
+}
+
+const attributesInRules = cachedPerConfiguration(({ element }): readonly string[] => {
+  const namesIn = ({ attributes, children }: Element): string[] =>
+    [attributes["attribute"] ?? attributes["score-attribute"] ?? [], ...children.map(namesIn)].flat();
+  const names = childrenNamed(childNamed(element, "constraints"), "rsc_location").flatMap(namesIn);
+  return [...new Set(names)].filter((name) => !name.startsWith("#"));
+});
+
+interface Source {
+  readonly id: string;
+  readonly attribute: string | undefined;
+  readonly dampeningMs: number;
+}
+
+const sourcesIn = cachedPerConfiguration((configuration: Configuration): ReadonlyMap<string, Source> => {
+  const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
+  const sources = tops
+    .flatMap((top) => primitivesOf(readResource(configuration, top)))
+    .filter(({ config }) => config.attributes["class"] !== "stonith")
+    .map((primitive): Source => {
+      const parameters = readParameters(primitive, configuration.input);
+      const isPing = /^pingd?$/.test(primitive.config.attributes["type"] ?? "");
+      const dampening = parameters.get("dampening") ?? parameters.get("dampen");
+      return {
+        id: primitive.id,
+        attribute: parameters.get("attribute") ?? parameters.get("name") ?? (isPing ? "pingd" : undefined),
+        dampeningMs: dampening === undefined ? DEFAULT_DAMPENING_MS : parseIntervalMs(dampening),
+      };
+    });
+  return new Map(sources.map((source) => [source.id, source]));
+});
+
+/** A probe that has found it running counts as a start. */
+function hasStartedSince(history: Element, epochMs: number): boolean {
+  return history.children.some(({ attributes }) => {
+    const isActive = attributes["operation"] !== "stop" && ["0", "8"].includes(attributes["rc-code"] ?? "");
+    const endEpochMs = Number(attributes["last-rc-change"]) * 1000 + Number(attributes["exec-time"] ?? 0);
+    return attributes["id"]?.endsWith("_last_0") === true && isActive && endEpochMs >= epochMs;
+  });
+}

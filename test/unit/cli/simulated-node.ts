@@ -1,0 +1,102 @@
+// A control socket in front of real node machines on virtual time. Each status request lets some time pass.
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { connectApi } from "../../../runtime/api/client.ts";
+import { API, type ApiMethod } from "../../../runtime/api/schema.ts";
+import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
+import { versionOf } from "../../../runtime/kernel/cib/version.ts";
+import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
+import type { ChangeOutcome, ChangeRequest } from "../../../runtime/kernel/messages.ts";
+import type { NodeInput } from "../../../runtime/services/messages.ts";
+import { Cluster, EPOCH_MS } from "../services/cluster.ts";
+import { FakeNode, type Ran, systole } from "./fake-node.ts";
+
+export const SETTLE_MS = 3_000;
+
+/** Two nodes without fencing, whose agents can be made to fail. */
+export class FaultyCluster extends Cluster {
+  /** "start web n2", "stop web", "device" */
+  readonly faults = new Set<string>();
+
+  constructor(resources: string, constraints = "") {
+    const options = `<cluster_property_set id="options"><nvpair id="fencing" name="stonith-enabled" value="false"/></cluster_property_set>`;
+    const sections = `<resources>${resources}</resources><constraints>${constraints}</constraints>`;
+    super(2, `<crm_config>${options}</crm_config><nodes/>${sections}`);
+    this.onAgentCall = (node, { verb, resource: { id } }) =>
+      [verb, `${verb} ${id}`, `${verb} ${id} ${node}`].some((fault) => this.faults.has(fault))
+        ? { outcome: "error", code: "generic", reason: "the disk is on fire" }
+        : undefined;
+    this.start(1, 2);
+    this.view([1, 2]);
+    this.run(SETTLE_MS);
+  }
+
+  get cib() {
+    return this.node(1).machine.cib;
+  }
+
+  override input(id: NodeId, input: NodeInput): void {
+    const isFaulty = input.type === "plugin-outcome" && input.kind === "fence-device" && this.faults.has("device");
+    super.input(id, isFaulty ? { ...input, outcome: { outcome: "error", reason: "the disk is on fire" } } : input);
+  }
+
+  change(request: ChangeRequest): ChangeOutcome {
+    this.input(1, { type: "change", request });
+    this.run(SETTLE_MS, () => this.answers.has(request.id));
+    return this.answers.get(request.id) as ChangeOutcome;
+  }
+}
+
+/** Serves n1 of the cluster. What node machines do not know, such as plugins and the history, comes from a FakeNode. */
+export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(line: string) => Promise<Ran>> {
+  const fake = await FakeNode.start();
+  const client = await connectApi(fake.socket);
+  const forwarded = Object.fromEntries(
+    Object.keys(API).map((method) => [method, (params: never) => client.call(method as ApiMethod, params)]),
+  ) as unknown as ApiHandlers;
+  const handlers: ApiHandlers = {
+    ...forwarded,
+    async status() {
+      cluster.run(500);
+      const { nodes, ...report } = await client.call("status", {});
+      const { cib, standing = report.standing } = cluster.node(1).machine;
+      return {
+        ...report,
+        nodes: nodes.slice(0, 2),
+        cib,
+        ...(standing && { standing }),
+        epochMs: EPOCH_MS + cluster.nowMs,
+      };
+    },
+    "cib-query": () => ({ version: versionOf(cluster.cib), element: cluster.cib }),
+    async "cib-change"({ change }) {
+      fake.cib = cluster.cib;
+      await client.call("cib-change", { change });
+      return cluster.change(change);
+    },
+    shutdown() {
+      cluster.input(1, { type: "shutdown" });
+      return { accepted: true };
+    },
+  };
+  const directory = mkdtempSync(join(tmpdir(), "systole-cli-"));
+  const path = join(directory, "s.sock");
+  const onError = (error: unknown): void => {
+    throw error;
+  };
+  const hello = { version: "0.1.0", cluster: "shop", node: "n1", pid: 1, startedEpochMs: 0 };
+  const server = await openApiServer({ path, hello, handlers, events: fake.events, onError });
+  t.after(async () => {
+    client.close();
+    await Promise.all([server.close(), fake.stop()]);
+    rmSync(directory, { recursive: true, force: true });
+  });
+  return async (line) => {
+    const ran = await systole(line.split(" "), { env: { SYSTOLE_SOCKET: path } });
+    cluster.run(SETTLE_MS);
+    return ran;
+  };
+}

@@ -1,0 +1,194 @@
+// The verdict of commands that wait, on real node machines and virtual time.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Goal } from "../../../runtime/cli/wait/goal.ts";
+import { Snapshot } from "../../../runtime/cli/wait/snapshot.ts";
+import { Verdict } from "../../../runtime/cli/wait/verdict.ts";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
+import type { Element } from "../../../runtime/kernel/cib/element.ts";
+import { maintenanceEdits, standbyEdits } from "../../../runtime/model/edits/cluster.ts";
+import { type EditResult, plan } from "../../../runtime/model/edits/plan.ts";
+import { startEdits, stopEdits } from "../../../runtime/model/edits/resource.ts";
+import { restartEdits } from "../../../runtime/model/edits/restart.ts";
+import { holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
+import { clusterStatus } from "../../../runtime/model/status.ts";
+import { EPOCH_MS } from "../services/cluster.ts";
+import { FaultyCluster, SETTLE_MS } from "./simulated-node.ts";
+
+const meta = (id: string, name: string, value: string) =>
+  `<meta_attributes id="${id}-${name}s"><nvpair id="${id}-${name}" name="${name}" value="${value}"/></meta_attributes>`;
+const service = (id: string, more = "", type = "dummy") =>
+  `<primitive id="${id}" class="ocf" provider="systole" type="${type}">${more}<operations><op id="${id}-monitor" name="monitor" interval="2s"/></operations></primitive>`;
+const stopped = (id: string) => meta(id, "target-role", "Stopped");
+const promotable = (more = "") => `<clone id="dbs">${meta("dbs", "promotable", "true")}${more}${service("db")}</clone>`;
+const ON_N1 = `<rsc_location id="web-n1" rsc="web" node="n1" score="10"/>`;
+const SETTLED: Goal = { kind: "settled" };
+const running = (...resources: string[]): Goal => ({ kind: "running", resources });
+const RESOURCES = [{ name: "configuration" }, { name: "resources" }];
+const add = (xml: string) => () => plan([{ edit: "put", parent: RESOURCES, element: parseXml(xml) }], "");
+
+function change(cluster: FaultyCluster, make: (cib: Element) => EditResult) {
+  const before = cluster.cib;
+  const made = make(before);
+  assert.ok("edits" in made);
+  const edited = applyEdits(before, made.edits);
+  assert.ok(edited.ok);
+  const request = { id: `${cluster.nowMs}`, who: "test", why: "test", edits: made.edits };
+  assert.equal(cluster.change(request).outcome, "done");
+  return { before, changed: edited.cib };
+}
+
+/** Makes a change, and polls as a command does. `text`: all that it would print. */
+function wait(cluster: FaultyCluster, make: (cib: Element) => EditResult, goal: Goal) {
+  const verdict = new Verdict(goal, change(cluster, make), EPOCH_MS + cluster.nowMs);
+  const lines: string[] = [];
+  for (let polls = 0; polls < 70; polls += 1, cluster.run(polls < 20 ? 250 : 2_000)) {
+    const status = clusterStatus(cluster.cib, undefined, { epochMs: EPOCH_MS + cluster.nowMs });
+    const result = verdict.observe(new Snapshot(cluster.cib, status), cluster.nowMs);
+    const own = result.state === "failed" ? [result.failure.message, ...result.failure.details] : [result.text];
+    lines.push(...verdict.takeNotices(), ...own);
+    if (result.state !== "waiting") return { state: result.state, text: [...new Set(lines)].join("\n") };
+  }
+  return assert.fail(`no verdict: ${[...new Set(lines)].join("\n")}`);
+}
+
+function expect({ state, text }: ReturnType<typeof wait>, wanted: "reached" | "failed", pattern = /./): void {
+  assert.equal(state, wanted, text);
+  assert.match(text, pattern);
+}
+
+function setLater(cluster: FaultyCluster, delayMs: number, name: string, dampeningMs = 0): void {
+  for (const id of [1, 2])
+    cluster.after(delayMs, () => cluster.input(id, { type: "attribute", name, value: "1", dampeningMs }));
+}
+
+test("a failure that the cluster recovers from is a warning", () => {
+  const cluster = new FaultyCluster(service("web", stopped("web")), ON_N1);
+  cluster.faults.add("start web n1");
+  expect(
+    wait(cluster, (cib) => startEdits(cib, "web"), running("web")),
+    "reached",
+    /start of web failed on n1.*on n2 now/s,
+  );
+});
+
+test("a restart fails when one instance of a clone, or a dependent, does not come back", () => {
+  const order = `<rsc_order id="order" first="webs" then="api"/>`;
+  for (const [fault, pattern] of [
+    ["start web n2", /Failed: start of web on n2/],
+    ["start api", /Failed: start of api/],
+  ] as const) {
+    const cluster = new FaultyCluster(`<clone id="webs">${service("web")}</clone>${service("api")}`, order);
+    cluster.faults.add(fault);
+    const goal: Goal = { kind: "restarted", resources: ["webs"] };
+    expect(
+      wait(cluster, (cib) => restartEdits(cib, "webs", "noon"), goal),
+      "failed",
+      pattern,
+    );
+  }
+});
+
+for (const lifetimeMs of [8, 500]) {
+  test(`a service that dies ${lifetimeMs} ms after each start has not started`, () => {
+    const cluster = new FaultyCluster(service("web", stopped("web")).replace("2s", "700ms"), ON_N1);
+    cluster.onAgentCall = (_node, { verb }) => {
+      if (verb === "start") cluster.after(lifetimeMs, () => cluster.node(1).services.delete("web"));
+      return undefined;
+    };
+    expect(
+      wait(cluster, (cib) => startEdits(cib, "web"), running("web")),
+      "failed",
+      /Failed: monitor of web on n1/,
+    );
+  });
+}
+
+test("a promotable clone has started when it has a primary", () => {
+  const start = (cluster: FaultyCluster) => wait(cluster, (cib) => startEdits(cib, "dbs"), running("dbs"));
+  expect(start(new FaultyCluster(promotable(stopped("dbs")))), "failed", /db is not promoted.*no promotion score/s);
+  expect(wait(new FaultyCluster(""), add(promotable()), SETTLED), "failed", /db is not promoted/);
+  const slow = new FaultyCluster(promotable(stopped("dbs")));
+  setLater(slow, 20_000, "master-db");
+  expect(start(slow), "reached", /Waiting for the promotion/);
+  assert.ok(slow.whenDone({ action: "promote" }));
+});
+
+test("a clone needs no primary if the configuration wants none, or it had none before", () => {
+  for (const more of [meta("dbs", "target-role", "Unpromoted"), meta("dbs", "promoted-max", "0")])
+    expect(wait(new FaultyCluster(""), add(promotable(more)), running("dbs")), "reached");
+  expect(
+    wait(new FaultyCluster(promotable()), (cib) => standbyEdits(cib, "n2"), SETTLED),
+    "reached",
+  );
+  const ticket = `<rsc_ticket id="site" rsc="dbs" rsc-role="Promoted" ticket="paris" loss-policy="demote"/>`;
+  expect(
+    wait(new FaultyCluster(promotable(stopped("dbs")), ticket), (cib) => startEdits(cib, "dbs"), running("dbs")),
+    "reached",
+  );
+});
+
+test("an applied service has to run, unless it is disabled", () => {
+  expect(wait(new FaultyCluster(""), add(service("web", stopped("web"))), SETTLED), "reached");
+  const cluster = new FaultyCluster("");
+  for (const node of ["n1", "n2"]) change(cluster, (cib) => standbyEdits(cib, node));
+  expect(wait(cluster, add(service("web")), SETTLED), "failed", /web does not run/);
+});
+
+test("the failed stop of a resource that is no longer configured is reported", () => {
+  const cluster = new FaultyCluster(service("web"));
+  cluster.faults.add("stop");
+  const remove = () => plan([{ edit: "delete", path: [...RESOURCES, { name: "primitive", id: "web" }] }], "");
+  expect(wait(cluster, remove, SETTLED), "failed", /Failed: stop of web/);
+});
+
+test("a resource that failed before, and goes on failing, does not fail another change", () => {
+  const cluster = new FaultyCluster(service("web") + service("mail", stopped("mail")), ON_N1);
+  cluster.faults.add("monitor web");
+  cluster.run(SETTLE_MS);
+  cluster.agentMs.set("start mail", 15_000).set("stop mail", 15_000);
+  expect(
+    wait(cluster, (cib) => startEdits(cib, "mail"), SETTLED),
+    "reached",
+    /^(?!.*web)/s,
+  );
+  expect(
+    wait(cluster, (cib) => stopEdits(cib, "mail"), { kind: "stopped", resources: ["mail"] }),
+    "reached",
+  );
+});
+
+test("standby fails while an unmanaged service stays on the node", () => {
+  const cluster = new FaultyCluster(service("web"), ON_N1);
+  change(cluster, (cib) => maintenanceEdits(cib, true));
+  const goal: Goal = { kind: "vacated", node: "n1" };
+  expect(
+    wait(cluster, (cib) => standbyEdits(cib, "n1"), goal),
+    "failed",
+    /web has not stopped on n1/,
+  );
+});
+
+test("a node that has not committed the change yet gives no verdict", () => {
+  const cluster = new FaultyCluster(service("web"));
+  const made = change(cluster, (cib) => stopEdits(cib, "web"));
+  const stale = new Snapshot(made.before, clusterStatus(made.before));
+  assert.equal(new Verdict(SETTLED, made, EPOCH_MS).observe(stale, 0).state, "waiting");
+});
+
+for (const type of ["ping", "dummy"]) {
+  test(`cluster start waits for the first attribute of a ${type} resource, but not for ever`, () => {
+    const rule = `<rsc_location id="connected" rsc="web"><rule id="rule" score="-INFINITY"><expression id="none" attribute="pingd" operation="not_defined"/></rule></rsc_location>`;
+    const cluster = new FaultyCluster(`<clone id="pings">${service("ping", "", type)}</clone>${service("web")}`, rule);
+    const restart = (isAnswered: boolean) => {
+      change(cluster, (cib) => holdEdits(cib, false));
+      cluster.run(60_000);
+      if (isAnswered) setLater(cluster, 100, "pingd", 5_000);
+      return wait(cluster, releaseEdits, running("pings", "web"));
+    };
+    expect(restart(false), "failed", /web does not run/);
+    expect(restart(true), "reached", /Waiting for .*pingd/);
+  });
+}
