@@ -225,7 +225,8 @@ async function answerOthers(parts: AnswerParts, hello: ApiServerOptions["hello"]
     warn: (text) => log.write("warn", text, { code: "access" }),
   });
   const { metrics: at } = config;
-  const metrics = at && openMetricsServer({ at, report: () => handlers.status({}, OWNER), log });
+  const metrics =
+    at && openMetricsServer({ at, report: () => handlers.status({}, OWNER), statistics: host.statistics, log });
   return async () => {
     invitations.close();
     placements.close();

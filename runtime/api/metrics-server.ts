@@ -6,6 +6,7 @@ import { nowMs } from "../host/clock.ts";
 import type { NodeConfig } from "../host/config.ts";
 import { errorText } from "../host/errors.ts";
 import type { Log } from "../host/log.ts";
+import type { Statistics } from "../host/statistics.ts";
 import { metricsText } from "./metrics.ts";
 import type { StatusReport } from "./schema.ts";
 
@@ -21,15 +22,16 @@ const FRESH_MS = 1_000;
 export interface MetricsServerOptions {
   readonly at: NonNullable<NodeConfig["metrics"]>;
   readonly report: () => StatusReport | Promise<StatusReport>;
+  readonly statistics: Statistics;
   readonly log: Pick<Log, "write">;
 }
 
 /** Opens it. What is in its way is logged. */
-export function openMetricsServer({ at, report, log }: MetricsServerOptions): { close(): void } {
+export function openMetricsServer({ at, report, statistics, log }: MetricsServerOptions): { close(): void } {
   let last: { readonly madeMs: number; readonly text: Promise<string> } | undefined;
   const read = (): Promise<string> => {
     if (last === undefined || nowMs() - last.madeMs > FRESH_MS)
-      last = { madeMs: nowMs(), text: Promise.resolve(report()).then(metricsText) };
+      last = { madeMs: nowMs(), text: Promise.resolve(report()).then((made) => metricsText(made, statistics)) };
     return last.text;
   };
   const asking = new WeakSet<Socket>();

@@ -1,5 +1,6 @@
 // A node in the text format of Prometheus. Names are a promise: people's alarms are made of them. Units stand last.
 
+import { FENCE_RESULTS, type Histogram, Statistics } from "../host/statistics.ts";
 import { inTurns } from "../host/turns.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
@@ -7,6 +8,8 @@ import type { StatusReport } from "./schema.ts";
 import { stepsOfReport } from "./status-of-report.ts";
 
 interface Sample {
+  /** Of a histogram: _bucket, _sum, _count. */
+  readonly suffix?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly value: number | boolean;
 }
@@ -14,21 +17,33 @@ interface Sample {
 interface Metric {
   readonly name: string;
   readonly help: string;
-  /** Counts from the start of the node. */
-  readonly isCounter?: true;
+  /** Counters and histograms count from the start of the node. */
+  readonly type: "gauge" | "counter" | "histogram";
   readonly samples: readonly Sample[];
 }
 
 /** All metrics of a node, as the node sees the cluster. */
-export async function metricsText(report: StatusReport): Promise<string> {
+export async function metricsText(report: StatusReport, statistics = new Statistics()): Promise<string> {
+  statistics.addFences(report.fencingHistory, report.node.startedEpochMs);
   const status = await inTurns(stepsOfReport(report));
-  return [...nodeMetrics(report), ...clusterMetrics(status), ...reportMetrics(status), ...linkMetrics(report)]
+  return [
+    ...nodeMetrics(report),
+    ...clusterMetrics(status),
+    ...reportMetrics(status),
+    ...roleMetrics(status),
+    ...countedMetrics(report, statistics),
+    ...linkMetrics(report),
+  ]
     .map(textOf)
     .join("");
 }
 
 function gauge(name: string, help: string, ...samples: readonly Sample[]): Metric {
-  return { name, help, samples };
+  return { name, help, type: "gauge", samples };
+}
+
+function counter(name: string, help: string, samples: readonly Sample[]): Metric {
+  return { name, help, type: "counter", samples };
 }
 
 function nodeMetrics({ cluster, node, longestLagMs, stopping }: StatusReport): Metric[] {
@@ -45,7 +60,9 @@ function nodeMetrics({ cluster, node, longestLagMs, stopping }: StatusReport): M
 
 function clusterMetrics(status: ClusterStatus): Metric[] {
   const { quorum, nodes, resources, failures, maintenance, problems } = status;
-  const each = (state: string) => nodes.map(({ name, state: is }) => ({ labels: { node: name }, value: is === state }));
+  // A node that has left services running is not lost, and will not be fenced.
+  const each = (state: string) =>
+    nodes.map(({ name, state: is, leftRunning }) => ({ labels: { node: name }, value: is === state && !leftRunning }));
   const having = (member: "unfenceable" | "diskFreeBelowMiB") =>
     nodes.map((node) => ({ labels: { node: node.name }, value: node[member] !== undefined }));
   return [
@@ -105,6 +122,57 @@ function reportMetrics({ resources }: ClusterStatus): Metric[] {
   ];
 }
 
+function roleMetrics({ resources }: ClusterStatus): Metric[] {
+  const promotable = resources.filter(({ kind }) => kind === "promotable");
+  const isPromoted = (activity: Activity): boolean => activity.role === "Promoted" && isReporting(activity);
+  return [
+    gauge(
+      "systole_resource_promoted",
+      "How many instances of the promotable resource are promoted.",
+      ...counts(promotable, isPromoted),
+    ),
+    gauge(
+      "systole_instance_promoted",
+      "1 when the instance on the node is promoted, 0 when it is unpromoted.",
+      ...runningOnNodes(promotable).map(({ labels, activities }) => ({ labels, value: activities.some(isPromoted) })),
+    ),
+  ];
+}
+
+/** Each series of fences exists from the start: Prometheus sees no increase in one that appears with the value 1. */
+function countedMetrics({ nodes }: StatusReport, { fences, fenceDurations, operations }: Statistics): Metric[] {
+  const fenced = nodes.flatMap(({ name: node }) =>
+    FENCE_RESULTS.map((result) => ({ labels: { node, result }, value: fences.get(node)?.get(result) ?? 0 })),
+  );
+  return [
+    counter("systole_fences_total", "Fences of the node, by result.", fenced),
+    {
+      name: "systole_fence_duration_seconds",
+      help: "How long fences took, by result.",
+      type: "histogram",
+      samples: Object.entries(fenceDurations).flatMap(([result, histogram]) => samplesOf(histogram, { result })),
+    },
+    {
+      name: "systole_operation_duration_seconds",
+      help: "How long operations took on this node, by agent and operation.",
+      type: "histogram",
+      samples: [...operations].flatMap(([agent, byOperation]) =>
+        [...byOperation].flatMap(([operation, histogram]) => samplesOf(histogram, { agent, operation })),
+      ),
+    },
+  ];
+}
+
+function samplesOf({ buckets, count, sumMs }: Histogram, labels: Readonly<Record<string, string>>): Sample[] {
+  const bucket = (le: string, value: number): Sample => ({ suffix: "_bucket", labels: { ...labels, le }, value });
+  return [
+    ...buckets.map((one) => bucket(`${one.boundMs / 1_000}`, one.count)),
+    bucket("+Inf", count),
+    { suffix: "_sum", labels, value: sumMs / 1_000 },
+    { suffix: "_count", labels, value: count },
+  ];
+}
+
 interface Running {
   readonly labels: { readonly resource: string; readonly node: string };
   /** Several for a unique clone; they share one report, and Prometheus rejects a series that comes twice. */
@@ -133,9 +201,6 @@ function linkMetrics({ transport: { peers } }: StatusReport): Metric[] {
     labels: { node: name },
     value: Object.values(reasons).reduce((sum, count) => sum + count, 0),
   }));
-  const counter = (name: string, help: string, samples: readonly Sample[]): Metric => {
-    return { name, help, samples, isCounter: true };
-  };
   return [
     gauge("systole_link_silence_seconds", "For how long nothing was heard of the node on this link.", ...silences),
     counter("systole_datagrams_sent_total", "Datagrams sent to the node.", counted("sent")),
@@ -144,9 +209,9 @@ function linkMetrics({ transport: { peers } }: StatusReport): Metric[] {
   ];
 }
 
-function textOf({ name, help, isCounter, samples }: Metric): string {
-  const head = `# HELP ${name} ${help}\n# TYPE ${name} ${isCounter ? "counter" : "gauge"}\n`;
-  return `${head}${samples.map(({ labels, value }) => `${name}${labelsText(labels)} ${Number(value)}\n`).join("")}`;
+function textOf({ name, help, type, samples }: Metric): string {
+  const head = `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
+  return `${head}${samples.map(({ suffix = "", labels, value }) => `${name}${suffix}${labelsText(labels)} ${Number(value)}\n`).join("")}`;
 }
 
 function labelsText(labels: Sample["labels"] = {}): string {

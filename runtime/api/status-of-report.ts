@@ -8,6 +8,7 @@ import { type StatusExtras, statusSteps } from "../model/status.ts";
 import { atOnce, type Steps } from "../model/steps.ts";
 import { sharedPlugs, unfenceableNodes } from "../services/fence-coverage.ts";
 import type { StatusReport } from "./schema.ts";
+import { awaitedAtStart } from "./start-wait.ts";
 
 /** A link that is silent for so much longer than another of the same peer is told as lost. */
 const LOST_LINK_MS = 5_000;
@@ -39,7 +40,12 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     problems: [...problemsOf(report), ...sharedPlugs(report.cib, moment, names), ...pluginProblems(report)],
   };
   const status = yield* statusSteps(report.cib, report.standing, extras);
-  return { ...status, ...given({ advice: report.advice }), problems: [...status.problems, ...failedFences(status)] };
+  return {
+    ...status,
+    quorum: { ...status.quorum, ...given({ waitingFor: awaitedAtStart(report) }) },
+    ...given({ advice: report.advice }),
+    problems: [...status.problems, ...failedFences(status)],
+  };
 }
 
 function pluginsOf({ plugins: { used, fullTrust, dropIns, ...rest } }: StatusReport): PluginsStatus {

@@ -6,9 +6,8 @@ import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/members.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, LogSnapshot, Standing } from "../kernel/messages.ts";
-import { propertiesOf } from "../model/cib/properties.ts";
 import type { ArbiterStatus } from "../services/arbiter/arbiter-watch.ts";
-import { mustReadOn } from "../services/fencer/cutting.ts";
+import type { PluginCall } from "../services/calls.ts";
 import type { FenceRecord } from "../services/fencer/fencer.ts";
 import type {
   ClusterEvent,
@@ -28,7 +27,6 @@ import { EXIT, errorText, SystoleError, systemCode } from "./errors.ts";
 import type { EventAnswer } from "./event-exchange.ts";
 import { EventLog } from "./event-log.ts";
 import { type ExchangeOptions, HostExchanges } from "./exchanges.ts";
-import { isThisMachine } from "./machine.ts";
 import { NodeEvents, type NodeEventsParts } from "./node-events.ts";
 import { Outbox, type OutboxOptions } from "./outbox.ts";
 import { rebootNow } from "./panic.ts";
@@ -38,7 +36,7 @@ import { Readiness } from "./planner/readiness.ts";
 import { resourcesOf, usedPlugins } from "./plugins/catalogue/used.ts";
 import { outcomeOf } from "./plugins/outcome.ts";
 import type { PluginHost } from "./plugins/types.ts";
-import { PowerWatch } from "./power-watch.ts";
+import { type PowerWatch, powerWatchOf } from "./power-watch.ts";
 import type { NodeProof } from "./proof-exchange.ts";
 import { tellPulse } from "./pulse-effects.ts";
 import type { PulseLink, PulseMessage } from "./pulse-link.ts";
@@ -47,8 +45,8 @@ import type { ProofWish } from "./schema/bundle.ts";
 import type { EventQuestion } from "./schema/events.ts";
 import type { NodeSettings } from "./settings/node-settings.ts";
 import { sendReset } from "./slot-disk.ts";
+import { Statistics } from "./statistics.ts";
 import type { Store } from "./store.ts";
-import { momentNow } from "./time-zone.ts";
 import { realTimers } from "./timers.ts";
 import { UnfencingDevices } from "./unfencing-devices.ts";
 import { Waiters } from "./waiters.ts";
@@ -79,6 +77,7 @@ export interface NodeEnd {
 /** The node. */
 export class NodeHost {
   readonly events = new EventLog();
+  readonly statistics = new Statistics();
   readonly #parts: NodeParts;
   readonly #driver: NodeDriver;
   readonly #codec = createMessageCodec();
@@ -121,18 +120,7 @@ export class NodeHost {
       plans: () => this.#causes.latest,
       askAgent: (request) => this.agents.ask(request),
     });
-    this.#powerWatch = new PowerWatch({
-      self: this.#told.nameOf(parts.self),
-      timers: realTimers,
-      isNeeded: () => this.standing?.primary === true && propertiesOf(this.cib, momentNow()).fencingEnabled,
-      isOn: (name, device) => {
-        const member = this.standing?.view.members.find(({ id }) => this.#told.nameOf(id) === name);
-        return member !== undefined && mustReadOn(this.cib, device, member.id);
-      },
-      isOwn: isThisMachine,
-      read: this.exchanges.readPowers,
-      tell: (event) => this.#told.add(event),
-    });
+    this.#powerWatch = powerWatchOf(self, machine, this.#told, this.exchanges.readPowers);
     this.#unfencing = new UnfencingDevices({
       plugins: parts.plugins,
       cib: () => this.cib,
@@ -300,7 +288,10 @@ export class NodeHost {
         );
         break;
       case "plugin-call":
-        this.#report(outcomeOf(plugins, effect, this.#parts.redact));
+        this.#report(this.#call(effect));
+        break;
+      case "operation-result":
+        this.statistics.addResult(effect.result);
         break;
       case "plan":
         this.#report(this.#planned(effect));
@@ -374,6 +365,15 @@ export class NodeHost {
         this.#driver.input({ type: "persist-failed", id, code, text: errorText(error) });
       },
     );
+  }
+
+  async #call(asked: PluginCall): Promise<NodeInput> {
+    const startedMs = runClock.nowMs();
+    const answer = await outcomeOf(this.#parts.plugins, asked, this.#parts.redact);
+    if (asked.kind === "fence-device") this.#powerWatch.called(asked.call.device.id, answer.outcome.outcome);
+    if (asked.kind === "resource-agent" && asked.call.intervalMs > 0)
+      this.statistics.add(asked.call.resource, "monitor", runClock.nowMs() - startedMs);
+    return answer;
   }
 
   async #planned({ id, cib, nowEpochSeconds }: PlanWish): Promise<NodeInput> {

@@ -2,15 +2,24 @@
 // needed. What cannot be read is a problem in the status of this node, and an event when it begins and when it is over.
 
 import type { Timers } from "../kernel/driver.ts";
+import type { NodeId } from "../kernel/membership/view.ts";
+import { propertiesOf } from "../model/cib/properties.ts";
+import { mustReadOn } from "../services/fencer/cutting.ts";
 import type { ClusterEvent } from "../services/messages.ts";
+import type { NodeMachine } from "../services/node.ts";
 import { epochMs } from "./clock.ts";
-import type { Machine } from "./machine.ts";
+import { isThisMachine, type Machine } from "./machine.ts";
+import type { NodeEvents } from "./node-events.ts";
 import { NO_TIME } from "./power-look.ts";
 import type { PowerReading } from "./schema/powers.ts";
+import { momentNow } from "./time-zone.ts";
+import { realTimers } from "./timers.ts";
 
 /** After a start the devices have other work, and the other nodes are starting as well. */
 const FIRST_LOOK_MS = 60_000;
 const LOOK_INTERVAL_MS = 600_000;
+/** While a device fails. Its repair may show only on another node, which runs its monitor or fences through it. */
+const RETRY_INTERVAL_MS = 60_000;
 
 /** What it takes. */
 export interface PowerWatchOptions {
@@ -38,6 +47,8 @@ export class PowerWatch {
   #failing = new Map<string, Trouble>();
   #cancel: () => void = () => undefined;
   #isStopped = false;
+  /** False during a reading and in the wait after an early one: a device whose monitor works may still fail every reading. */
+  #mayReadEarly = false;
 
   constructor(options: PowerWatchOptions) {
     this.#options = options;
@@ -60,6 +71,15 @@ export class PowerWatch {
     );
   }
 
+  /** A monitor or a fence has called the device. If that has worked, the warning may be stale: a new reading decides. */
+  called(device: string, outcome: string): void {
+    if (!this.#mayReadEarly || (outcome !== "done" && outcome !== "power")) return;
+    if (![...this.#failing.values()].some(({ reading }) => reading.device === device)) return;
+    this.#mayReadEarly = false;
+    this.#cancel();
+    this.#lookIn(0);
+  }
+
   /** A look that is under way ends by itself. */
   stop(): void {
     this.#isStopped = true;
@@ -69,11 +89,13 @@ export class PowerWatch {
   #lookIn(delayMs: number): void {
     if (this.#isStopped) return;
     this.#cancel = this.#options.timers.after(delayMs, () => {
+      this.#mayReadEarly = false;
       const looked = this.#options.isNeeded() ? this.#options.read() : Promise.resolve([]);
       void looked.then((readings) => {
         if (this.#isStopped) return;
         this.#learn(readings);
-        this.#lookIn(LOOK_INTERVAL_MS);
+        this.#mayReadEarly = delayMs > 0;
+        this.#lookIn(this.#failing.size > 0 ? RETRY_INTERVAL_MS : LOOK_INTERVAL_MS);
       });
     });
   }
@@ -111,4 +133,25 @@ export class PowerWatch {
   #tell(code: string, text: string, { device }: PowerReading, severity: ClusterEvent["severity"]): void {
     this.#options.tell({ epochMs: epochMs(), kind: "fence", code, text, severity, resource: device });
   }
+}
+
+/** The watch of a running node. */
+export function powerWatchOf(
+  self: NodeId,
+  node: NodeMachine,
+  events: NodeEvents,
+  read: PowerWatchOptions["read"],
+): PowerWatch {
+  return new PowerWatch({
+    self: events.nameOf(self),
+    timers: realTimers,
+    isNeeded: () => node.standing?.primary === true && propertiesOf(node.cib, momentNow()).fencingEnabled,
+    isOn: (name, device) => {
+      const member = node.standing?.view.members.find(({ id }) => events.nameOf(id) === name);
+      return member !== undefined && mustReadOn(node.cib, device, member.id);
+    },
+    isOwn: isThisMachine,
+    read,
+    tell: (event) => events.add(event),
+  });
 }

@@ -30,6 +30,7 @@ import type {
   StatusEvent,
   TransitionStatus,
 } from "./status/schema.ts";
+import { withUnprobed } from "./status/unprobed.ts";
 import { saidInVain } from "./status/without-effect.ts";
 import { atOnce, eachInSteps, type Steps } from "./steps.ts";
 import { isTrue } from "./text.ts";
@@ -73,11 +74,9 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
   const fencing = properties.fencingEnabled;
   const found = readNodes(cib, extras.nodes ?? [], { standing, configuration });
   const configured = yield* Configured.of(configuration);
-  const { nodes, histories } = settle(
-    found,
-    yield* readHistories(found, configured, { epochMs: extras.epochMs ?? 0, fencing }),
-    fencing,
-  );
+  const read = yield* readHistories(found, configured, { epochMs: extras.epochMs ?? 0, fencing });
+  const left = found.map((node) => withLeftRunning(node, read, configured, properties.maintenance));
+  const { nodes, histories } = settle(left, read, fencing);
   const coordinator = coordinatorName(cib, standing, nodes);
   const { devices } = configured;
   const { localNode, unfenceable } = extras;
@@ -100,7 +99,7 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
     maintenance: properties.maintenance,
     fencing: { enabled: fencing, devices },
     nodes: statuses,
-    resources: tree,
+    resources: yield* withUnprobed(tree, { cib, configuration, configured, nodes }),
     failures: failuresOf(nodes, configured),
     failedOperations: histories.flatMap((history) => history.failedOperations),
     fencingHistory: [...(extras.fencingHistory ?? [])],
@@ -147,6 +146,27 @@ function* readHistories(
   return histories;
 }
 
+/** A node that has left cleanly is not fenced for what was active there, if nothing of that is managed. */
+function withLeftRunning(
+  node: NodeFacts,
+  histories: readonly ResourceOnNode[],
+  configured: Configured,
+  isClusterInMaintenance: boolean,
+): NodeFacts {
+  if (node.state !== "offline" || node.type === "remote") return node;
+  const active = histories.filter(
+    (one) => one.node === node.name && one.activity.role !== "Stopped" && !one.agent.startsWith("stonith:"),
+  );
+  const isUnmanaged =
+    isClusterInMaintenance ||
+    isTrue(node.attributes.get("maintenance")) ||
+    active.every(({ base }) => configured.primitives.get(base)?.isManaged === false);
+  if (active.length === 0 || !isUnmanaged) return node;
+  const transient = childNamed(node.nodeState, "transient_attributes")?.children.flatMap(({ children }) => children);
+  const upgrade = transient?.some(({ attributes }) => attributes["name"] === "maintenance") === true;
+  return { ...node, leftRunning: { resources: active.length, upgrade } };
+}
+
 /**
  * A node that is off runs nothing, so its history does not count. But one that went away while something was active there, and
  * was not fenced since (that would have emptied its history), may still be running it.
@@ -178,10 +198,12 @@ function withUncleanMarks(
 ): readonly ResourceOnNode[] {
   const unclean = new Set(nodes.filter(({ state }) => state === "unclean").map(({ name }) => name));
   if (unclean.size === 0) return histories;
+  const left = new Set(nodes.filter(({ leftRunning }) => leftRunning !== undefined).map(({ name }) => name));
   return histories.map((history) => {
     const { node, activity } = history;
     const isActive = activity.role !== "Stopped" || activity.pending !== undefined;
-    return isActive && unclean.has(node) ? { ...history, activity: { ...activity, unclean: true } } : history;
+    if (!isActive || !unclean.has(node)) return history;
+    return { ...history, activity: { ...activity, unclean: true, ...(left.has(node) ? { leftRunning: true } : {}) } };
   });
 }
 
@@ -253,6 +275,7 @@ function nodeStatuses(
     const flags = {
       ...given({
         version,
+        leftRunning: node.leftRunning,
         unfenceable: words.unfenceable?.get(node.name),
         diskFreeBelowMiB: diskFreeBelowMiB(node.attributes),
       }),
@@ -306,7 +329,7 @@ function failuresOf(nodes: readonly NodeFacts[], configured: Configured): Failur
   const found = new Map<string, Failure>();
   for (const node of nodes) {
     for (const [name, value] of node.attributes) {
-      const resource = FAIL_COUNT.exec(name)?.[1];
+      const [, resource, operation] = FAIL_COUNT.exec(name) ?? [];
       const added = parseScore(value) ?? 0;
       if (resource === undefined || added === 0) continue;
       const key = `${resource} ${node.name}`;
@@ -322,6 +345,7 @@ function failuresOf(nodes: readonly NodeFacts[], configured: Configured): Failur
         node: node.name,
         count: Math.min(INFINITY, (before?.count ?? 0) + added),
         ...(threshold === undefined || threshold >= INFINITY ? {} : { threshold }),
+        ...given({ operation: added >= INFINITY ? operation : before?.operation }),
         ...(last === 0 ? {} : { lastFailureEpochSeconds: last }),
       });
     }

@@ -257,6 +257,8 @@ export type NodeEffect =
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "standing"; readonly standing: Standing }
   | { readonly type: "event"; readonly event: ClusterEvent }
+  /** For the metrics. The same result may come again. */
+  | { readonly type: "operation-result"; readonly result: OperationResult }
   | PlanWish
   | DisturbingPlan
   /** Reboot the machine at once: the others count it as off. */

@@ -102,6 +102,7 @@ export class Parts {
     this.#rules = new RuleClock(timeZoneOffsetMinutes, this.kernel.cib);
     this.alerts = new Alerts({
       ...{ self, nodes, runId, timeZoneOffsetMinutes, nextCallId },
+      isIdle: () => this.controller.transition === undefined,
       ...given({ cluster: config.cluster }),
     });
     const controllerConfig = {
@@ -336,6 +337,7 @@ export class Parts {
     switch (effect.type) {
       case "operation-result":
         this.hand({ part: "alerts", input: effect });
+        this.#around.emit(effect);
         // Without a coordinator it is kept, and reported when there is one.
         if (standing?.established === true) this.#around.send(standing.coordinator, effect);
         break;

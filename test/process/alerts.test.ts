@@ -324,3 +324,25 @@ test("a sink that the cluster has agreed on is fetched by the other node, update
   const back = await receiver.alert("/own", "the way back", ({ text }) => text.startsWith("second: app runs on"));
   assert.equal(back.sender, home.name);
 });
+
+test("with --failures-only, a failover sends the lost node and its fence, and nothing else", async (t) => {
+  const receiver = new Receiver(t);
+  await receiver.start();
+  const { field } = await begin(t, 3);
+  const [one] = field.nodes;
+  assert.ok(one);
+  const to = (path: string) => ["webhook", "--to", `http://127.0.0.1:${receiver.port}${path}`, "--param", `key=${KEY}`];
+  await field.give(one, withAlerts(field, ""));
+  await command(field, one, "alert", "add", "pager", ...to("/pager"), "--failures-only");
+  await command(field, one, "alert", "add", "all", ...to("/all"));
+  assert.match(await command(field, one, "alert", "list"), /^pager .*failures only/m);
+  const home = field.node(await field.runs(one, "app"));
+  field.kill(home);
+  await receiver.alert("/pager", "the fence", ({ kind }) => kind === "fencing");
+  const isMonitor = (alert: Alert) => alert.kind === "resource" && alert.resource === "app" && alert.intervalMs > 0;
+  await receiver.alert("/all", "the end of the failover", (alert) => isMonitor(alert) && alert.sender !== home.name);
+  assert.deepEqual(
+    receiver.at("/pager").map(({ kind }) => kind),
+    ["node", "fencing"],
+  );
+});

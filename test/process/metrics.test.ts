@@ -6,7 +6,7 @@ import { eventually } from "../eventually.ts";
 import { configuration, Field } from "./field.ts";
 
 test("a node shows its state by HTTP", async (t) => {
-  const field = await Field.create(t);
+  const field = await Field.create(t, { losesNodes: true });
   const [one, two, three] = field.nodes;
   assert.ok(one && two && three);
   const metrics = { address: "127.30.0.1", port: field.port };
@@ -35,4 +35,15 @@ test("a node shows its state by HTTP", async (t) => {
   // They are made anew once a second.
   await eventually(async () => (await value("systole_quorum")) === "1", "the metrics show quorum");
   assert.equal(await value('systole_resource_running{resource="app"}'), "1");
+
+  const probes = 'systole_operation_duration_seconds_count{agent="ocf:systole:dummy",operation="probe"}';
+  await eventually(async () => Number(await value(probes)) >= 1, "the probe is timed");
+  const fences = 'systole_fences_total{node="n3",result="done"}';
+  assert.equal(await value(fences), "0");
+  assert.equal((await field.systole(one, "fence", "n3", "--yes")).code, 0);
+  await eventually(async () => (await value(fences)) === "1", "the fence is counted");
+  const sent = () => value('systole_datagrams_sent_total{node="n2"}');
+  const before = await sent();
+  await eventually(async () => (await sent()) !== before, "the metrics are made anew");
+  assert.equal(await value('systole_fence_duration_seconds_count{result="done"}'), "1", "it is counted once");
 });

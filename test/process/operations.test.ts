@@ -138,7 +138,7 @@ test("an operator's day: stop, standby, maintenance, moves, a dying service, cle
   await on("n2");
   assert.match(
     await done(field, one, "status"),
-    /app failed on n2 1 time, moves away at 2; "systole resource cleanup app"/,
+    /app failed on n2 1 time, moves away at 2\. After the fix: systole resource cleanup app/,
   );
   const again = field.watch.events.length;
   process.kill(await processOf(field, two), "SIGKILL");

@@ -2,7 +2,8 @@
 
 import { EXIT } from "../../host/errors.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { type AlertKind, addAlert, alertsOf, removeAlert } from "../../model/edits/alert.ts";
+import { type AlertKind, addAlert, alertsOf, FAILURES_ONLY, removeAlert } from "../../model/edits/alert.ts";
+import { isTrue } from "../../model/text.ts";
 import { CliFailure } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { readPairs } from "../pairs.ts";
@@ -18,6 +19,7 @@ const TEST_TIMEOUT_MS = 120_000;
 export interface AlertFlags extends ChangeOptions {
   readonly to?: readonly string[];
   readonly about?: readonly AlertKind[];
+  readonly failuresOnly?: true;
   readonly param?: readonly string[];
   readonly force?: true;
 }
@@ -28,32 +30,39 @@ export async function listAlerts(io: CliIo, options: SessionOptions): Promise<vo
   const alerts = alertsOf(cib).map(asData);
   if (options.json) return io.out(`${JSON.stringify(alerts)}\n`);
   if (alerts.length === 0) return io.out("There are no alerts: nobody is told of what happens.\n");
-  const rows = alerts.map(({ id, path, about, to }) => [
+  const rows = alerts.map(({ id, path, about, to, failuresOnly }) => [
     span(id),
     span(path),
-    span(about.length === 0 ? "all but attributes" : about.join(", ")),
+    span(aboutText(about, failuresOnly === true)),
     span(to.join(", ")),
   ]);
   io.out(`${columns(rows, "  ", renderOptions(io)).join("\n")}\n`);
+}
+
+function aboutText(about: readonly string[], failuresOnly: boolean): string {
+  if (about.length === 0) return failuresOnly ? "failures only" : "all but attributes";
+  return `${about.join(", ")}${failuresOnly ? " (failures only)" : ""}`;
 }
 
 function asData(alert: Element) {
   const { id = "", path = "" } = alert.attributes;
   const about = (childNamed(alert, "select")?.children ?? []).map(({ name }) => name.replace("select_", ""));
   const to = childrenNamed(alert, "recipient").map(({ attributes }) => attributes["value"] ?? "");
-  return { id, path, about, to };
+  const pairs = childrenNamed(alert, "meta_attributes").flatMap(({ children }) => children);
+  const filter = pairs.find(({ attributes }) => attributes["name"] === FAILURES_ONLY);
+  return { id, path, about, to, ...(isTrue(filter?.attributes["value"]) ? { failuresOnly: true } : {}) };
 }
 
 /** Adds an alert. */
 export async function createAlert(io: CliIo, options: AlertFlags, id: string, what: string): Promise<void> {
   // A program is named with its folder, so a bare word can only be a plugin.
   const path = /[/:]/.test(what) ? what : `systole:${what}`;
-  const { to: recipients = [], about: kinds = [], param, force = false } = options;
+  const { to: recipients = [], about: kinds = [], param, force = false, failuresOnly = false } = options;
   const params = readPairs("--param", param);
   await changeAndTell(
     io,
     options,
-    (cib) => addAlert(cib, { id, path, recipients, params, kinds }),
+    (cib) => addAlert(cib, { id, path, recipients, params, kinds, failuresOnly }),
     (client) => checkTyped(client, force),
   );
 }

@@ -17,12 +17,14 @@ export function alertCommand(io: CliIo): Command {
     ),
     previewVerb("add", "have somebody told", [
       "systole alert add ops systole:webhook --to https://hooks.example.net/systole --about nodes fencing",
+      "systole alert add pager systole:webhook --to https://hooks.example.net/pager --failures-only",
       "systole alert add file /var/lib/pacemaker/alert_file.sh --to /var/log/cluster-alerts",
     ])
       .argument("<alert>", "its id, a name of your choice")
       .argument("<path>", "what tells them: systole:webhook, systole:syslog, or a program")
       .option("--to <recipient>", "an address or a file; may be given several times", collect)
       .addOption(new Option("--about <what...>", "only this; without it, all but attributes").choices(ALERT_KINDS))
+      .option("--failures-only", "only failed operations, lost nodes, fences, lost quorum and services that are down")
       .option("--param <name=value>", "a parameter; may be given several times", collect)
       .option("--force", "also when the plugin is missing or refuses a parameter")
       .action(async (id: string, path: string, options: AlertFlags) =>

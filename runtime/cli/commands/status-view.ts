@@ -4,6 +4,7 @@ import type { ApiClient } from "../../api/client.ts";
 import { readStatus } from "../../api/read-status.ts";
 import { EXIT } from "../../host/errors.ts";
 import { given } from "../../kernel/members.ts";
+import { withRedactedAttributes } from "../../model/status/attributes.ts";
 import type { ClusterStatus, StatusEvent } from "../../model/status/schema.ts";
 import { clockTime } from "../../model/status/words.ts";
 import { CliFailure } from "../failure.ts";
@@ -23,21 +24,30 @@ const HOME = "\u001b[H";
 const CLEAR_LINE = "\u001b[K";
 const CLEAR_BELOW = "\u001b[J";
 
+interface StatusOptions extends SessionOptions {
+  readonly full?: true;
+}
+
 async function statusWith(client: ApiClient, events: readonly StatusEvent[]): Promise<ClusterStatus> {
-  return { ...(await readStatus(client)), events: [...events] };
+  const status = await readStatus(client);
+  return { ...status, nodes: status.nodes.map(withRedactedAttributes), events: [...events] };
 }
 
 /** Prints the status once. */
-export async function showStatus(io: CliIo, options: SessionOptions): Promise<void> {
+export async function showStatus(io: CliIo, options: StatusOptions): Promise<void> {
   const status = await withClient(io, options, async (client) => {
     const events = await client.subscribe(RECENT_EVENTS, () => {});
     return statusWith(client, events);
   });
-  io.out(options.json ? `${JSON.stringify(status)}\n` : `${renderStatus(status, renderOptions(io)).join("\n")}\n`);
+  io.out(
+    options.json
+      ? `${JSON.stringify(status)}\n`
+      : `${renderStatus(status, renderOptions(io), options.full).join("\n")}\n`,
+  );
 }
 
 /** Shows it again at each change: on a terminal as a picture, with --json as a line each, otherwise events as lines. */
-export async function watchStatus(io: CliIo, options: SessionOptions): Promise<void> {
+export async function watchStatus(io: CliIo, options: StatusOptions): Promise<void> {
   const cause = await withClient(io, options, async (client) => {
     const watch = new Watch(io, options, client);
     return watch.run();
@@ -48,13 +58,13 @@ export async function watchStatus(io: CliIo, options: SessionOptions): Promise<v
 
 class Watch {
   readonly #io: CliIo;
-  readonly #options: SessionOptions;
+  readonly #options: StatusOptions;
   readonly #client: ApiClient;
   #events: readonly StatusEvent[] = [];
   #changed = false;
   #wake: () => void = () => {};
 
-  constructor(io: CliIo, options: SessionOptions, client: ApiClient) {
+  constructor(io: CliIo, options: StatusOptions, client: ApiClient) {
     this.#io = io;
     this.#options = options;
     this.#client = client;
@@ -100,7 +110,10 @@ class Watch {
     const status = await statusWith(this.#client, this.#events);
     if (this.#options.json) this.#io.out(`${JSON.stringify(status)}\n`);
     else {
-      const lines = renderStatus(status, renderOptions(this.#io)).slice(0, Math.max(1, this.#io.rows - 1));
+      const lines = renderStatus(status, renderOptions(this.#io), this.#options.full).slice(
+        0,
+        Math.max(1, this.#io.rows - 1),
+      );
       this.#io.out(`${HOME}${lines.map((line) => `${line}${CLEAR_LINE}\n`).join("")}${CLEAR_BELOW}`);
     }
   }

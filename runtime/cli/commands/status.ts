@@ -14,8 +14,9 @@ export function statusCommand(io: CliIo): Command {
     "systole status --check",
   ])
     .option("--watch", "go on showing it as it changes, until Ctrl-C; without a terminal, print events as lines")
+    .option("--full", "show all node attributes, and all details of a missing quorum")
     .option("--check", "one line for monitoring systems; ends with 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN")
-    .action(async (options: SessionOptions & { watch?: true; check?: true }) => {
+    .action(async (options: SessionOptions & { watch?: true; check?: true; full?: true }) => {
       if (options.check) return (await import("./status-check.ts")).checkStatus(io, options);
       const { showStatus, watchStatus } = await import("./status-view.ts");
       await (options.watch ? watchStatus(io, options) : showStatus(io, options));

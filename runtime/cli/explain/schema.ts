@@ -69,7 +69,12 @@ const effectSchema = Type.Object(
 );
 
 const partSchema = Type.Object(
-  { text: Type.String(), command: Type.Optional(Type.String()), edits: Type.Array(editSchema) },
+  {
+    text: Type.String(),
+    command: Type.Optional(Type.String()),
+    deletes: Type.Optional(Type.String({ description: "Id of the constraint that it deletes." })),
+    edits: Type.Array(editSchema),
+  },
   closed,
 );
 

@@ -1,6 +1,7 @@
 // The cluster on a screen: who is in, quorum, what runs where, what failed, what just happened. Lines of text from data;
 // `status`, `status --watch` and the live view of the demo draw the same ones. The words are those of runtime/model/status/words.ts.
 
+import { attributeRows } from "../../model/status/attributes.ts";
 import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import {
@@ -25,27 +26,29 @@ import { columns, line, type RenderOptions, type Span, span, wrap } from "./text
 
 export type { RenderOptions } from "./text.ts";
 
-/** How many recent events, failures and fencings are drawn; the JSON has all. */
+/** How many recent events, failures, fencings and attributes are drawn; the JSON has all. */
 const MAX_EVENTS = 8;
 const MAX_FAILURES = 12;
 const MAX_FENCINGS = 5;
+const MAX_ATTRIBUTES = 10;
 
 type Glyphs = Readonly<Record<Look["sign"], string>>;
 
 const UNICODE: Glyphs = { good: "●", idle: "○", bad: "✖", busy: "◐", open: "▾" };
 const ASCII: Glyphs = { good: "*", idle: "-", bad: "X", busy: "~", open: "+" };
 
-/** Draws the status; each returned line fits `options.width` columns. */
-export function renderStatus(status: ClusterStatus, options: RenderOptions): string[] {
+/** Draws the status; each returned line fits `options.width` columns. `isFull`: with all node attributes, and the whole reason for a missing quorum. */
+export function renderStatus(status: ClusterStatus, options: RenderOptions, isFull = false): string[] {
   const wrapped = ({ text, tone }: Words) => wrap(text, "  ", options, tone);
   const warning = (text: string) => wrap(text, "  ", options, "warn");
   return [
     headline(status, options),
-    ...clusterRemarks(status).flatMap(wrapped),
+    ...clusterRemarks(status, isFull).flatMap(wrapped),
     "",
     ...renderNodes(status, options),
     "",
     ...renderResources(status, options),
+    ...section("Node attributes", options, renderAttributes(status, options, isFull)),
     ...section("Failures", options, [
       ...failedOperationTexts(status.failedOperations)
         .slice(0, MAX_FAILURES)
@@ -111,14 +114,25 @@ function headline(status: ClusterStatus, options: RenderOptions): string {
 function renderNodes(status: ClusterStatus, options: RenderOptions): string[] {
   const rows = status.nodes.map((node): Span[] => {
     const { sign, text, tone, nameTone } = nodeLook(node);
+    const running = node.leftRunning === undefined ? node.running : 0;
     return [
       span(`  ${glyph(sign, options)} ${node.name}`, nameTone),
       span(text, tone),
-      span(node.running === 0 ? "" : `${node.running} ${node.state === "unclean" ? "in doubt" : "running"}`, "dim"),
+      span(running === 0 ? "" : `${running} ${node.state === "unclean" ? "in doubt" : "running"}`, "dim"),
       span(node.version ?? "", "dim"),
     ];
   });
   return [heading("Nodes", options), ...columns(rows, "   ", options)];
+}
+
+/** A line for each attribute, however many nodes there are. */
+function renderAttributes({ nodes }: ClusterStatus, options: RenderOptions, isFull: boolean): string[] {
+  const rows = attributeRows(nodes, isFull);
+  if (isFull)
+    return rows.flatMap(({ name, text }) => [line([span(`  ${name}`)], options), ...wrap(text, "    ", options)]);
+  const cells = rows.slice(0, MAX_ATTRIBUTES).map(({ name, text }) => [span(`  ${name}`), span(text)]);
+  const more = `${rows.length - cells.length} more: "systole status --full" shows all`;
+  return [...columns(cells, "   ", options), ...(rows.length > cells.length ? wrap(more, "  ", options, "dim") : [])];
 }
 
 /** The tree of resources with the reports of their monitors, and why instances are degraded. */

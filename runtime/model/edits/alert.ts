@@ -12,6 +12,9 @@ const ALERTS: CibPath = [{ name: "configuration" }, { name: "alerts" }];
 export const ALERT_KINDS = ["nodes", "fencing", "resources", "attributes"] as const;
 export type AlertKind = (typeof ALERT_KINDS)[number];
 
+/** The meta attribute of an alert or a recipient that filters out everything but failures. Pacemaker ignores it. */
+export const FAILURES_ONLY = "failures-only";
+
 /** A new alert. */
 export interface NewAlert {
   readonly id: string;
@@ -21,6 +24,7 @@ export interface NewAlert {
   readonly params: readonly (readonly [name: string, value: string])[];
   /** Without any: all but attributes. */
   readonly kinds: readonly AlertKind[];
+  readonly failuresOnly?: boolean;
 }
 
 /** The alerts of a configuration. */
@@ -41,13 +45,18 @@ export function findAlert(cib: Element, id: string): Element | Refused {
 
 /** Adds an alert. */
 export function addAlert(cib: Element, wish: NewAlert): EditResult {
-  const { id, path, recipients, params, kinds } = wish;
+  const { id, path, recipients, params, kinds, failuresOnly } = wish;
   const refusal = refusedId(cib, id, "alert");
   if (refusal !== undefined) return refusal;
+  if (failuresOnly && kinds.includes("attributes"))
+    return { refused: "A change of an attribute is never a failure. Add a second alert for attributes." };
   const fresh = idMaker(cib);
+  const meta = fresh(`${id}-meta_attributes`);
+  const filter = element("nvpair", { id: fresh(`${meta}-${FAILURES_ONLY}`), name: FAILURES_ONLY, value: "true" });
   const set = fresh(`${id}-instance_attributes`);
   const pairs = params.map(([name, value]) => element("nvpair", { id: fresh(`${set}-${name}`), name, value }));
   const made = element("alert", { id, path }, [
+    ...(failuresOnly ? [element("meta_attributes", { id: meta }, [filter])] : []),
     ...(pairs.length === 0 ? [] : [element("instance_attributes", { id: set }, pairs)]),
     ...(kinds.length === 0
       ? []

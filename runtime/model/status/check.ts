@@ -2,7 +2,7 @@
 
 import { degradations, degradationText } from "./reports.ts";
 import type { ClusterStatus, ResourceStatus } from "./schema.ts";
-import { clusterRemarks, failureText } from "./words.ts";
+import { clusterRemarks, failureText, leftRunningText, quorumReason } from "./words.ts";
 
 /** With their numbers, which are the exit codes of monitoring plugins. */
 export const LEVELS = ["OK", "WARNING", "CRITICAL", "UNKNOWN"] as const;
@@ -19,10 +19,11 @@ export function findingsOf(status: ClusterStatus): Finding[] {
   const { quorum, nodes, resources, failures, problems } = status;
   const found: Finding[] = [];
   // A node that has just started is not in the cluster yet.
-  if (!quorum.quorate || !quorum.primary) found.push({ level: quorum.established ? 2 : 1, text: quorum.reason });
-  for (const { name, state, standby, maintenance, kind } of nodes) {
+  if (!quorum.quorate || !quorum.primary) found.push({ level: quorum.established ? 2 : 1, text: quorumReason(status) });
+  for (const { name, state, standby, maintenance, kind, leftRunning } of nodes) {
     if (kind === "ping") continue;
-    if (state === "unclean") found.push({ level: 2, text: `node ${name} is lost and not fenced yet` });
+    if (leftRunning !== undefined) found.push({ level: 1, text: `${name} is ${leftRunningText(leftRunning)}` });
+    else if (state === "unclean") found.push({ level: 2, text: `node ${name} is lost and not fenced yet` });
     else if (state !== "online") found.push({ level: 1, text: `node ${name} is ${state}` });
     if (standby) found.push({ level: 1, text: `node ${name} is in standby` });
     if (maintenance && !status.maintenance) found.push({ level: 1, text: `node ${name} is in maintenance` });
@@ -48,10 +49,14 @@ function ofResource(resource: ResourceStatus, disabledAbove: boolean): Finding[]
   if (activities.some(({ blocked }) => blocked)) {
     return [{ level: 2, text: `${id} has failed, and the cluster can do nothing about it` }];
   }
-  const doubtful = activities.filter(({ unclean }) => unclean).map(({ node }) => node);
+  const doubtful = activities.filter(({ unclean, leftRunning }) => unclean && !leftRunning).map(({ node }) => node);
   if (doubtful.length > 0) return [{ level: 2, text: `${id} is UNCLEAN on ${doubtful.join(", ")}` }];
   const isUp = activities.some(({ role, failed, pending }) => pending !== undefined || (role !== "Stopped" && !failed));
-  return isUp || disabled ? [] : [{ level: 2, text: `${id} does not run` }];
+  if (isUp || disabled) return [];
+  const { unprobedOn } = resource;
+  return [
+    { level: 2, text: unprobedOn === undefined ? `${id} does not run` : `${id} is not probed on ${unprobedOn} yet` },
+  ];
 }
 
 function promotablePrimitives(resources: readonly ResourceStatus[], isPromotable = false): ResourceStatus[] {

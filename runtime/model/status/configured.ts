@@ -7,6 +7,7 @@ import { type Configuration, variableParts } from "../cib/configuration.ts";
 import { agentOf, baseId, type ConfiguredResource, isResource, primitivesOf, readResource } from "../cib/resources.ts";
 import { parseIntervalMs } from "../duration.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
+import { parseBoolean } from "../text.ts";
 import { type HistoryContext, type ResourceOnNode, readHistory } from "./history.ts";
 import { isPromotable, stoppedStatus } from "./resources.ts";
 import type { ResourceStatus } from "./schema.ts";
@@ -22,6 +23,11 @@ interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutM
   readonly guest: string | undefined;
   readonly migrationThreshold: string | undefined;
   readonly fencesOnFailedStop: boolean;
+  readonly isManaged: boolean;
+  /** Cluster nodes probe it: it is not inside of a bundle, or in a clone without instances. */
+  readonly isProbed: boolean;
+  /** It is promotable, and no option keeps all its instances unpromoted. */
+  readonly wantsPromotion: boolean;
 }
 
 /** What is read of a child of <resources>. */
@@ -68,6 +74,12 @@ function primitiveOf(resource: ConfiguredResource, configuration: Configuration)
     failureTimeoutMs: parseIntervalMs(meta.get("failure-timeout")),
     migrationThreshold: meta.get("migration-threshold"),
     fencesOnFailedStop: fencesOnFailedStop(resource, configuration),
+    isManaged: parseBoolean(meta.get("is-managed")) !== false && parseBoolean(meta.get("maintenance")) !== true,
+    isProbed: top.config.name !== "bundle" && top.meta.get("clone-max") !== "0",
+    wantsPromotion:
+      isPromotable(top) &&
+      !/^(?:unpromoted|slave)$/i.test(meta.get("target-role") ?? "") &&
+      (top.meta.get("promoted-max") ?? top.meta.get("master-max")) !== "0",
   };
 }
 

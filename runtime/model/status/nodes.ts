@@ -6,7 +6,7 @@ import type { Configuration } from "../cib/configuration.ts";
 import { nodeAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
 import { isTrue } from "../text.ts";
-import type { NodeState } from "./schema.ts";
+import type { NodeState, NodeStatus } from "./schema.ts";
 
 /** The attribute of <node_state> in which a node says which release it runs. */
 export const RELEASE = "systole-version";
@@ -21,6 +21,7 @@ export interface NodeFacts {
   readonly attributes: ReadonlyMap<string, string>;
   readonly state: NodeState;
   readonly reason?: string;
+  readonly leftRunning?: NonNullable<NodeStatus["leftRunning"]>;
 }
 
 /** What else decides how a node is judged. */

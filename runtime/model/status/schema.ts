@@ -19,6 +19,17 @@ const NodeStatusSchema = Type.Object({
   kind: Type.Union([Type.Literal("member"), Type.Literal("remote"), Type.Literal("guest"), Type.Literal("ping")]),
   state: NodeStateSchema,
   reason: Type.Optional(Type.String({ description: "In words, where the state is not plainly online or offline." })),
+  leftRunning: Type.Optional(
+    Type.Object(
+      {
+        resources: Type.Integer(),
+        upgrade: Type.Boolean({ description: "It was stopped with --keep-services, as for an upgrade." }),
+      },
+      {
+        description: "Present when it has left cleanly while unmanaged resources ran there. It is not fenced for that.",
+      },
+    ),
+  ),
   standby: Type.Boolean({ description: "Runs no resources." }),
   maintenance: Type.Boolean({ description: "Resources there are neither started, stopped nor monitored." }),
   coordinator: Type.Boolean(),
@@ -55,6 +66,9 @@ const ActivitySchema = Type.Object({
   unclean: Type.Optional(
     Type.Boolean({ description: "True when the node has to be fenced: the role is only the last that was known." }),
   ),
+  leftRunning: Type.Optional(
+    Type.Boolean({ description: "True when the node has left cleanly without stopping it; no fence is due." }),
+  ),
   blocked: Type.Boolean({ description: "Failed in a way that nothing is done about (a failed stop without fencing)." }),
 });
 export type Activity = Static<typeof ActivitySchema>;
@@ -74,6 +88,8 @@ export interface ResourceStatus {
   readonly failed: boolean;
   /** Of a primitive: where it is active or failed; sorted by node. Empty = stopped everywhere. */
   readonly activities: readonly Activity[];
+  /** Of a primitive without activities: the first node that has yet to probe it. It may be running there. */
+  readonly unprobedOn?: string;
   readonly members: readonly ResourceStatus[];
 }
 
@@ -93,6 +109,7 @@ const ResourceBaseSchema = Type.Object({
   orphan: Type.Boolean(),
   failed: Type.Boolean(),
   activities: Type.Array(ActivitySchema),
+  unprobedOn: Type.Optional(Type.String()),
 });
 
 const ResourceStatusSchema = Type.Cyclic(
@@ -107,6 +124,9 @@ const FailureSchema = Type.Object({
   node: Type.String(),
   count: Type.Integer({ description: "1000000 means INFINITY: never again there until cleaned up." }),
   threshold: Type.Optional(Type.Integer({ description: "migration-threshold, where it is set." })),
+  operation: Type.Optional(
+    Type.String({ description: "The operation whose one failure has banned it from the node." }),
+  ),
   lastFailureEpochSeconds: Type.Optional(Type.Integer()),
 });
 export type Failure = Static<typeof FailureSchema>;
@@ -202,6 +222,9 @@ const QuorumStatusSchema = Type.Object({
   votes: Type.Integer(),
   expectedVotes: Type.Integer(),
   reason: Type.String({ description: "In words." }),
+  waitingFor: Type.Optional(
+    Type.Array(Type.String(), { description: "The missing nodes, during the first minutes after a start." }),
+  ),
   acceptsLoss: Type.Boolean({ description: "Options that can lose acknowledged changes were accepted." }),
   arbiter: Type.Optional(
     Type.Object({

@@ -1,6 +1,7 @@
 // How the cluster is, in words: what a terminal and a web page both say of a status. How much of it is shown, how wide and in which
 // colours is theirs to decide.
 
+import { commandLine } from "../command-line.ts";
 import { inWords } from "../duration.ts";
 import { formatInstant } from "../iso8601.ts";
 import { INFINITY } from "../score.ts";
@@ -35,6 +36,9 @@ export interface Look extends Words {
   readonly nameTone: Tone;
 }
 
+/** Fencing is enabled, and there is no device. */
+export const NO_FENCE_DEVICE = "Nothing starts without a fence device. Add one: systole fence-device create";
+
 /** HH:MM:SS in UTC. */
 export function clockTime(epochMs: number): string {
   return formatInstant(Math.floor(epochMs / 1000)).slice(-9, -1);
@@ -49,17 +53,22 @@ export function quorumWords({ quorum }: ClusterStatus): Words {
   return { text: `quorum (${votes})`, tone: "good" };
 }
 
+/** Why the cluster may not act. During an ordinary start that is without the steps for a disaster. */
+export function quorumReason({ quorum: { reason, waitingFor }, localNode = "This node" }: ClusterStatus): string {
+  if (waitingFor === undefined) return reason;
+  return `${localNode} started and is waiting for ${waitingFor.join(", ")}. "systole status --full" has the details.`;
+}
+
 /** What is out of the ordinary for the whole cluster, a sentence each. */
-export function clusterRemarks({ quorum, maintenance, fencing }: ClusterStatus): Words[] {
+export function clusterRemarks(status: ClusterStatus, isFull = false): Words[] {
+  const { quorum, maintenance, fencing } = status;
   const remarks: Words[] = [];
   const say = (text: string, tone: Tone = "warn"): void => void remarks.push({ text, tone });
-  if (!quorum.quorate || !quorum.primary || !quorum.established) say(quorum.reason);
+  if (!quorum.quorate || !quorum.primary || !quorum.established) say(isFull ? quorum.reason : quorumReason(status));
   if (maintenance) say("Maintenance mode: nothing is started, stopped or monitored.");
   if (!fencing.enabled)
     say("Fencing is disabled: a lost node counts as off, although it may still run and damage data.");
-  else if (fencing.devices === 0) {
-    say("Fencing is enabled, but there is no fence device: nothing can be started.", "bad");
-  }
+  else if (fencing.devices === 0) say(NO_FENCE_DEVICE, "bad");
   if (quorum.arbiter !== undefined) remarks.push(arbiterWords(quorum.arbiter));
   if (quorum.acceptsLoss) say("acceptLoss is set: acknowledged changes may be lost.");
   return remarks;
@@ -74,6 +83,8 @@ function arbiterWords({ text, given, reachable, votes }: NonNullable<ClusterStat
 
 /** "online, coordinator, standby (this node)" */
 export function nodeLook(node: NodeStatus): Look {
+  if (node.leftRunning !== undefined)
+    return { sign: "idle", tone: "warn", nameTone: "warn", text: leftRunningText(node.leftRunning) };
   const extras = [
     node.coordinator ? "coordinator" : "",
     node.standby ? "standby" : "",
@@ -99,6 +110,12 @@ export function nodeLook(node: NodeStatus): Look {
   }
 }
 
+/** "offline for an upgrade; 6 resources were left running" */
+export function leftRunningText({ resources, upgrade }: NonNullable<NodeStatus["leftRunning"]>): string {
+  const count = resources === 1 ? "1 resource was" : `${resources} resources were`;
+  return `offline${upgrade ? " for an upgrade" : ""}; ${count} left running`;
+}
+
 /** "Promoted node1; Unpromoted node2 node3 (unmanaged)"; of what has members, only what is its own. */
 export function resourceLook(resource: ResourceStatus): Look {
   const { activities, failed, disabled } = resource;
@@ -107,8 +124,12 @@ export function resourceLook(resource: ResourceStatus): Look {
     const own = activities.length === 0 ? "" : whereText(activities);
     return { sign: "open", nameTone: failed ? "bad" : "plain", text: own + flags, tone: "warn" };
   }
+  if (resource.unprobedOn !== undefined) {
+    const text = `Unknown, not probed on ${resource.unprobedOn} yet${flags}`;
+    return { sign: "busy", nameTone: "warn", text, tone: "warn" };
+  }
   const text = whereText(activities) + flags;
-  const isUnclean = activities.some(({ unclean }) => unclean);
+  const isUnclean = activities.some(({ unclean, leftRunning }) => unclean && !leftRunning);
   if (failed || isUnclean) return { sign: "bad", nameTone: "bad", text, tone: "bad" };
   const running = activities.some((activity) => activity.role !== "Stopped");
   if (running) return { sign: "good", nameTone: "good", text, tone: activities.some(isDegraded) ? "warn" : "plain" };
@@ -124,7 +145,9 @@ export function resourceKind({ kind, agent = "" }: ResourceStatus): string {
 
 function resourceFlags(resource: ResourceStatus): string {
   const degraded = resource.activities.filter(isDegraded).map(({ node }) => node);
+  const left = resource.activities.filter(({ leftRunning }) => leftRunning).map(({ node }) => node);
   const flags = [
+    left.length === 0 ? "" : `left running on ${left.join(" ")}`,
     resource.disabled ? "disabled" : "",
     resource.maintenance ? "maintenance" : resource.managed ? "" : "unmanaged",
     resource.orphan ? "orphan: no longer configured" : "",
@@ -138,7 +161,8 @@ function resourceFlags(resource: ResourceStatus): string {
 function whereText(activities: readonly Activity[]): string {
   const byRole = new Map<string, string[]>();
   for (const activity of activities) {
-    const role = activity.failed ? "FAILED" : activity.unclean ? "UNCLEAN" : (activity.pending ?? activity.role);
+    const isUnclean = activity.unclean && !activity.leftRunning;
+    const role = activity.failed ? "FAILED" : isUnclean ? "UNCLEAN" : (activity.pending ?? activity.role);
     if (role === "Stopped") continue;
     const nodes = byRole.get(role) ?? [];
     nodes.push(activity.instance === undefined ? activity.node : `${activity.node} [${activity.instance}]`);
@@ -154,10 +178,16 @@ function whereText(activities: readonly Activity[]): string {
 }
 
 /** How often a resource has failed on a node, and what that leads to. */
-export function failureText({ resource, node, count, threshold }: Failure): string {
-  const often = count >= INFINITY ? "too often to stay there" : `${count} time${count === 1 ? "" : "s"}`;
-  const limit = threshold === undefined ? "" : `, moves away at ${threshold}`;
-  return `${resource} failed on ${node} ${often}${limit}; "systole resource cleanup ${resource}" forgets it`;
+export function failureText({ resource, node, count, threshold, operation }: Failure): string {
+  const remedy = `After the fix: ${commandLine("resource", "cleanup", resource)}`;
+  const plural = count === 1 ? "" : "s";
+  if (count >= INFINITY)
+    return `${resource} is banned from ${node} after a failed ${operation ?? "operation"}. ${remedy}`;
+  // A threshold of 0 means none.
+  if (threshold === undefined || threshold <= 0)
+    return `${resource} failed on ${node} ${count} time${plural}. ${remedy}`;
+  if (count >= threshold) return `${resource} is banned from ${node} after ${count} failure${plural}. ${remedy}`;
+  return `${resource} failed on ${node} ${count} time${plural}, moves away at ${threshold}. ${remedy}`;
 }
 
 /** One operation of one resource that failed, with the same words, on at least one node. */
@@ -196,7 +226,12 @@ export function leftBehindText({ text, command, sinceEpochMs }: LeftBehind, nowE
 
 const FENCING_TONES = { pending: "warn", done: "plain", failed: "bad" } as const;
 
-const FENCED: Readonly<Record<string, string>> = { off: "switched off", on: "switched on", reboot: "rebooted" };
+/** A reboot is done when the node was read as off. The "on" comes later, and may fail. */
+const FENCED: Readonly<Record<string, string>> = {
+  off: "switched off",
+  on: "switched on",
+  reboot: "switched off for a reboot",
+};
 
 /** "12:00:01 node3 was switched off (through p3, by node1, 812 ms)" */
 export function fencingWords(record: FencingRecord): Words {

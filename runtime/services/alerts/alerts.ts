@@ -17,6 +17,7 @@ import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import type { ZoneOffset } from "../../model/iso8601.ts";
 import { isBookkeeping } from "../../model/resource-report.ts";
+import { holdOf } from "../../model/standstill.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/terms.ts";
 import type { OperationResult } from "../messages.ts";
@@ -28,11 +29,15 @@ import {
   attributeChanged,
   fenced,
   healthChanged,
+  isFailureAlert,
   joined,
   lost,
   type NamedNode,
   operationEnded,
+  quorumLost,
+  unavailable,
 } from "./facts.ts";
+import { Outages } from "./outages.ts";
 import { Recipient } from "./recipient.ts";
 import { alertsSection, hasRules, isWanted, readSinks, type Sink } from "./sinks.ts";
 import { formatTimestamp } from "./timestamp.ts";
@@ -50,6 +55,8 @@ export interface AlertsConfig {
   readonly timeZoneOffsetMinutes: ZoneOffset;
   /** Numbers for calls, unique on this node. */
   readonly nextCallId: () => number;
+  /** Whether the controller of this node has no transition under way. */
+  readonly isIdle: () => boolean;
 }
 
 export type AlertsInput =
@@ -75,6 +82,9 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   /** By the sink's id. */
   readonly #recipients = new Map<string, Recipient>();
   readonly #degradations = new Degradations();
+  readonly #outages = new Outages();
+  /** The last one that was established. */
+  #standing: Standing | undefined;
   #cib: Element | undefined;
   #section: Element | undefined;
   /** Those of the section; read anew at each event when a rule says who is told. */
@@ -104,7 +114,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   }
 
   deadlineMs(): number | undefined {
-    let first = this.#degradations.deadlineMs();
+    let first = earliest(this.#degradations.deadlineMs(), this.#outages.deadlineMs());
     for (const recipient of this.#recipients.values()) first = earliest(first, recipient.deadlineMs());
     return first;
   }
@@ -136,6 +146,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         break;
     }
     if (input.type === "cib" || input.type === "tick") this.#announceHealth(nowMs);
+    if (input.type === "cib" || input.type === "tick" || input.type === "standing") this.#announceOutages(nowMs);
     for (const recipient of this.#recipients.values()) recipient.proceed(nowMs);
     return this.#effects;
   }
@@ -154,6 +165,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       const cause = departure?.cause ?? (lives.has(id) ? "restarted" : "unreachable");
       if (this.#isCoordinator) this.#tell(lost(this.#nodeOf(id), cause, this.#sender, primary), nowMs);
     }
+    this.#announceQuorum(standing, nowMs);
     // A node that starts alone is no news before it is part of a cluster that may act.
     if (!primary) return;
     for (const [id, incarnation] of lives) {
@@ -161,6 +173,30 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       this.#announced.set(id, incarnation);
       if (this.#isCoordinator) this.#tell(joined(this.#nodeOf(id)), nowMs);
     }
+  }
+
+  /** A stop of the whole cluster ends its quorum on purpose. */
+  #announceQuorum(standing: Standing, nowMs: number): void {
+    const hadQuorum = this.#standing?.quorate === true;
+    this.#standing = standing;
+    if (!hadQuorum || standing.quorate || !this.#isCoordinator || (this.#cib && holdOf(this.#cib))) return;
+    this.#tell(quorumLost(this.#nodeOf(this.#config.self), standing.votes, standing.expectedVotes), nowMs, true);
+  }
+
+  #announceOutages(nowMs: number): void {
+    const [cib, standing] = [this.#cib, this.#standing];
+    const isListening = this.#depends || this.#sinks.some((sink) => sink.failuresOnly && sink.kinds.has("resource"));
+    if (cib === undefined || standing?.primary !== true || standing.coordinator !== this.#config.self || !isListening) {
+      this.#outages.reset();
+      return;
+    }
+    const { isIdle, timeZoneOffsetMinutes: zoneMinutes } = this.#config;
+    const epochMs = nowMs + this.#epochOffsetMs;
+    const outages = this.#outages.due(
+      { cib, standing, isIdle: this.#isCoordinator && isIdle(), epochMs, zoneMinutes },
+      nowMs,
+    );
+    for (const event of unavailable(outages, this.#sender)) this.#tell(event, nowMs, true);
   }
 
   #takeResult(result: OperationResult, nowMs: number): void {
@@ -259,14 +295,17 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     return recipient;
   }
 
-  #tell(event: AlertEvent, nowMs: number): void {
+  /** `isSummary`: only for recipients with `failures-only`. The others get the alerts of Pacemaker, from which it follows. */
+  #tell(event: AlertEvent, nowMs: number, isSummary = false): void {
     if (this.#section === undefined) return;
     if (this.#depends) {
       this.#readSinks(nowMs);
       for (const sink of this.#sinks) this.#recipientOf(sink).configure(sink);
     }
     const name = event.kind === "attribute" ? event.name : undefined;
-    const wanted = this.#sinks.filter((sink) => isWanted(sink, event.kind, name));
+    const wanted = this.#sinks.filter(
+      (sink) => isWanted(sink, event.kind, name) && (sink.failuresOnly ? isFailureAlert(event) : !isSummary),
+    );
     if (wanted.length === 0) return;
     this.#sequence += 1;
     const epochMs = Math.max(0, Math.round(nowMs + this.#epochOffsetMs));

@@ -3,12 +3,15 @@
 import type { AttributeAlert, FencingAlert, NodeAlert, ResourceAlert } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/members.ts";
 import type { DepartureCause } from "../../kernel/membership/view.ts";
+import { commandLine } from "../../model/command-line.ts";
 import { degradationText } from "../../model/status/reports.ts";
 import { resultWords } from "../controller/words.ts";
 import { expectedRc, isFailure, isFoundActive } from "../executor/history.ts";
+import { OCF_NOT_RUNNING } from "../executor/ocf.ts";
 import type { FenceRecord } from "../fencer/terms.ts";
 import type { OperationResult } from "../messages.ts";
 import type { HealthChange } from "./degradations.ts";
+import type { Outage } from "./outages.ts";
 
 /** What is the same for every recipient; the rest is put on when it is queued. */
 type Told = "text" | "kind" | "node";
@@ -136,4 +139,40 @@ export function healthChanged({ resource, promoted, intervalMs, degraded }: Heal
 export function attributeChanged({ id, name: node }: NamedNode, name: string, value: string | null): AlertEvent {
   const text = value === null ? `${name} of ${node} is not set any more` : `${name} of ${node} is ${value}`;
   return { kind: "attribute", node, nodeId: id, name, value, text };
+}
+
+/** The part of the cluster that this node coordinates has lost quorum. */
+export function quorumLost({ id, name }: NamedNode, votes: number, expectedVotes: number): AlertEvent {
+  const text = `${name} has lost quorum (${votes} of ${expectedVotes} votes)`;
+  return { kind: "node", node: name, nodeId: id, state: "member", primary: false, text };
+}
+
+/** More outages at one time are counted in the last alert. */
+const MAX_OUTAGE_ALERTS = 5;
+
+/** Services are down. Each is a probe that expected it to run, so sinks and programs need no new kind of alert. */
+export function unavailable(outages: readonly Outage[], node: string): AlertEvent[] {
+  const rest = outages.length - MAX_OUTAGE_ALERTS;
+  return outages.slice(0, MAX_OUTAGE_ALERTS).map(({ resource, reason }, at) => {
+    const more = rest > 0 && at === MAX_OUTAGE_ALERTS - 1 ? ` Further services that are down: ${rest}.` : "";
+    return {
+      ...{ kind: "resource", node, resource, operation: "monitor", intervalMs: 0, status: "done", ok: false },
+      ...{ rc: OCF_NOT_RUNNING, targetRc: 0, execTimeMs: 0, reason },
+      text: `${resource} ${reason}. "${commandLine("resource", "why", resource)}" says why.${more}`,
+    };
+  });
+}
+
+/** Whether a recipient with `failures-only` gets it. A fence that succeeds is one too: a node was switched off. */
+export function isFailureAlert(event: AlertEvent): boolean {
+  switch (event.kind) {
+    case "node":
+      return event.state === "lost" ? event.cause !== "left" : !event.primary;
+    case "fencing":
+      return event.action !== "on" || !event.ok;
+    case "resource":
+      return !event.ok;
+    case "attribute":
+      return false;
+  }
 }

@@ -6,6 +6,7 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import { given } from "../../kernel/members.ts";
 import { readSets } from "../../model/cib/attribute-sets.ts";
 import { parseIntervalMs } from "../../model/duration.ts";
+import { FAILURES_ONLY } from "../../model/edits/alert.ts";
 import type { RuleInput } from "../../model/rule.ts";
 import { isTrue } from "../../model/text.ts";
 import type { AlertSink } from "../calls.ts";
@@ -24,6 +25,8 @@ export interface Sink extends AlertSink {
   readonly timeoutMs: number;
   readonly timestampFormat: string;
   readonly kinds: ReadonlySet<SelectedKind>;
+  /** Of the selected kinds, only failures are wanted. */
+  readonly failuresOnly: boolean;
   /** Names of the attributes that are wanted; undefined: all. */
   readonly attributes: ReadonlySet<string> | undefined;
 }
@@ -90,6 +93,7 @@ function sinkOf(alert: Element, recipient: Element | undefined, input: RuleInput
     ...given({ recipient: value }),
     timeoutMs: timeoutOf(meta.get("timeout")),
     timestampFormat: meta.get("timestamp-format") ?? DEFAULT_TIMESTAMP_FORMAT,
+    failuresOnly: isTrue(meta.get(FAILURES_ONLY)),
     ...selection(alert),
   };
 }

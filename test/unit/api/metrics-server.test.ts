@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
 import { openMetricsServer } from "../../../runtime/api/metrics-server.ts";
+import { Statistics } from "../../../runtime/host/statistics.ts";
 
 async function freePort(): Promise<number> {
   const probe = createServer().listen(0, "127.0.0.1");
@@ -18,7 +19,12 @@ async function freePort(): Promise<number> {
 test("a request is answered while more idle connections are open than the port takes", async (t) => {
   const port = await freePort();
   const report = () => Promise.reject(new Error("no node"));
-  const server = openMetricsServer({ at: { address: "127.0.0.1", port }, report, log: { write: () => {} } });
+  const server = openMetricsServer({
+    at: { address: "127.0.0.1", port },
+    report,
+    statistics: new Statistics(),
+    log: { write: () => {} },
+  });
   const idle: Socket[] = [];
   t.after(() => {
     for (const socket of idle) socket.destroy();

@@ -3,9 +3,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StatusReport } from "../../../runtime/api/schema.ts";
+import { ORDINARY_START_MS } from "../../../runtime/api/start-wait.ts";
 import { statusOfReport } from "../../../runtime/api/status-of-report.ts";
 import { renderStatus } from "../../../runtime/cli/render/status.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
+import { START_OVERRIDE_COMMAND } from "../../../runtime/kernel/quorum/recovery.ts";
+import { findingsOf } from "../../../runtime/model/status/check.ts";
 
 function report(plugins: StatusReport["plugins"], alertProblems: readonly string[] = []): StatusReport {
   return {
@@ -87,4 +90,28 @@ test("advice is shown, and is no problem", () => {
   const status = statusOfReport({ ...plain, advice: "Take 300." });
   assert.match(renderStatus(status, { width: 100, colour: false, unicode: false }).join(" "), /Advice\W+Take 300\./);
   assert.deepEqual(status.problems, statusOfReport(plain).problems);
+});
+
+test("the steps for a disaster are shown only after a long wait, or on request", () => {
+  const reason = `No quorum. If lost for good: run "${START_OVERRIDE_COMMAND}" here.`;
+  const text = (epochMs: number, seniority: number, isFull = false): string => {
+    const members = [{ id: 1, incarnation: 1, featureLevel: 5, primaryNumber: 3, seniority }];
+    const status = statusOfReport({
+      ...report({ confinement: "sandboxed", held: "", used: [] }),
+      epochMs,
+      nodes: [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 })),
+      standing: {
+        ...{ view: { id: { number: 1, proposer: 1 }, members, departures: [] }, coordinator: 1, missing: [] },
+        ...{ quorate: false, primary: false, established: true, primaryNumber: 0, votes: 1, expectedVotes: 2, reason },
+      },
+    });
+    assert.equal(status.quorum.reason, reason);
+    const lines = renderStatus(status, { width: 200, colour: false, unicode: false }, isFull);
+    return [...lines, ...(isFull ? [] : findingsOf(status).map((finding) => finding.text))].join("\n");
+  };
+  assert.match(text(1_000, 0), /n1 started and is waiting for n2\./);
+  assert.doesNotMatch(text(1_000, 0), /accept-loss/);
+  assert.match(text(1_000, 0, true), /accept-loss/);
+  assert.match(text(ORDINARY_START_MS, 0), /accept-loss/);
+  assert.match(text(1_000, 1), /accept-loss/, "a running cluster has lost its quorum");
 });

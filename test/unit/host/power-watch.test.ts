@@ -60,5 +60,40 @@ test("what cannot be read is told once, and again when it can; meanwhile it is a
   isNeeded = false;
   assert.deepEqual(await look(lost), [], "nobody is fenced from here");
   assert.deepEqual(watch.problems, []);
-  assert.deepEqual(waits, [60_000, ...Array(8).fill(600_000)]);
+  assert.deepEqual(waits, [60_000, 600_000, ...Array(6).fill(60_000), 600_000]);
+});
+
+test("a call that works has a failing device read again at once, but not after each call", async () => {
+  let timer = { delayMs: 0, call: () => {} };
+  let said: Partial<PowerReading> = { problem: "It does not answer." };
+  const watch = new PowerWatch({
+    ...{ self: "n1", isNeeded: () => true, isOn: () => true, isOwn: () => false, tell: () => {} },
+    timers: {
+      after(delayMs, call) {
+        timer = { delayMs, call };
+        return () => {};
+      },
+    },
+    read: async () => [reading("n2", said)],
+  });
+  const fire = async (): Promise<void> => {
+    timer.call();
+    await new Promise((resolve) => setImmediate(resolve));
+  };
+  watch.start();
+  await fire();
+  watch.called("other", "done");
+  watch.called("power", "timeout");
+  assert.equal(timer.delayMs, 60_000);
+  watch.called("power", "done");
+  assert.equal(timer.delayMs, 0);
+  await fire();
+  watch.called("power", "done");
+  assert.deepEqual([timer.delayMs, watch.problems.length], [60_000, 1], "only a reading ends the warning");
+  await fire();
+  said = { power: "on" };
+  watch.called("power", "power");
+  assert.equal(timer.delayMs, 0);
+  await fire();
+  assert.deepEqual(watch.problems, []);
 });

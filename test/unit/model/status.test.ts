@@ -7,9 +7,10 @@ import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../runtime/kernel/membership/view.ts";
 import type { Standing } from "../../../runtime/kernel/messages.ts";
+import { findingsOf } from "../../../runtime/model/status/check.ts";
 import { degradations } from "../../../runtime/model/status/reports.ts";
 import type { ResourceStatus } from "../../../runtime/model/status/schema.ts";
-import { resourceLook } from "../../../runtime/model/status/words.ts";
+import { nodeLook, resourceLook } from "../../../runtime/model/status/words.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 
@@ -101,6 +102,33 @@ describe("nodes", () => {
     const status = clusterStatus(cib(node(1, ONLINE) + node(2, `${GONE} expected="down"`, running)));
     assert.equal(status.nodes[1]?.state, "unclean");
     assert.equal(status.nodes[1]?.reason, "web may still be active there");
+  });
+
+  test("a node that has left its services running for an upgrade is not shown as lost", () => {
+    const kept = `<transient_attributes id="2"><instance_attributes id="s2"><nvpair id="m" name="maintenance" value="true"/></instance_attributes></transient_attributes><lrm `;
+    const gone = node(2, `${GONE} expected="down"`, history("web", operation("start", 0)));
+    const status = clusterStatus(
+      cib(node(1, ONLINE, history("power", operation("start", 0))) + gone.replace("<lrm ", kept)),
+    );
+    const [second, running] = [status.nodes[1], find(status.resources, "web")];
+    assert.ok(second && running);
+    assert.equal(nodeLook(second).text, "offline for an upgrade; 1 resource was left running");
+    assert.equal(resourceLook(running).text, "Started n2 (left running on n2)");
+    assert.equal(second.state, "unclean", "as released");
+    assert.equal(findingsOf(status)[0]?.level, 1);
+    assert.equal(clusterStatus(cib(node(1, ONLINE) + gone)).nodes[1]?.leftRunning, undefined, "this one is fenced");
+  });
+
+  test("a resource is stopped only when each node on which it could run has probed it", () => {
+    const stopped = history("web", operation("monitor", 7));
+    const off = node(2, `${GONE} expected="down"`);
+    assert.equal(web(cib(""))?.unprobedOn, "n1", "after a restart of all nodes");
+    assert.equal(web(cib(node(1, ONLINE, stopped) + node(2, ONLINE)))?.unprobedOn, "n2");
+    const pending = stopped.replace('op-status="0"', 'op-status="-1"');
+    assert.equal(web(cib(node(1, ONLINE, pending) + off))?.unprobedOn, "n1");
+    assert.equal(web(cib(node(1, ONLINE, stopped) + off))?.unprobedOn, undefined);
+    const noProbes = '<nvpair id="o1" name="enable-startup-probes" value="false"/>';
+    assert.equal(web(cib(node(1, ONLINE) + off, "", noProbes))?.unprobedOn, undefined);
   });
 
   test("a stop that failed makes its node unclean", () => {

@@ -11,6 +11,8 @@ export interface Proposal {
   readonly text: string;
   /** The command that does it (and perhaps a little more). */
   readonly command?: string;
+  /** Id of the constraint that it deletes. */
+  readonly deletes?: string;
   /** Makes room for more, which something else may take as well: together with everything else it can do harm. */
   readonly widens?: boolean;
   /** Of those with the same word, each takes the others back. */

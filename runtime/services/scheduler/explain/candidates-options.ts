@@ -1,6 +1,6 @@
 // Options of resources and of the cluster that could be changed to bring a resource to a node: one candidate an option.
 
-import { childNamed, childrenNamed, type Element, element } from "../../../kernel/cib/element.ts";
+import { childrenNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../../kernel/messages.ts";
 import { commandLine } from "../../../model/command-line.ts";
 import { propertyEdits } from "../../../model/edits/cluster.ts";
@@ -187,9 +187,7 @@ const LASTING = ["node-health-strategy", "shutdown-lock", "symmetric-cluster"];
 /** Without these, nodes are filled beyond what they have, or run what others run too. */
 const GUARDING = ["placement-strategy", "no-quorum-policy"];
 
-const NO_FENCING = "switch fencing off (only where nothing is shared between nodes; better configure a fence device)";
-
-/** Properties of the whole cluster, those that put data at risk last. */
+/** Properties of the whole cluster, the riskiest last. Switching fencing off is never among them. */
 export function clusterOptions(cib: Element): Candidate[] {
   const deleted = (names: readonly string[]): Proposal[] => {
     const list: Proposal[] = [];
@@ -200,15 +198,5 @@ export function clusterOptions(cib: Element): Candidate[] {
     }
     return list;
   };
-  const properties = childNamed(childNamed(cib, "configuration"), "crm_config");
-  const pairs = childrenNamed(properties, "cluster_property_set").flatMap((set) => set.children);
-  const old = pairs.some(({ attributes }) => attributes["name"] === "fencing-enabled");
-  const name = old ? "fencing-enabled" : "stonith-enabled";
-  const unfenced: Proposal[] = [];
-  offer(unfenced, propertyEdits(cib, name, "false", true), NO_FENCING, commandLine("property", "set", name, "false"));
-  return [
-    ...weighed(2, deleted(PASSING)),
-    ...weighed(6, deleted(LASTING)),
-    ...weighed(20, [...deleted(GUARDING), ...unfenced]),
-  ];
+  return [...weighed(2, deleted(PASSING)), ...weighed(6, deleted(LASTING)), ...weighed(20, deleted(GUARDING))];
 }

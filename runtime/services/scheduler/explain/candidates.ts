@@ -367,8 +367,9 @@ function locations(cib: Element, neighbours: readonly Neighbour[], node: AnyNode
 
 function removal(constraint: Element, kind: string): Proposal {
   const edit: CibEdit = { edit: "delete", path: [...CONSTRAINTS, stepTo(constraint)] };
-  const id = constraint.attributes["id"];
-  return { edits: [edit], text: `delete the ${kind} ${id}`, command: commandLine("constraint", "remove", id ?? "") };
+  const id = constraint.attributes["id"] ?? "";
+  const command = commandLine("constraint", "remove", id);
+  return { edits: [edit], text: `delete the ${kind} ${id}`, command, deletes: id };
 }
 
 function relations(cib: Element, neighbours: readonly Neighbour[]): Proposal[] {

@@ -160,6 +160,8 @@ function findImpossible(cluster: Cluster, recorder: Recorder, action: Action, de
   const { resource, node } = action;
   const task = plainTask(action.task);
   if (resource === undefined) return [fencingImpossible(cluster, node)];
+  const top = topResource(resource);
+  if (task === "promote" && top.bundle === undefined && !top.promotable) return [notPromotable(top)];
   if (resource.variant !== Variant.Primitive) {
     return partsBlocked(cluster, recorder, resource);
   }
@@ -205,6 +207,14 @@ function findImpossible(cluster: Cluster, recorder: Recorder, action: Action, de
   const where = node === undefined ? "" : ` on ${node.name}`;
   const text = `its ${task} is not possible${where}`;
   return [{ code: "not-runnable", text, resource: resource.id, ...given({ node: node?.name }) }];
+}
+
+function notPromotable(resource: Resource): Reason {
+  const id = resource.configId;
+  const remedy = isClone(resource)
+    ? `Set promotable=true: ${commandLine("resource", "update", id, "--meta", "promotable=true")}`
+    : `Make it a promotable clone: ${commandLine("resource", "promotable", id)}`;
+  return { code: "not-promotable", text: `${id} is not promotable. ${remedy}`, resource: id, option: "promotable" };
 }
 
 /** Nothing of a collective has that action, so what keeps its parts from running keeps it from that. */

@@ -13,12 +13,16 @@ export interface Disturbance {
   readonly node?: string;
 }
 
+/** Causes of a fence: the node does not respond. */
+const LOST: ReadonlySet<string> = new Set(["node-lost", "manager-lost"]);
 const STOPS: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to"]);
 const TELLING: ReadonlySet<string> = new Set([...STOPS, "start", "promote"]);
 
 /** The plan must have been made with its reasons. */
 export function disturbances(plan: Schedule): Disturbance[] {
-  const found = (plan.explanation?.instances ?? []).flatMap(disturbanceOf);
+  const fences = plan.explanation?.nodeActions ?? [];
+  const lost = new Set(fences.filter(({ because }) => LOST.has(because[0]?.code ?? "")).map(({ node }) => node));
+  const found = (plan.explanation?.instances ?? []).flatMap((instance) => disturbanceOf(instance, lost));
   const rest = found.length - MAX_TOLD;
   if (rest <= 0) return found;
   return [
@@ -27,7 +31,7 @@ export function disturbances(plan: Schedule): Disturbance[] {
   ];
 }
 
-function disturbanceOf(instance: InstanceExplanation): Disturbance[] {
+function disturbanceOf(instance: InstanceExplanation, lost: ReadonlySet<string | undefined>): Disturbance[] {
   const { resource, activeOn, node } = instance;
   const actions = instance.actions.filter(({ operation, state }) => TELLING.has(operation) && state !== "blocked");
   if (!actions.some(({ operation }) => STOPS.has(operation))) return [];
@@ -35,7 +39,10 @@ function disturbanceOf(instance: InstanceExplanation): Disturbance[] {
   const because = actions.find(({ state, because }) => state === "planned" && because.length > 0) ?? actions[0];
   const [from = node] = activeOn;
   const why = because?.state === "implied" ? `, because ${from} is fenced` : reasonText(because?.because[0]);
-  const text = `${resource} ${deed(instance, actions, from)}${why}`;
+  const isFailover = lost.has(from) && node !== undefined && node !== from;
+  const text = isFailover
+    ? `${resource} fails over from ${from} to ${node}: ${from} stopped responding`
+    : `${resource} ${deed(instance, actions, from)}${why}`;
   return [{ text, resource, ...(from === undefined ? {} : { node: from }) }];
 }
 

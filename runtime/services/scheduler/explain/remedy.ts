@@ -4,10 +4,13 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import type { InstanceExplanation, NodeExplanation } from "../result.ts";
 import { stripInstance } from "../state/tree.ts";
 import { type Goal, isPromotable } from "./goal.ts";
+import { OBSTACLES } from "./obstacles.ts";
 import type { ChangeReport, Searches } from "./searches.ts";
 
 /** A search takes its time, and one answer is enough. */
 export const MAX_NODES = 4;
+
+const OBSTACLE_COST = 1_000_000;
 
 /** Where these are the reason, somebody has to go to the machine. */
 const NOT_HERE: ReadonlySet<string> = new Set(["node-offline", "node-unclean", "node-pending", "node-shutdown"]);
@@ -47,7 +50,12 @@ export function remedyFor({ instance, goal }: Missing, searches: Searches): Reme
   const found = [...here, ...rest]
     .slice(0, MAX_NODES)
     .flatMap((node) => searches.find(instance.resource, node.node, goal).map((change) => ({ node, change })));
-  const size = ({ change: { change } }: Remedy) =>
-    change === undefined ? Number.POSITIVE_INFINITY : change.parts.length * 10 + change.effects.length;
-  return found.sort((one, other) => size(one) - size(other) || 0)[0];
+  return found.sort((one, other) => costOf(one.change) - costOf(other.change) || 0)[0];
+}
+
+/** An obstacle that is the answer comes after harmless changes, and before those that delete a constraint. */
+function costOf({ change, none }: ChangeReport): number {
+  if (change === undefined) return OBSTACLES.has(none?.code ?? "") ? OBSTACLE_COST : Number.POSITIVE_INFINITY;
+  const cost = change.parts.length * 10 + change.effects.length;
+  return change.parts.some(({ deletes }) => deletes !== undefined) ? OBSTACLE_COST + cost : cost;
 }

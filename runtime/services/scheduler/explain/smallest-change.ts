@@ -19,6 +19,7 @@ import type { Effect } from "./effects.ts";
 import { Excerpts } from "./excerpt.ts";
 import { type Goal, isReached, primitiveIds } from "./goal.ts";
 import { neighboursOf } from "./neighbours.ts";
+import { missingFenceDevice, pingObstacle } from "./obstacles.ts";
 import { editsOf, type Planner, Trials, weightOf } from "./trials.ts";
 
 /** Changes of more parts are nothing that a person would call small. */
@@ -53,6 +54,8 @@ export interface ChangeSearch {
 export interface ChangePart {
   readonly text: string;
   readonly command?: string;
+  /** Id of the constraint that it deletes. */
+  readonly deletes?: string;
   readonly edits: readonly CibEdit[];
 }
 
@@ -79,7 +82,7 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const { cib, resource, node, goal = "runs", schedule, maxTrials = DEFAULT_TRIALS } = search;
   const plan = search.plan ?? schedule(cib);
   if (isReached(cib, resource, node, goal, plan)) return {};
-  const refused = noChanges(cib);
+  const refused = noChanges(cib) ?? missingFenceDevice(cib);
   if (refused !== undefined) return { none: refused };
   const excerpt = (search.excerpts ?? new Excerpts(cib)).of(resource);
   const neighbours = neighboursOf(excerpt.cib, resource);
@@ -95,7 +98,10 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const candidates = candidatesFor(excerpt.cib, neighbours, node, goal);
   const found = findBest(trials, candidates);
   if (found === undefined) return { none: whyNone({ ...search, cib: excerpt.cib }, trials, candidates) };
-  return { change: told(search, trials, found, plan, excerpt.whole) };
+  const change = told(search, trials, found, plan, excerpt.whole);
+  const deleted = change.parts.flatMap(({ deletes }) => deletes ?? []);
+  const ping = pingObstacle(cib, plan, { resource, node, deleted });
+  return ping === undefined ? { change } : { none: ping };
 }
 
 /** Nobody can change anything in a partition without quorum. */
@@ -118,7 +124,11 @@ function told(
   const onWhole = (list: readonly Candidate[]) => trials.onWhole(editsOf(list), plan);
   const needed = far ? (smallestPart(found, (part) => onWhole(part) !== undefined) ?? found) : found;
   const edits = editsOf(needed);
-  const parts = needed.map(({ text, command, edits: own }) => ({ text, ...given({ command }), edits: own }));
+  const parts = needed.map(({ text, command, deletes, edits: own }) => ({
+    text,
+    ...given({ command, deletes }),
+    edits: own,
+  }));
   const everywhere = far ? onWhole(needed) : undefined;
   const effects = everywhere ?? trials.effects(edits) ?? [];
   return { edits, parts, effects, ...(whole || everywhere !== undefined ? {} : { moreMayMove: true }) };

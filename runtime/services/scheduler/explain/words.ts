@@ -7,6 +7,7 @@ import { actionText, waitsText } from "./action-words.ts";
 import { type AlikeNodes, explainedNodes, mergedReasons } from "./alike.ts";
 import { effectsText } from "./effects.ts";
 import { nodeViewTexts } from "./node-view.ts";
+import { OBSTACLES } from "./obstacles.ts";
 import { type ExplainReport, followReason, type InstanceReport, type NodeReport } from "./report.ts";
 import type { SmallestChange } from "./smallest-change.ts";
 
@@ -218,10 +219,17 @@ function changeTexts(node: NodeReport, names: readonly string[]): ChangeText[] {
         : goal === "absent"
           ? `move it off ${where}`
           : `run it on ${where}`;
+    if (none !== undefined && OBSTACLES.has(none.code)) return { text: none.text };
     if (change === undefined)
       return { text: `no small change was found to ${wish}${none === undefined ? "" : `: ${none.text}`}` };
     const parts = change.parts.map(({ text, command }) => (command === undefined ? text : `${text} (${command})`));
-    const text = `smallest change to ${wish}: ${parts.join("; and ")}`;
+    // Somebody has made each constraint for a reason, which this search does not know.
+    const deleted = change.parts.flatMap(({ deletes }) => deletes ?? []);
+    const lead =
+      deleted.length === 0
+        ? `smallest change to ${wish}`
+        : `to ${wish}, first review ${deleted.join(" and ")} (systole constraint list). Only if that is no longer wanted`;
+    const text = `${lead}: ${parts.join("; and ")}`;
     return { text, ...given({ besides: besidesText(change) }) };
   });
 }

@@ -54,7 +54,7 @@ test("a failure, a constraint and a lost node each say so", () => {
     "web is moved from n1 to n2, because location l prefers n2 (INFINITY)",
   ]);
   assert.deepEqual(told(state(1, LOST, ran("web", "start", 0)) + state(2, HERE)), [
-    "web is moved from n1 to n2, because n1 was lost or is broken, and has to be fenced",
+    "web fails over from n1 to n2: n1 stopped responding",
   ]);
   const clone = '<clone id="all"><primitive id="cache" class="ocf" provider="systole" type="dummy"/></clone>';
   assert.deepEqual(

@@ -1,0 +1,64 @@
+// Node attributes in the status: which ones people are shown, grouped by value, and with secrets redacted.
+
+import { oneLine } from "../one-line.ts";
+import { valueWithoutMarked } from "../secret-marks.ts";
+import { BLOT, soundsSecret } from "../secrets.ts";
+import type { NodeStatus } from "./schema.ts";
+
+/** The cluster's own state, which other parts of the status show. */
+const INTERNAL = /^(?:fail-count-|last-failure-|systole-|#(?!health)|(?:standby|maintenance|shutdown|terminate)$)/;
+/** These names contain the id of a resource, which may sound like a secret: `master-keycloak`. */
+const OF_A_RESOURCE = /^(?:master|fail-count|last-failure|systole-report|replication)-/;
+
+/** The short view has at most so many values of an attribute, nodes of a value, and characters of a value. */
+const MAX_VALUES = 3;
+const MAX_NODES = 4;
+const MAX_VALUE_CHARACTERS = 40;
+
+function redacted(name: string, value: string): string {
+  return value !== "" && soundsSecret(name) && !OF_A_RESOURCE.test(name) ? BLOT : valueWithoutMarked(value);
+}
+
+/** The node without the secrets among its attributes. */
+export function withRedactedAttributes(node: NodeStatus): NodeStatus {
+  const entries = Object.entries(node.attributes).map(([name, value]) => [name, redacted(name, value)] as const);
+  return { ...node, attributes: Object.fromEntries(entries) };
+}
+
+/** One attribute on all nodes. */
+export interface AttributeRow {
+  readonly name: string;
+  /** "1000 on n1 n2; 0 on n3" */
+  readonly text: string;
+}
+
+/** Sorted by name. `isFull`: no value and no node is left out. */
+export function attributeRows(nodes: readonly NodeStatus[], isFull: boolean): AttributeRow[] {
+  const byName = new Map<string, Map<string, string[]>>();
+  for (const node of nodes) {
+    for (const [name, value] of Object.entries(node.attributes)) {
+      if (INTERNAL.test(name)) continue;
+      const byValue = byName.get(name) ?? new Map<string, string[]>();
+      const shown = redacted(name, value);
+      byName.set(name, byValue.set(shown, [...(byValue.get(shown) ?? []), node.name]));
+    }
+  }
+  return [...byName]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, byValue]) => ({ name, text: valuesText([...byValue], nodes.length, isFull) }));
+}
+
+type ValueOnNodes = readonly [value: string, nodes: readonly string[]];
+
+/** The rarest value comes first: that is the promoted replica, or the node that has lost its network. */
+function valuesText(values: readonly ValueOnNodes[], nodeCount: number, isFull: boolean): string {
+  const sorted = values.toSorted(([, a], [, b]) => a.length - b.length);
+  const shown = isFull ? sorted : sorted.slice(0, MAX_VALUES);
+  const parts = shown.map(([value, nodes]) => {
+    const isNamed = isFull || nodes.length <= MAX_NODES;
+    const where = isNamed ? nodes.join(" ") : nodes.length === nodeCount ? "all nodes" : `${nodes.length} nodes`;
+    return `${(isFull ? value : oneLine(value, MAX_VALUE_CHARACTERS)) || '""'} on ${where}`;
+  });
+  const more = sorted.length - shown.length;
+  return [...parts, ...(more === 0 ? [] : [`${more} more`])].join("; ");
+}

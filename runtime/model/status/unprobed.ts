@@ -1,0 +1,66 @@
+// Resources whose state is unknown. The history does not survive a restart of all nodes, but services do: one that is active nowhere
+// counts as stopped only when every node on which it could run has probed it.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { type Configuration, cachedPerConfiguration } from "../cib/configuration.ts";
+import { propertiesIn } from "../cib/properties.ts";
+import { baseId } from "../cib/resources.ts";
+import { keptStateOf } from "../kept-state.ts";
+import { eachInSteps, type Steps } from "../steps.ts";
+import type { Configured } from "./configured.ts";
+import { historiesOf } from "./history.ts";
+import type { NodeFacts } from "./nodes.ts";
+import type { ResourceStatus } from "./schema.ts";
+
+/** Where probes are switched off for some resources or nodes, a missing result means nothing. */
+const probesEverywhere = cachedPerConfiguration((configuration) => {
+  const locations = childrenNamed(childNamed(configuration.element, "constraints"), "rsc_location");
+  const isLimited = locations.some(({ attributes }) => (attributes["resource-discovery"] ?? "always") !== "always");
+  return propertiesIn(configuration).startupProbes && !isLimited;
+});
+
+/** What the tree is judged by. */
+export interface ProbeFacts {
+  readonly cib: Element;
+  readonly configuration: Configuration;
+  readonly configured: Configured;
+  readonly nodes: readonly NodeFacts[];
+}
+
+/** Sets `unprobedOn` of each primitive that is active nowhere, but may run on a node that has not probed it. */
+export function* withUnprobed(tree: readonly ResourceStatus[], facts: ProbeFacts): Steps<ResourceStatus[]> {
+  const { cib, configuration, configured, nodes } = facts;
+  const inactive = inactiveIn(tree, new Set());
+  const probed = [...inactive].filter((id) => configured.primitives.get(id)?.isProbed === true);
+  const unprobed = new Map<string, string>();
+  for (const node of inactive.size === 0 ? [] : nodes) {
+    if (node.type === "remote" || node.type === "ping") continue;
+    const isDue = probesEverywhere(configuration) && node.state !== "offline" && node.state !== "shutting-down";
+    const kept = keptStateOf(cib, node.id)?.services.map(baseId) ?? [];
+    const open = new Set([...(isDue ? probed : []), ...kept].filter((id) => inactive.has(id) && !unprobed.has(id)));
+    if (open.size > 0 && node.nodeState !== undefined) {
+      yield* eachInSteps(historiesOf(node.nodeState), (history) => {
+        if (hasResult(history)) open.delete(baseId(history.attributes["id"] ?? ""));
+      });
+    }
+    for (const id of open) unprobed.set(id, node.name);
+  }
+  const marked = (resource: ResourceStatus): ResourceStatus => {
+    const unprobedOn = unprobed.get(resource.id);
+    if (unprobedOn !== undefined) return { ...resource, unprobedOn };
+    return resource.members.length === 0 ? resource : { ...resource, members: resource.members.map(marked) };
+  };
+  return unprobed.size === 0 ? [...tree] : tree.map(marked);
+}
+
+function inactiveIn(resources: readonly ResourceStatus[], found: Set<string>): Set<string> {
+  for (const { id, kind, activities, members } of resources) {
+    if (kind === "primitive" && activities.length === 0) found.add(id);
+    inactiveIn(members, found);
+  }
+  return found;
+}
+
+function hasResult({ children }: Element): boolean {
+  return children.some(({ attributes }) => attributes["op-status"] !== "-1");
+}

@@ -1,0 +1,100 @@
+// The filter `failures-only`, in whole clusters under virtual time.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { OUTAGE_DELAY_MS } from "../../../../runtime/services/alerts/outages.ts";
+import type { Alert } from "../../../../sdk/mod.ts";
+import { Cluster } from "../cluster.ts";
+
+const LONG_MS = OUTAGE_DELAY_MS + 10_000;
+const meta = (id: string, name: string, value: string): string =>
+  `<meta_attributes id="${id}-m"><nvpair id="${id}-m-1" name="${name}" value="${value}"/></meta_attributes>`;
+const service = (id: string, inner = ""): string =>
+  `<primitive id="${id}" class="ocf" provider="systole" type="dummy">${inner}</primitive>`;
+const ban = (id: string, node: string): string =>
+  `<rsc_location id="${id}-${node}" rsc="${id}" node="${node}" score="-INFINITY"/>`;
+const nowhere = (id: string): string => ["n1", "n2", "n3"].map((node) => ban(id, node)).join("");
+
+function summary(alert: Alert): string {
+  if (alert.kind === "resource") return `${alert.operation} ${alert.resource} ${alert.rc}`;
+  if (alert.kind === "node") return `${alert.node} ${alert.state}${alert.primary ? "" : " without quorum"}`;
+  return alert.kind;
+}
+
+/** Three nodes with the recipients `pager`, which has the filter, and `all`. */
+function started(resources: string, constraints = "", prepare: (cluster: Cluster) => void = () => {}) {
+  const alerts = `<alert id="pager" path="systole:webhook">${meta("pager", "failures-only", "true")}</alert><alert id="all" path="systole:webhook"/>`;
+  const power = '<primitive id="power" class="stonith" type="systole:dummy"/>';
+  const cluster = new Cluster(
+    3,
+    `<crm_config/><nodes/><resources>${power}${resources}</resources><constraints>${constraints}</constraints><alerts>${alerts}</alerts>`,
+  );
+  const [pager, all]: [string[], string[]] = [[], []];
+  cluster.onAlertCall = (_, { sink, alert }) =>
+    void (alert && (sink.id === "pager" ? pager : all).push(summary(alert)));
+  prepare(cluster);
+  cluster.start(1, 2, 3);
+  cluster.view([1, 2, 3]);
+  cluster.run(LONG_MS);
+  return { cluster, pager, all };
+}
+
+test("a start sends nothing, and a failover the lost node and its fence", () => {
+  const group = `<group id="shop">${["ip", "fs", "db", "app"].map((id) => service(id)).join("")}</group>`;
+  const { cluster, pager, all } = started(group, '<rsc_location id="l" rsc="shop" node="n2" score="50"/>');
+  assert.deepEqual(pager, []);
+  all.length = 0;
+  cluster.kill(2);
+  cluster.view([1, 3]);
+  cluster.run(LONG_MS);
+  assert.deepEqual(pager, ["n2 lost", "fencing"]);
+  assert.ok(all.length >= 6, all.join());
+});
+
+test("a slow start is no outage, a failed one is a failure", () => {
+  const { pager } = started(
+    `<group id="shop">${service("db", `<operations><op id="s" name="start" interval="0" timeout="10m"/></operations>`)}${service("app")}</group>`,
+    "",
+    (cluster) => cluster.agentMs.set("start db", 2 * LONG_MS),
+  );
+  assert.deepEqual(pager, []);
+  const failing = started(service("db"), ban("db", "n2") + ban("db", "n3"), (cluster) => {
+    cluster.onAgentCall = (_, { verb }) =>
+      verb === "start" ? { outcome: "error", code: "generic", reason: "no" } : undefined;
+  });
+  assert.deepEqual(failing.pager, ["start db 1", "monitor db 7"]);
+});
+
+test("a service that cannot run is reported once, and one that is stopped on purpose never", () => {
+  const resources = [
+    `<group id="shop">${service("db")}${service("app")}</group>`,
+    `<clone id="replicas">${meta("replicas", "promotable", "true")}${service("replica")}</clone>`,
+    `<group id="old">${service("first", meta("first", "target-role", "Stopped"))}${service("second")}</group>`,
+    service("by-hand", meta("by-hand", "is-managed", "false")),
+  ];
+  const { cluster, pager, all } = started(resources.join(""), nowhere("shop"));
+  cluster.run(3 * LONG_MS);
+  assert.deepEqual(pager, ["monitor shop 7", "monitor replicas 7"]);
+  assert.deepEqual(
+    all.filter((one) => one.endsWith(" 7")),
+    [],
+    "recipients without the filter get what they always got",
+  );
+});
+
+test("many outages at once are a handful of alerts", () => {
+  const ids = Array.from({ length: 12 }, (_, at) => `s${at}`);
+  assert.equal(started(ids.map((id) => service(id)).join(""), ids.map(nowhere).join("")).pager.length, 5);
+});
+
+test("nodes that leave cleanly are no failure, but the loss of quorum is", () => {
+  const { cluster, pager } = started("");
+  cluster.kill(3);
+  cluster.view([1, 2], "left");
+  cluster.run(LONG_MS);
+  assert.deepEqual(pager, []);
+  cluster.kill(2);
+  cluster.view([1], "left");
+  cluster.run(LONG_MS);
+  assert.deepEqual(pager, ["n1 member without quorum"]);
+});
