@@ -20,7 +20,6 @@ import { inTurns } from "../host/turns.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/members.ts";
-import { didYouMean } from "../model/nearest.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import { recounted } from "../services/judgement.ts";
@@ -79,8 +78,7 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
     "plugin-describe": async ({ name }) => {
       const found = await plugins.describe(name);
       if (found.length > 0) return { plugins: found };
-      const names = (await plugins.list()).map((plugin) => plugin.name);
-      throw new SystoleError("not-found", `There is no plugin "${name}" on this node.${didYouMean(name, names)}`);
+      throw new SystoleError("not-found", `There is no plugin "${name}" on this node.${await plugins.hintFor(name)}`);
     },
     "plugin-drop-ins": async () => ({ dropIns: await plugins.dropIns.list() }),
     "plugin-drop-in": ({ file }) => dropInBundle(plugins, file),
