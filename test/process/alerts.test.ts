@@ -337,7 +337,7 @@ test("with --failures-only, a failover sends the lost node and its fence, and no
   await command(field, one, "alert", "add", "all", ...to("/all"));
   assert.match(await command(field, one, "alert", "list"), /^pager .*failures only/m);
   const home = field.node(await field.runs(one, "app"));
-  field.kill(home);
+  await field.powerOff(home);
   await receiver.alert("/pager", "the fence", ({ kind }) => kind === "fencing");
   const isMonitor = (alert: Alert) => alert.kind === "resource" && alert.resource === "app" && alert.intervalMs > 0;
   await receiver.alert("/all", "the end of the failover", (alert) => isMonitor(alert) && alert.sender !== home.name);

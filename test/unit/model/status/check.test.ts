@@ -33,7 +33,9 @@ describe("the state in one word", () => {
   });
 
   test("a service that is down comes before a node that is away", () => {
-    assert.deepEqual(texts(status(state(1, true) + state(2, false))), ["2 web does not run", "1 node n2 is offline"]);
+    const probed = state(1, true, ran("web", "7").replace('"start"', '"monitor"'));
+    assert.deepEqual(texts(status(probed + state(2, false))), ["2 web does not run", "1 node n2 is offline"]);
+    assert.equal(texts(status(state(1, true) + state(2, false)))[0], "2 web is not probed on n1 yet");
   });
 
   test("without quorum, the reason comes first, and once", () => {
