@@ -2,8 +2,7 @@
 
 import { EXIT } from "../../host/errors.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { type AlertKind, addAlert, alertsOf, FAILURES_ONLY, removeAlert } from "../../model/edits/alert.ts";
-import { isTrue } from "../../model/text.ts";
+import { type AlertKind, addAlert, alertsOf, isFailuresOnly, removeAlert } from "../../model/edits/alert.ts";
 import { CliFailure } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { readPairs } from "../pairs.ts";
@@ -48,9 +47,7 @@ function asData(alert: Element) {
   const { id = "", path = "" } = alert.attributes;
   const about = (childNamed(alert, "select")?.children ?? []).map(({ name }) => name.replace("select_", ""));
   const to = childrenNamed(alert, "recipient").map(({ attributes }) => attributes["value"] ?? "");
-  const pairs = childrenNamed(alert, "meta_attributes").flatMap(({ children }) => children);
-  const filter = pairs.find(({ attributes }) => attributes["name"] === FAILURES_ONLY);
-  return { id, path, about, to, ...(isTrue(filter?.attributes["value"]) ? { failuresOnly: true } : {}) };
+  return { id, path, about, to, ...(isFailuresOnly(alert) ? { failuresOnly: true } : {}) };
 }
 
 /** Adds an alert. */

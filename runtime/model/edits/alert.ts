@@ -3,7 +3,10 @@
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
 import { didYouMean } from "../nearest.ts";
+import { isTrue } from "../text.ts";
 import { refusedId } from "./create.ts";
+import { metaHome } from "./meta.ts";
+import { readOption } from "./options.ts";
 import { type EditResult, idMaker, plan, type Refused, stepTo } from "./plan.ts";
 
 const ALERTS: CibPath = [{ name: "configuration" }, { name: "alerts" }];
@@ -30,6 +33,11 @@ export interface NewAlert {
 /** The alerts of a configuration. */
 export function alertsOf(cib: Element): readonly Element[] {
   return childrenNamed(childNamed(childNamed(cib, "configuration"), "alerts"), "alert");
+}
+
+/** Whether the alert has the filter, regardless of rules. */
+export function isFailuresOnly(alert: Element): boolean {
+  return isTrue(readOption(metaHome({ element: alert, path: [...ALERTS, stepTo(alert)] }), FAILURES_ONLY));
 }
 
 /** The alert of that id. */

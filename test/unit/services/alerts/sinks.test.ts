@@ -34,6 +34,7 @@ test("an alert without recipients is told as it is, of everything but attributes
     timeoutMs: DEFAULT_TIMEOUT_MS,
     timestampFormat: DEFAULT_TIMESTAMP_FORMAT,
     attributes: undefined,
+    failuresOnly: false,
   });
 });
 
