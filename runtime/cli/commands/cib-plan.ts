@@ -16,6 +16,7 @@ import { type CliIo, renderOptions } from "../io.ts";
 import { describeChanges } from "../render/changes.ts";
 import { plannedLines } from "../simulate/report.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
+import { guessedActions } from "./pending-probes.ts";
 
 /** What would follow, for people and as data. */
 export interface PlanAfter {
@@ -58,13 +59,16 @@ export function scheduleNow(cib: Element): Schedule {
 function planFor(cib: Element, next: Element): PlanAfter {
   const version = versionOf(cib);
   const changed = withVersion(next, { ...version, epoch: version.epoch + 1, numUpdates: 0 });
-  const now = new Set(scheduleNow(cib).summary.map(keyOf));
+  const present = scheduleNow(cib);
+  const now = new Set(present.summary.map(keyOf));
+  const guesses = new Set(guessedActions(cib, present).map(keyOf));
   const all = scheduleNow(changed).summary;
   const actions = all.filter((action) => !now.has(keyOf(action)));
-  const alreadyPlanned = all.filter((action) => now.has(keyOf(action)));
+  const alreadyPlanned = all.filter((action) => now.has(keyOf(action)) && !guesses.has(keyOf(action)));
   const lines = actions.length === 0 ? ["No action follows from this."] : ["What follows:", ...plannedLines(actions)];
   if (alreadyPlanned.length > 0) lines.push("Under way or planned already:", ...plannedLines(alreadyPlanned));
   lines.push(...deferredRestarts(cib, next).map(({ text }) => text));
+  if (guesses.size > 0) lines.push("Probes are pending. What they find may change this plan.");
   return { lines, data: { actions, alreadyPlanned } };
 }
 

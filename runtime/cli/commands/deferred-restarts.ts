@@ -19,13 +19,13 @@ export interface Unmanaged {
   readonly command: string;
 }
 
-export function unmanagedIn(cib: Element): Unmanaged[] {
-  const left = leftRunning(cib);
+export function unmanagedIn(cib: Element, isMeant: (resource: string) => boolean): Unmanaged[] {
+  const left = leftRunning(cib).flatMap(({ node, resources }) =>
+    resources.filter(isMeant).map((resource) => ({ node, resource })),
+  );
   if (left.length === 0) return [];
   const status = clusterStatus(cib, undefined, { epochMs: Date.now(), zoneMinutes: localZone });
-  return left.flatMap(({ node, resources }) =>
-    resources.map((resource) => ({ resource, ...causeOf(status, resource, node) })),
-  );
+  return left.map(({ node, resource }) => ({ resource, ...causeOf(status, resource, node) }));
 }
 
 function causeOf(status: ClusterStatus, resource: string, node: string): Omit<Unmanaged, "resource"> {
@@ -47,7 +47,7 @@ function causeOf(status: ClusterStatus, resource: string, node: string): Omit<Un
 /** The unmanaged services whose agent or parameters a change replaces, each with its announcement. */
 export function deferredRestarts(before: Element, after: Element): { resource: string; text: string }[] {
   const moment = momentAt(Date.now(), localZone);
-  const changed = unmanagedIn(after).filter(({ resource }) => hasNewParameters(before, after, resource, moment));
+  const changed = unmanagedIn(after, (resource) => hasNewParameters(before, after, resource, moment));
   const announcements = changed.map(({ resource, cause, command }) => {
     const text = `${resource} keeps running with its old parameters: ${cause}. It is restarted or reloaded after "${command}".`;
     return [text, { resource, text }] as const;

@@ -20,13 +20,14 @@ export function checkRestart(resources: readonly string[], ignoreFailedReload: b
 }
 
 function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[]): void {
-  const unmanaged = unmanagedIn(now);
+  const related = new Related(now);
+  const sets = new Set(ids.map((id) => related.setOf(id)));
+  const unmanaged = unmanagedIn(now, (resource) => sets.has(related.setOf(resource)));
   const refusal = ({ cause, command }: Unmanaged, before = "") =>
     refused("unmanaged", `Not restarted: ${before}${cause}. Run "${command}" first.`);
   const own = unmanaged.find(({ resource }) => ids.includes(resource));
   if (own !== undefined) throw refusal(own);
   if (unmanaged.length === 0) return;
-  const related = new Related(now);
   for (const id of ids) {
     const stops = after.planned(id).actions.filter(({ operation }) => operation === "stop");
     if (after.running(id).every(({ node }) => stops.some((stop) => stop.node === node))) continue;
