@@ -6,6 +6,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/members.ts";
 import { agentNamed, deviceNamed } from "../model/agent-names.ts";
 import type { CloneMeta } from "../model/clone-needs.ts";
+import { nearest } from "../model/nearest.ts";
 import { referenceOf } from "../model/plugin-kinds.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
 import { findPlugin, type Plugin } from "./commands/plugin-work.ts";
@@ -95,7 +96,9 @@ async function pluginNamed(
 /** Refuses a resource that lacks what its agent cannot do without, and says what that is. */
 export function refuseMissing({ reference, parameters = [] }: Agent, given: ReadonlySet<string>): void {
   const missing = parameters.filter((one) => one.required && !one.default && !given.has(one.name));
-  if (missing.length === 0) return;
+  // The check of the whole resource reports a misspelt name as such.
+  const unknown = [...given].filter((name) => parameters.every((one) => one.name !== name));
+  if (missing.length === 0 || missing.some(({ name }) => nearest(name, unknown) !== undefined)) return;
   const what = missing.length === 1 ? "one more parameter" : `${missing.length} more parameters`;
   const lines = missing.map(({ name, description, type }) => `--param ${name}=…  ${description || type}`);
   throw new CliFailure("missing-parameter", EXIT.data, `${reference} needs ${what}. Nothing was changed.`, lines);

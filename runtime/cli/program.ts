@@ -5,6 +5,7 @@ import { Command, CommanderError } from "commander";
 import { EXIT } from "../host/errors.ts";
 import { SYSTOLE_VERSION } from "../kernel/release.ts";
 import { agentCommand } from "./agent/command.ts";
+import { aliasHelp, withoutAlias } from "./aliases.ts";
 import { alertCommand } from "./commands/alert.ts";
 import { arbiterCommand } from "./commands/arbiter.ts";
 import { cibCommand } from "./commands/cib.ts";
@@ -23,6 +24,7 @@ import { attributeCommand, fenceCommand, nodeCommands } from "./commands/nodes.t
 import { defaultsCommand, propertyCommand } from "./commands/options.ts";
 import { pluginCommand } from "./commands/plugin.ts";
 import { newCommand, vendorCommand } from "./commands/project.ts";
+import { quorumCommand } from "./commands/quorum.ts";
 import { resourceCommand } from "./commands/resource.ts";
 import { statusCommand } from "./commands/status.ts";
 import { tagCommand } from "./commands/tag.ts";
@@ -37,6 +39,7 @@ import { importCommand } from "./import/command.ts";
 import type { CliIo } from "./io.ts";
 import { acceptWait, configureHelp, offerForce } from "./options.ts";
 import { reportCommand } from "./report/command.ts";
+import { commandAt, suggestCommand } from "./suggestions.ts";
 
 /** Help is no wider than this, whatever the terminal. */
 const MAX_HELP_WIDTH = 110;
@@ -47,6 +50,7 @@ export function createProgram(io: CliIo): Command {
     .description("Keeps services alive on a set of machines.")
     .version(SYSTOLE_VERSION)
     .addCommand(statusCommand(io))
+    .addCommand(quorumCommand(io))
     .addCommand(eventsCommand(io))
     .addCommand(doctorCommand(io))
     .addCommand(reportCommand(io))
@@ -85,10 +89,13 @@ export function createProgram(io: CliIo): Command {
     .addCommand(exportCommand(io))
     .addCommand(demoCommand())
     .addCommand(completionCommand(io, () => program))
+    .addHelpText("after", aliasHelp([]))
     .addHelpText(
       "after",
       `\nExamples:\n  systole demo\n  systole status --watch\n  systole resource move web node2\n\n${exitCodesText()}`,
     );
+  for (const name of ["resource", "node", "stonith"])
+    commandAt(program, withoutAlias([name]))?.addHelpText("after", aliasHelp([name]));
   for (const command of withMembers(program)) offerForce(command);
   return program;
 }
@@ -124,7 +131,7 @@ export async function runCli(argv: readonly string[], io: CliIo): Promise<number
   const program = prepare(createProgram(io), io);
   const json = argv.includes("--json");
   try {
-    await program.parseAsync([...argv], { from: "user" });
+    await program.parseAsync([...withoutAlias(argv)], { from: "user" });
     return Number(process.exitCode ?? EXIT.ok);
   } catch (error) {
     if (error instanceof CommanderError) {
@@ -153,7 +160,7 @@ function tellFailure(io: CliIo, json: boolean, report: FailureReport): void {
 
 /** What is wrong with a command line, with the way to the right one. */
 function usageReport(error: CommanderError, argv: readonly string[], program: Command): FailureReport {
-  const helpOf = commandMeant(argv, program);
+  const helpOf = commandMeant(withoutAlias(argv), program);
   const next = `"${helpOf} --help" says how it is used.`;
   const common = { code: "usage", exitCode: EXIT.usage, details: [] } as const;
   if (error.code === "commander.help") {
@@ -161,10 +168,22 @@ function usageReport(error: CommanderError, argv: readonly string[], program: Co
     return { ...common, message: `${what}? ${next}` };
   }
   const [said = "", suggestion] = error.message.replace(/^error: /, "").split("\n");
-  const meant = /\(Did you mean (.+?)\?\)/.exec(suggestion ?? "")?.[1];
+  const unknown = /^unknown command '(.*)'$/.exec(said)?.[1];
+  const meant =
+    unknown === undefined
+      ? /\(Did you mean ((?:one of )?--.+?)\?\)/.exec(suggestion ?? "")?.[1]
+      : suggestCommand(program, wordsBefore(unknown, argv, program), unknown);
   const sentence = `${said.charAt(0).toUpperCase()}${said.slice(1).replace(/'/g, '"').replace(/\.$/, "")}.`;
   const hint = meant === undefined ? "" : ` Did you mean "${meant}"?`;
   return { ...common, message: `${sentence}${hint} ${next}` };
+}
+
+/** The words that lead to the command in which `unknown` was looked for, with an alias as it was typed. */
+function wordsBefore(unknown: string, argv: readonly string[], program: Command): readonly string[] {
+  const at = argv.findIndex(
+    (word, index) => word === unknown && !commandAt(program, withoutAlias(argv.slice(0, index + 1))),
+  );
+  return argv.slice(0, at);
 }
 
 /** The innermost command that the words name: its help is the one to read. */

@@ -1,6 +1,7 @@
 // Writes docs/commands.md from the program's own definitions of its commands.
 
 import type { Argument, Command, Option } from "commander";
+import { ALIASES } from "../../runtime/cli/aliases.ts";
 import { exitCodesText } from "../../runtime/cli/failure.ts";
 import type { CliIo } from "../../runtime/cli/io.ts";
 import { createProgram } from "../../runtime/cli/program.ts";
@@ -100,7 +101,7 @@ function closing(command: Command): string[] {
   return after
     .trim()
     .split(/\n\n+/)
-    .filter((part) => part !== "")
+    .filter((part) => part !== "" && !part.startsWith("Aliases:"))
     .map((part) => {
       const [, examples] = /^Examples?:\n([\s\S]+)$/.exec(part) ?? [];
       if (examples === undefined) return part.replaceAll("\n", " ").replaceAll("<", "&lt;");
@@ -138,11 +139,17 @@ function exitCodes(): string {
   return ["## Exit codes", ["| code | meaning |", "|---|---|", ...rows].join("\n")].join("\n\n");
 }
 
+function aliases(): string {
+  const rows = ALIASES.map(([alias, command]) => `| \`systole ${alias}\` | \`systole ${command}\` |`);
+  const table = ["| alias | command |", "|---|---|", ...rows].join("\n");
+  return ["## Aliases", "An alias takes the arguments and options of its command.", table].join("\n\n");
+}
+
 /** The page as it is to be. */
 export function commandsPage(): string {
   const found = commandsBelow(createProgram(SILENT), "systole");
   const anchor = (name: string): string => name.replaceAll(" ", "-");
   const list = found.map(({ name, command }) => `| [${name}](#${anchor(name)}) | ${cell(command.description())} |`);
   const overview = ["## All commands", ["| command | what it does |", "|---|---|", ...list].join("\n")].join("\n\n");
-  return `${[OPENING, exitCodes(), overview, ...found.map(section)].join("\n\n")}\n`;
+  return `${[OPENING, exitCodes(), overview, aliases(), ...found.map(section)].join("\n\n")}\n`;
 }

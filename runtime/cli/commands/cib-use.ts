@@ -54,6 +54,12 @@ export async function refuseUnusable(
   if (refused.length === 0) {
     return found.filter((problem) => !typed || !before.has(problemText(problem))).map(sentence);
   }
+  // A misspelt name also leaves the right one missing, which would only distract.
+  const unknown = typed ? refused.filter(({ code }) => code === "unknown-parameter") : [];
+  if (unknown.length > 0) {
+    const texts = unknown.map(({ text }) => text.replace(/^\S+ has no parameter/, "Unknown parameter"));
+    throw new CliFailure("unknown-parameter", EXIT.data, `${texts.join(" ")} Nothing was changed.`);
+  }
   const count = refused.length === 1 ? "an error" : `${refused.length} errors`;
   throw new CliFailure(
     refused[0]?.code ?? "invalid",

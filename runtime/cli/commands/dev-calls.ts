@@ -4,6 +4,7 @@ import type { ApiClient } from "../../api/client.ts";
 import type { ApiResult } from "../../api/schema.ts";
 import { errorText, SystoleError } from "../../host/errors.ts";
 import { given } from "../../kernel/members.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { line, type Span, span } from "../render/text.ts";
@@ -14,11 +15,12 @@ type Call = ApiResult<"plugin-calls">["calls"][number];
 const TIME_COLUMNS = 10;
 const LEVEL_TONES = { debug: "dim", info: "dim", warn: "warn", error: "bad" } as const;
 
-/** Shows each call until the connection ends. Never rejects. */
+/** Shows each call until the connection ends; with `resource`, only those for it. Never rejects. */
 export async function showCalls(
   io: CliIo,
   client: ApiClient,
   plugin: { readonly kind: string; readonly name: string },
+  resource?: string,
 ): Promise<void> {
   const kind = SANDBOXED_KINDS.find((one) => one === plugin.kind);
   if (kind === undefined) return;
@@ -26,7 +28,8 @@ export async function showCalls(
     for (let after: number | undefined; ; ) {
       const { calls, last } = await client.call("plugin-calls", { kind, name: plugin.name, ...given({ after }) });
       after = last;
-      for (const call of calls) io.out(textOf(io, call));
+      for (const call of calls)
+        if (resource === undefined || baseId(call.subject) === resource) io.out(textOf(io, call));
     }
   } catch (error) {
     const isOver = error instanceof SystoleError && error.code === "connection-lost";

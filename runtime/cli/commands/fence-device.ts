@@ -2,6 +2,7 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
+import { withOperationChanges, withOperations } from "../operation-flags.ts";
 import { family, nodeVerb, planVerb } from "../options.ts";
 import { collect } from "../pairs.ts";
 import type { ChangeOptions, SessionOptions } from "../session.ts";
@@ -10,8 +11,15 @@ import type { UpdateFlags } from "./resource-shape.ts";
 
 const PARAM = "a parameter of the device; may be given several times";
 
-/** fence-device create, update, delete. */
+/** fence-device show, create, update, delete. */
 export function deviceCommand(io: CliIo): Command {
+  const show = nodeVerb("show", "show the configuration, levels, state and failures of fence devices", [
+    "systole fence-device show",
+  ])
+    .argument("[device]", "its id; without it, all are shown")
+    .action(async (id: string | undefined, options: SessionOptions) =>
+      (await import("./resource-show.ts")).showResources(io, options, id, "devices"),
+    );
   const create = planVerb("create", "add a fence device", [
     'systole fence-device create pdu1 pdu --param address=192.0.2.20 --param community=secret:file:/etc/systole/pdu --param "pcmk_host_map=n1:1;n2:2"',
   ])
@@ -27,7 +35,7 @@ export function deviceCommand(io: CliIo): Command {
     .action(async (id: string, type: string, options: CreateFlags) =>
       (await import("./resource-create.ts")).createDevice(io, options, id, type),
     );
-  const update = planVerb("update", "change parameters, the monitor or settings of a fence device", [
+  const update = planVerb("update", "change parameters, operations or settings of a fence device", [
     "systole fence-device update pdu1 --param address=192.0.2.21",
   ])
     .argument("<device>", "its id")
@@ -48,9 +56,10 @@ export function deviceCommand(io: CliIo): Command {
     .action(async (id: string, options: DeleteFlags) =>
       (await import("./fence-device-work.ts")).deleteDevice(io, options, id),
     );
-  return family("fence-device", "add, change and delete fence devices, which switch nodes off", [
-    create,
-    update,
+  return family("fence-device", "show, add, change and delete fence devices, which switch nodes off", [
+    show,
+    withOperations(create),
+    withOperationChanges(update),
     remove,
   ]);
 }

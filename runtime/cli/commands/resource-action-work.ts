@@ -7,7 +7,7 @@ import { MAX_AGENT_REQUEST_MS } from "../../host/schema/agent-requests.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { parseMilliseconds } from "../../model/duration.ts";
 import { findStatus } from "../../model/edits/move.ts";
-import { findNode, findResource } from "../../model/edits/plan.ts";
+import { findNode, findResource, resourcePlaces } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
@@ -46,14 +46,10 @@ export async function listActions(io: CliIo, options: SessionOptions, id: string
 
 export async function runAction(io: CliIo, options: ActionFlags, id: string, name: string): Promise<void> {
   const timeoutMs = timeoutOf(options);
-  if (options.node === undefined) {
-    throw new CliFailure("usage", EXIT.usage, `An action is for one instance. Name its node with --node.`);
-  }
-  const wanted = options.node;
   await withClient(io, options, async (client) => {
     const { cib } = await queryCib(client);
     const { resource, warning } = chosen(await offeredBy(client, cib, id), id, name);
-    const place = findNode(cib, wanted);
+    const place = findNode(cib, options.node ?? onlyInstance(cib, resource));
     if ("refused" in place) throw refused("not-found", place.refused);
     const node = place.name;
     const what = `"${name}" of "${resource}" on ${node}`;
@@ -75,6 +71,19 @@ export async function runAction(io: CliIo, options: ActionFlags, id: string, nam
     const text = `The action ${what} ${code === "agent-refused" ? "failed" : "was not run"}: ${reason}`;
     throw new CliFailure(code, code === "node-too-old" ? EXIT.unavailable : EXIT.failed, text);
   });
+}
+
+/** The node of a resource that can have only one instance. Of a clone, the one that runs may well be the primary, and not the one that is meant. */
+function onlyInstance(cib: Element, id: string): string {
+  const { nodes, resources } = clusterStatus(cib);
+  const isCloned = resourcePlaces(cib)
+    .get(id)
+    ?.parents.some(({ name }) => name !== "group");
+  const active = isCloned ? [] : (findStatus(resources, id)?.activities ?? []).filter(({ role }) => role !== "Stopped");
+  const [only, ...others] = nodes.length === 1 ? nodes.map(({ name }) => name) : active.map(({ node }) => node);
+  if (only !== undefined && others.length === 0) return only;
+  const why = isCloned || only !== undefined ? "has several instances" : "does not run";
+  throw new CliFailure("usage", EXIT.usage, `"${id}" ${why}. Name the node with --node.`);
 }
 
 function timeoutOf({ timeout }: ActionFlags): number {
@@ -114,7 +123,9 @@ function chosen(offered: readonly Offered[], id: string, name: string): Offered 
   const [first] = matching;
   if (first === undefined) {
     const names = [...new Set(offered.map((action) => action.name))];
-    const hint = didYouMean(name, names) || (names.length === 0 ? "" : ` It offers ${names.join(", ")}.`);
+    // An action with a warning is destructive.
+    const harmless = offered.flatMap((action) => (action.warning === undefined ? [action.name] : []));
+    const hint = didYouMean(name, harmless) || (names.length === 0 ? "" : ` It offers ${names.join(", ")}.`);
     throw refused("not-found", `"${id}" offers no action "${name}".${hint}`);
   }
   if (matching.length > 1) {

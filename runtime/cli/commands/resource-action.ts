@@ -10,7 +10,7 @@ export function actionVerbs(io: CliIo): Command[] {
   const work = () => import("./resource-action-work.ts");
   const withFlags = (command: Command): Command =>
     command
-      .option("--node <node>", "the node of the instance")
+      .option("--node <node>", "the node of the instance; needed for a clone, and for a resource that is stopped")
       .option("--timeout <duration>", "how long the action may take", "2min")
       .option("--yes", "do not ask");
   return [

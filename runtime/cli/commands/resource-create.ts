@@ -14,6 +14,7 @@ import { clusterStatus } from "../../model/status.ts";
 import { findAgent, findDevice, refuseMissing, refusePromotion } from "../agents.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
+import { type OperationFlags, operationSpecs } from "../operation-flags.ts";
 import { readInterval, readPairs } from "../pairs.ts";
 import { chosenNow, type SelectionFlags, selectionOf } from "../selection.ts";
 import { authorOf, type ChangeOptions, change, changeCib, preview, tell, withClient } from "../session.ts";
@@ -37,7 +38,7 @@ const FENCE_DEVICE: Kind = {
 };
 
 /** What the command was asked. */
-export interface CreateFlags extends ChangeOptions {
+export interface CreateFlags extends ChangeOptions, Pick<OperationFlags, "op"> {
   readonly param?: readonly string[];
   readonly meta?: readonly string[];
   /** false: none. */
@@ -106,6 +107,7 @@ function readFlags(options: CreateFlags, usual: string): Omit<NewResource, "id" 
   return {
     params: readPairs("--param", options.param),
     meta: readPairs("--meta", options.meta),
+    operations: operationSpecs(options.op),
     ...given({ monitor: readInterval(monitor), group: place, clone: how }),
     disabled: options.disabled === true,
     on: (options.on ?? "").split(",").flatMap((node) => node.trim() || []),

@@ -14,10 +14,11 @@ import { editEach } from "../../model/edits/selection.ts";
 import { cloneAround, cloneEdits, groupEdits, uncloneEdits, ungroupEdits } from "../../model/edits/structure.ts";
 import { primitiveOf, type Update, updateEdits } from "../../model/edits/update.ts";
 import { clusterStatus } from "../../model/status.ts";
-import { type Agent, agentOf, findAgent, refusePromotion } from "../agents.ts";
+import { type Agent, agentOf, findAgent, findDevice, refusePromotion } from "../agents.ts";
 import { agentsBelow, knownAgents } from "../config/known-agents.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
+import { type OperationFlags, operationSpecs } from "../operation-flags.ts";
 import { readInterval, readPairs } from "../pairs.ts";
 import { chosenNow, type SelectionFlags, selectionOf } from "../selection.ts";
 import { authorOf, type ChangeOptions, change, changeCib, preview, queryCib, tell, withClient } from "../session.ts";
@@ -27,7 +28,7 @@ import { isActive, isManaged } from "./resource-create.ts";
 import { awaitRunning } from "./run-wait.ts";
 
 /** What the command was asked. */
-export interface UpdateFlags extends ChangeOptions {
+export interface UpdateFlags extends ChangeOptions, OperationFlags {
   readonly param?: readonly string[];
   readonly meta?: readonly string[];
   /** false: none. */
@@ -35,19 +36,31 @@ export interface UpdateFlags extends ChangeOptions {
   readonly force?: true;
 }
 
-/** Changes its parameters, monitor and meta attributes. */
+/** Changes its parameters, operations and meta attributes. */
 export async function updateResource(io: CliIo, options: UpdateFlags, id: string): Promise<void> {
   const params = readPairs("--param", options.param);
   const meta = readPairs("--meta", options.meta);
   const { monitor: wanted, force = false } = options;
   const monitor = wanted === false || wanted === "" ? "" : readInterval(wanted);
-  if (params.length + meta.length === 0 && monitor === undefined) {
-    const text = "Nothing is to be changed. Say what with --param name=value, --monitor 10s or --meta name=value.";
+  const [set, add, remove] = [
+    operationSpecs(options.op),
+    operationSpecs(options.addOp),
+    operationSpecs(options.removeOp),
+  ];
+  if ([params, meta, set, add, remove].every(({ length }) => length === 0) && monitor === undefined) {
+    const text =
+      'Nothing is to be changed. Say what with --param name=value, --meta name=value or --op "start timeout=60s".';
     throw new CliFailure("usage", EXIT.usage, text);
   }
-  const agent = monitor ? await withClient(io, options, (client) => agentHere(client, id)) : undefined;
-  const monitorTimeout = agent?.timeouts["monitor"];
-  const update: Update = { params, meta, ...given({ monitor, monitorTimeout }), anyName: force };
+  const needsAdvice = Boolean(monitor) || set.length + add.length > 0;
+  const agent = needsAdvice ? await withClient(io, options, (client) => agentHere(client, id)) : undefined;
+  const update: Update = {
+    params,
+    meta,
+    operations: { set, add, remove },
+    ...given({ monitor, advised: agent?.timeouts }),
+    anyName: force,
+  };
   const needsCheck = params.length > 0 || meta.some(([name]) => name === "clone-max");
   await changeAndTell(
     io,
@@ -57,12 +70,13 @@ export async function updateResource(io: CliIo, options: UpdateFlags, id: string
   );
 }
 
-/** The agent of a resource that is there; absent for a fence device, and where several are meant. */
+/** The agent of a resource that is there; absent where several are meant. */
 async function agentHere(client: ApiClient, id: string): Promise<Agent | undefined> {
   const { cib } = await queryCib(client);
   const place = primitiveOf(cib, id);
-  if ("refused" in place || place.element.attributes["class"] === "stonith") return undefined;
-  return await findAgent(client, agentOf(place.element), true);
+  if ("refused" in place) return undefined;
+  const find = place.element.attributes["class"] === "stonith" ? findDevice : findAgent;
+  return await find(client, agentOf(place.element), true);
 }
 
 /** What the command was asked. */

@@ -2,6 +2,7 @@
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
+import { withOperationChanges, withOperations } from "../operation-flags.ts";
 import { planVerb, waitVerb } from "../options.ts";
 import { collect } from "../pairs.ts";
 import { selecting } from "../selection.ts";
@@ -15,11 +16,14 @@ const ID = "its id";
 export function bornVerbs(io: CliIo): Command[] {
   const work = () => import("./resource-create.ts");
   return [
-    planVerb("create", "add a resource, and start it", [
-      "systole resource create web nginx --param configuration=/etc/nginx/site.conf --monitor 10s",
-      "systole resource create shop process --param program=/usr/bin/shop --group site",
-      "systole resource create mail systemd:postfix --on n1,n2",
-    ])
+    withOperations(
+      planVerb("create", "add a resource, and start it", [
+        "systole resource create web nginx --param configuration=/etc/nginx/site.conf --monitor 10s",
+        "systole resource create shop process --param program=/usr/bin/shop --group site",
+        "systole resource create mail systemd:postfix --on n1,n2",
+        "systole resource create app dummy --op start timeout=2min --op monitor interval=30s on-fail=stop",
+      ]),
+    )
       .argument("<resource>", "its id, a name of your choice")
       .argument("<agent>", "what runs it: nginx, ocf:heartbeat:IPaddr2, systemd:postfix, lsb:NAME")
       .option("--param <name=value>", "a parameter of the agent; may be given several times", collect)
@@ -57,11 +61,15 @@ export function bornVerbs(io: CliIo): Command[] {
 export function shapeVerbs(io: CliIo): Command[] {
   const work = () => import("./resource-shape.ts");
   return [
-    waitVerb("update", "change parameters, the monitor or settings of a resource", [
-      "systole resource update web --param configuration=/etc/nginx/new.conf",
-      "systole resource update web --monitor 5s --meta migration-threshold=3",
-      "systole resource update web --meta is-managed=",
-    ])
+    withOperationChanges(
+      waitVerb("update", "change parameters, operations or settings of a resource", [
+        "systole resource update web --param configuration=/etc/nginx/new.conf",
+        "systole resource update web --monitor 5s --meta migration-threshold=3",
+        "systole resource update web --meta is-managed=",
+        "systole resource update web --op stop timeout=5min",
+        "systole resource update web --remove-op monitor interval=5min",
+      ]),
+    )
       .argument("<resource>", ID)
       .option("--param <name=value>", "a parameter; without a value it is deleted; may be given several times", collect)
       .option(

@@ -1,10 +1,10 @@
 // `systole resource …`: what people do with resources.
 
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import type { CliIo } from "../io.ts";
 import { family, nodeVerb, planVerb, waitVerb } from "../options.ts";
 import { type SelectionFlags, selecting } from "../selection.ts";
-import type { SessionOptions } from "../session.ts";
+import type { ChangeOptions, SessionOptions } from "../session.ts";
 import { actionVerbs } from "./resource-action.ts";
 import { bornVerbs, shapeVerbs } from "./resource-verbs.ts";
 import type { ManyFlags } from "./resource-work.ts";
@@ -16,13 +16,21 @@ interface MoveFlags extends SessionOptions {
   readonly wait: boolean;
 }
 
+const work = () => import("./resource-work.ts");
+
 /** The commands. */
 export function resourceCommand(io: CliIo): Command {
-  const work = () => import("./resource-work.ts");
   return family("resource", "add, change, start, stop, move and explain resources", [
     nodeVerb("list", "show all resources and where they run", ["systole resource list"]).action(
       async (options: SessionOptions) => (await work()).listResources(io, options),
     ),
+    nodeVerb("show", "show the configuration, operations, constraints, state and failures of a resource", [
+      "systole resource show web",
+    ])
+      .argument("[resource]", "its id; without it, all are shown")
+      .action(async (id: string | undefined, options: SessionOptions) =>
+        (await import("./resource-show.ts")).showResources(io, options, id, "resources"),
+      ),
     ...bornVerbs(io),
     selecting(
       planVerb("start", "let resources run", [
@@ -41,6 +49,38 @@ export function resourceCommand(io: CliIo): Command {
       .option("--wait", "return when they are stopped")
       .action(async (ids: readonly string[], options: ManyFlags) => (await work()).stopResources(io, options, ids)),
     ...shapeVerbs(io),
+    ...moveVerbs(io),
+    selecting(
+      nodeVerb("cleanup", "forget failures, and check the resources again; all when none is chosen", [
+        "systole resource cleanup web",
+        "systole resource cleanup --node node2",
+      ]),
+      "only on this node",
+    ).action(async (ids: readonly string[], options: SessionOptions & SelectionFlags) =>
+      (await work()).cleanupResources(io, options, ids),
+    ),
+    planVerb(
+      "debug-start",
+      "clear the failures of a stopped resource, have the cluster start it, and show what its agent does",
+      ["systole resource debug-start web"],
+    )
+      .argument("<resource>", "its id; it must be stopped on all nodes")
+      .addOption(new Option("--wait").hideHelp())
+      .action(async (id: string, options: ChangeOptions) =>
+        (await import("./resource-debug.ts")).debugStart(io, options, id),
+      ),
+    ...actionVerbs(io),
+    nodeVerb("why", "say why a resource runs where it does, or does not run", ["systole resource why web"])
+      .argument("<resource>", "its id")
+      .action(async (id: string, options: SessionOptions) => {
+        const { explainResource } = await import("../explain/explain.ts");
+        await explainResource(io, options, id);
+      }),
+  ]);
+}
+
+function moveVerbs(io: CliIo): Command[] {
+  return [
     planVerb("move", "move a resource to a node, or away from where it is", [
       "systole resource move web node2",
       "systole resource move web --lifetime PT1H",
@@ -54,27 +94,20 @@ export function resourceCommand(io: CliIo): Command {
       .action(async (id: string, node: string | undefined, options: MoveFlags) =>
         (await work()).moveResource(io, options, id, node),
       ),
-    waitVerb("clear", "end the moves of a resource", ["systole resource clear web"])
+    planVerb("ban", "keep a resource off a node: the same as move --from", ["systole resource ban web node2"])
+      .argument("<resource>", "its id")
+      .argument("[node]", "where it shall not run; without it, where it runs now")
+      .option("--promoted", "of a promotable clone: only keep it from being promoted there")
+      .option("--lifetime <duration>", "end of the ban, after a time such as 30min or PT1H")
+      .option("--no-wait", "return at once instead of when the resource has left")
+      .action(async (id: string, from: string | undefined, options: MoveFlags) =>
+        (await work()).moveResource(io, from === undefined ? options : { ...options, from }, id, undefined),
+      ),
+    waitVerb("clear", "end the moves and bans of a resource", ["systole resource clear web"])
       .argument("<resource>", "its id")
       .option("--node <node>", "only what concerns this node")
       .action(async (id: string, options: SessionOptions & { node?: string }) =>
         (await work()).clearResource(io, options, id),
       ),
-    selecting(
-      nodeVerb("cleanup", "forget failures, and check the resources again; all when none is chosen", [
-        "systole resource cleanup web",
-        "systole resource cleanup --node node2",
-      ]),
-      "only on this node",
-    ).action(async (ids: readonly string[], options: SessionOptions & SelectionFlags) =>
-      (await work()).cleanupResources(io, options, ids),
-    ),
-    ...actionVerbs(io),
-    nodeVerb("why", "say why a resource runs where it does, or does not run", ["systole resource why web"])
-      .argument("<resource>", "its id")
-      .action(async (id: string, options: SessionOptions) => {
-        const { explainResource } = await import("../explain/explain.ts");
-        await explainResource(io, options, id);
-      }),
-  ]);
+  ];
 }

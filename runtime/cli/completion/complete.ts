@@ -1,6 +1,7 @@
 // What can follow the words that are typed so far. The commands and options come from the program's own definitions.
 
 import type { Command, Option } from "commander";
+import { aliasesAfter, withoutAlias } from "../aliases.ts";
 import type { CliIo } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
 import { namesFor } from "./names.ts";
@@ -19,10 +20,11 @@ export async function complete(
 ): Promise<string[]> {
   const typed = shell === "bash" ? split(words.join(" ")) : words;
   const last = typed.at(-1) ?? "";
-  const { command, path, args, given, open } = follow(program, typed.slice(1, -1));
+  const { command, path, args, given, open } = follow(program, withoutAlias(typed.slice(1, -1)));
   const at: Typed = { command: path.join(" "), args, given };
   const found = await candidates(io, options, command, at, open, last);
-  const fitting = [...new Set(found)].filter((word) => word.startsWith(last) && HARMLESS.test(word));
+  const aliases = aliasesAfter(typed.slice(1, -1)).map(([word]) => word);
+  const fitting = [...new Set([...found, ...aliases])].filter((word) => word.startsWith(last) && HARMLESS.test(word));
   // bash replaces only what stands behind the last of these.
   const kept = shell === "bash" ? Math.max(last.lastIndexOf("="), last.lastIndexOf(":")) + 1 : 0;
   return fitting.map((word) => word.slice(kept));

@@ -3,6 +3,7 @@
 import type { ApiClient } from "../../api/client.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { VERBS } from "../../model/constraint-words.ts";
+import { OPERATION_NAMES } from "../../model/edits/operation-words.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { tagsOf } from "../../model/edits/tag.ts";
 import { ticketsOf } from "../../model/edits/ticket.ts";
@@ -32,6 +33,7 @@ export async function namesFor(
   }
   if (what === "meta") return Object.keys(RESOURCE_META).map((name) => `${name}=`);
   if (what === "value" && at.command === "property set") return CLUSTER_PROPERTIES[at.args[0] ?? ""]?.words ?? [];
+  if (what === "operation...") return OPERATION_NAMES;
   if (what === "on|off") return ["on", "off"];
   if (what === "words" && at.args.length === (at.args[0] === "promoted" ? 2 : 1)) return VERBS;
   try {

@@ -8,13 +8,9 @@ import { didYouMean } from "../nearest.ts";
 import { RESOURCE_META } from "../validate/options.ts";
 import { ID } from "../validate/values.ts";
 import { WATCHDOG } from "../watchdog.ts";
-import {
-  advisedId,
-  type DefaultTimeout,
-  defaultTimeouts,
-  shortDefaultNotes,
-  underDefaults,
-} from "./advised-timeouts.ts";
+import { advisedId, defaultTimeouts, shortDefaultNotes, underDefaults } from "./advised-timeouts.ts";
+import type { OperationSpec } from "./operation-words.ts";
+import { changeOperations, MONITOR_TIMEOUT } from "./operations.ts";
 import { refusedOption } from "./options.ts";
 import { type EditResult, findAnyNode, findResource, idMaker, plan, type Refused, resourcePlaces } from "./plan.ts";
 
@@ -31,6 +27,8 @@ export interface NewResource {
   readonly monitor?: string;
   /** The timeouts that the agent advises. */
   readonly timeouts: Readonly<Record<string, string>>;
+  /** What differs from the usual operations. */
+  readonly operations?: readonly OperationSpec[];
   readonly clone?: "clone" | "promotable";
   /** What the agent needs of a clone; `meta` overrides it. */
   readonly cloneMeta?: CloneMeta;
@@ -64,17 +62,26 @@ export function createEdits(cib: Element, wish: NewResource): EditResult {
   const fresh = idMaker(cib);
   fresh(wish.id);
   const defaults = defaultTimeouts(childNamed(cib, "configuration"));
-  const primitive = primitiveOf(wish, defaults, fresh);
+  const { id, agent, timeouts: advised, clone } = wish;
+  const usual = operationsOf({ ...wish, timeouts: {}, advised: calledTimeouts(advised, clone) }, fresh);
+  const changed = changeOperations(
+    usual.map((operation) => underDefaults(operation, agent, defaults)),
+    { set: wish.operations ?? [] },
+    { id, agent, advised, isPromotable: clone === "promotable", defaults, fresh },
+  );
+  if ("refused" in changed) return changed;
+  const primitive = primitiveOf(wish, changed.operations, fresh);
   const placed = place(cib, wish, primitive, fresh);
   if ("refused" in placed) return placed;
   const bound = boundTo(cib, placed.whole, wish, fresh);
   if ("refused" in bound) return bound;
   const { class: kind, provider, type } = wish.agent;
-  const agent = [kind, provider, type].filter((part) => part !== undefined).join(":");
-  const summary = `"${wish.id}" (${agent}) is added${placed.where}.`;
+  const reference = [kind, provider, type].filter((part) => part !== undefined).join(":");
+  const summary = `"${id}" (${reference}) is added${placed.where}.`;
   return plan([...placed.edits, ...bound.edits], summary, [
     ...placed.notes,
     ...bound.notes,
+    ...changed.notes,
     ...shortDefaultNotes([primitive], defaults),
   ]);
 }
@@ -104,15 +111,12 @@ function isOfClone(name: string, { cloneMeta = {} }: NewResource): boolean {
   return OF_CLONES.test(name) || Object.hasOwn(cloneMeta, name);
 }
 
-function primitiveOf(wish: NewResource, defaults: DefaultTimeout, fresh: (wanted: string) => string): Element {
+function primitiveOf(wish: NewResource, operations: readonly Element[], fresh: (wanted: string) => string): Element {
   const { id, agent, params, clone, disabled } = wish;
   const own = wish.meta.filter(([name]) => clone === undefined || !isOfClone(name, wish));
   const meta = disabled
     ? [...own.filter(([name]) => name !== "target-role"), ["target-role", "Stopped"] as const]
     : own;
-  const operations = operationsOf({ ...wish, timeouts: {}, advised: calledTimeouts(wish.timeouts, clone) }, fresh).map(
-    (operation) => underDefaults(operation, agent, defaults),
-  );
   return element("primitive", { id, ...agent }, [
     ...pairSet("instance_attributes", `${id}-instance_attributes`, params, fresh),
     ...pairSet("meta_attributes", `${id}-meta_attributes`, meta, fresh),
@@ -132,9 +136,6 @@ export function pairSet(
   const nvpairs = pairs.map(([key, value]) => element("nvpair", { id: fresh(`${id}-${key}`), name: key, value }));
   return [element(name, { id }, nvpairs)];
 }
-
-/** For a monitor whose agent advises nothing. */
-export const MONITOR_TIMEOUT = "20s";
 
 interface WantedOperations extends Pick<NewResource, "id" | "agent" | "monitor" | "clone"> {
   /** By operation: the timeouts that the operator has chosen, and those that the agent advises. */

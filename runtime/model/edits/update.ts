@@ -1,13 +1,24 @@
-// `resource update`: parameters and the monitor of a resource that is there.
+// `resource update`: parameters, meta attributes and operations of a resource that is there.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import {
+  childNamed,
+  childrenNamed,
+  type Element,
+  element,
+  sameElement,
+  sameElements,
+  withChildren,
+} from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { parseIntervalMs } from "../duration.ts";
 import { didYouMean } from "../nearest.ts";
-import { metaEdits } from "./meta.ts";
+import { isTrue } from "../text.ts";
+import { defaultTimeouts } from "./advised-timeouts.ts";
+import { metaEdits, metaHome } from "./meta.ts";
+import { changeOperations, type OperationChanges, operationText } from "./operations.ts";
 import { deleteOption, type OptionHome, readOption, readOptions, setOption } from "./options.ts";
-import { type EditResult, findResource, freshId, plan, type Refused, type ResourcePlace, stepTo } from "./plan.ts";
+import { type EditResult, findResource, idMaker, plan, type Refused, type ResourcePlace, stepTo } from "./plan.ts";
 
 type Pair = readonly [name: string, value: string];
 
@@ -17,21 +28,24 @@ export interface Update {
   readonly meta?: readonly Pair[];
   /** The interval; "" for no monitor. */
   readonly monitor?: string;
-  /** Of a monitor that is new. */
-  readonly monitorTimeout?: string;
+  readonly operations?: OperationChanges;
+  /** The timeouts that the agent advises. */
+  readonly advised?: Readonly<Record<string, string>>;
   readonly anyName?: boolean;
 }
 
 /** Changes several things of a resource at once. */
 export function updateEdits(cib: Element, id: string, update: Update): EditResult {
-  const { params = [], meta = [], monitor, monitorTimeout = "20s", anyName = false } = update;
+  const { params = [], meta = [], monitor, operations = {}, anyName = false } = update;
+  const hasOperations = monitor !== undefined || Object.values(operations).some((specs) => specs.length > 0);
   const steps: ((now: Element) => EditResult)[] = [
     ...params.map((pair) => (now: Element) => paramEdits(now, id, pair)),
     ...(meta.length === 0 ? [] : [(now: Element) => metaEdits(now, id, meta, anyName)]),
-    ...(monitor === undefined ? [] : [(now: Element) => monitorEdits(now, id, monitor, monitorTimeout)]),
+    ...(hasOperations ? [(now: Element) => operationEdits(now, id, update)] : []),
   ];
   const edits: CibEdit[] = [];
   const done: string[] = [];
+  const notes: string[] = [];
   let now = cib;
   for (const step of steps) {
     const made = step(now);
@@ -40,9 +54,10 @@ export function updateEdits(cib: Element, id: string, update: Update): EditResul
     if (!changed.ok) return { refused: changed.reason, code: changed.code };
     now = changed.cib;
     edits.push(...made.edits);
+    notes.push(...made.notes);
     if (made.edits.length > 0) done.push(made.summary);
   }
-  return edits.length === 0 ? plan([], `"${id}" is already so.`) : plan(edits, done.join(" "));
+  return edits.length === 0 ? plan([], `"${id}" is already so.`) : plan(edits, done.join(" "), notes);
 }
 
 /** The primitive that is meant: also by the name of the clone around it. */
@@ -72,43 +87,57 @@ function paramEdits(cib: Element, id: string, [name, value]: Pair): EditResult {
   return { refused: `"${own}" has no parameter "${name}", so there is nothing to delete.${hint}` };
 }
 
-function monitorEdits(cib: Element, id: string, interval: string, timeout: string): EditResult {
+function operationEdits(cib: Element, id: string, { monitor, operations = {}, advised = {} }: Update): EditResult {
   const place = primitiveOf(cib, id);
   if ("refused" in place) return place;
-  const { element: primitive, path } = place;
+  const { element: primitive, path, parents } = place;
   const own = primitive.attributes["id"] ?? id;
-  const section = childNamed(primitive, "operations");
-  const monitors = childrenNamed(section, "op").filter(
-    ({ attributes }) => attributes["name"] === "monitor" && parseIntervalMs(attributes["interval"]) > 0,
+  const section = childNamed(primitive, "operations") ?? element("operations");
+  const shared = section.attributes["id-ref"];
+  if (shared !== undefined) {
+    return {
+      refused: `"${own}" shares the operations "${shared}" with another resource. Change them there.`,
+      code: "operation",
+    };
+  }
+  const configuration = childNamed(cib, "configuration");
+  const templates = childrenNamed(childNamed(configuration, "resources"), "template");
+  const template = templates.find(({ attributes }) => attributes["id"] === primitive.attributes["template"]);
+  const { remove = [], set = [], add = [] } = operations;
+  const changed = changeOperations(
+    monitor === "" ? section.children.filter((one) => !isMonitor(one)) : section.children,
+    { remove, set: monitor ? [{ name: "monitor", options: { interval: monitor } }, ...set] : set, add },
+    {
+      ...{ id: own, agent: (template ?? primitive).attributes, advised, isPromotable: parents.some(isPromotable) },
+      template: childrenNamed(childNamed(template, "operations"), "op"),
+      ...{ defaults: defaultTimeouts(configuration), fresh: idMaker(cib) },
+    },
   );
-  const home = [...path, section === undefined ? { name: "operations" } : stepTo(section)];
-  if (interval === "") {
-    const edits = monitors.map((monitor) => ({ edit: "delete", path: [...home, stepTo(monitor)] }) as const);
-    return plan(edits, `"${own}" has no monitor any more: nobody notices when it fails.`);
-  }
-  const summary = `"${own}" is looked at every ${interval}.`;
-  if (monitors.length === 0) {
-    const made = { id: freshId(cib, `${own}-monitor`), name: "monitor", interval, timeout };
-    const op = element("op", made);
-    if (section !== undefined) return plan([{ edit: "put", parent: home, element: op }], summary);
-    return plan([{ edit: "put", parent: path, element: element("operations", {}, [op]) }], summary);
-  }
-  const roles = new Set(monitors.map(({ attributes }) => attributes["role"]));
-  if (roles.size < monitors.length) {
-    const list = monitors.map(({ attributes }) => attributes["interval"]).join(", ");
-    const text = `"${own}" has several monitors (every ${list}), so it is not clear which is meant. Change them with "systole cib apply".`;
-    return { refused: text, code: "ambiguous" };
-  }
-  // Each role has its own, and no two may have the same interval.
-  const ordered = [...monitors].sort((a, b) => Number(isOfPromoted(b)) - Number(isOfPromoted(a)));
-  const edits = ordered.flatMap((monitor, at): CibEdit[] => {
-    const wanted = at === 0 ? interval : `${parseIntervalMs(interval) / 1_000 + at}s`;
-    if (parseIntervalMs(monitor.attributes["interval"]) === parseIntervalMs(wanted)) return [];
-    return [{ edit: "set", path: [...home, stepTo(monitor)], attributes: { interval: wanted } }];
-  });
-  return plan(edits, summary);
+  if ("refused" in changed) return changed;
+  const [before, after] = [section.children, changed.operations];
+  if (sameElements(before, after)) return plan([], "");
+  const texts = (these: readonly Element[], others: readonly Element[]): string =>
+    these
+      .filter((one) => !others.some((other) => sameElement(one, other)))
+      .map(operationText)
+      .join("; ");
+  const [made, gone] = [texts(after, before), texts(before, after)];
+  const summary = [
+    ...(made !== "" ? [`"${own}" now has: ${made}.`] : []),
+    ...(gone !== "" ? [made === "" ? `Removed from "${own}": ${gone}.` : `Before: ${gone}.`] : []),
+  ].join(" ");
+  const isUnwatched = before.some(isMonitor) && !after.some(isMonitor) && template === undefined;
+  const notes = isUnwatched ? [`"${own}" has no monitor any more: nobody notices when it fails.`] : [];
+  return plan([{ edit: "put", parent: path, element: withChildren(section, after) }], summary, [
+    ...notes,
+    ...changed.notes,
+  ]);
 }
 
-function isOfPromoted({ attributes }: Element): boolean {
-  return /^(promoted|master)$/i.test(attributes["role"] ?? "");
+function isMonitor({ attributes }: Element): boolean {
+  return attributes["name"] === "monitor" && parseIntervalMs(attributes["interval"]) > 0;
+}
+
+function isPromotable(parent: Element): boolean {
+  return parent.name === "master" || isTrue(readOption(metaHome({ element: parent, path: [] }), "promotable"));
 }

@@ -210,6 +210,13 @@ test("an action with a warning runs only after confirmation", async (t) => {
   );
 });
 
+test("an action of a clone needs its node, and a destructive one is never suggested", async (t) => {
+  const { node, asked } = await cluster(t);
+  assert.equal((await node.run("resource action db check")).code, 64);
+  assert.doesNotMatch((await node.run("resource action db reinfo --node n1")).err, /Did you mean/);
+  assert.equal(asked.length, 0);
+});
+
 test("actions are listed, and bad input reaches no agent", async (t) => {
   const { node, asked } = await cluster(t);
   const { actions } = JSON.parse((await node.run("resource action dbs --json")).out);

@@ -60,8 +60,8 @@ describe("resource update", () => {
     assert.match(text, /id="db-m" name="monitor" interval="6s"/);
     const none = after(CIB, updateEdits(CIB, "web", { monitor: "" }));
     assert.doesNotMatch(section(none, "resources"), /web-m/);
-    const again = after(none, updateEdits(none, "web", { monitor: "7s", monitorTimeout: "3s" }));
-    assert.match(section(again, "resources"), /id="web-monitor" name="monitor" interval="7s" timeout="3s"/);
+    const again = after(none, updateEdits(none, "web", { monitor: "7s", advised: { monitor: "3s" } }));
+    assert.match(section(again, "resources"), /id="web-monitor-advised-3s" name="monitor" interval="7s" timeout="3s"/);
   });
 });
 

@@ -1,0 +1,95 @@
+// One resource on a screen: its state, failures, configuration and constraints.
+
+import type { ClusterStatus } from "../../model/status/schema.ts";
+import { failedOperationTexts, failureText } from "../../model/status/words.ts";
+import type { OperationDetails, ResourceConfiguration, ResourceDetails } from "../commands/resource-details.ts";
+import { renderResources } from "./status.ts";
+import { columns, line, type RenderOptions, span, wrap } from "./text.ts";
+
+const TIMEOUT_FROM: Readonly<Record<OperationDetails["timeoutFrom"], string>> = {
+  operation: "",
+  agent: " (advised)",
+  default: " (default)",
+  "built-in": " (built in)",
+};
+
+export function renderDetails(details: ResourceDetails, status: ClusterStatus, screen: RenderOptions): string[] {
+  const { state, parents, tags, constraints, fenceLevels, failures, failedOperations } = details;
+  // A value that is cut off would be a wrong value.
+  const options = { ...screen, width: Number.POSITIVE_INFINITY };
+  const section = (title: string, lines: readonly string[]): string[] =>
+    lines.length === 0 ? [] : ["", line([span(title, "bold")], options), ...lines];
+  const facts = [
+    ...(parents.length === 0 ? [] : [`Member of ${parents.join(", in ")}`]),
+    ...(tags.length === 0 ? [] : [`Tags: ${tags.join(", ")}`]),
+  ];
+  return [
+    ...configurationLines(details, "", options, facts),
+    ...section(
+      "Constraints",
+      columns(
+        constraints.map(({ id, text }) => [span(`  ${text}`), span(id, "dim")]),
+        "  ",
+        options,
+      ),
+    ),
+    ...section(
+      "Fence levels",
+      fenceLevels.flatMap(({ target, level, devices }) =>
+        wrap(`${target}, level ${level}: ${devices.join(" and ")}`, "  ", screen),
+      ),
+    ),
+    ...section("State", state === undefined ? [] : renderResources({ ...status, resources: [state] }, screen).slice(1)),
+    ...section("Failures", [
+      ...failedOperationTexts(failedOperations).flatMap((text) => wrap(text, "  ", screen, "bad")),
+      ...failures.flatMap((failure) => wrap(failureText(failure), "  ", screen, "warn")),
+    ]),
+  ];
+}
+
+function configurationLines(
+  resource: ResourceConfiguration,
+  indent: string,
+  options: RenderOptions,
+  facts: readonly string[] = [],
+): string[] {
+  const { id, kind, agent, description, parameters, conditionalParameters, meta, utilization, operations } = resource;
+  const text = (words: string): string => line([span(`${indent}  ${words}`)], options);
+  const pairs = (title: string, values: Readonly<Record<string, string>>): string[] => {
+    const lines = Object.entries(values).map((pair) => text(`  ${pair.join("=")}`));
+    return lines.length === 0 ? [] : [text(title), ...lines];
+  };
+  const rows = operations.map((operation) => operationCells(operation, `${indent}    `).map((cell) => span(cell)));
+  return [
+    line([span(`${indent}${id}`, "bold"), span(`  ${agent ?? kind}`, "dim")], options),
+    ...[...(description === undefined ? [] : [description]), ...facts].map(text),
+    ...pairs("Parameters", parameters),
+    ...Object.entries(conditionalParameters).flatMap(([set, values]) =>
+      pairs(`Parameters under the rule of ${set}`, values),
+    ),
+    ...pairs("Meta attributes", meta),
+    ...pairs("Utilization", utilization),
+    ...(rows.length === 0 ? [] : [text("Operations"), ...columns(rows, "  ", options)]),
+    ...resource.members.flatMap((member) => configurationLines(member, `${indent}  `, options)),
+  ];
+}
+
+function operationCells(operation: OperationDetails, indent: string): string[] {
+  const { name, intervalMs, role, timeoutMs, timeoutFrom, onFail, options } = operation;
+  const which = [
+    name,
+    ...(name === "monitor" ? [`interval=${duration(intervalMs)}`] : []),
+    ...(role ? [`role=${role}`] : []),
+  ];
+  const others = Object.entries(options).map((pair) => pair.join("="));
+  return [
+    `${indent}${which.join(" ")}`,
+    `timeout=${duration(timeoutMs)}${TIMEOUT_FROM[timeoutFrom]}`,
+    [`on-fail=${onFail}`, ...others].join(" "),
+  ];
+}
+
+/** As `--op` takes it. */
+function duration(milliseconds: number): string {
+  return milliseconds % 1_000 === 0 ? `${milliseconds / 1_000}s` : `${milliseconds}ms`;
+}

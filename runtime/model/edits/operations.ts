@@ -1,0 +1,271 @@
+// Adds, changes and removes the operations of a primitive. All changes are checked together, and one fault refuses them all.
+
+import {
+  childNamed,
+  childrenNamed,
+  type Element,
+  element,
+  withAttributes,
+  withChildren,
+} from "../../kernel/cib/element.ts";
+import { parseIntervalMs } from "../duration.ts";
+import { inheritedOperations } from "../operations.ts";
+import { adviceOf, advisedId, type DefaultTimeout, underDefaults } from "./advised-timeouts.ts";
+import { CHECK_LEVEL, type OperationSpec } from "./operation-words.ts";
+import type { Refused } from "./plan.ts";
+
+/** For a monitor whose agent advises nothing. */
+export const MONITOR_TIMEOUT = "20s";
+
+const STOP_REMOVED = "Warning: without a default timeout, the stop now has 20s. A stop that times out gets its node fenced.";
+
+/** Applied in this order. */
+export interface OperationChanges {
+  readonly remove?: readonly OperationSpec[];
+  /** Changes the operations that each describes, or adds one. */
+  readonly set?: readonly OperationSpec[];
+  /** Always adds one: a second monitor for a role. */
+  readonly add?: readonly OperationSpec[];
+}
+
+/** What is known of the resource. */
+export interface OperationOwner {
+  readonly id: string;
+  readonly agent: Readonly<Record<string, string>>;
+  readonly isPromotable: boolean;
+  /** The timeouts that its agent advises. */
+  readonly advised: Readonly<Record<string, string>>;
+  readonly defaults: DefaultTimeout;
+  /** The operations of its template. */
+  readonly template?: readonly Element[];
+  readonly fresh: (wanted: string) => string;
+}
+
+const intervalOf = ({ attributes }: Element): number => parseIntervalMs(attributes["interval"]);
+const isPromoted = (role = ""): boolean => /^(promoted|master)$/i.test(role);
+const isForPromoted = ({ attributes }: Element): boolean => isPromoted(attributes["role"]);
+const refuse = (refused: string): Refused => ({ refused: `${refused} Nothing was changed.`, code: "operation" });
+
+/** `monitor interval=10s role=Promoted timeout=20s`: the words of `--op`. */
+export function operationText({ attributes: { id, name, interval, description, ...options } }: Element): string {
+  const recurs = name === "monitor" ? [`interval=${interval}`] : [];
+  return [name, ...recurs, ...Object.entries(options).map((pair) => pair.join("="))].join(" ");
+}
+
+/** The children of <operations> afterwards, and warnings. */
+export function changeOperations(
+  before: readonly Element[],
+  { remove = [], set = [], add = [] }: OperationChanges,
+  owner: OperationOwner,
+): { readonly operations: readonly Element[]; readonly notes: readonly string[] } | Refused {
+  const editor = new Editor(before, owner);
+  // A spec without a role is for the monitors that no other one has named.
+  const ordered = [...set].sort((a, b) => Number("role" in b.options) - Number("role" in a.options));
+  const steps = [
+    ...remove.map((spec) => () => editor.remove(spec)),
+    ...ordered.map((spec) => () => editor.set(spec)),
+    ...add.map((spec) => () => editor.add(spec)),
+  ];
+  for (const step of steps) {
+    const refusal = step();
+    if (refusal !== undefined) return refusal;
+  }
+  const { operations, changed } = editor;
+  const refusal = [...changed].map((one) => refusedOperation(one, operations, owner)).find((one) => one !== undefined);
+  return refusal ?? { operations, notes: [...[...set, ...add].flatMap((spec) => warningsAbout(spec, owner)), ...(remove.some(({ name }) => name === "stop") ? [STOP_REMOVED] : [])] };
+}
+
+class Editor {
+  operations: Element[];
+  readonly changed = new Set<Element>();
+  readonly #owner: OperationOwner;
+
+  constructor(operations: readonly Element[], owner: OperationOwner) {
+    this.operations = [...operations];
+    this.#owner = owner;
+  }
+
+  remove(spec: OperationSpec): Refused | undefined {
+    const { id, template = [] } = this.#owner;
+    const other = Object.keys(spec.options).find((name) => name !== "interval" && name !== "role");
+    if (other !== undefined)
+      return refuse(
+        `An operation is removed by its name, interval and role, not by ${other}. To delete only the option, write --op "${spec.name} ${other}=".`,
+      );
+    const found = withInterval(fitting(this.operations, spec), spec);
+    this.operations = this.operations.filter((one) => !found.includes(one));
+    if (found.length > 0) return undefined;
+    if (withInterval(fitting(template, spec), spec).length > 0)
+      return refuse(`This ${spec.name} belongs to the template of "${id}".`);
+    return refuse(`"${id}" has no such ${spec.name} operation. "systole resource show ${id}" lists its operations.`);
+  }
+
+  set(spec: OperationSpec): Refused | undefined {
+    if (Object.keys(spec.options).length === 0)
+      return refuse(`Say what to set for ${spec.name}, as in "${spec.name} timeout=60s".`);
+    this.#copyInherited(spec);
+    const { interval, role } = spec.options;
+    const all = fitting(this.operations, spec);
+    const exact = withInterval(all, spec);
+    // Without a role, the interval of the promoted monitor does not single it out.
+    const isSingledOut = interval === undefined || role !== undefined || exact.some((one) => !isForPromoted(one));
+    if (exact.length > 0 && isSingledOut) {
+      for (const one of exact) this.#change(one, spec.options);
+      return undefined;
+    }
+    const open = all.filter((one) => !this.changed.has(one));
+    if (open.length === 0) return this.add(spec);
+    const promoted = open.filter(isForPromoted);
+    const others = open.filter((one) => !isForPromoted(one));
+    if (promoted.length > 1 || others.length > 1) {
+      const list = open.map(({ attributes }) => attributes["interval"]).join(", ");
+      return refuse(
+        `"${this.#owner.id}" has several monitors (every ${list}), and none with the interval ${interval}. Add one with --add-op, or replace one with --remove-op and --add-op.`,
+      );
+    }
+    for (const [at, one] of [...promoted, ...others].entries()) this.#change(one, staggered(spec.options, at));
+    return undefined;
+  }
+
+  add({ name, options }: OperationSpec): Refused | undefined {
+    const { id, isPromotable } = this.#owner;
+    if (name === "monitor" && options["interval"] === undefined)
+      return refuse(`A new monitor of "${id}" needs an interval, as in "monitor interval=10s".`);
+    // An operation of the resource would hide those of its template.
+    this.#copyInherited({ name, options });
+    const isUnwatched = isPromotable && fitting(this.operations, { name, options: {} }).length === 0;
+    const needsRoles = isUnwatched && parseIntervalMs(options["interval"]) > 0 && options["role"] === undefined;
+    const each: readonly OperationSpec["options"][] = needsRoles
+      ? ["Promoted", "Unpromoted"].map((role, at) => ({ ...staggered(options, at), role }))
+      : [options];
+    for (const own of each) {
+      const { role, interval = "0s" } = own;
+      const wanted = `${id}-${name}${role === undefined ? "" : `-${role.toLowerCase()}`}`;
+      const made = element("op", { id: wanted, name, interval });
+      this.operations.push(made);
+      this.#change(made, { timeout: "", ...own }, true);
+    }
+    return undefined;
+  }
+
+  #copyInherited(spec: OperationSpec): void {
+    const { id, template = [], fresh } = this.#owner;
+    const copy = (part: Element): Element => {
+      const own =
+        part.attributes["id"] === undefined
+          ? part
+          : withAttributes(part, { id: fresh(`${id}-${part.attributes["id"]}`) });
+      return withChildren(own, own.children.map(copy));
+    };
+    const inherited = inheritedOperations(this.operations, template);
+    this.operations.push(...inherited.filter(({ attributes }) => attributes["name"] === spec.name).map(copy));
+  }
+
+  #change(operation: Element, { [CHECK_LEVEL]: level, ...options }: OperationSpec["options"], isNew = false): void {
+    const { agent, advised, defaults, fresh } = this.#owner;
+    const { id = "", name = "" } = operation.attributes;
+    const attributes = Object.fromEntries(Object.entries(options).map(([key, value]) => [key, value || undefined]));
+    if (parseIntervalMs(options["interval"]) === intervalOf(operation)) delete attributes["interval"];
+    if (options["timeout"] !== undefined) {
+      const usual = advised[name] ?? adviceOf(operation) ?? (name === "monitor" ? MONITOR_TIMEOUT : undefined);
+      const wanted = advisedId(id, options["timeout"] === "" ? usual : undefined);
+      if (isNew || wanted !== id) attributes["id"] = fresh(wanted);
+    }
+    const timed = underDefaults(withAttributes(operation, attributes), agent, defaults);
+    const next = level === undefined ? timed : withCheckLevel(timed, level, fresh);
+    this.operations[this.operations.indexOf(operation)] = next;
+    this.changed.delete(operation);
+    this.changed.add(next);
+  }
+}
+
+/** By name and role. The monitor with the interval 0 is the probe, which is meant only by that interval. */
+function fitting(operations: readonly Element[], { name, options: { role, interval } }: OperationSpec): Element[] {
+  const recurs = name === "monitor" && (interval === undefined || parseIntervalMs(interval) > 0);
+  return operations.filter(
+    (one) =>
+      one.name === "op" &&
+      one.attributes["name"] === name &&
+      (name !== "monitor" || intervalOf(one) > 0 === recurs) &&
+      (role === undefined || isPromoted(role) === isForPromoted(one)),
+  );
+}
+
+function withInterval(
+  operations: readonly Element[],
+  { name, options: { interval } }: OperationSpec,
+): readonly Element[] {
+  if (interval === undefined || name !== "monitor") return operations;
+  return operations.filter((one) => intervalOf(one) === parseIntervalMs(interval));
+}
+
+/** Two monitors of one resource cannot have the same interval, so each further one gets a second more. */
+function staggered(options: OperationSpec["options"], seconds: number): OperationSpec["options"] {
+  if (seconds === 0) return options;
+  const intervalMs = parseIntervalMs(options["interval"]) + seconds * 1_000;
+  return { ...options, interval: intervalMs % 1_000 === 0 ? `${intervalMs / 1_000}s` : `${intervalMs}ms` };
+}
+
+function withCheckLevel(operation: Element, value: string, fresh: OperationOwner["fresh"]): Element {
+  const isLevel = ({ attributes }: Element): boolean => attributes["name"] === CHECK_LEVEL;
+  const present = childrenNamed(childNamed(operation, "instance_attributes"), "nvpair").find(isLevel);
+  if ((present?.attributes["value"] ?? "") === value) return operation;
+  const kept = operation.children.flatMap((set) => {
+    if (set.name !== "instance_attributes" || !set.children.some(isLevel)) return [set];
+    return set.children.every(isLevel)
+      ? []
+      : [
+          withChildren(
+            set,
+            set.children.filter((pair) => !isLevel(pair)),
+          ),
+        ];
+  });
+  if (value === "") return withChildren(operation, kept);
+  const id = fresh(`${advisedId(operation.attributes["id"] ?? "", undefined)}-instance_attributes`);
+  const pair = element("nvpair", { id: fresh(`${id}-${CHECK_LEVEL}`), name: CHECK_LEVEL, value });
+  return withChildren(operation, [...kept, element("instance_attributes", { id }, [pair])]);
+}
+
+/** What the scheduler would ignore. */
+function refusedOperation(
+  operation: Element,
+  all: readonly Element[],
+  { id, isPromotable }: OperationOwner,
+): Refused | undefined {
+  const { name, interval, role, "on-fail": onFail } = operation.attributes;
+  if (
+    all.some((one) => one !== operation && one.attributes["name"] === name && intervalOf(one) === intervalOf(operation))
+  ) {
+    if (name !== "monitor") return refuse(`"${id}" has a ${name} operation already. Change it with --op.`);
+    return refuse(
+      `"${id}" would have two monitors with the interval ${interval}, and neither would run. Give each its own interval.`,
+    );
+  }
+  if (!isPromotable && role !== undefined && role.toLowerCase() !== "started") {
+    return refuse(`"${id}" is not promotable, so a monitor for the role ${role} would never run.`);
+  }
+  if (name === "stop" && (onFail === "stop" || onFail === "standby" || onFail === "demote")) {
+    return refuse(`A failed stop cannot be followed by on-fail=${onFail}. Use fence or block.`);
+  }
+  if (onFail === "demote" && name !== "promote" && !(isForPromoted(operation) && intervalOf(operation) > 0)) {
+    return refuse(`on-fail=demote is only for promote and for "monitor role=Promoted".`);
+  }
+  return undefined;
+}
+
+function warningsAbout({ name, options }: OperationSpec, { id, advised }: OperationOwner): string[] {
+  const { timeout, "on-fail": onFail } = options;
+  if (name !== "stop") return [];
+  const isShort = timeout && parseIntervalMs(timeout) < parseIntervalMs(advised[name]);
+  return [
+    ...(isShort
+      ? [
+          `Warning: the agent advises ${advised[name]} for the stop of "${id}". A stop that times out gets its node fenced.`,
+        ]
+      : []),
+    ...(onFail === "ignore"
+      ? [`Warning: after a failed stop, "${id}" can now be started elsewhere while it still runs.`]
+      : []),
+  ];
+}
