@@ -11,13 +11,14 @@ import {
 import { parseIntervalMs } from "../duration.ts";
 import { inheritedOperations } from "../operations.ts";
 import { adviceOf, advisedId, type DefaultTimeout, underDefaults } from "./advised-timeouts.ts";
-import { CHECK_LEVEL, type OperationSpec } from "./operation-words.ts";
+import { CHECK_LEVEL, OPERATION_OPTIONS, type OperationSpec } from "./operation-words.ts";
 import type { Refused } from "./plan.ts";
 
 /** For a monitor whose agent advises nothing. */
 export const MONITOR_TIMEOUT = "20s";
 
-const STOP_REMOVED = "Warning: without a default timeout, the stop now has 20s. A stop that times out gets its node fenced.";
+const STOP_REMOVED =
+  "Warning: without a default timeout, the stop now has 20s. A stop that times out gets its node fenced.";
 
 /** Applied in this order. */
 export interface OperationChanges {
@@ -47,9 +48,10 @@ const isForPromoted = ({ attributes }: Element): boolean => isPromoted(attribute
 const refuse = (refused: string): Refused => ({ refused: `${refused} Nothing was changed.`, code: "operation" });
 
 /** `monitor interval=10s role=Promoted timeout=20s`: the words of `--op`. */
-export function operationText({ attributes: { id, name, interval, description, ...options } }: Element): string {
-  const recurs = name === "monitor" ? [`interval=${interval}`] : [];
-  return [name, ...recurs, ...Object.entries(options).map((pair) => pair.join("="))].join(" ");
+export function operationText({ attributes }: Element): string {
+  const shown = Object.keys(OPERATION_OPTIONS).filter((option) => option !== "interval" || attributes["name"] === "monitor");
+  const options = shown.flatMap((option) => (attributes[option] === undefined ? [] : [`${option}=${attributes[option]}`]));
+  return [attributes["name"], ...options].join(" ");
 }
 
 /** The children of <operations> afterwards, and warnings. */
@@ -72,7 +74,15 @@ export function changeOperations(
   }
   const { operations, changed } = editor;
   const refusal = [...changed].map((one) => refusedOperation(one, operations, owner)).find((one) => one !== undefined);
-  return refusal ?? { operations, notes: [...[...set, ...add].flatMap((spec) => warningsAbout(spec, owner)), ...(remove.some(({ name }) => name === "stop") ? [STOP_REMOVED] : [])] };
+  return (
+    refusal ?? {
+      operations,
+      notes: [
+        ...[...set, ...add].flatMap((spec) => warningsAbout(spec, owner)),
+        ...(remove.some(({ name }) => name === "stop") ? [STOP_REMOVED] : []),
+      ],
+    }
+  );
 }
 
 class Editor {

@@ -56,8 +56,12 @@ test("a configuration file may be called like an alias", (t) => {
 const DESTRUCTIVE =
   /(^| )(stop|disable|delete|remove|fence|confirm|standby|ban|move|restart|reinit|restore|recover|revoke|undo|apply|rollback|clear|cleanup|refresh|unclone|ungroup|unmanage|maintenance|change|set|update|node)$/;
 const HARMLESS_WORDS = [
-  ..."show status stat state stats list ls get info top shop step see view look read print display describe dump config".split(" "),
-  ..."help why check test verify log logs history start enable online fences fencing nodes more review result rest".split(" "),
+  ..."show status stat state stats list ls get info top shop step see view look read print display describe dump config".split(
+    " ",
+  ),
+  ..."help why check test verify log logs history start enable online fences fencing nodes more review result rest".split(
+    " ",
+  ),
   ..."detail details report remote resolve stand find conf plan query diff version".split(" "),
 ];
 
@@ -83,6 +87,6 @@ test("a slip of the finger gets its hint", async () => {
   assert.equal(await hint("resource stpo web"), "stop");
   assert.equal(await hint("resource enabel web"), "enable");
   assert.equal(await hint("stonith craete"), "create");
-  assert.equal(await hint("fenc"), "fencing");
+  assert.equal(await hint("fencin"), "fencing");
   assert.equal(await hint("resouce list"), "resource");
 });

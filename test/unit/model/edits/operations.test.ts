@@ -32,7 +32,10 @@ function created(text = "", clone?: "promotable"): Element {
 type Texts = { readonly set?: string; readonly add?: string; readonly remove?: string };
 
 function update(cib: Element, { set, add, remove }: Texts, id = "web"): EditResult {
-  return updateEdits(cib, id, { operations: { set: specs(set), add: specs(add), remove: specs(remove) }, advised: ADVISED });
+  return updateEdits(cib, id, {
+    operations: { set: specs(set), add: specs(add), remove: specs(remove) },
+    advised: ADVISED,
+  });
 }
 
 const updated = (cib: Element, texts: Texts, id = "web"): Element => after(cib, update(cib, texts, id));
@@ -55,18 +58,24 @@ test("a monitor without a role is meant for each role that is not named", () => 
     "monitor interval=11s timeout=1min role=Unpromoted",
   ]);
   assert.deepEqual(monitors("monitor interval=10s monitor role=promoted interval=11s on-fail=demote"), [
-    "monitor interval=11s timeout=20s role=Promoted on-fail=demote",
+    "monitor interval=11s timeout=20s on-fail=demote role=Promoted",
     "monitor interval=10s timeout=20s role=Unpromoted",
   ]);
   const unwatched = updated(created("", "promotable"), { remove: "monitor" });
-  assert.deepEqual(operations(updated(unwatched, { set: "monitor interval=10s" })), operations(created("", "promotable")));
+  assert.deepEqual(
+    operations(updated(unwatched, { set: "monitor interval=10s" })),
+    operations(created("", "promotable")),
+  );
 });
 
 test("one of several monitors is added, changed and removed by its interval", () => {
   const two = updated(created(), { add: "monitor interval=5min OCF_CHECK_LEVEL=10" });
   assert.match(section(two, "resources"), /name="OCF_CHECK_LEVEL" value="10"/);
   const changed = updated(two, { set: "monitor interval=300s timeout=2min OCF_CHECK_LEVEL=" });
-  assert.deepEqual(operations(changed).slice(1), ["monitor interval=10s timeout=20s", "monitor interval=5min timeout=2min"]);
+  assert.deepEqual(operations(changed).slice(1), [
+    "monitor interval=10s timeout=20s",
+    "monitor interval=5min timeout=2min",
+  ]);
   assert.doesNotMatch(section(changed, "resources"), /OCF_CHECK_LEVEL/);
   assert.ok("refused" in update(two, { set: "monitor interval=20s" }));
   assert.deepEqual(operations(updated(changed, { remove: "monitor interval=5min" })), operations(created()));
@@ -92,8 +101,22 @@ test("the same change twice changes nothing", () => {
 });
 
 test("what the cluster would ignore or misread is refused", () => {
-  const words = ["strat timeout=1s", "timeout=1s", "start timout=1s", "start timeout=0", "start timeout=PT1M", "start timeout=0.5min"];
-  const more = ["start interval=5s", "stop role=Promoted", "start on-fail=explode", "start timeout=1s timeout=2s", "monitor interval=", ""];
+  const words = [
+    "strat timeout=1s",
+    "timeout=1s",
+    "start timout=1s",
+    "start timeout=0",
+    "start timeout=PT1M",
+    "start timeout=0.5min",
+  ];
+  const more = [
+    "start interval=5s",
+    "stop role=Promoted",
+    "start on-fail=explode",
+    "start timeout=1s timeout=2s",
+    "monitor interval=",
+    "",
+  ];
   for (const text of [...words, ...more]) assert.ok("refused" in readOperations([text]), text);
   const refusals: readonly Texts[] = [
     { set: "start timeout=1min stop on-fail=standby" },
@@ -110,15 +133,32 @@ test("what the cluster would ignore or misread is refused", () => {
 });
 
 test("any words are refused, or leave a valid configuration", () => {
-  const options = ["interval=10s", "interval=11s", "interval=0", "timeout=", "timeout=3", "role=Promoted", "role=Unpromoted", "on-fail=demote", "on-fail=", "enabled=false", "OCF_CHECK_LEVEL=1", "__proto__=1"];
-  const spec = fc.tuple(fc.constantFrom("monitor", "monitor", "start", "stop", "promote"), fc.subarray(options, { maxLength: 2 }));
+  const options = [
+    "interval=10s",
+    "interval=11s",
+    "interval=0",
+    "timeout=",
+    "timeout=3",
+    "role=Promoted",
+    "role=Unpromoted",
+    "on-fail=demote",
+    "on-fail=",
+    "enabled=false",
+    "OCF_CHECK_LEVEL=1",
+    "__proto__=1",
+  ];
+  const spec = fc.tuple(
+    fc.constantFrom("monitor", "monitor", "start", "stop", "promote"),
+    fc.subarray(options, { maxLength: 2 }),
+  );
   const text = fc.oneof({ weight: 9, arbitrary: spec.map((parts) => parts.flat().join(" ")) }, fc.string());
   const step = fc.tuple(fc.constantFrom("set", "add", "remove"), fc.array(text, { maxLength: 2 }));
   const law = fc.property(fc.boolean(), fc.array(step, { maxLength: 6 }), (isPromotable, steps) => {
     let cib = created("", isPromotable ? "promotable" : undefined);
     for (const [how, texts] of steps) {
       const read = readOperations(texts);
-      const result = "refused" in read ? read : updateEdits(cib, "web", { operations: { [how]: read }, advised: ADVISED });
+      const result =
+        "refused" in read ? read : updateEdits(cib, "web", { operations: { [how]: read }, advised: ADVISED });
       if (!("refused" in result)) cib = after(cib, result);
     }
   });
