@@ -23,6 +23,7 @@ import { ocfScripts } from "./calls/ocf-scripts.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
 import { ScriptAgents, type ScriptKind } from "./calls/script-agents.ts";
 import { StartedResources } from "./calls/started.ts";
+import { deferringStartup } from "./calls/startup.ts";
 import { systemServices } from "./calls/system-services.ts";
 import { CallWatch } from "./calls/watch.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
@@ -273,6 +274,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     alert: (call) => alerts.plan(call),
     arbiter: (call) => arbiter.plan(call),
   };
+  const deferring = deferringStartup(planners, plugins);
   const calls = createCalls((resource, text) =>
     onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning", resource }),
   );
@@ -280,8 +282,8 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   plugins.configured().then((found) => tellProblems(found, onEvent));
 
   return {
-    call(kind, call) {
-      const plan = planners[kind](call);
+    call(kind, call, options) {
+      const plan = (options?.mayDefer ? deferring : planners)[kind](call);
       return watch.follow(kind, call.verb, plan, calls.make(kind, call, plan));
     },
     callsAfter: (kind, name, after) => watch.after(kind, name, after),

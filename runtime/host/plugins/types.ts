@@ -157,8 +157,12 @@ export interface CallInFlight {
 
 /** Performs single calls of plugins, and reports exactly one outcome for each. */
 export interface PluginHost {
-  /** Never rejects, and takes no longer than the call's time. */
-  call<Kind extends CalledKind>(kind: Kind, call: PluginCalls[Kind]["call"]): Promise<PluginCalls[Kind]["outcome"]>;
+  /** Never rejects, and takes no longer than the call's time. `mayDefer`: the caller understands the answer StillStarting. */
+  call<Kind extends CalledKind>(
+    kind: Kind,
+    call: PluginCalls[Kind]["call"],
+    options?: { readonly mayDefer: boolean },
+  ): Promise<PluginCalls[Kind]["outcome"]>;
   /** The outcome of the call comes at once, as unknown or as an error; an id that is not under way is ignored. */
   abort(kind: CalledKind, id: CallId, why: string): void;
   /** Fences are using these devices, here or on another node: monitors keep off their BMCs. Replaces the list before it. */
