@@ -51,7 +51,7 @@ export function resourceCommand(io: CliIo): Command {
     ...shapeVerbs(io),
     ...moveVerbs(io),
     selecting(
-      nodeVerb("cleanup", "forget failures, and check the resources again; all when none is chosen", [
+      nodeVerb("cleanup", "clear failures, and check the resources again; all when none is chosen", [
         "systole resource cleanup web",
         "systole resource cleanup --node node2",
       ]),

@@ -49,8 +49,12 @@ const refuse = (refused: string): Refused => ({ refused: `${refused} Nothing was
 
 /** `monitor interval=10s role=Promoted timeout=20s`: the words of `--op`. */
 export function operationText({ attributes }: Element): string {
-  const shown = Object.keys(OPERATION_OPTIONS).filter((option) => option !== "interval" || attributes["name"] === "monitor");
-  const options = shown.flatMap((option) => (attributes[option] === undefined ? [] : [`${option}=${attributes[option]}`]));
+  const shown = Object.keys(OPERATION_OPTIONS).filter(
+    (option) => option !== "interval" || attributes["name"] === "monitor",
+  );
+  const options = shown.flatMap((option) =>
+    attributes[option] === undefined ? [] : [`${option}=${attributes[option]}`],
+  );
   return [attributes["name"], ...options].join(" ");
 }
 
