@@ -22,7 +22,7 @@ test("a start runs under the default timeout, debug-start shows it fail, and an 
   assert.match(await run(1, "resource debug-start slow"), /^slow start .* ms /m);
   assert.match(await run(0, "resource show slow"), /start +timeout=500ms \(default\)[\s\S]*Failures/);
 
-  await eventually("the failed start is followed by a stop", async () => /Stopped/.test(await run(0, "resource list")));
+  await eventually(async () => /Stopped/.test(await run(0, "resource list")), "the stop after the failed start");
   await run(0, "resource update slow --op start timeout=1min");
   assert.match(await run(0, "resource debug-start slow"), /^slow start .* done$/m);
   assert.equal(JSON.parse(await run(1, "resource debug-start slow --json")).error.code, "running");

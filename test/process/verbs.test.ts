@@ -32,7 +32,7 @@ test("a service is added, runs, and goes again without a line of XML", async (t)
 
   const missing = await field.systole(one, "resource", "create", "bad", "process", "--param", "program=/none/such");
   assert.equal(missing.code, 1);
-  assert.match(missing.err, /"bad" is added, but it does not run:[\s\S]*\/none\/such is not installed/);
+  assert.match(missing.err, /Failed: \w+ of bad on [\s\S]*\/none\/such is not installed/);
 
   assert.match(await run("resource", "delete", "web"), /"web" will be stopped\.\n"web" is deleted\.\n/);
   assert.doesNotMatch(await run("cib", "query", "--section", "configuration"), /"web/);
@@ -71,7 +71,7 @@ test("with --wait, a change returns when all that follows is done, and fails whe
   await run("resource", "create", "web", "process", "--param", "program=sleep", "--param", "arguments=1000");
   const broken = await field.systole(one, "resource", "update", "web", "--param", "program=/none/such", "--wait");
   assert.equal(broken.code, 1, broken.out);
-  assert.match(broken.err, /The change is made, but not all[\s\S]*\/none\/such is not installed/);
+  assert.match(broken.err, /Failed: \w+ of web on [\s\S]*\/none\/such is not installed/);
 });
 
 test("bash completes commands with the script that the program prints", () => {

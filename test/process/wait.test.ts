@@ -38,8 +38,7 @@ test("a command that waits exits with 0 only if the state is reached, and names 
     assert.equal(ran.code, code, `systole ${line}\n${ran.out}${ran.err}`);
     return ran.out + ran.err;
   };
-  const failure = async (line: string): Promise<string> =>
-    JSON.parse(await run(`${line} --json`, 1)).error.details.join("\n");
+  const failure = async (line: string): Promise<string> => JSON.parse(await run(`${line} --json`, 1)).error.message;
   const directory = join(field.directory, "faults");
   mkdirSync(directory);
   writeFileSync(join(field.directory, "frail.ts"), FRAIL);
@@ -51,12 +50,12 @@ test("a command that waits exits with 0 only if the state is reached, and names 
 
   // One instance of a clone does not come back. That failure does not count against the next command.
   writeFileSync(join(directory, "start-n3"), "");
-  assert.match(await failure("resource restart db"), /db: start on n3.*the port is taken/);
+  assert.match(await failure("resource restart db"), /start of db on n3.*the port is taken/);
   await run("property set batch-limit 20 --wait");
 
   // The promotion is retried for ever.
   writeFileSync(join(directory, "promote-n2"), "");
-  assert.match(await failure("standby n1 --wait"), /db: promote on n2.*the log is corrupt/);
+  assert.match(await failure("standby n1 --wait"), /promote of db on n2.*the log is corrupt/);
 
   // It is not retried, and the cluster comes to rest without a primary.
   rmSync(join(directory, "promote-n2"));
@@ -64,7 +63,7 @@ test("a command that waits exits with 0 only if the state is reached, and names 
   await run("resource cleanup db --node n2");
   await run("resource update db --meta migration-threshold=1");
   writeFileSync(join(directory, "promote-n2"), "");
-  assert.match(await failure("resource start db --wait"), /db: promote on n2.*the log is corrupt/);
+  assert.match(await failure("resource start db --wait"), /promote of db on n2.*the log is corrupt/);
 
   // The cluster makes up for a failure.
   await run("online n1 --wait");

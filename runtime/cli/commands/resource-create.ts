@@ -18,8 +18,8 @@ import { type OperationFlags, operationSpecs } from "../operation-flags.ts";
 import { readInterval, readPairs } from "../pairs.ts";
 import { chosenNow, type SelectionFlags, selectionOf } from "../selection.ts";
 import { authorOf, type ChangeOptions, change, changeCib, preview, tell, withClient } from "../session.ts";
+import { awaitGoal } from "../wait/await-goal.ts";
 import { checkTyped } from "./cib-use.ts";
-import { awaitRunning, awaitStopped } from "./run-wait.ts";
 
 /** What is added: where its agent is found, and how often it is looked at. */
 interface Kind {
@@ -80,7 +80,7 @@ async function create(io: CliIo, options: CreateFlags, id: string, agentName: st
     const warnings: string[] = [];
     const check = checkTyped(client, options.force === true, warnings);
     if (options.plan) return preview(io, options, client, (cib) => createEdits(cib, wish), check, warnings);
-    const { done, changed } = await changeCib(client, authorOf(io, options), (cib) => createEdits(cib, wish), check);
+    const { done, ...added } = await changeCib(client, authorOf(io, options), (cib) => createEdits(cib, wish), check);
     const text = [...warnings, done.summary, ...done.notes].join("\n");
     const result = { ...done, warnings };
     if (options.disabled) {
@@ -89,7 +89,11 @@ async function create(io: CliIo, options: CreateFlags, id: string, agentName: st
     }
     if (!options.wait) return tell(io, options, result, text);
     if (!options.json) io.out(`${text}\n`);
-    const runs = await awaitRunning(io, options, client, changed, [id], `"${id}" is added`);
+    const runs = await awaitGoal(io, options, client, added, {
+      kind: "running",
+      resources: [id],
+      otherwise: `"${id}" stays in the configuration.`,
+    });
     tell(io, options, { ...result, runs }, kind.next === undefined ? runs : `${runs}\n${kind.next}`);
   });
 }
@@ -131,13 +135,16 @@ export async function deleteResources(io: CliIo, options: DeleteFlags, ids: read
     if (options.plan) return preview(io, options, client, make);
     const author = authorOf(io, options);
     if (options.wait) {
-      const { done: stopped, changed } = await changeCib(client, author, (cib) => {
+      const { done: stopped, ...stop } = await changeCib(client, author, (cib) => {
         const deletion = make(cib);
         return "refused" in deletion ? deletion : editEach(cib, { ids: chosen }, stopFirst);
       });
       if (stopped.changed && !options.json) io.out(`${stopped.summary}\n`);
-      const otherwise = chosen.length === 1 ? "it was not deleted" : "nothing was deleted";
-      await awaitStopped(io, options, client, changed, chosen, otherwise);
+      await awaitGoal(io, options, client, stop, {
+        kind: "stopped",
+        resources: chosen,
+        otherwise: "Nothing was deleted.",
+      });
     }
     const done = await change(client, author, make);
     tell(io, options, done, [done.summary, ...done.notes].join("\n"));

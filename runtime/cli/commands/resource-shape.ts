@@ -7,9 +7,9 @@ import { given } from "../../kernel/members.ts";
 import type { CloneMeta } from "../../model/clone-needs.ts";
 import { metaEdits } from "../../model/edits/meta.ts";
 import { findStatus } from "../../model/edits/move.ts";
-import { type EditResult, findResource, plan } from "../../model/edits/plan.ts";
+import { findResource, plan } from "../../model/edits/plan.ts";
 import { manageEdits } from "../../model/edits/resource.ts";
-import { isRestartDue, restartEdits } from "../../model/edits/restart.ts";
+import { restartEdits } from "../../model/edits/restart.ts";
 import { editEach } from "../../model/edits/selection.ts";
 import { cloneAround, cloneEdits, groupEdits, uncloneEdits, ungroupEdits } from "../../model/edits/structure.ts";
 import { primitiveOf, type Update, updateEdits } from "../../model/edits/update.ts";
@@ -23,9 +23,10 @@ import { readInterval, readPairs } from "../pairs.ts";
 import { chosenNow, type SelectionFlags, selectionOf } from "../selection.ts";
 import { authorOf, type ChangeOptions, change, changeCib, preview, queryCib, tell, withClient } from "../session.ts";
 import { changeAndTell } from "../tell-change.ts";
+import { awaitGoal } from "../wait/await-goal.ts";
 import { checkClones, checkTyped } from "./cib-use.ts";
-import { isActive, isManaged } from "./resource-create.ts";
-import { awaitRunning } from "./run-wait.ts";
+import { isActive } from "./resource-create.ts";
+import { checkRestart } from "./restart-check.ts";
 
 /** What the command was asked. */
 export interface UpdateFlags extends ChangeOptions, OperationFlags {
@@ -81,6 +82,7 @@ async function agentHere(client: ApiClient, id: string): Promise<Agent | undefin
 
 /** What the command was asked. */
 export interface RestartFlags extends ChangeOptions, SelectionFlags {
+  readonly ignoreFailedReload?: true;
   readonly wait: boolean;
 }
 
@@ -88,11 +90,6 @@ export interface RestartFlags extends ChangeOptions, SelectionFlags {
 export async function restartResources(io: CliIo, options: RestartFlags, ids: readonly string[]): Promise<void> {
   const moment = new Date().toISOString();
   const selection = selectionOf(ids, options);
-  const restart = (cib: Element, id: string): EditResult => {
-    const status = findStatus(clusterStatus(cib).resources, id);
-    if (status === undefined || isManaged(status)) return restartEdits(cib, id, moment);
-    return { refused: `"${id}" is not managed, so the cluster does not restart it.`, code: "unmanaged" };
-  };
   await withClient(io, options, async (client) => {
     const { resources } = clusterStatus((await queryCib(client)).cib);
     const runs = (id: string): boolean => {
@@ -102,15 +99,13 @@ export async function restartResources(io: CliIo, options: RestartFlags, ids: re
     // What stands still is only a fault where it was named.
     const chosen = (await chosenNow(client, selection)).filter((id) => ids.includes(id) || runs(id));
     if (chosen.length === 0) throw refused("stopped", "None of these resources runs. Nothing was restarted.");
-    const make = (cib: Element) => editEach(cib, { ids: chosen }, restart);
-    if (options.plan) return preview(io, options, client, make);
-    const { done, changed } = await changeCib(client, authorOf(io, options), make);
+    const make = (cib: Element) => editEach(cib, { ids: chosen }, (now, id) => restartEdits(now, id, moment));
+    const check = checkRestart(chosen, options.ignoreFailedReload === true);
+    if (options.plan) return preview(io, options, client, make, check);
+    const { done, ...restart } = await changeCib(client, authorOf(io, options), make, check);
     if (!options.wait) return tell(io, options, done, done.summary);
     if (!options.json) io.out(`${done.summary}\n`);
-    const said = `${chosen.map((id) => `"${id}"`).join(", ")} ${chosen.length === 1 ? "was" : "were"} to be restarted`;
-    const now = await awaitRunning(io, options, client, changed, chosen, said, ({ cib, found }) =>
-      isRestartDue(cib, new Set(found.keys())),
-    );
+    const now = await awaitGoal(io, options, client, restart, { kind: "restarted", resources: chosen });
     tell(io, options, { ...done, runs: now }, now);
   });
 }
@@ -186,7 +181,11 @@ export async function uncloneResource(io: CliIo, options: ChangeOptions, id: str
       if (whole === undefined || status === undefined || !isActive(status)) return plan([], "");
       return metaEdits(cib, whole, [["clone-max", "1"]]);
     });
-    if (fewer.done.changed) await awaitRunning(io, options, client, fewer.changed, [id], `"${id}" is still cloned`);
+    if (fewer.done.changed)
+      await awaitGoal(io, options, client, fewer, {
+        kind: "settled",
+        otherwise: `"${id}" is still cloned, with clone-max=1.`,
+      });
     const done = await change(client, author, (cib) => uncloneEdits(cib, id));
     tell(io, options, done, done.summary);
   });

@@ -87,6 +87,7 @@ export function shapeVerbs(io: CliIo): Command[] {
         "systole resource restart --type nginx",
       ]),
     )
+      .option("--ignore-failed-reload", "restart although its last reload has failed")
       .option("--no-wait", "return at once instead of when it runs again")
       .action(async (ids: readonly string[], options: RestartFlags) =>
         (await work()).restartResources(io, options, ids),

@@ -1,6 +1,5 @@
 // What the resource commands do.
 
-import type { ApiClient } from "../../api/client.ts";
 import { readStatus } from "../../api/read-status.ts";
 import { EXIT } from "../../host/errors.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -27,8 +26,9 @@ import {
   withClient,
 } from "../session.ts";
 import { changeAndTell } from "../tell-change.ts";
-import { awaitMove, type MoveWish, moveMeant } from "./move-wait.ts";
-import { awaitRunning, awaitStopped } from "./run-wait.ts";
+import { awaitGoal } from "../wait/await-goal.ts";
+import type { MoveGoal } from "../wait/goal.ts";
+import { moveGoal } from "../wait/move-goal.ts";
 
 /** Prints the tree of resources. */
 export async function listResources(io: CliIo, options: SessionOptions): Promise<void> {
@@ -44,16 +44,12 @@ export interface ManyFlags extends ChangeOptions, SelectionFlags {
 
 /** Lets them run. */
 export async function startResources(io: CliIo, options: ManyFlags, ids: readonly string[]): Promise<void> {
-  await changeMany(io, options, ids, startEdits, (client, changed, chosen) =>
-    awaitRunning(io, options, client, changed, chosen, "It may start"),
-  );
+  await changeMany(io, options, ids, startEdits, "running");
 }
 
 /** Keeps them stopped. */
 export async function stopResources(io: CliIo, options: ManyFlags, ids: readonly string[]): Promise<void> {
-  await changeMany(io, options, ids, stopEdits, (client, changed, chosen) =>
-    awaitStopped(io, options, client, changed, chosen, "it may still run"),
-  );
+  await changeMany(io, options, ids, stopEdits, "stopped");
 }
 
 async function changeMany(
@@ -61,7 +57,7 @@ async function changeMany(
   options: ManyFlags,
   ids: readonly string[],
   make: (cib: Element, id: string) => EditResult,
-  wait: (client: ApiClient, changed: Element, ids: readonly string[]) => Promise<string>,
+  kind: "running" | "stopped",
 ): Promise<void> {
   const selection = selectionOf(ids, options);
   const makeAll = (cib: Element): EditResult => editEach(cib, selection, make);
@@ -70,11 +66,11 @@ async function changeMany(
     // What runs where may differ afterwards, so what is meant is settled before.
     const chosen = selectResources((await queryCib(client)).cib, selection);
     if ("refused" in chosen) throw refused(chosen.code ?? "not-found", chosen.refused);
-    const { done, changed } = await changeCib(client, authorOf(io, options), (cib) =>
+    const { done, ...change } = await changeCib(client, authorOf(io, options), (cib) =>
       editEach(cib, { ids: chosen }, make),
     );
     if (!options.json) io.out(`${[done.summary, ...done.notes].join("\n")}\n`);
-    const now = await wait(client, changed, chosen);
+    const now = await awaitGoal(io, options, client, change, { kind, resources: chosen });
     tell(io, options, { ...done, now }, now);
   });
 }
@@ -94,18 +90,18 @@ export async function moveResource(
   const until = options.lifetime === undefined ? undefined : endOf(options.lifetime);
   const { from, promoted } = options;
   await withClient(io, options, async (client) => {
-    let wish: MoveWish | undefined;
+    let goal: MoveGoal | undefined;
     const make = (cib: Element): EditResult => {
-      wish = moveMeant(cib, id, given({ to, from, promoted }));
+      goal = moveGoal(cib, id, given({ to, from, promoted }));
       return moveEdits(cib, id, given({ to, from, promoted, until }));
     };
-    const aimed = { ...options, namedTarget: () => (wish?.goal === "promoted" ? wish : undefined) };
+    const aimed = { ...options, namedTarget: () => (goal?.place === "promoted" ? goal : undefined) };
     if (options.plan) return preview(io, aimed, client, make);
-    const { done, changed } = await changeCib(client, authorOf(io, aimed), make);
+    const { done, ...change } = await changeCib(client, authorOf(io, aimed), make);
     const text = [done.summary, ...done.notes].join("\n");
-    if (!options.wait || wish === undefined) return tell(io, options, done, text);
+    if (!options.wait || goal === undefined) return tell(io, options, done, text);
     if (!options.json) io.out(`${text}\n`);
-    const there = await awaitMove(io, options, client, changed, wish);
+    const there = await awaitGoal(io, options, client, change, goal);
     tell(io, options, { ...done, there }, there);
   });
 }
