@@ -1,7 +1,7 @@
 // The probes of a plan. The plan takes for granted that they find nothing, and orders only the start of the same resource after them. But what is found
 // may forbid other things as well (a second promoted instance), so nothing related becomes active meanwhile. It may also make a stop needless (an address
-// that is found before its database), so nothing related is stopped either. Where resources are placed by utilization, all are related: what is
-// not found yet leaves capacity that only seems free.
+// that is found before its database), so nothing related is stopped either. Where resources are placed by utilization, both wait for every probe
+// that is under way: what is not found yet leaves capacity that only seems free.
 
 import { propertiesIn } from "../../model/cib/properties.ts";
 import type { GraphAction } from "../transition.ts";
@@ -22,39 +22,53 @@ function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
 /** See the head of the file. */
 export class Probes {
   readonly #walk: Walk;
-  readonly #setOf: (resource: string) => string;
+  readonly #related: Related;
   /** By the set of related resources that they look at. */
   readonly #ids = new Map<string, number[]>();
   /** Probes that wait for the unfencing of their node. Others that wait may do so for a related start, which must not wait for them in turn. */
   readonly #afterUnfencing = new Set<number>();
   readonly #byNode = new Map<string | undefined, number[]>();
+  /** With placement by utilization: the probes that may have no result yet. */
+  readonly #ofCapacity = new Set<number>();
 
   constructor(walk: Walk, related: Related, desk: Desk) {
+    const isByUtilization = propertiesIn(configurationOf(desk)).placement !== "default";
     this.#walk = walk;
-    const sharesCapacity = propertiesIn(configurationOf(desk)).placement !== "default";
-    this.#setOf = (resource) => (sharesCapacity ? "" : related.setOf(resource));
+    this.#related = related;
     for (const { action, inputs } of walk.graph.synapses) {
       if (!isProbe(action)) continue;
       if (inputs.some((id) => walk.action(id)?.operation === "stonith")) this.#afterUnfencing.add(action.id);
-      addTo(this.#ids, this.#setOf(action.primitive?.id ?? ""), action.id);
+      addTo(this.#ids, related.setOf(action.primitive?.id ?? ""), action.id);
       addTo(this.#byNode, action.nodeId, action.id);
+      if (isByUtilization) this.#ofCapacity.add(action.id);
     }
   }
 
   /** Whether the resource, or something related to it, is being looked for somewhere. */
   lookFor(resource: string): boolean {
-    return this.#ids.get(this.#setOf(resource))?.some((id) => this.#isOwed(id)) === true;
+    if (this.#isCapacityUnknown()) return true;
+    return this.#ids.get(this.#related.setOf(resource))?.some((id) => this.#isOwed(id)) === true;
   }
 
   /** Whether the action waits for a result that may make it needless. Not for one behind an unfencing, which may in turn wait for a stop. */
   maySpare({ operation, primitive }: GraphAction): boolean {
     if (!DISTURBING.has(operation)) return false;
-    return this.#ids.get(this.#setOf(primitive?.id ?? ""))?.some((id) => this.#walk.isOpen(id)) === true;
+    if (this.#isCapacityUnknown()) return true;
+    return this.#ids.get(this.#related.setOf(primitive?.id ?? ""))?.some((id) => this.#walk.isOpen(id)) === true;
   }
 
   /** Whether the node has yet to look for something. */
   areOwedBy(nodeId: string): boolean {
     return this.#byNode.get(nodeId)?.some((id) => this.#isOwed(id)) === true;
+  }
+
+  /** Asked for each action after each result, so finished probes are dropped. */
+  #isCapacityUnknown(): boolean {
+    for (const id of this.#ofCapacity) {
+      if (this.#walk.isOpen(id)) return true;
+      if (this.#walk.hasBegun(id)) this.#ofCapacity.delete(id);
+    }
+    return false;
   }
 
   #isOwed(id: number): boolean {
