@@ -3,7 +3,7 @@
 // Its new incarnation has neither transient attributes nor history, and a plan made from half of either would stop or move what runs there. So the
 // coordinator records both when it lets the node go: in the configuration, because the status does not survive a restart of all nodes. When the node
 // returns, it gets its attributes back, and only probes run there, or of anything related to its services, until all their results are committed.
-// The scheduler knows nothing of this.
+// The scheduler only reads that there is a record: while the node is away, its services satisfy order constraints.
 
 import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";

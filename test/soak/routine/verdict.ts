@@ -14,12 +14,15 @@ export interface Observed {
   readonly clients: readonly { readonly name: string; readonly needs: readonly string[]; readonly errors: number }[];
 }
 
+const FENCE_DEVICE = "power";
 const OPERATION = /^(start|stop|promote|demote|migrate_to|migrate_from|reload|reload-agent)$/;
 
 /** One sentence for each finding. A planned reload excuses the reload only; nothing excuses a failure or a fence. */
 export function unplanned(plan: readonly Planned[], { events, replaced, clients }: Observed): string[] {
   const named = new Set(plan.map(({ subject }) => baseId(subject)));
   const interrupted = new Set(plan.filter(({ verb }) => verb !== "Reload").map(({ subject }) => baseId(subject)));
+  // The start or stop of a fence device interrupts nothing.
+  interrupted.add(FENCE_DEVICE);
   const isUnplanned = ({ kind, code, severity, resource = "" }: Observed["events"][number]): boolean => {
     if (kind === "fence" || code === "node-unclean") return true;
     if (kind !== "operation") return false;

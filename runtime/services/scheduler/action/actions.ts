@@ -3,6 +3,7 @@
 // Fencing lives here too, because an action that cannot run may need it, and fencing is itself an action.
 
 import type { NoQuorumPolicy } from "../../../model/cib/properties.ts";
+import { KEPT_STATE } from "../../../model/node-records.ts";
 import { has } from "../state/node-table.ts";
 import {
   type Action,
@@ -131,12 +132,23 @@ function quorumPolicyFor(cluster: Cluster, resource: Resource): NoQuorumPolicy {
   return "stop";
 }
 
+/**
+ * The start or promotion of a service that an offline node has left running (`stop --keep-services`). It is never carried out, but as an unrunnable
+ * action it would stop everything that is ordered after it on other nodes. Pacemaker has no such record.
+ */
+function isKeptRunning({ task }: Action, resource: Resource, node: Node): boolean {
+  if (node.online || resource.managed || (task !== "start" && task !== "promote")) return false;
+  return node.attributes.has(KEPT_STATE) && resource.activeNodes.includes(node);
+}
+
 function updateRunnable(cluster: Cluster, action: Action, resource: Resource): void {
   if (hasFlag(action, Flag.Pseudo)) return;
   const { node } = action;
   const onCoordinator = hasFlag(action, Flag.OnCoordinator);
   if (node === undefined) {
     clearFlag(action, Flag.Runnable);
+  } else if (isKeptRunning(action, resource, node)) {
+    setFlag(action, Flag.Runnable);
   } else if (!onCoordinator && !node.online && (!isGuestNode(node) || node.remoteReset)) {
     clearFlag(action, Flag.Runnable);
     if (resource.managed && action.task === "stop" && !node.unclean) {

@@ -2,6 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { millisecondsToSeconds } from "../../../model/duration.ts";
+import { KEPT_STATE } from "../../../model/node-records.ts";
 import { INFINITY, leadingInteger } from "../../../model/score.ts";
 import { isTrue, parseBoolean, sameText } from "../../../model/text.ts";
 import { fenceNode, simpleAction } from "../action/actions.ts";
@@ -183,7 +184,8 @@ function canBeJudged(cluster: Cluster, node: Node): boolean {
   if (isRemoteMachine(node)) {
     return connection !== undefined && (cluster.properties.shutdownLock || connection.role === Role.Started);
   }
-  return cluster.properties.fencingEnabled || cluster.properties.shutdownLock || node.online;
+  const hasKeptServices = node.maintenance && node.attributes.has(KEPT_STATE);
+  return cluster.properties.fencingEnabled || cluster.properties.shutdownLock || node.online || hasKeptServices;
 }
 
 /** Whether a node that is reached through a connection is up, from what is known of the connection. */
