@@ -1,7 +1,9 @@
 // The way back from `systole cluster stop` (model/edits/standstill.ts), as far as nobody has to be there for it.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { momentAt } from "../../model/cib/moment.ts";
 import { forgetPlaces, releaseEdits } from "../../model/edits/standstill.ts";
+import { pendingAttributes } from "../../model/pending-attributes.ts";
 import { holdOf, isDueToStart } from "../../model/standstill.ts";
 import type { Desk } from "./effects.ts";
 
@@ -31,6 +33,9 @@ export function forgetOldPlaces(desk: Desk): void {
     withoutPlaces.add(constraints);
     return;
   }
+  // Services with a ping rule have yet to start. The first result causes the next plan.
+  const pending = pendingAttributes(working, momentAt(desk.epochMs, desk.config.timeZoneOffsetMinutes));
+  if (pending.some(({ source }) => source !== undefined)) return;
   desk.writer.write(edits);
   // The coordinator's own edits cause no plan.
   if (desk.writer.working !== working) desk.replan("the services are no longer held where they were");

@@ -109,6 +109,32 @@ test("everything goes down in order without a move, and days later is back where
   }
 });
 
+test("a service that waits for the first ping result starts where it was", () => {
+  const primitive = (id: string, type: string) =>
+    `<primitive id="${id}" class="ocf" provider="systole" type="${type}"/>`;
+  const rule = `<rule id="rule" score="-INFINITY"><expression id="none" attribute="pingd" operation="not_defined"/></rule>`;
+  const cluster = new Cluster(
+    2,
+    `<crm_config><cluster_property_set id="o"><nvpair id="f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes/>
+    <resources><clone id="pings">${primitive("ping", "ping")}</clone>${primitive("web", "dummy")}</resources>
+    <constraints><rsc_location id="connected" rsc="web">${rule}</rsc_location></constraints>`,
+  );
+  const report = (ids: readonly number[], value: string | null) => {
+    for (const id of ids) cluster.input(id, { type: "attribute", name: "pingd", value, dampeningMs: 5000 });
+    cluster.run(10_000);
+  };
+  cluster.start(1, 2);
+  cluster.view([1, 2]);
+  cluster.run(SETTLE_MS);
+  report([2], "1");
+  change(cluster, 1, editsOf(holdEdits(cluster.node(1).machine.cib, false)));
+  report([2], null);
+  change(cluster, 1, editsOf(releaseEdits(cluster.node(1).machine.cib)));
+  report([1, 2], "1");
+  assert.deepEqual(cluster.where("web"), ["n2"]);
+  assert.doesNotMatch(cluster.xml(1), /systole-cluster-stop/);
+});
+
 test("the services start by themselves when the last node is back, if that was asked for", () => {
   const cluster = scattered(3);
   const before = places(cluster);
