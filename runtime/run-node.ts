@@ -6,6 +6,8 @@ import { forgetLastWords, leaveLastWords } from "./host/last-words.ts";
 import { compiledAhead, tendMemory } from "./host/memory.ts";
 import { endProcess } from "./host/native.ts";
 import { adoptOrphans } from "./host/orphans.ts";
+import { isDelegated } from "./host/own-unit.ts";
+import { prepareControlGroups } from "./host/plugins/sandbox/cgroup.ts";
 import { takePrecedence } from "./host/precedence.ts";
 import { endByForce } from "./host/processes/forced-end.ts";
 import { claimNode } from "./host/processes/marks.ts";
@@ -33,6 +35,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   const config = loadConfig(configFile);
   claimNode(config.stateDirectory);
   adoptOrphans();
+  await prepareControlGroups(isDelegated);
   const node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) });
   forgetLastWords(config.socket);
   handleSignals(node);

@@ -89,6 +89,7 @@ export {
   type Switchover,
 } from "./resource-agent.ts";
 export type * from "./streams.ts";
+export { planUnitDropIn, type Systemctl, unitStopArguments } from "./systemd-ordering.ts";
 export {
   defineTransport,
   type TransportConnection,

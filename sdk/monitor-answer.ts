@@ -11,7 +11,7 @@ export type ReportContent = Omit<ResourceReport, "state">;
 /** What an answer says. `problems`: the parts of a report that were left out, as clauses; they never change the state. */
 export type MonitorAnswer =
   | { readonly state: "stopped" }
-  | { readonly state: "failed"; readonly reason: string }
+  | { readonly state: "failed"; readonly reason: string; readonly final?: true }
   | { readonly state: "running" | "promoted"; readonly report?: ReportContent; readonly problems: readonly string[] };
 
 function readFigures(figures: unknown, problems: string[]): Pick<ReportContent, "figures"> {
@@ -51,7 +51,10 @@ export function readMonitorAnswer(answer: unknown): MonitorAnswer | undefined {
   if (answer === "stopped") return { state: answer };
   if (answer === "running" || answer === "promoted") return { state: answer, problems: [] };
   if (typeof answer !== "object" || answer === null) return undefined;
-  if ("failed" in answer && typeof answer.failed === "string") return { state: "failed", reason: answer.failed };
+  if ("failed" in answer && typeof answer.failed === "string") {
+    const failure = { state: "failed", reason: answer.failed } as const;
+    return "final" in answer && answer.final === true ? { ...failure, final: true } : failure;
+  }
   if (!("state" in answer) || (answer.state !== "running" && answer.state !== "promoted")) return undefined;
   const problems: string[] = [];
   return { state: answer.state, report: readReport(answer, problems), problems };

@@ -8,8 +8,11 @@ import { brand, type Plugin } from "./plugin.ts";
 /**
  * What `monitor` sees: three answers, not two. `stopped` means cleanly stopped, with nothing left behind; a service that
  * runs half, or badly, has `failed`, with one sentence that says how. `promoted` is running in the promoted role.
+ *
+ * After a `start`, the node repeats `monitor` until the service runs or the start times out. `final` says that the failure will not pass by
+ * itself, so the start fails at once.
  */
-export type ResourceState = "running" | "promoted" | "stopped" | { readonly failed: string };
+export type ResourceState = "running" | "promoted" | "stopped" | { readonly failed: string; readonly final?: boolean };
 
 /**
  * A service that runs, with more to say about it. `status`, alerts and metrics show the latest report of each instance; the cluster restarts and

@@ -8,13 +8,18 @@ import {
   AgentError,
   type Context,
   defineResourceAgent,
+  planUnitDropIn,
   type ReadFiles,
   type Run,
   type RunResult,
+  type Systemctl,
   Type,
+  unitStopArguments,
 } from "systole/sdk";
 
 const PAUSE_MS = 100;
+/** A unit of Type=simple is active before its program has done anything. One that fails within this time has not started. */
+const SETTLE_MS = 200;
 /** Of the time of a stop, so much is for systemd's own way to do it. */
 const PATIENCE = 0.8;
 
@@ -53,13 +58,22 @@ async function look(run: Run, unit: string): Promise<Unit> {
   };
 }
 
-type Verb = "start" | "stop" | "reset-failed";
-
-async function order(run: Run, verb: Verb, unit: string): Promise<void> {
-  const { code, stderr } = await systemctl(run, verb, unit);
-  if (code !== 0)
-    throw new AgentError("generic", `systemctl ${verb} ${unit} failed: ${stderr.trim()} See: journalctl -u ${unit}`);
+function outputOf(run: Run): Systemctl {
+  return async (words) => (await systemctl(run, ...words)).stdout;
 }
+
+/** `words`: the unit comes last. */
+async function order(run: Run, ...words: readonly string[]): Promise<void> {
+  const { code, stderr } = await systemctl(run, ...words);
+  if (code === 0) return;
+  const advice = `See: journalctl -u ${words.at(-1)}`;
+  throw new AgentError("generic", `systemctl ${words.join(" ")} failed: ${stderr.trim()} ${advice}`);
+}
+
+const isActive = ({ active }: Unit): boolean => active === "active" || active === "reloading";
+
+const failureOf = (unit: string, { result }: Unit): string =>
+  `${unit} has failed (${result}). See: journalctl -u ${unit}`;
 
 /** A process as nobody else is: its pid with its start time. Undefined if it has ended. */
 async function processText(fs: ReadFiles, pid: string): Promise<string | undefined> {
@@ -74,8 +88,10 @@ const known = new Map<string, string>();
 const permissions = {
   run: [
     "systemctl show --property=* {unit}",
+    "systemctl show --property=* -- ...",
     "systemctl start {unit}",
     "systemctl stop {unit}",
+    "systemctl stop --job-mode=ignore-dependencies {unit}",
     "systemctl kill --signal=SIGKILL {unit}",
     "systemctl reset-failed {unit}",
     "systemctl daemon-reload",
@@ -89,10 +105,9 @@ type Ctx = Context<{ readonly unit: string }, typeof permissions>;
 
 const dropInOf = (unit: string) => `/run/systemd/system/${unit}.d/50-systole.conf`;
 
-/** Stops are ordered the other way round: the node first. Other kinds of units are never restarted. */
 async function takeOver({ fs, log, params: { unit }, run }: Ctx): Promise<void> {
-  const order = "# Written by Systole while the cluster runs this unit\n[Unit]\nBefore=systole.service\n";
-  const text = unit.endsWith(".service") ? `${order}[Service]\nRestart=no\n` : order;
+  const { text, warning } = await planUnitDropIn(outputOf(run), unit);
+  if (warning !== undefined) log.warn(warning);
   if ((await fs.readText(dropInOf(unit))) === text) return;
   const made = await run("mkdir", ["-p", `/run/systemd/system/${unit}.d`], { allowFailure: true });
   if (made.code !== 0) {
@@ -122,7 +137,7 @@ async function stopInTime({ log, params: { unit }, remainingMs, run, sleep }: Ct
   };
   // It ends with the call at the latest.
   if (Number.isFinite(remainingMs())) force().catch(() => undefined);
-  await order(run, "stop", unit);
+  await order(run, ...(await unitStopArguments(outputOf(run), unit)));
   isDone = true;
 }
 
@@ -142,12 +157,14 @@ export default defineResourceAgent({
     const before = known.get(params.unit);
     if (before !== undefined && (await processText(fs, before.split(" ")[0] ?? "")) === before) return "running";
     known.delete(params.unit);
-    const { load, active, sub, result, main } = await look(run, params.unit);
+    const state = await look(run, params.unit);
+    const { load, active, sub, result, main } = state;
     const now = active === "active" ? await processText(fs, main) : undefined;
     if (now !== undefined) known.set(params.unit, now);
-    if (active === "active" || active === "reloading") return "running";
+    if (isActive(state)) return "running";
     if (active === "inactive" || load === "not-found") return "stopped";
     // What has failed has no process any more; systemd keeps the failure until the next start.
+    if (active === "failed") return { failed: failureOf(params.unit, state), final: true };
     return { failed: `systemd says that ${params.unit} is ${active} (${sub}, ${result})` };
   },
   async start(ctx) {
@@ -164,14 +181,16 @@ export default defineResourceAgent({
       );
     await takeOver(ctx);
     await order(run, "start", unit);
+    await sleep(SETTLE_MS);
     let now = await look(run, unit);
-    for (; now.active === "activating"; now = await look(run, unit)) await sleep(PAUSE_MS);
-    if (now.active === "active" || now.active === "reloading") return;
-    const why =
-      now.active === "failed"
-        ? `has failed (${now.result})`
-        : "does not stay active: it has ended, or a condition in its file is not met";
-    throw new AgentError("generic", `${unit} ${why}. See: journalctl -u ${unit}`);
+    for (; now.active === "activating" || now.active === "deactivating"; now = await look(run, unit))
+      await sleep(PAUSE_MS);
+    if (now.active === "failed") throw new AgentError("generic", failureOf(unit, now));
+    if (!isActive(now))
+      throw new AgentError(
+        "generic",
+        `${unit} does not stay active: it has ended, or a condition in its file is not met. See: journalctl -u ${unit}`,
+      );
   },
   async stop(ctx) {
     const { params, run, sleep } = ctx;

@@ -12,7 +12,7 @@ import type { NodeConfig } from "./config.ts";
 import { withDeadline } from "./deadline.ts";
 import type { Discretion } from "./discretion.ts";
 import { errorText } from "./errors.ts";
-import { ownUnit } from "./examination.ts";
+import { ownUnit } from "./own-unit.ts";
 import type { PluginHost } from "./plugins/types.ts";
 import { runCommand } from "./programs/run.ts";
 import type { AccountFile } from "./schema/account.ts";
@@ -87,7 +87,7 @@ function shownValue(value: unknown): unknown {
   return typeof value === "string" ? withoutMarked(value) : value;
 }
 
-async function logOf({ config, unit = ownUnit()?.name }: AccountSource): Promise<string> {
+async function logOf({ config, unit = ownUnit() }: AccountSource): Promise<string> {
   if (config.log.file !== undefined) return endOf(config.log.file);
   if (unit === undefined)
     return 'The log goes to stderr, and nobody keeps it for this report. Set "log.file" in the configuration.\n';

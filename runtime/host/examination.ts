@@ -7,6 +7,7 @@ import { watchdogUse } from "../model/watchdog.ts";
 import type { ConfiguredNode, NodeConfig } from "./config.ts";
 import { withDeadline } from "./deadline.ts";
 import { freeMiB, LOW_SPACE_MIB } from "./disk-space.ts";
+import { ownUnit, unitFindings } from "./own-unit.ts";
 import { runCommand } from "./programs/run.ts";
 import type { Finding } from "./schema/checkup.ts";
 import { momentNow } from "./time-zone.ts";
@@ -19,15 +20,14 @@ const HEADER_BYTES = 48;
 const SMALL_BYTES = 56;
 const PROGRAM_TIMEOUT_MS = 4_000;
 const MAX_LINKS_TRIED = 64;
-/** The tasks of a node with some plugins. Services come on top. */
-const FEW_TASKS = 10_000;
 
 /** What is examined. */
 export type ExaminedNode = Pick<NodeConfig, "self" | "nodes" | "stateDirectory" | "watchdog">;
 
 /** Everything at the same time. Never rejects: what cannot be examined is left out. */
 export async function examine(node: ExaminedNode, cib: Element): Promise<readonly Finding[]> {
-  const parts = [space(node.stateDirectory), unitLimits(ownUnit()), links(node), names(node), watchdog(node, cib)];
+  const unit = unitFindings((words) => output("systemctl", ...words), ownUnit());
+  const parts = [space(node.stateDirectory), unit, links(node), names(node), watchdog(node, cib)];
   const settled = await Promise.allSettled(parts);
   return settled.flatMap((part) => (part.status === "fulfilled" ? part.value : []));
 }
@@ -37,34 +37,6 @@ async function space(folder: string): Promise<readonly Finding[]> {
   if (free >= LOW_SPACE_MIB) return [];
   const text = `Only ${Math.round(free)} MiB are free where ${folder} is. A node whose disk is full leaves the cluster.`;
   return [{ topic: "space", text, command: `df -h ${folder}` }];
-}
-
-/** The unit of systemd in which this process runs; undefined outside of one. */
-export function ownUnit(): { readonly name: string; readonly cgroup: string } | undefined {
-  const path = /^0::(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? "";
-  const name = path.split("/").find((part) => part.endsWith(".service"));
-  return name === undefined ? undefined : { name, cgroup: `/sys/fs/cgroup${path}` };
-}
-
-async function unitLimits(unit: ReturnType<typeof ownUnit>): Promise<readonly Finding[]> {
-  if (unit === undefined) return [];
-  const { name } = unit;
-  const shown = await output("systemctl", "show", "--property=KillMode,OOMPolicy,TasksMax", name);
-  const value = (property: string) => new RegExp(`^${property}=(.*)$`, "m").exec(shown)?.[1] ?? "";
-  const findings: Finding[] = [];
-  if (["control-group", "mixed"].includes(value("KillMode"))) {
-    const text = `The unit ${name} has KillMode=${value("KillMode")}: when the node ends, systemd ends its services, too. Set KillMode=process.`;
-    findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
-  }
-  if (["stop", "kill"].includes(value("OOMPolicy"))) {
-    const text = `The unit ${name} has OOMPolicy=${value("OOMPolicy")}: when memory is short, systemd ends the node with all its services. Set OOMPolicy=continue.`;
-    findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
-  }
-  if (Number(value("TasksMax")) < FEW_TASKS && value("TasksMax") !== "") {
-    const text = `The node and its services may have ${value("TasksMax")} tasks together. With more, services fail to start.`;
-    findings.push({ topic: "limits", text, command: `systemctl set-property ${name} TasksMax=infinity` });
-  }
-  return findings;
 }
 
 /** Datagrams of full size must arrive on each link. Where nothing answers a ping, nothing is known. */

@@ -11,6 +11,7 @@ import ipAddress from "../../plugins/agents/ip-address/mod.ts";
 import nginx from "../../plugins/agents/nginx.ts";
 import ping from "../../plugins/agents/ping.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
+import { readMonitorAnswer } from "../../sdk/monitor-answer.ts";
 import { fakeSystemctl, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";
@@ -144,7 +145,8 @@ test("systemd-unit refuses what starts at each boot, and leaves no failure behin
   await assert.rejects(systemdUnit.spec.start(enabled.context(params)), /Run: systemctl disable postfix.service/);
   const failed = createFakeWorld({ commands: fakeSystemctl("failed") });
   assert.deepEqual(await systemdUnit.spec.monitor(failed.context(params)), {
-    failed: "systemd says that postfix.service is failed (x, exit-code)",
+    failed: "postfix.service has failed (exit-code). See: journalctl -u postfix.service",
+    final: true,
   });
   await systemdUnit.spec.stop(failed.context(params));
   assert.equal(await systemdUnit.spec.monitor(failed.context(params)), "stopped");
@@ -159,4 +161,21 @@ test("systemd-unit does not take the process of another unit for the one that th
   assert.equal(await systemdUnit.spec.monitor(world.context({ unit: "old.service" })), "running");
   // In maintenance, an administrator can change the parameter without a stop.
   assert.equal(await systemdUnit.spec.monitor(world.context({ unit: "new.service" })), "stopped");
+});
+
+test("systemd-unit does not leave a start waiting for a unit that was active only for an instant", async () => {
+  const params = { unit: "db.service" };
+  /** The unit fails after it was shown active so often. */
+  const failingAfter = (looks: number) => {
+    const states = ["inactive", ...Array.from({ length: looks }, () => "active")];
+    const systemctl = (words: readonly string[]) => ({
+      stdout: words[1]?.includes("ActiveState") ? `ActiveState=${states.shift() ?? "failed"}\nResult=exit-code\n` : "",
+    });
+    return createFakeWorld({ commands: { mkdir: () => ({}), systemctl } }).context(params);
+  };
+  await assert.rejects(systemdUnit.spec.start(failingAfter(0)), /has failed \(exit-code\)/);
+  const context = failingAfter(1);
+  await systemdUnit.spec.start(context);
+  const answer = readMonitorAnswer(await systemdUnit.spec.monitor(context));
+  assert.equal(answer?.state === "failed" && answer.final, true);
 });

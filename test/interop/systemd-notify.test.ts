@@ -64,6 +64,7 @@ test("systemd knows whether a node is ready and how it is", { skip }, async (t) 
 
   const { out } = await field.systole(one, "doctor", "--json");
   assert.match(out, /"node":"n3","topic":"limits","text":"The unit systole.service has KillMode=control-group/);
+  assert.match(out, /"node":"n3","topic":"limits","text":"[^"]*After=remote-fs.target corosync.service/);
   assert.doesNotMatch(out, /"node":"n[12]","topic":"limits"/);
 
   machines.run(three, "systemctl", "stop", "systole");

@@ -11,8 +11,8 @@ import { SystemdMachines, systemdMissing } from "./systemd-machine.ts";
 
 const skip = systemdMissing() ?? networksMissing() ?? false;
 
-const operations = (id: string, stop = "60s", start = "180s") =>
-  `<operations><op id="${id}-monitor" name="monitor" interval="500ms" timeout="60s"/><op id="${id}-start" name="start" interval="0" timeout="${start}"/><op id="${id}-stop" name="stop" interval="0" timeout="${stop}"/></operations>`;
+const operations = (id: string, stop = "60s") =>
+  `<operations><op id="${id}-monitor" name="monitor" interval="500ms" timeout="60s"/><op id="${id}-start" name="start" interval="0" timeout="180s"/><op id="${id}-stop" name="stop" interval="0" timeout="${stop}"/></operations>`;
 
 /** A resource that is tried once on each node. */
 const once = (id: string) =>
@@ -23,8 +23,8 @@ const unit = (id: string, meta = "") =>
   `<primitive id="${id}" class="systemd" type="${id}">${meta}${operations(id)}</primitive>`;
 
 /** A unit by the agent `systemd-unit`. */
-const agent = (id: string, name: string, { stop = "60s", start = "180s", meta = "" } = {}) =>
-  `<primitive id="${id}" class="ocf" provider="systole" type="systemd-unit">${meta}<instance_attributes id="${id}-i">${pairs(id, { unit: name })}</instance_attributes>${operations(id, stop, start)}</primitive>`;
+const agent = (id: string, name: string, { stop = "60s", meta = "" } = {}) =>
+  `<primitive id="${id}" class="ocf" provider="systole" type="systemd-unit">${meta}<instance_attributes id="${id}-i">${pairs(id, { unit: name })}</instance_attributes>${operations(id, stop)}</primitive>`;
 
 /** Three machines with these units, and the cluster's nodes in them. */
 async function begin(
@@ -121,8 +121,7 @@ test("what systemd refuses is said in words; a slow start is waited for, and a s
   });
   const refused = REFUSED.map(([name]) => {
     const [byClass, byAgent] = [`c-${name}`, `a-${name}`];
-    // A broken unit may be seen active for an instant. It is then monitored until its start times out, which the test waits for.
-    return unit(byClass, once(byClass)) + agent(byAgent, `${byAgent}.service`, { start: "30s", meta: once(byAgent) });
+    return unit(byClass, once(byClass)) + agent(byAgent, `${byAgent}.service`, { meta: once(byAgent) });
   });
   const { field, machines, witness } = await begin(
     ...([t, units, `${refused.join("")}${unit("slow")}${agent("deaf", "deaf.service", { stop: "30s" })}`] as const),

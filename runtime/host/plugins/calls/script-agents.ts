@@ -40,7 +40,7 @@ export interface ScriptKind {
    * Rejects with an AgentError when the agent cannot be run here. The call's resource and parameters are those to be used. What has to be done before
    * the script is done with `run`. An answer in place of a command: nothing has to be run to know it.
    */
-  command(call: AgentCall, run: RunProgram): Promise<ScriptCommand | ScriptAnswer>;
+  command(call: AgentCall, run: RunProgram, warn: (text: string) => void): Promise<ScriptCommand | ScriptAnswer>;
   answer(result: RunResult, call: AgentCall): ScriptAnswer;
 }
 
@@ -109,8 +109,10 @@ export class ScriptAgents {
     const wanted = { ...call, parameters, resource: { id: resource.id, ...identityOf(as.type) } };
     const { childEnvironment } = this.#around;
     const around = { signal, childEnvironment, isAgent: true };
-    const command = await kind.command(wanted, (program, args) =>
-      runCommand(program, args, { allowFailure: true }, around),
+    const command = await kind.command(
+      wanted,
+      (program, args) => runCommand(program, args, { allowFailure: true }, around),
+      (text) => this.#around.log({ level: "warn", text, plugin: as.type, resource: resource.id }),
     );
     if ("code" in command) return { outcome: "exit", ...command };
     const { path, words, environment, notes } = command;

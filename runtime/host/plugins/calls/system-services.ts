@@ -28,7 +28,7 @@ export function systemServices(paths: SystemPaths = SYSTEM_PATHS): readonly Scri
   const present = () => (existsSync(paths.systemdMark) ? systemd : lsb);
   const service: ScriptKind = {
     class: "service",
-    command: (call, run) => present().command(call, run),
+    command: (call, run, warn) => present().command(call, run, warn),
     answer: (result, call) => present().answer(result, call),
   };
   return [lsb, systemd, service];

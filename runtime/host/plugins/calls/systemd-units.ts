@@ -6,6 +6,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { AgentError, type ProcessIdentity, type RunResult } from "../../../../sdk/mod.ts";
+import { planUnitDropIn, type Systemctl, unitStopArguments } from "../../../../sdk/systemd-ordering.ts";
 import { bootId, lives, processFacts } from "../../processes/proc.ts";
 import type { RunProgram, ScriptAnswer, ScriptKind } from "./script-agents.ts";
 import { GENERIC, NOT_INSTALLED, NOT_RUNNING, OK, verbFor } from "./service-words.ts";
@@ -28,20 +29,20 @@ const NOT_APPLICABLE = 3;
 
 const RUNS: ScriptAnswer = { code: OK, reason: "" };
 
-/** Stops are ordered the other way round: the node first. Other kinds of units are never restarted. */
-function dropIn(unit: string): string {
-  const order = "# Written by Systole while the cluster runs this unit\n[Unit]\nBefore=systole.service\n";
-  return unit.endsWith(".service") ? `${order}[Service]\nRestart=no\n` : order;
-}
-
 /** The class `systemd`. */
 export function systemdUnits({ systemctl, systemdMark }: SystemdPaths): ScriptKind {
   /** Main processes of units that were active: while one lives, its unit is. Asking systemd costs thirty times as much. */
   const known = new Map<string, ProcessIdentity>();
   const file = (unit: string) => join(systemdMark, `${unit}.d`, DROP_IN);
 
-  const takeOver = async (unit: string, run: RunProgram): Promise<void> => {
-    const text = dropIn(unit);
+  const outputOf =
+    (run: RunProgram): Systemctl =>
+    async (words) =>
+      (await run(systemctl, words)).stdout;
+
+  const takeOver = async (unit: string, run: RunProgram, warn: (text: string) => void): Promise<void> => {
+    const { text, warning } = await planUnitDropIn(outputOf(run), unit);
+    if (warning !== undefined) warn(warning);
     if ((await readFile(file(unit), "utf8").catch(() => "")) === text) return;
     try {
       await mkdir(join(systemdMark, `${unit}.d`), { recursive: true });
@@ -61,7 +62,7 @@ export function systemdUnits({ systemctl, systemdMark }: SystemdPaths): ScriptKi
 
   return {
     class: "systemd",
-    async command(call, run) {
+    async command(call, run, warn) {
       const word = verbFor(call, { monitor: "show", start: "start", stop: "stop", reload: "reload" });
       const { id, type } = call.resource;
       if (!existsSync(systemdMark)) throw new AgentError("not-installed", `${id}: this machine does not run systemd.`);
@@ -69,8 +70,11 @@ export function systemdUnits({ systemctl, systemdMark }: SystemdPaths): ScriptKi
       const main = known.get(unit);
       if (call.verb === "monitor" && main !== undefined && lives(main)) return RUNS;
       known.delete(unit);
-      if (call.verb === "start") await takeOver(unit, run);
-      if (call.verb === "stop") await giveBack(unit, run);
+      if (call.verb === "start") await takeOver(unit, run, warn);
+      if (call.verb === "stop") {
+        await giveBack(unit, run);
+        return { path: systemctl, words: await unitStopArguments(outputOf(run), unit), environment: {} };
+      }
       return { path: systemctl, words: [word, ...(word === "show" ? [PROPERTIES] : []), unit], environment: {} };
     },
     answer(result, { verb, resource }) {

@@ -89,10 +89,10 @@ test("while the main process of a unit lives, systemd is not asked", async () =>
 
 test("a unit that runs for the cluster is ordered before the node, until it is to stop", async () => {
   const dropIn = join(paths.systemdMark, "db.service.d", "50-systole.conf");
-  program(paths.systemctl, `echo "$1 $(cat ${dropIn} 2>/dev/null | grep -c =)" >> ${folder}/order`);
+  program(paths.systemctl, `[ $1 = show ] || echo "$1 $(cat ${dropIn} 2>/dev/null | grep -c =)" >> ${folder}/order`);
   await ask("systemd", "db", "start");
   await ask("systemd", "db", "stop");
-  assert.equal(readFileSync(join(folder, "order"), "utf8"), "daemon-reload 2\nstart 2\ndaemon-reload 0\nstop 0\n");
+  assert.equal(readFileSync(join(folder, "order"), "utf8"), "daemon-reload 3\nstart 3\ndaemon-reload 0\nstop 0\n");
 });
 
 test("no name leads elsewhere, and nothing is promoted", async () => {

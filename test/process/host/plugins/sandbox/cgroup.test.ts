@@ -18,7 +18,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { confine } from "../../../../../runtime/host/plugins/sandbox/cgroup.ts";
+import { confine, prepareControlGroups } from "../../../../../runtime/host/plugins/sandbox/cgroup.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-cgroup-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -38,6 +38,29 @@ test("without the memory controller nothing is tried", () => {
   writeFileSync(join(root, "cgroup.subtree_control"), "cpu io\n");
   assert.equal(confine([1], 128, root), undefined);
   assert.ok(existsSync(root));
+});
+
+/** The group of a unit with one process, a group that a crashed node has left, and one of somebody else. */
+function unitGroup(name: string): string {
+  const own = join(folder, name);
+  for (const child of ["node", "systole-41-1", "other"]) mkdirSync(join(own, child), { recursive: true });
+  const files = { "cgroup.controllers": "memory pids\n", "cgroup.procs": "42\n", "cgroup.subtree_control": "" };
+  for (const [file, text] of Object.entries({ ...files, "node/cgroup.procs": "" }))
+    writeFileSync(join(own, file), text);
+  return own;
+}
+
+test("a node takes over only a delegated group, and removes the groups of earlier nodes", async () => {
+  for (const [isDelegated, moved, controllers] of [
+    [true, "42", "+memory +pids"],
+    [false, "", ""],
+  ] as const) {
+    const own = unitGroup(`delegated-${isDelegated}`);
+    await prepareControlGroups(async () => isDelegated, own);
+    assert.equal(readFileSync(join(own, "node/cgroup.procs"), "utf8"), moved);
+    assert.equal(readFileSync(join(own, "cgroup.subtree_control"), "utf8"), controllers);
+    assert.deepEqual([existsSync(join(own, "systole-41-1")), existsSync(join(own, "other"))], [false, true]);
+  }
 });
 
 /** Hierarchies of control groups, version 2, that are mounted here, with what a group in them can bound. */

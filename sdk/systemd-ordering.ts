@@ -1,0 +1,113 @@
+// How a unit that the cluster runs is ordered against the node, so that a shutdown of the machine leaves its stop to the cluster. Shared by the class
+// `systemd` and agents that run units.
+//
+// systemd stops units in the reverse of their start order. It breaks an ordering cycle by dropping any one stop job, possibly the node's, and then
+// unmounts file systems under running services. So no order is added that would close a cycle.
+// Sources: systemd.unit(5), systemd.mount(5), systemd.special(7).
+
+/** Runs `systemctl` with these arguments, and resolves to its output. Needs the permission `systemctl show --property=* -- ...`. */
+export type Systemctl = (words: readonly string[]) => Promise<string>;
+
+type Direction = "After" | "Before";
+
+const NODE_UNIT = "systole.service";
+
+/** What the node's unit follows, directly or not. A unit that precedes one of these stops after the node, with or without a drop-in. */
+const EARLY_UNITS = [
+  ...["sysinit.target", "basic.target", "local-fs.target", "remote-fs-pre.target", "remote-fs.target"],
+  ...["network.target", "network-online.target", "resource-agents-deps.target"],
+];
+
+/** No service is ordered before a device or slice, or after the shutdown. */
+const DEAD_END = /\.(device|slice)$|^shutdown\.target$/;
+
+/** systemctl quotes a name that has a backslash, as in a shell. */
+function unitNames(list: string): string[] {
+  const names = list.split(" ").filter((name) => name !== "");
+  return names.map((name) => (name.startsWith('"') ? name.slice(1, -1).replaceAll("\\\\", "\\") : name));
+}
+
+/** The units that each of these is directly ordered after, or before. */
+async function neighbours(systemctl: Systemctl, units: readonly string[], direction: Direction): Promise<string[][]> {
+  const shown = await systemctl(["show", `--property=${direction}`, "--", ...units]);
+  const lines = shown.split("\n").filter((line) => line.startsWith(`${direction}=`));
+  return lines.map((line) => unitNames(line.slice(direction.length + 1)));
+}
+
+interface Search {
+  readonly from: string;
+  readonly direction: Direction;
+  readonly to: readonly string[];
+  /** Units that are known to lead to none of `to`. */
+  readonly skip?: readonly string[];
+}
+
+/** The shortest chain of orders, with both ends; undefined if there is none. Asks systemd once per step. */
+async function findChain(
+  systemctl: Systemctl,
+  { from, direction, to, skip = [] }: Search,
+): Promise<readonly string[] | undefined> {
+  const seen = new Set([from, ...skip]);
+  for (let chains = [{ last: from, units: [from] }]; chains.length > 0; ) {
+    const ends = chains.map(({ last }) => last);
+    const lists = await neighbours(systemctl, ends, direction);
+    const longer: typeof chains = [];
+    for (const [index, { units }] of chains.entries()) {
+      for (const next of lists[index] ?? []) {
+        if (to.includes(next)) return [...units, next];
+        if (!seen.has(next) && !DEAD_END.test(next)) longer.push({ last: next, units: [...units, next] });
+        seen.add(next);
+      }
+    }
+    chains = longer;
+  }
+  return undefined;
+}
+
+async function isEarly(systemctl: Systemctl, unit: string): Promise<boolean> {
+  const search = { from: unit, direction: "Before", to: EARLY_UNITS, skip: [NODE_UNIT] } as const;
+  return (await findChain(systemctl, search)) !== undefined;
+}
+
+/** An ordering cycle through this unit, as "a after b after a"; undefined if there is none. */
+export async function orderingCycle(systemctl: Systemctl, unit: string): Promise<string | undefined> {
+  // Few units follow the node, and many precede it.
+  const chain = await findChain(systemctl, { from: unit, direction: "Before", to: [unit] });
+  return chain && [...chain].reverse().join(" after ");
+}
+
+/**
+ * The drop-in for a unit of systemd that the cluster is about to start: systemd does not restart the unit, and at a shutdown leaves its stop to the
+ * cluster. `warning`: why it cannot do the latter. Remove the drop-in before the stop.
+ */
+export async function planUnitDropIn(
+  systemctl: Systemctl,
+  unit: string,
+): Promise<{ readonly text: string; readonly warning?: string }> {
+  const [beforeNode = []] = await neighbours(systemctl, [NODE_UNIT], "After");
+  // From the unit's side: systemd knows nothing of the orders of a unit that is not loaded yet.
+  const chain = await findChain(systemctl, { from: unit, direction: "After", to: [NODE_UNIT], skip: beforeNode });
+  const isService = unit.endsWith(".service");
+  const lines = [
+    ...["# Written by Systole while the cluster runs this unit", "[Unit]"],
+    ...(chain === undefined ? [`Before=${NODE_UNIT}`] : []),
+    // Keeps network file systems mounted for a service that outlives the node, as in maintenance.
+    ...(isService && !(await isEarly(systemctl, unit)) ? ["After=remote-fs.target"] : []),
+    ...(isService ? ["[Service]", "Restart=no"] : []),
+  ];
+  const text = `${lines.join("\n")}\n`;
+  if (chain === undefined) return { text };
+  const warning = `At a shutdown of this machine, systemd will stop ${unit} first, not in the cluster's order. Leaving the stop to the cluster would close an ordering cycle: ${chain.join(" after ")}. Remove one of these orders, then restart the resource.`;
+  return { text, warning };
+}
+
+/**
+ * The arguments of `systemctl` that stop a unit whose drop-in is gone. In a shutdown, the queued stop of an early unit, such as a mount, waits for the
+ * node, which waits for this stop.
+ */
+export async function unitStopArguments(systemctl: Systemctl, unit: string): Promise<readonly string[]> {
+  const shown = await systemctl(["show", "--property=Job,Before", "--", unit]);
+  const precedesNode = unitNames(/^Before=(.*)$/m.exec(shown)?.[1] ?? "").includes(NODE_UNIT);
+  const waitsForNode = /^Job=[1-9]/m.test(shown) && (precedesNode || (await isEarly(systemctl, unit)));
+  return waitsForNode ? ["stop", "--job-mode=ignore-dependencies", unit] : ["stop", unit];
+}

@@ -1,0 +1,129 @@
+// The shutdown of a machine under a real systemd: every service keeps its file system until its last write, whatever its unit is ordered after.
+
+import assert from "node:assert/strict";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { eventually } from "../eventually.ts";
+import { configuration, Field, pairs } from "../process/field.ts";
+import { networksMissing } from "../process/networks.ts";
+import { SystemdMachines, systemdMissing } from "./systemd-machine.ts";
+
+const skip = systemdMissing() ?? networksMissing() ?? false;
+
+/** The orders that these targets have on a real machine. */
+const TARGETS = {
+  "multi-user.target.d/real.conf": "[Unit]\nDefaultDependencies=yes\n",
+  "remote-fs.target": "[Unit]\nDefaultDependencies=no\nConflicts=shutdown.target\n",
+  "resource-agents-deps.target": "[Unit]\n",
+  "umount.target": "[Unit]\nDefaultDependencies=no\n",
+  "off.target":
+    "[Unit]\nDefaultDependencies=no\nRequires=shutdown.target umount.target\nAfter=shutdown.target umount.target\n",
+};
+
+const operations = (id: string) =>
+  `<operations>${["start", "stop"].map((name) => `<op id="${id}-${name}" name="${name}" interval="0" timeout="150s"/>`).join("")}</operations>`;
+
+const agent = (id: string, type: string, parameters: Readonly<Record<string, string>>) =>
+  `<primitive id="${id}" class="ocf" provider="systole" type="${type}"><instance_attributes id="${id}-i">${pairs(id, parameters)}</instance_attributes>${operations(id)}</primitive>`;
+
+const byClass = (id: string, unit = id) =>
+  `<primitive id="${id}" class="systemd" type="${unit}">${operations(id)}</primitive>`;
+
+const byAgent = (id: string, unit = `${id}.service`) => agent(id, "systemd-unit", { unit });
+
+/** One machine, whose `share` is to be mounted on `data` as a network file system. */
+async function begin(t: TestContext) {
+  const machines = new SystemdMachines();
+  const field = await Field.create(t, { nodes: 1, networks: true, machines: machines.command });
+  t.after(() => machines.remove());
+  const node = field.node("n1");
+  const [share, data] = [join(node.directory, "share"), join(node.directory, "data")];
+  for (const folder of [share, data]) mkdirSync(folder, { recursive: true });
+  const systemctl = (...words: readonly string[]) => machines.run(node, "systemctl", ...words);
+  return {
+    ...{ field, node, machines, share, data, systemctl },
+    disk: agent("disk", "filesystem", { device: share, directory: data, type: "none", options: "bind,_netdev" }),
+    /** Its last write comes late, and names the units that are still active then. */
+    service: (orders = "") =>
+      `[Unit]\n${orders}\n[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c 'sleep 1; systemctl list-units --state=active --plain >${data}/%N'\n`,
+    async start(units: Readonly<Record<string, string>>, members: string, last: string): Promise<void> {
+      for (const [name, text] of Object.entries({ ...TARGETS, ...units })) machines.unit(node, name, text);
+      field.start(node);
+      await field.together(node);
+      const resources = `<group id="site">${members}</group>`;
+      await field.give(node, configuration(field, { options: { "stonith-enabled": "false" }, fencing: "", resources }));
+      await field.runs(node, last);
+    },
+    async shutDown(): Promise<void> {
+      systemctl("start", "--job-mode=replace-irreversibly", "off.target");
+      assert.deepEqual(readdirSync(data), [], "nothing has landed below the mount point");
+      assert.doesNotMatch(readFileSync(join(node.directory, "machine/console"), "utf8"), /ordering cycle/);
+      assert.doesNotMatch(field.log(node), /"code":"\w+-failed"/);
+    },
+  };
+}
+
+test("the cluster stops units in its order, before network file systems and what agents need", { skip }, async (t) => {
+  const { start, shutDown, service, disk, share } = await begin(t);
+  const idle = "[Service]\nExecStart=/bin/sleep infinity\n";
+  const units = {
+    "db.service": service("After=multi-user.target"),
+    "app.service": service("After=multi-user.target"),
+    "corosync.service": idle,
+    "storage.service": idle,
+    "resource-agents-deps.target": "[Unit]\nWants=storage.service corosync.service\nAfter=storage.service\n",
+  };
+  await start(units, disk + byClass("db") + byAgent("app"), "app");
+  await shutDown();
+  assert.match(readFileSync(join(share, "app"), "utf8"), /db\.service/);
+  for (const needed of ["corosync.service", "storage.service"])
+    assert.ok(readFileSync(join(share, "db"), "utf8").includes(needed), needed);
+});
+
+test("an order that would close a cycle is left out with a warning; doctor finds a later one", { skip }, async (t) => {
+  const { start, shutDown, service, disk, share, field, node, machines, systemctl } = await begin(t);
+  const units = {
+    "first.service": service(),
+    "direct.service": service("After=systole.service"),
+    "indirect.service": service("Wants=helper.service\nAfter=helper.service"),
+    "helper.service": "[Unit]\nAfter=systole.service\n[Service]\nExecStart=/bin/sleep infinity\n",
+  };
+  await start(units, disk + byClass("first") + byClass("direct") + byAgent("indirect"), "indirect");
+  for (const chain of ["direct.service after systole.service", "indirect.service after helper.service after systole"])
+    await eventually(() => field.log(node).includes(`ordering cycle: ${chain}`), chain);
+
+  const findings = async () => (await field.systole(node, "doctor", "--json")).out;
+  assert.doesNotMatch(await findings(), /"limits"/);
+  const reorder = (text: string) => {
+    machines.unit(node, "first.service.d/late.conf", text);
+    systemctl("daemon-reload");
+  };
+  reorder("[Unit]\nAfter=helper.service\n");
+  assert.match(await findings(), /systole.service after first.service after helper.service after systole.service/);
+  reorder("[Unit]\n");
+  await shutDown();
+  assert.deepEqual(readdirSync(share).sort(), ["direct", "first", "indirect"]);
+});
+
+test("the stop of a unit that systemd would stop after the node does not wait for the node", { skip }, async (t) => {
+  const { start, shutDown, service, share, data, systemctl } = await begin(t);
+  const mount = `${data.slice(1).replaceAll("-", "\\x2d").replaceAll("/", "-")}.mount`;
+  const units = {
+    [mount]: `[Mount]\nWhat=${share}\nWhere=${data}\nOptions=bind,_netdev\n`,
+    "early.service": service("Before=remote-fs.target"),
+  };
+  await start(units, byAgent("disk", mount) + byClass("early"), "early");
+  await shutDown();
+  assert.deepEqual(readdirSync(share), ["early"]);
+  assert.equal(systemctl("show", "--value", "--property=Result", "systole"), "success");
+});
+
+test("a unit that runs on without the node keeps its network file system", { skip }, async (t) => {
+  const { start, shutDown, service, disk, share, field, node } = await begin(t);
+  await start({ "db.service": service() }, disk + byClass("db"), "db");
+  const { code, err } = await field.systole(node, "maintenance", "on", "--yes");
+  assert.equal(code, 0, err);
+  await shutDown();
+  assert.deepEqual(readdirSync(share), ["db"]);
+});
