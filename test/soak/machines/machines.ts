@@ -1,0 +1,92 @@
+// `npm run soak -- machines`: the Debian package on guests that really boot, under a client that writes all the time.
+
+import { existsSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { textOption } from "../../bench/options.ts";
+import { missing } from "../../interop/agent-at-work.ts";
+import { Checks } from "./checks.ts";
+import { Cluster } from "./cluster.ts";
+import { Lab, note, PROJECT, TOOL } from "./lab.ts";
+import { SCENARIOS, type Scene } from "./scenarios.ts";
+import { offerPackage, prepareBase, prepareImage, prepareRelease } from "./setup.ts";
+
+const USAGE = `usage: npm run soak -- machines [--scenarios ${Object.keys(SCENARIOS)}] [--directory FOLDER] [--package FILE] [--keep]
+  Disks are saved in the directory and used again. Without "install", scenarios resume from the disks that the last "install" has saved, with its build.
+  --keep leaves the guests on; the next run without "install" continues with them.`;
+
+const PROGRAMS = {
+  "qemu-system-x86_64": "qemu-system-x86",
+  "qemu-img": "qemu-utils",
+  "dpkg-scanpackages": "dpkg-dev",
+  mmdebstrap: "mmdebstrap",
+  sbd: "sbd",
+  socat: "socat",
+  ssh: "openssh-client",
+};
+
+type Name = keyof typeof SCENARIOS;
+
+const isName = (name: string): name is Name => Object.hasOwn(SCENARIOS, name);
+
+function refuse(reason: string): false {
+  process.stderr.write(`${reason}\n`);
+  return false;
+}
+
+/** Runs the scenarios; whether nothing was found. */
+export async function machines(options: readonly string[]): Promise<boolean> {
+  const names = textOption(options, "scenarios")?.split(",") ?? Object.keys(SCENARIOS);
+  if (!names.every(isName) || options.includes("--help")) return refuse(USAGE);
+  const obstacle = existsSync(TOOL) ? missing(PROGRAMS) : `missing: ${TOOL}`;
+  if (obstacle) return refuse(`The campaign cannot run: ${obstacle}.`);
+  const lab = new Lab(resolve(textOption(options, "directory") ?? join(tmpdir(), "systole-machines")));
+  const installs = names.includes("install") || names.includes("upgrade");
+  const cluster = new Cluster(lab);
+  const checks = new Checks(cluster);
+  const seconds: string[] = [];
+  try {
+    await prepareImage(lab);
+    await prepareBase(cluster);
+    if (names.includes("upgrade")) await prepareRelease(cluster);
+    if (installs) await offerPackage(lab, "build", PROJECT, textOption(options, "package"));
+    for (const name of names) seconds.push(`${name} ${await play(name, { cluster, checks })} s`);
+  } finally {
+    if (!options.includes("--keep")) await lab.tool(["down"]);
+  }
+  const { acknowledged, lost, onRoot } = checks.figures;
+  const records = `${acknowledged} records acknowledged, ${lost} lost, ${onRoot} on a root file system`;
+  process.stdout.write(
+    `${seconds.join(", ")}; ${records}; ${checks.figures.checks} checks, ${checks.faults.length} faults\n`,
+  );
+  return checks.faults.length === 0;
+}
+
+/** Resolves to the seconds that it took. A scenario that breaks off leaves the guests off, so that the next one resumes from saved disks. */
+async function play(name: Name, scene: Scene): Promise<number> {
+  const { cluster, checks } = scene;
+  const [startedMs, faults] = [performance.now(), checks.faults.length];
+  note(`--- ${name}`);
+  let hasEnded = false;
+  try {
+    if (name !== "install" && name !== "upgrade") {
+      if (await cluster.nodes[0].isOff()) await cluster.resume("installed");
+      await cluster.settled();
+    }
+    await SCENARIOS[name](scene);
+    hasEnded = true;
+  } catch (error) {
+    checks.expect(`${name} runs to its end`, false, String(error));
+  }
+  if (checks.faults.length > faults) await saveJournals(cluster, name);
+  if (!hasEnded) await cluster.lab.tool(["down"]);
+  return Math.round((performance.now() - startedMs) / 1000);
+}
+
+async function saveJournals(cluster: Cluster, name: Name): Promise<void> {
+  await cluster.onBoth(async (node) => {
+    const file = join(cluster.lab.directory, `${name}-${node.name}.log`);
+    writeFileSync(file, await node.run("journalctl --no-hostname --priority=info").catch(String));
+    note(`the journal of ${node.name} is in ${file}`);
+  });
+}
