@@ -154,14 +154,13 @@ function withLeftRunning(
   isClusterInMaintenance: boolean,
 ): NodeFacts {
   if (node.state !== "offline" || node.type === "remote") return node;
-  const active = histories.filter(
-    (one) => one.node === node.name && one.activity.role !== "Stopped" && !one.agent.startsWith("stonith:"),
-  );
+  const active = histories.filter((one) => one.node === node.name && one.activity.role !== "Stopped");
+  const services = active.filter(({ agent }) => !agent.startsWith("stonith:"));
   const isUnmanaged =
     isClusterInMaintenance ||
     isTrue(node.attributes.get("maintenance")) ||
-    active.every(({ base }) => configured.primitives.get(base)?.isManaged === false);
-  if (active.length === 0 || !isUnmanaged) return node;
+    services.every(({ base }) => configured.primitives.get(base)?.isManaged === false);
+  if (services.length === 0 || !isUnmanaged) return node;
   const transient = childNamed(node.nodeState, "transient_attributes")?.children.flatMap(({ children }) => children);
   const upgrade = transient?.some(({ attributes }) => attributes["name"] === "maintenance") === true;
   return { ...node, leftRunning: { resources: active.length, upgrade } };

@@ -1,5 +1,6 @@
-// What a running cluster knows and its CIB does not: why there is no quorum, and where to follow a fence.
+// What a running cluster knows and its CIB does not: why there is no quorum, and how a fence goes.
 
+import { failedFences } from "../../api/status-of-report.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { quorumReason } from "../../model/status/words.ts";
 import type { ExplainReport } from "../../services/scheduler/explain/report.ts";
@@ -12,6 +13,9 @@ export function liveNotes(status: ClusterStatus, report: ExplainReport): string[
   const unclean = status.nodes.filter(({ name, state }) => state === "unclean" && fenced.has(name));
   return [
     ...(quorate ? (primary ? [] : [`Nothing is started yet. ${reason}`]) : [reason]),
-    ...unclean.map(({ name }) => `"systole status" shows how the fencing of ${name} goes, and what to do if it fails.`),
+    ...unclean.map(
+      (node) =>
+        failedFences({ ...status, nodes: [node] })[0] ?? `"systole status" shows how the fencing of ${node.name} goes.`,
+    ),
   ];
 }

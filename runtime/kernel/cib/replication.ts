@@ -22,6 +22,7 @@ import type {
   LogEntry,
 } from "../messages.ts";
 import { faultPlanted, type Plantable } from "../planted-fault.ts";
+import { withoutRecoveryAtStart } from "../quorum/recovery.ts";
 import { readableWords } from "./content.ts";
 import { diffElements } from "./diff.ts";
 import { applyEdits, isStatusEdit } from "./edits.ts";
@@ -253,7 +254,8 @@ export class Replication {
     | ConfigurationProblem {
     if (this.#primaryNumber === 0 && request.edits.some((edit) => !isStatusEdit(edit))) {
       // Even when nothing would change: what is shown here is perhaps not acknowledged.
-      return { code: "no-quorum", text: `The configuration cannot be changed here. ${this.#notPrimaryReason}` };
+      const reason = withoutRecoveryAtStart(this.#notPrimaryReason, this.#parts.view);
+      return { code: "no-quorum", text: `The configuration cannot be changed here. ${reason}` };
     }
     if (this.#pending.length >= MAX_PENDING_ENTRIES) {
       return { code: "busy", text: `${MAX_PENDING_ENTRIES} changes are under way already. Ask again later.` };

@@ -5,7 +5,7 @@
 // vanish unawares. In which order they come makes no difference, and the reason of a view says what is still missing.
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
-import type { EffectiveQuorum } from "./effective.ts";
+import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
 import type { MemberState, QuorumNode } from "./terms.ts";
 
 /** The command that lets a cluster go on without a majority of intact stores. */
@@ -94,6 +94,17 @@ export function wayOut(recovery: Recovery | undefined): string {
   return lossAccepted
     ? ` The loss of changes is accepted. One step is left: ${confirm}.`
     : ` If lost for good: 1. ${confirm}. 2. ${accept.charAt(0).toUpperCase()}${accept.slice(1)}.`;
+}
+
+/** Whether the reason of a view names these steps although the cluster may only be starting. */
+export function advisesRecoveryAtStart(reason: string, view: View): boolean {
+  return !hasRunningMember(view) && reason.includes(START_OVERRIDE_COMMAND);
+}
+
+/** For a refusal. Only the status knows how long the wait has lasted. */
+export function withoutRecoveryAtStart(reason: string, view: View): string {
+  if (!advisesRecoveryAtStart(reason, view)) return reason;
+  return 'The cluster has not started yet. "systole status" says what it is waiting for.';
 }
 
 /** For people, when a view acts because of it. */

@@ -82,7 +82,7 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const { cib, resource, node, goal = "runs", schedule, maxTrials = DEFAULT_TRIALS } = search;
   const plan = search.plan ?? schedule(cib);
   if (isReached(cib, resource, node, goal, plan)) return {};
-  const refused = noChanges(cib) ?? missingFenceDevice(cib);
+  const refused = noChanges(cib);
   if (refused !== undefined) return { none: refused };
   const excerpt = (search.excerpts ?? new Excerpts(cib)).of(resource);
   const neighbours = neighboursOf(excerpt.cib, resource);
@@ -96,6 +96,8 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   };
   const trials = new Trials(cib, excerpt, asked, schedule, maxTrials - 1);
   const candidates = candidatesFor(excerpt.cib, neighbours, node, goal);
+  const unfenced = candidates.length === 0 ? undefined : missingFenceDevice(cib);
+  if (unfenced !== undefined) return { none: unfenced };
   const found = findBest(trials, candidates);
   if (found === undefined) return { none: whyNone({ ...search, cib: excerpt.cib }, trials, candidates) };
   const change = told(search, trials, found, plan, excerpt.whole);

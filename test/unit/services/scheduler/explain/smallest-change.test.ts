@@ -159,7 +159,9 @@ test("a change that cannot be found is not made up", () => {
 });
 
 test("the search ends when its trials are used up", () => {
-  const cib = cibFromLines('nodes n1 n2\n<primitive id="web" class="ocf" provider="pacemaker" type="Dummy"/>');
+  const cib = cibFromLines(
+    'property stonith-enabled=false\nnodes n1 n2\n<primitive id="web" class="ocf" provider="pacemaker" type="Dummy"/>',
+  );
   let plans = 0;
   const plan: Plan = (document) => {
     plans += 1;
