@@ -101,6 +101,8 @@ type AgentAnswer =
       readonly outcome: "state";
       readonly state: "running" | "promoted" | "stopped" | "failed";
       readonly reason?: string;
+      /** The failure will not pass by itself. */
+      readonly final?: true;
     }
   | { readonly outcome: "done"; readonly reason?: string }
   | { readonly outcome: "error"; readonly code: AgentErrorCode; readonly reason: string }

@@ -232,6 +232,9 @@ export class Run {
     if (outcome.outcome === "state" && outcome.reason) this.#lastRead += ` (${outcome.reason})`;
     if (outcome.outcome === "state" && isFinalFailure(action, outcome.state))
       return { next: "end", ending: this.#readAsFailed() };
+    // Before an unanswered start has acted, the failure may be an old one.
+    if (outcome.outcome === "state" && outcome.final && action === "start" && !this.#isUnanswered)
+      return { next: "end", ending: this.#readAsFailed() };
     if (this.#isUnanswered && outcome.outcome === "state") {
       if (action !== "stop" && this.#unansweredActs > 1) return { next: "end", ending: this.#diedTwice() };
       this.#phase = "act";
