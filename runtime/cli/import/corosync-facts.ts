@@ -1,6 +1,8 @@
 // What a corosync.conf says as a whole: its nodes, the time after which a silent node has failed, and how votes are counted.
 
 import type { CorosyncFile, Entry } from "./corosync-file.ts";
+import { brokenLine } from "./findings.ts";
+import type { IpVersions } from "./machine.ts";
 import type { FoundNode } from "./members.ts";
 
 /** Source of all defaults: corosync.conf(5) and votequorum(5). */
@@ -9,14 +11,31 @@ const TOKEN_COEFFICIENT_MS = 650;
 /** What `detectionTimeoutMs` can be. */
 const DETECTION_MS = { least: 50, most: 300_000 } as const;
 
-/** Keys that only one generation of Corosync has. */
+/** Corosync 3 accepts these, too: they count only where the file has nothing that is new in 3. */
 const SIGNS_OF_2 = ["totem.rrp_mode", "totem.interface.ringnumber"];
+const NEW_IN_3 = /^(system\.|totem\.(link_mode|crypto_model|knet_|interface\.(linknumber|knet_)))/;
+
+const IP_VERSIONS: ReadonlyMap<string, IpVersions> = new Map([
+  ["ipv4", [4]],
+  ["ipv6", [6]],
+  ["ipv4-6", [4, 6]],
+  ["ipv6-4", [6, 4]],
+]);
+
+/** With a wrong value in one of these, the result would silently differ from what the file means. */
+const NUMBERS = ["totem.token", "totem.token_coefficient", "quorum.votes", "nodelist.node.quorum_votes"];
+const RING_ADDRESS = /^nodelist\.node\.ring([0-7])_addr$/;
 
 export interface CorosyncFacts {
   readonly nodes: readonly FoundNode[];
   /** Whether the file has a list of nodes at all. */
   readonly listed: boolean;
   readonly generation: 2 | 3;
+  /** The numbers of the rings in which every node has an address. */
+  readonly wholeRings: readonly number[];
+  /** How many networks the cluster uses. */
+  readonly rings: number;
+  readonly ipVersions: IpVersions;
   readonly detectionMs: number;
   readonly coefficientMs: number;
   readonly hasDevice: boolean;
@@ -37,23 +56,46 @@ export function wholeNumber(value: string | undefined): number | undefined {
   return value !== undefined && /^\d{1,10}$/.test(value) ? Number(value) : undefined;
 }
 
-function nodesOf({ openings, entries }: CorosyncFile, defaultVotes: number | undefined): FoundNode[] {
+/** The number of the ring, if the key is a node's address. */
+export function ringOf({ path }: Entry): number | undefined {
+  const number = RING_ADDRESS.exec(path)?.[1];
+  return number === undefined ? undefined : Number(number);
+}
+
+function refuseWrongValues({ entries }: CorosyncFile): void {
+  for (const { line, path, key, value } of entries) {
+    if (value === "") continue;
+    if (NUMBERS.includes(path) && wholeNumber(value) === undefined)
+      throw brokenLine(line, `"${key}" must be a whole number. Correct it.`);
+    if (path === "totem.ip_version" && !IP_VERSIONS.has(value))
+      throw brokenLine(line, `"${key}" must be one of ${[...IP_VERSIONS.keys()].join(", ")}. Correct it.`);
+  }
+}
+
+/** Before version 3, each ring is an `interface` with its network, and the nodes need not name their addresses in it. */
+function interfaceCount({ entries }: CorosyncFile): number {
+  return new Set(entries.filter(({ path }) => path === "totem.interface.bindnetaddr").map(({ section }) => section))
+    .size;
+}
+
+/** `rings`: the numbers that any node uses, in order. They need not be consecutive. */
+function nodesOf(
+  { openings, entries }: CorosyncFile,
+  rings: readonly number[],
+  defaultVotes: number | undefined,
+): FoundNode[] {
   return openings
     .filter(({ path }) => path === "nodelist.node")
     .map(({ line, section }) => {
       const own = entries.filter((entry) => entry.section === section);
       const value = (key: string) => own.find((entry) => entry.path === `nodelist.node.${key}`)?.value || undefined;
-      const hosts: (string | undefined)[] = [];
-      for (const entry of own) {
-        const ring = /\.ring([0-7])_addr$/.exec(entry.path)?.[1];
-        if (ring !== undefined && entry.value !== "") hosts[Number(ring)] = entry.value;
-      }
+      const hosts = rings.map((ring) => value(`ring${ring}_addr`));
       const name = value("name");
       const id = wholeNumber(value("nodeid"));
       const votes = wholeNumber(value("quorum_votes")) ?? defaultVotes;
       return {
         line,
-        hosts: Array.from(hosts),
+        hosts,
         ...(name === undefined ? {} : { name }),
         ...(id === undefined ? {} : { id }),
         ...(votes === undefined || votes === 1 ? {} : { votes }),
@@ -61,14 +103,23 @@ function nodesOf({ openings, entries }: CorosyncFile, defaultVotes: number | und
     });
 }
 
-/** Reads them. `given`: how many nodes the command line names, for a file without a list. */
-export function corosyncFacts(file: CorosyncFile, given: number): CorosyncFacts {
+/**
+ * Reads them. `given`: how many nodes the command line names, for a file without a list. `keeps`: Corosync goes on, so it has version 3.
+ * @throws CliFailure with the line of a value that Corosync would refuse.
+ */
+export function corosyncFacts(file: CorosyncFile, given: number, keeps: boolean): CorosyncFacts {
+  refuseWrongValues(file);
   const last = new Map(file.entries.map((entry: Entry) => [entry.path, entry.value]));
   const value = (path: string): string | undefined => last.get(path);
-  const nodes = nodesOf(file, wholeNumber(value("quorum.votes")));
+  const used = [...new Set(file.entries.flatMap((entry) => (entry.value === "" ? [] : (ringOf(entry) ?? []))))].sort();
+  const nodes = nodesOf(file, used, wholeNumber(value("quorum.votes")));
+  const wholeRings = used.filter((_, at) => nodes.every(({ hosts }) => hosts[at] !== undefined));
   const count = nodes.length === 0 ? given : nodes.length;
   const multicast = value("totem.transport") === undefined && last.has("totem.interface.bindnetaddr");
-  const generation = multicast || SIGNS_OF_2.some((path) => last.has(path)) ? 2 : 3;
+  const transport = value("totem.transport");
+  const isNew = keeps || transport === "knet" || file.entries.some(({ path }) => NEW_IN_3.test(path));
+  const generation = !isNew && (multicast || SIGNS_OF_2.some((path) => last.has(path))) ? 2 : 3;
+  const hasRedundantRing = generation === 2 && value("totem.rrp_mode") !== "none";
   const coefficientMs =
     nodes.length >= 3
       ? (nodes.length - 2) * (wholeNumber(value("totem.token_coefficient")) ?? TOKEN_COEFFICIENT_MS)
@@ -80,6 +131,10 @@ export function corosyncFacts(file: CorosyncFile, given: number): CorosyncFacts 
     nodes,
     listed: nodes.length > 0,
     generation,
+    wholeRings,
+    rings: Math.max(wholeRings.length, hasRedundantRing ? interfaceCount(file) : 0),
+    ipVersions:
+      IP_VERSIONS.get(value("totem.ip_version") ?? "") ?? (generation === 2 || transport === "udp" ? [4] : [6, 4]),
     detectionMs: Math.min(DETECTION_MS.most, Math.max(DETECTION_MS.least, tokenMs + coefficientMs)),
     coefficientMs,
     hasDevice,

@@ -7,7 +7,7 @@ export interface Entry {
   readonly line: number;
   /** With its sections, in small letters: `totem.interface.mcastport`. */
   readonly path: string;
-  /** Which section of the file it stands in, counted by their beginnings. */
+  /** Which section of the file it stands in, counted by their beginnings; 0 for none. */
   readonly section: number;
   readonly key: string;
   readonly value: string;
@@ -27,6 +27,9 @@ export interface CorosyncFile {
   readonly entries: readonly Entry[];
   readonly openings: readonly Opening[];
 }
+
+/** Of Jinja, ERB and the shell. */
+const PLACEHOLDER = /\{\{|<%|\$\{/;
 
 /** Corosync itself takes no comment at the end of a line; people write them all the same. */
 function withoutComment(line: string): string {
@@ -58,8 +61,8 @@ export function parseCorosyncFile(text: string): CorosyncFile {
     const [, key = "", value = ""] = /^([^:{}]+):(.*)$/.exec(content) ?? [];
     if (key === "")
       throw brokenLine(line, `This is neither "key: value" nor a section. Write one of them on each line.`);
-    if (inside === undefined) throw brokenLine(line, `"${key.trim()}" stands in no section such as "totem {".`);
-    entries.push({ line, path: path(key), section: inside.section, key: key.trim(), value: value.trim() });
+    if (PLACEHOLDER.test(value)) throw brokenLine(line, "This is a template. Import the file that is made from it.");
+    entries.push({ line, path: path(key), section: inside?.section ?? 0, key: key.trim(), value: value.trim() });
   }
   const unfinished = open.at(-1);
   if (unfinished !== undefined)

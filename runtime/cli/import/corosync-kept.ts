@@ -24,6 +24,11 @@ function answer(path: string): Answer | undefined {
 const TOO_OLD =
   'This file is for Corosync 2, and the transport "corosync" needs Corosync 3. Upgrade Corosync first, or leave out --transport.';
 
+/** Corosync 3 needs a list of nodes, and has several rings only with knet. Other settings of version 2 it ignores. */
+function needsVersion2({ listed, rings, value }: CorosyncFacts): boolean {
+  return !listed || (rings > 1 && (value("totem.transport") ?? "knet") !== "knet");
+}
+
 /** What the file makes of a node that leaves its messages to Corosync. */
 export function keepCorosync(
   file: CorosyncFile,
@@ -36,13 +41,13 @@ export function keepCorosync(
   const autoTieBreaker = facts.isOn("quorum.auto_tie_breaker") && !facts.hasDevice && !facts.twoNode;
   return {
     findings: [...corosyncFindings(file, facts, answer), { text: "token and consensus", ...taken(says) }],
-    gaps: facts.generation === 2 ? [TOO_OLD, ...gaps] : gaps,
+    gaps: needsVersion2(facts) ? [TOO_OLD, ...gaps] : gaps,
     rest: {
       transport: { name: "corosync" },
       detectionTimeoutMs,
       ...(autoTieBreaker ? { quorum: { autoTieBreaker } } : {}),
     },
     lastStep:
-      "Leave Corosync running on all nodes, and stop Pacemaker before you start Systole: docs/backends.md has all steps.",
+      "Leave Corosync (version 3 or later) running on all nodes, and stop Pacemaker before you start Systole: docs/backends.md has all steps.",
   };
 }

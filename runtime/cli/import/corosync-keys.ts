@@ -1,7 +1,7 @@
 // What became of each key of a corosync.conf. Source of their meaning: corosync.conf(5), votequorum(5), corosync-qdevice(8).
 
 import { didYouMean } from "../../model/nearest.ts";
-import { type CorosyncFacts, isOn, wholeNumber } from "./corosync-facts.ts";
+import { type CorosyncFacts, isOn, ringOf, wholeNumber } from "./corosync-facts.ts";
 import type { CorosyncFile, Entry } from "./corosync-file.ts";
 import { type Answer, changed, type Finding, taken, unneeded, unsupported } from "./findings.ts";
 import { PORT } from "./members.ts";
@@ -13,6 +13,7 @@ const PROTOCOL = unneeded("This tunes Corosync's own protocol.");
 const ENCRYPTED = unneeded("Systole always encrypts.");
 const NEW_KEY = changed("A key of Corosync has another form. Make a new one (see below).");
 const NETWORK = unneeded("The nodes have fixed addresses.");
+const IGNORED = unneeded("Corosync 3 ignores this, too.");
 const IN_LOG = unneeded("The log has this always.");
 
 const OWN_PROTOCOL =
@@ -91,10 +92,11 @@ const TOTEM: Readonly<Record<string, Rule>> = {
     coefficientMs === 0
       ? unneeded("This counts only with three nodes or more.")
       : taken('This is part of "detectionTimeoutMs".'),
-  ...all("totem", "crypto_cipher crypto_hash crypto_model secauth", ENCRYPTED),
+  ...all("totem", "crypto_cipher crypto_hash crypto_model crypto_type crypto_accept crypto_compat secauth", ENCRYPTED),
   ...all("totem", "keyfile key", NEW_KEY),
   ...all("totem", "link_mode rrp_mode", unneeded("Systole uses all networks at once.")),
-  "totem.ip_version": unneeded("The configuration has IP addresses, no names."),
+  "totem.ip_version": (_entry, { ipVersions }) =>
+    taken(`Host names are resolved to ${ipVersions.map((version) => `IPv${version}`).join(", or else ")}.`),
   "totem.nodeid": unneeded("The ids are in the list of nodes."),
   ...all("totem.interface", OF_LINKS, PROTOCOL),
   ...all("totem.interface", "bindnetaddr broadcast mcastaddr", NETWORK),
@@ -160,6 +162,8 @@ const SECTIONS: Readonly<Record<string, Answer>> = {
   nozzle: unsupported("Make the tunnel with the tools of your system."),
   uidgid: unneeded("Only the user that runs the node may use its socket."),
   service: unneeded("Systole runs the services itself."),
+  amf: IGNORED,
+  event: IGNORED,
   aisexec: unneeded("Systole runs as the user that starts it."),
   "totem.interface.member": unsupported("Say which node has this address: --address NAME=IP."),
 };
@@ -178,10 +182,9 @@ const KNOWN_SECTIONS = [
 const SECRETS = ["totem.key"];
 
 function ring(entry: Entry, facts: CorosyncFacts): Answer | undefined {
-  const number = /^nodelist\.node\.ring([0-7])_addr$/.exec(entry.path)?.[1];
+  const number = ringOf(entry);
   if (number === undefined) return undefined;
-  const everywhere = facts.nodes.every(({ hosts }) => hosts[Number(number)] !== undefined);
-  if (everywhere) return taken(`This is an address of the node, with UDP port ${PORT}.`);
+  if (facts.wholeRings.includes(number)) return taken(`This is an address of the node, with UDP port ${PORT}.`);
   return unsupported(
     `Not every node has a ring${number}_addr, so this network is left out. Add the addresses that are missing.`,
   );
@@ -190,6 +193,7 @@ function ring(entry: Entry, facts: CorosyncFacts): Answer | undefined {
 function answer(entry: Entry, facts: CorosyncFacts): Answer {
   const rule = ring(entry, facts) ?? (Object.hasOwn(RULES, entry.path) ? RULES[entry.path] : undefined);
   if (rule !== undefined) return typeof rule === "function" ? rule(entry, facts) : rule;
+  if (entry.section === 0) return unneeded("This is outside of all sections, where Corosync 3 ignores it, too.");
   const section = entry.path.slice(0, entry.path.lastIndexOf("."));
   const siblings = Object.keys(RULES).filter((path) => path.startsWith(`${section}.`));
   const hint = didYouMean(

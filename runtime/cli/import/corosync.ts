@@ -1,6 +1,7 @@
 // From a corosync.conf to the configuration of a node.
 
 import { given } from "../../kernel/members.ts";
+import { NO_FAILOVER, TWO_NODE_REMEDY } from "../../model/two-nodes.ts";
 import { type CorosyncFacts, corosyncFacts, wholeNumber } from "./corosync-facts.ts";
 import { parseCorosyncFile } from "./corosync-file.ts";
 import { keepCorosync } from "./corosync-kept.ts";
@@ -40,17 +41,32 @@ function defaults(facts: CorosyncFacts): readonly Finding[] {
   return [{ text: "token", ...taken(says) }];
 }
 
+/** Many such clusters relied on no-quorum-policy=ignore, which is in the CIB and not in this file. */
+function twoNodeStep({ twoNode, hasDevice }: CorosyncFacts, nodes: number, keeps: boolean): string | undefined {
+  if (nodes !== 2 || twoNode || (keeps && hasDevice)) return undefined;
+  return `${NO_FAILOVER} ${keeps ? 'Set "two_node: 1" in corosync.conf, or add a quorum device.' : TWO_NODE_REMEDY}`;
+}
+
 const NO_LIST =
   'The file has no "nodelist", so it does not say which nodes there are. Give each node\'s name and address: --address n1=IP --address n2=IP';
 
 /** Reads it. */
 export async function importCorosync(text: string, wishes: ImportWishes, machine: Machine): Promise<Imported> {
   const file = parseCorosyncFile(text);
-  const facts = corosyncFacts(file, wishes.addresses.size);
-  const members = await findMembers(facts.nodes, wishes.addresses, machine);
+  const facts = corosyncFacts(file, wishes.addresses.size, wishes.keeps);
+  const members = await findMembers(facts.nodes, wishes.addresses, machine, {
+    versions: facts.ipVersions,
+    rings: facts.rings,
+  });
   const gaps = facts.listed || wishes.addresses.size > 0 ? members.gaps : [NO_LIST];
   const cluster = asName(facts.value("totem.cluster_name") ?? "cluster");
-  const found = { members: members.nodes, cluster, wishes, machine };
+  const found = {
+    members: members.nodes,
+    cluster,
+    wishes,
+    machine,
+    ...given({ firstStep: twoNodeStep(facts, members.nodes.length, wishes.keeps) }),
+  };
   if (wishes.keeps) return finishNodeFile({ ...found, ...keepCorosync(file, facts, gaps) });
   const device = facts.value("resources.watchdog_device");
   return finishNodeFile({

@@ -1,10 +1,12 @@
 // From a haresources to a CIB: each line is a group that prefers its node.
 
 import { formatXml } from "../../compat/xml.ts";
+import { SYSTEM_PATHS } from "../../host/plugins/calls/system-services.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
-import { changed, type Finding, type Imported, taken, unneeded, unsupported } from "./findings.ts";
+import { type Answer, changed, type Finding, type Imported, taken, unneeded, unsupported } from "./findings.ts";
 import { type Service, serviceOf } from "./haresources-agents.ts";
 import { parseWordLines, type WordLine } from "./heartbeat-file.ts";
+import type { Machine } from "./machine.ts";
 
 /** The points for the preferred node. A node can outweigh it, and `resource-stickiness` can. */
 const PREFERENCE = "100";
@@ -51,13 +53,29 @@ function agentName({ agent }: Service): string {
   return [agent.class, agent.provider, agent.type].filter((part) => part !== undefined).join(":");
 }
 
+/** Heartbeat searches this directory before that of the init scripts. The class `lsb` does not search it. */
+const HEARTBEAT_SCRIPTS = "/etc/ha.d/resource.d";
+
+function serviceAnswer(id: string, service: Service, machine: Machine): Answer {
+  const says = `This is the resource ${id} (${agentName(service)}).`;
+  if (service.agent.class !== "lsb") return taken(says);
+  const own = `${HEARTBEAT_SCRIPTS}/${service.agent.type}`;
+  const init = `${SYSTEM_PATHS.initScripts}/${service.agent.type}`;
+  if (machine.hasFile(own))
+    return changed(
+      `${says} It runs ${init}, but Heartbeat ran ${own}. Put that script there on each node. Its "status" must exit with 0 when running and 3 when stopped.`,
+    );
+  if (machine.hasFile(init)) return taken(says);
+  return changed(`${says} This machine has no ${init}. Install it on each node, or change the class to systemd.`);
+}
+
 interface Group {
   readonly findings: readonly Finding[];
   readonly element?: Element;
   readonly preference?: Element;
 }
 
-function groupOf({ line, words }: WordLine, ids: Ids): Group {
+function groupOf({ line, words }: WordLine, ids: Ids, machine: Machine): Group {
   const [written = "", ...resources] = words;
   // Heartbeat knows its nodes by small letters.
   const node = written.toLowerCase();
@@ -74,7 +92,7 @@ function groupOf({ line, words }: WordLine, ids: Ids): Group {
     }
     const id = ids.take(service.called);
     members.push(primitive(id, service));
-    findings.push({ line, text: word, ...taken(`This is the resource ${id} (${agentName(service)}).`) });
+    findings.push({ line, text: word, ...serviceAnswer(id, service, machine) });
   }
   if (members.length === 0) return { findings };
   const whole = members.length === resources.length;
@@ -96,9 +114,9 @@ function groupOf({ line, words }: WordLine, ids: Ids): Group {
 }
 
 /** Reads it. */
-export function importHaresources(text: string, out: string): Imported {
+export function importHaresources(text: string, out: string, machine: Machine): Imported {
   const ids = new Ids();
-  const groups = parseWordLines(text).map((line) => groupOf(line, ids));
+  const groups = parseWordLines(text).map((line) => groupOf(line, ids, machine));
   const found = (part: "element" | "preference"): Element[] =>
     groups.flatMap((group) => (group[part] === undefined ? [] : [group[part]]));
   const configuration = element("configuration", {}, [

@@ -100,8 +100,10 @@ const RULES: Readonly<Record<string, Rule>> = {
   ),
 };
 
+export const DIRECTIVES: readonly string[] = Object.keys(RULES);
+
 /** The directives by which an ha.cf is known. `node` and others stand in other files, too. */
-export const SIGNS_OF_HA_CF: readonly string[] = Object.keys(RULES).filter(
+export const SIGNS_OF_HA_CF: readonly string[] = DIRECTIVES.filter(
   (key) => !["node", "cluster", "debug", "env", "ping"].includes(key),
 );
 
@@ -122,7 +124,7 @@ export function heartbeatFindings(
     const text = [...words.slice(0, shown), ...(words.length > shown ? ["(hidden)"] : [])].join(" ");
     const rule = Object.hasOwn(rules, key) ? rules[key] : undefined;
     const unknown = (): Answer =>
-      unsupported(`This directive is not known, and it was left out.${didYouMean(key, Object.keys(RULES))}`);
+      unsupported(`This directive is not known, and it was left out.${didYouMean(key, DIRECTIVES)}`);
     return {
       line,
       text,

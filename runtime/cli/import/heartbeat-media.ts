@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import type { WordLine } from "./heartbeat-file.ts";
-import { type Machine, nameAmong } from "./machine.ts";
+import { addressOf, type Machine, nameAmong } from "./machine.ts";
 import type { FoundNode } from "./members.ts";
 
 /** One network of a cluster. */
@@ -81,7 +81,7 @@ export async function heartbeatNodes(
   const own = nameAmong(machine.hostName, names) ?? (wanted === undefined ? undefined : nameAmong(wanted, names));
   const lookedUp = new Map<string, string>();
   for (const name of names) {
-    const address = await machine.addressOf(name);
+    const address = await addressOf(name, [4, 6], machine);
     if (address !== undefined) lookedUp.set(name, address);
   }
   const networks = mediaOf(lines).map((medium, at) => addressesIn(medium, names, own, at === 0, machine, lookedUp));

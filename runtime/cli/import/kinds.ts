@@ -1,8 +1,12 @@
 // Which file this is, seen from its content; and for files that no import takes, which command does.
 
+import { isIP } from "node:net";
+import { basename } from "node:path";
 import { foreignFile } from "../../compat/foreign.ts";
-import { parseWordLines } from "./heartbeat-file.ts";
-import { SIGNS_OF_HA_CF } from "./heartbeat-keys.ts";
+import { NAME } from "../../model/node-list.ts";
+import { parseWordLines, type WordLine } from "./heartbeat-file.ts";
+import { DIRECTIVES, SIGNS_OF_HA_CF } from "./heartbeat-keys.ts";
+import { nameAmong } from "./machine.ts";
 
 /** A file that can be imported. */
 export type Kind = "corosync.conf" | "ha.cf" | "haresources";
@@ -26,29 +30,71 @@ const OTHERS: readonly { readonly sign: RegExp; readonly is: string }[] = [
     sign: /^[0-9a-f]{64}\s*$/i,
     is: 'a cluster key of Systole. Name it as "keyFile" in the configuration of each node',
   },
+  {
+    sign: /^\s*(global_defs|vrrp_\w+|virtual_server)\b[^\n{]*\s*\{/m,
+    is: "a keepalived.conf, which cannot be imported. Create each virtual IP with the agent ip-address: docs/agents/ip-address.md",
+  },
   { sign: /^\s*(global|common|resource\s+\S+)\s*\{/m, is: "a configuration of DRBD. It stays as it is" },
   { sign: /^\s*SBD_[A-Z_]+=/m, is: "the configuration of sbd. Systole uses watchdogs itself: docs/fencing.md" },
   { sign: /^\s*PCMK_\w+=/m, is: "the environment of Pacemaker. Systole needs none of it" },
 ];
 
-const SECTION = /^\s*(totem|nodelist|quorum|logging|aisexec)\s*\{/m;
+/** Other programs have sections `logging` and `quorum`, too. */
+const SECTION = /^\s*(totem|nodelist)\s*\{/m;
 
-/** What it is: a kind, or the end of a sentence that says it. */
-export function kindOf(text: string): { readonly kind: Kind } | { readonly other: string } {
+/** An address or a script, with or without `::` and arguments. */
+const RESOURCE = /^([\w.@/-]+(::.*)?|[\da-f:]+(\/\S*)?)$/i;
+/** `Filesystem::/dev/sda`, but not the IPv6 address `fe80::1`. */
+const WITH_ARGUMENTS = /^(?![\da-f]{1,4}:)[a-z][\w.-]*::[^:]/i;
+/** Directives of other programs that look like a node with an address. */
+const NO_NODE =
+  /^(nameserver|server|peer|pool|allow|deny|restrict|bind|listen\w*|address|gateway|host\w*|remote|route)$/i;
+
+/** Other files have a `logfile` or a `keepalive`, too, so most lines must be Heartbeat's. */
+function isHaCf(lines: readonly WordLine[]): boolean {
+  const directives = lines.map(({ words }) => (words[0] ?? "").toLowerCase());
+  const known = directives.filter((directive) => DIRECTIVES.includes(directive));
+  return known.length * 2 > directives.length && known.some((directive) => SIGNS_OF_HA_CF.includes(directive));
+}
+
+function isResourceLine({ words: [node = "", ...resources] }: WordLine): boolean {
+  const isNode = new RegExp(NAME).test(node) && isIP(node) === 0;
+  return isNode && resources.every((word) => RESOURCE.test(word));
+}
+
+/** Any two words have the form of a line of haresources, so there must be a further sign that the file is one. */
+function hasSignOfHaresources(lines: readonly WordLine[], hostName: string): boolean {
+  const nodes = lines.map(({ words }) => words[0] ?? "");
+  const hasAddress = ({ words }: WordLine) => words.some((word) => isIP(word.split("/")[0] ?? "") !== 0);
+  return (
+    lines.some(({ words }) => words.some((word) => WITH_ARGUMENTS.test(word))) ||
+    (nameAmong(hostName, nodes) !== undefined && lines.every(({ words }) => words.length > 1)) ||
+    (lines.every(hasAddress) && !nodes.some((node) => NO_NODE.test(node)))
+  );
+}
+
+/** What it is: a kind, or the end of a sentence that says it. The file's name counts only where the content leaves a doubt. */
+export function kindOf(
+  text: string,
+  file: string,
+  hostName: string,
+): { readonly kind: Kind } | { readonly other: string } {
   if (SECTION.test(text)) return { kind: "corosync.conf" };
   const start = text.trimStart();
   const lines = parseWordLines(text);
   if (lines.length === 0) return { other: "empty, or has only comments. Name the file that your cluster uses" };
   const other = OTHERS.find(({ sign }) => sign.test(start))?.is;
   if (other !== undefined) return { other };
-  if (lines.some(({ words }) => SIGNS_OF_HA_CF.includes((words[0] ?? "").toLowerCase()))) return { kind: "ha.cf" };
-  if (lines.some(({ words }) => words.slice(1).some((word) => /^\d+(\.\d+){3}(\/|$)|^[\w-]+::/.test(word))))
-    return { kind: "haresources" };
+  if (isHaCf(lines)) return { kind: "ha.cf" };
   const foreign = foreignFile(text);
+  const isNamed = /haresources/i.test(basename(file));
+  const malformed = lines.find((line) => !isResourceLine(line));
+  if (malformed === undefined && isNamed) return { kind: "haresources" };
   if (foreign !== undefined) return { other: foreign };
+  if (malformed === undefined && hasSignOfHaresources(lines, hostName)) return { kind: "haresources" };
   if (lines.every(({ words }) => words[0]?.toLowerCase() === "node")) return { kind: "ha.cf" };
-  const plain = lines.every(({ words }) => words.length > 1 && words.every((word) => /^[\w.@/-]+$/.test(word)));
-  return plain
-    ? { kind: "haresources" }
-    : { other: "none of these: corosync.conf, ha.cf, haresources. Check what it is" };
+  if (malformed !== undefined && isNamed)
+    return { other: `no haresources: line ${malformed.line} is not a node name followed by resources. Correct it` };
+  const hint = malformed === undefined ? "If it is a haresources, give the file that name" : "Check what it is";
+  return { other: `none of these: corosync.conf, ha.cf, haresources. ${hint}` };
 }

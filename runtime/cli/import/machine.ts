@@ -1,6 +1,8 @@
 // What an import asks the machine on which it runs: its name, its addresses, and which address a name has.
 
 import { lookup } from "node:dns/promises";
+import { existsSync } from "node:fs";
+import { isIP } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 
 /** An address of this machine. */
@@ -13,8 +15,19 @@ export interface OwnAddress {
 export interface Machine {
   readonly hostName: string;
   readonly addresses: readonly OwnAddress[];
-  /** The address that other machines use for this name; undefined without one. */
-  addressOf(name: string): Promise<string | undefined>;
+  /** The addresses that other machines can use for this name. */
+  addressesOf(name: string): Promise<readonly string[]>;
+  hasFile(path: string): boolean;
+}
+
+/** The IP versions in which a name is resolved, the preferred one first. */
+export type IpVersions = readonly (4 | 6)[];
+
+/** The address of a host in the first of these versions that it has. */
+export async function addressOf(host: string, versions: IpVersions, machine: Machine): Promise<string | undefined> {
+  if (isIP(host) !== 0) return host;
+  const addresses = await machine.addressesOf(host);
+  return versions.flatMap((version) => addresses.filter((address) => isIP(address) === version))[0];
 }
 
 /** Debian gives a machine's own name to this address, which no other machine can reach. */
@@ -28,12 +41,13 @@ export function thisMachine(): Machine {
   return {
     hostName: hostname(),
     addresses,
-    addressOf: async (name) => {
+    hasFile: existsSync,
+    addressesOf: async (name) => {
       try {
         const found = await lookup(name, { all: true });
-        return found.map(({ address }) => address).find((address) => !LOOPBACK.test(address));
+        return found.map(({ address }) => address).filter((address) => !LOOPBACK.test(address));
       } catch {
-        return undefined;
+        return [];
       }
     },
   };

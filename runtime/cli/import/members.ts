@@ -1,7 +1,7 @@
 // The nodes of an imported cluster: names, ids, and an address in each network, from what the file, the machine and `--address` say.
 
 import { isIP } from "node:net";
-import { type Machine, nameAmong } from "./machine.ts";
+import { addressOf, type IpVersions, type Machine, nameAmong } from "./machine.ts";
 
 /** A node as a file has it. */
 export interface FoundNode {
@@ -50,19 +50,28 @@ function place({ line }: FoundNode): string {
   return line === undefined ? "" : `line ${line}: `;
 }
 
-/** A node of the file without a name has that of the option with its address, that of this machine, or its host name there. */
-function nameOf(node: FoundNode, given: GivenAddresses, machine: Machine): string | undefined {
-  if (node.name !== undefined) return node.name;
-  const [first] = node.hosts;
-  if (first === undefined) return undefined;
-  const named = [...given].find(([, addresses]) => addresses.includes(first))?.[0];
-  if (named !== undefined) return named;
+type Addresses = readonly (string | undefined)[];
+
+/** A node of the file without a usable name has that of the option with its address, that of this machine, or its host name there. */
+function nameOf(node: FoundNode, addresses: Addresses, given: GivenAddresses, machine: Machine): string | undefined {
+  if (node.name !== undefined && NAME.test(node.name)) return node.name;
+  const named = [...given].find(([, list]) => list.some((address) => addresses.includes(address)))?.[0];
+  if (named !== undefined || node.name !== undefined) return named ?? node.name;
+  const first = node.hosts.find((host) => host !== undefined);
   if (machine.addresses.some(({ address }) => address === first)) return machine.hostName;
-  return isIP(first) === 0 ? first : undefined;
+  return first !== undefined && isIP(first) === 0 ? first : undefined;
 }
 
-async function addressOf(host: string | undefined, machine: Machine): Promise<string | undefined> {
-  return host === undefined || isIP(host) !== 0 ? host : await machine.addressOf(host);
+/** `--address` replaces addresses of the file, in their order. It never removes a network. */
+function withGiven(inFile: Addresses, given: readonly string[] = []): Addresses {
+  if (given.length >= inFile.length) return given;
+  if (given.every((address) => inFile.includes(address))) return inFile;
+  return inFile.map((address, at) => given[at] ?? address);
+}
+
+/** The value for `--address`, with a placeholder for each address that is not known. */
+function addressList(addresses: Addresses): string {
+  return addresses.map((address) => address ?? "IP").join(",") || "IP";
 }
 
 /** Ids of the file stay. The others get the lowest that are free, in the order of the nodes. */
@@ -78,26 +87,27 @@ function idsOf(nodes: readonly FoundNode[]): readonly number[] {
   });
 }
 
-/** Puts the nodes together. What is missing is named with the option that says it. */
+/** Puts the nodes together. What is missing is named with the option that says it. `rings`: how many networks the result must have. */
 export async function findMembers(
   found: readonly FoundNode[],
   given: GivenAddresses,
   machine: Machine,
+  { versions = [4, 6], rings = 0 }: { readonly versions?: IpVersions; readonly rings?: number } = {},
 ): Promise<Members> {
   const gaps: string[] = [];
-  const named: (FoundNode & { readonly name: string; readonly addresses: readonly (string | undefined)[] })[] = [];
+  const named: (FoundNode & { readonly name: string; readonly addresses: Addresses })[] = [];
   for (const node of found) {
-    const name = nameOf(node, given, machine);
+    const inFile = await Promise.all(node.hosts.map((host) => host && addressOf(host, versions, machine)));
+    const name = nameOf(node, inFile, given, machine);
     if (name === undefined || !NAME.test(name)) {
-      gaps.push(nameGap(node, name));
+      gaps.push(nameGap(node, name, inFile));
       continue;
     }
-    const addresses = given.get(name) ?? (await Promise.all(node.hosts.map((host) => addressOf(host, machine))));
-    if (addresses.every((address) => address === undefined)) gaps.push(addressGap(node, name));
-    named.push({ ...node, name, addresses });
+    named.push({ ...node, name, addresses: withGiven(inFile, given.get(name)) });
   }
   const others = [...given].filter(([name]) => !named.some((node) => node.name === name));
   for (const [name, addresses] of others) named.push({ name, addresses, hosts: addresses });
+  gaps.push(...named.flatMap((node) => addressGap(node, rings) ?? []));
   const columns = Math.max(0, ...named.map(({ addresses }) => addresses.length));
   const whole = Array.from({ length: columns }, (_, at) => at).filter((at) =>
     named.every(({ addresses }) => addresses[at] !== undefined),
@@ -106,6 +116,13 @@ export async function findMembers(
     gaps.push(
       "The nodes have no network in common. Give each node's addresses, in the same order: --address NAME=IP,IP",
     );
+  const mixed = whole.find((at) => new Set(named.map(({ addresses }) => isIP(addresses[at] ?? ""))).size > 1);
+  if (mixed !== undefined) {
+    const list = named.map(({ addresses }) => addresses[mixed]).join(", ");
+    gaps.push(
+      `One network has both IPv4 and IPv6 addresses (${list}). Give addresses of one version: --address NAME=IP`,
+    );
+  }
   const ids = idsOf(named);
   const nodes = named.map(({ name, votes, addresses }, index) => ({
     id: ids[index] ?? 0,
@@ -116,17 +133,27 @@ export async function findMembers(
   return { nodes, gaps, droppedLinks: columns - whole.length };
 }
 
-function nameGap(node: FoundNode, name: string | undefined): string {
-  const [host = "IP"] = node.hosts;
+function nameGap(node: FoundNode, name: string | undefined, addresses: Addresses): string {
+  const how = `Say what "uname -n" prints there: --address NAME=${addressList(addresses)}`;
   if (name !== undefined)
-    return `${place(node)}"${name}" cannot be the name of a node (letters, digits, ".", "_" and "-"). Say what "uname -n" prints there: --address NAME=${host}`;
-  return `${place(node)}The node with the address ${host} has no name. Say what "uname -n" prints there: --address NAME=${host}`;
+    return `${place(node)}"${name}" cannot be the name of a node (letters, digits, ".", "_" and "-"). ${how}`;
+  const host = node.hosts.find((each) => each !== undefined);
+  return `${place(node)}The node ${host === undefined ? "without an address" : `with the address ${host}`} has no name. ${how}`;
 }
 
-function addressGap(node: FoundNode, name: string): string {
-  const host = node.hosts.find((each) => each !== undefined);
+function addressGap(
+  node: FoundNode & { readonly name: string; readonly addresses: Addresses },
+  rings: number,
+): string | undefined {
+  const { name, hosts, addresses } = node;
+  const known = addresses.filter((address) => address !== undefined).length;
+  const host = hosts.find((each, at) => each !== undefined && addresses[at] === undefined);
+  if (known >= Math.max(1, rings) && host === undefined) return undefined;
   const why = host === undefined || host === name ? "" : ` (the file has ${host})`;
-  return `${place(node)}The address of ${name} is not known${why}. Say it: --address ${name}=IP`;
+  const wanted = Array.from({ length: Math.max(rings, addresses.length) }, (_, at) => addresses[at]);
+  const what =
+    known === 0 ? `The address of ${name}` : `The file has ${wanted.length} networks, and an address of ${name}`;
+  return `${place(node)}${what} is not known${why}. Say it: --address ${name}=${known === 0 && rings < 2 ? "IP" : addressList(wanted)}`;
 }
 
 /** Which node this machine is: `--node`, or by its host name; else what to say. */

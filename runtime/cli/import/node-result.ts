@@ -14,6 +14,8 @@ export interface FoundCluster {
   readonly members: readonly Member[];
   readonly cluster: string;
   readonly rest: Omit<NodeFile, "cluster" | "node" | "nodes" | "keyFile" | "stateDirectory">;
+  /** What has to be decided before the file is used. */
+  readonly firstStep?: string;
   /** What to do with the program from which people come, before Systole starts. */
   readonly lastStep: string;
   readonly wishes: ImportWishes;
@@ -47,6 +49,7 @@ export function finishNodeFile(found: FoundCluster): Imported {
     content,
     summary: `the configuration of node ${own.name}`,
     steps: [
+      ...(found.firstStep === undefined ? [] : [found.firstStep]),
       `Make the key of the cluster on one node, and copy it to the others: systole key new ${key}`,
       `Copy the configuration to the other nodes, and change only "node" there.`,
       `Check it on each node: systole node --check ${wishes.out}`,

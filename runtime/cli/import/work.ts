@@ -76,13 +76,13 @@ export async function importText(
   options: Pick<ImportFlags, "out" | "node" | "address" | "transport">,
   machine: Machine,
 ): Promise<Imported & { readonly kind: Kind }> {
-  const found = kindOf(text);
+  const found = kindOf(text, file, machine.hostName);
   if ("other" in found) throw refusedFile("import-unknown", `${file} is ${found.other}.`);
   const { kind } = found;
   const out = options.out ?? USUAL_OUT[kind];
   const keeps = options.transport !== undefined && options.transport !== "udp";
   if (keeps && options.transport !== OWN_BACKEND[kind]) throw refusedFile("import-transport", noSuch(kind, file));
-  if (kind === "haresources") return { kind, ...importHaresources(text, out) };
+  if (kind === "haresources") return { kind, ...importHaresources(text, out, machine) };
   const wishes = { ...options, keeps, addresses: options.address ?? new Map(), out };
   const result = kind === "ha.cf" ? importHeartbeat(text, wishes, machine) : importCorosync(text, wishes, machine);
   return { kind, ...(await result) };

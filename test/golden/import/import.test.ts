@@ -16,7 +16,12 @@ async function answer(input: string): Promise<string> {
   const [first = "", ...rest] = input.split("\n");
   const { words, text } = first.startsWith("$") ? { words: first, text: rest.join("\n") } : { words: "", text: input };
   try {
-    const { kind, findings, gaps, content } = await importText(`${text}\n`, "FILE", optionsOf(words), TEST_MACHINE);
+    const { kind, findings, gaps, content, steps } = await importText(
+      `${text}\n`,
+      "FILE",
+      optionsOf(words),
+      TEST_MACHINE,
+    );
     if (kind === "haresources" && gaps.length === 0) {
       const problems = validateCib(element("cib", {}, [parseXml(content)]));
       assert.deepEqual(
@@ -26,7 +31,8 @@ async function answer(input: string): Promise<string> {
       );
     }
     const result = gaps.length > 0 ? gaps.map((gap) => `MISSING ${gap}`) : [content];
-    return [kind, ...findings.map(findingText), ...result].join("\n");
+    const twoNodes = steps.filter((step) => /twoNode|two_node/.test(step)).map((step) => `NEXT ${step}`);
+    return [kind, ...findings.map(findingText), ...twoNodes, ...result].join("\n");
   } catch (error) {
     if (error instanceof CliFailure) return `REFUSED ${error.message}`;
     throw error;

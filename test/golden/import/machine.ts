@@ -5,6 +5,8 @@ import type { Machine } from "../../../runtime/cli/import/machine.ts";
 import type { ImportFlags } from "../../../runtime/cli/import/work.ts";
 
 const HOSTS: Readonly<Record<string, string>> = {
+  left: "2001:db8::1 192.0.2.1",
+  right: "192.0.2.2 2001:db8::2",
   n1: "192.0.2.1",
   n2: "192.0.2.2",
   n3: "192.0.2.3",
@@ -20,7 +22,8 @@ export const TEST_MACHINE: Machine = {
     { device: "eth0", address: "192.0.2.1" },
     { device: "eth1", address: "198.51.100.1" },
   ],
-  addressOf: async (name) => (Object.hasOwn(HOSTS, name) ? HOSTS[name] : undefined),
+  addressesOf: async (name) => (Object.hasOwn(HOSTS, name) ? (HOSTS[name]?.split(" ") ?? []) : []),
+  hasFile: (path) => ["/etc/init.d/httpd", "/etc/init.d/postfix", "/etc/ha.d/resource.d/site-script"].includes(path),
 };
 
 /** `$ --node n2 --address n3=192.0.2.3` */
