@@ -21,7 +21,9 @@ import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/members.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
+import { lacksFailover, TWO_NODES_PROBLEM } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
+import type { Problem } from "../model/validate/problem.ts";
 import { recounted } from "../services/judgement.ts";
 import type { Caller } from "./access.ts";
 import { requestOfAgent } from "./agent-requests.ts";
@@ -71,7 +73,7 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
       primary: host.standing?.primary === true,
       snapshot: host.stored,
     }),
-    "cib-check": ({ configuration }) => checkConfiguration(plugins, configuration),
+    "cib-check": ({ configuration }) => checkConfiguration(parts, configuration),
     // Also while the node stops: agents ask for it in their stop.
     "cluster-tool": (question) => answerAgent(question, parts),
     "plugin-list": async () => ({ plugins: await plugins.list() }),
@@ -154,13 +156,18 @@ function whatIsSeen(parts: NodeApiParts) {
 }
 
 /** @throws SystoleError `request-too-large` */
-async function checkConfiguration(plugins: PluginHost, configuration: Element): Promise<ApiResult<"cib-check">> {
+async function checkConfiguration(parts: NodeApiParts, configuration: Element): Promise<ApiResult<"cib-check">> {
   if (expandedSize(configuration) > API_LIMITS.checkedElements) {
     const text = `With its templates and id-refs expanded, the configuration has more than ${API_LIMITS.checkedElements} elements, so it was not checked. Check what generated it.`;
     throw new SystoleError("request-too-large", text);
   }
   await nextTurn();
-  return { problems: [...rivalProblems(configuration), ...(await plugins.check(configuration))] };
+  const problems = [...rivalProblems(configuration), ...(await parts.plugins.check(configuration))];
+  return { problems: [...problems, ...quorumProblems(parts)] };
+}
+
+function quorumProblems({ host, config }: NodeApiParts): Problem[] {
+  return lacksFailover(config, host.standing?.view.backendVotes) ? [TWO_NODES_PROBLEM] : [];
 }
 
 /** @throws SystoleError `not-found` */
@@ -185,11 +192,19 @@ async function asRefusal<Result>(work: Promise<Result>): Promise<Result> {
 }
 
 /** Of this machine and those of the other members. */
-async function checkups({ host, config }: NodeApiParts): Promise<ApiResult<"checkup">["nodes"]> {
+async function checkups(parts: NodeApiParts): Promise<ApiResult<"checkup">["nodes"]> {
+  const { host, config } = parts;
+  const ofQuorum = quorumProblems(parts).map(({ text }) => ({
+    topic: "cluster" as const,
+    text,
+    command: `vi ${config.file}`,
+  }));
   const all = await host.exchanges.checkups.ask();
   return all.map(({ from, answer }) => ({
     node: nameOf(config, from),
-    ...given({ answer: answer && { ...answer, findings: [...answer.findings] } }),
+    ...given({
+      answer: answer && { ...answer, findings: [...answer.findings, ...(from === config.self.id ? ofQuorum : [])] },
+    }),
   }));
 }
 

@@ -27,7 +27,7 @@ const MAX_SOCKET_PATH_BYTES = 103;
 const MAX_CONFIG_BYTES = 1024 * 1024;
 
 /** Where Pacemaker's alert agents are: as installed, and where administrators put their own. */
-const ALERT_FOLDERS = ["/usr/share/pacemaker/alerts", "/var/lib/pacemaker"];
+export const ALERT_FOLDERS = ["/usr/share/pacemaker/alerts", "/var/lib/pacemaker"];
 
 const DEFAULT_WATCHDOG = "/dev/watchdog";
 

@@ -1,6 +1,7 @@
 // The warning for a cluster of two nodes in which one node cannot continue alone.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import type { BackendVotes } from "../kernel/membership/view.ts";
 import { literalValue } from "./cib/attribute-sets.ts";
 import type { Problem } from "./validate/problem.ts";
 
@@ -10,9 +11,20 @@ export const NO_FAILOVER =
 export const TWO_NODE_REMEDY =
   'Set "quorum": { "twoNode": true } in the configuration file of both nodes, or an arbiter (docs/quorum.md).';
 
-/** Whether nothing decides between two nodes. `autoTieBreaker` does not count: it survives the loss of only one of them. */
-export function lacksFailover(nodes: number, twoNode: boolean, hasArbiter: boolean): boolean {
-  return nodes === 2 && !twoNode && !hasArbiter;
+/**
+ * Whether nothing decides between two nodes. `autoTieBreaker` does not count: it survives the loss of only one of them.
+ * `engine`: the votes of the backend's cluster engine, if it has one.
+ */
+export function lacksFailover(
+  config: {
+    readonly nodes: readonly unknown[];
+    readonly quorum: { readonly twoNode: boolean };
+    readonly arbiter?: object;
+  },
+  engine?: BackendVotes,
+): boolean {
+  const isDecidedByEngine = engine?.twoNode === true || engine?.device !== undefined;
+  return config.nodes.length === 2 && !config.quorum.twoNode && config.arbiter === undefined && !isDecidedByEngine;
 }
 
 function warning(text: string): Problem {
@@ -24,14 +36,14 @@ export const TWO_NODES_PROBLEM = warning(`${NO_FAILOVER} ${TWO_NODE_REMEDY}`);
 
 /** For a file, which says nothing of the quorum settings. `isOurs`: a cluster of Systole wrote it, and has given this advice already. */
 export function quorumProblemsOfFile(configuration: Element, isOurs: boolean): Problem[] {
-  const properties = childNamed(configuration, "crm_config");
-  if (literalValue(properties, "cluster_property_set", "no-quorum-policy")?.toLowerCase() === "ignore") {
+  const nodes = childrenNamed(childNamed(configuration, "nodes"), "node");
+  const members = nodes.filter(({ attributes }) => attributes["type"] !== "remote").length;
+  const policy = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", "no-quorum-policy");
+  if (policy?.toLowerCase() === "ignore") {
     const why =
       "Unlike in Pacemaker, no-quorum-policy=ignore starts nothing without quorum: services only keep running.";
-    return [warning(`${why} A cluster of two nodes does not fail over by it. ${TWO_NODE_REMEDY}`)];
+    return [warning(members > 2 ? why : `${why} It does not let two nodes fail over. ${TWO_NODE_REMEDY}`)];
   }
-  const nodes = childrenNamed(childNamed(configuration, "nodes"), "node");
-  const members = nodes.filter(({ attributes }) => attributes["type"] !== "remote");
-  if (members.length !== 2 || isOurs) return [];
+  if (members !== 2 || isOurs) return [];
   return [warning(`One of two nodes has no quorum by default, so nothing would fail over. ${TWO_NODE_REMEDY}`)];
 }

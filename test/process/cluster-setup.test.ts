@@ -14,6 +14,7 @@ import { PROGRAM, type Said } from "./field.ts";
 import { LINKS, makeNetworks, networksMissing } from "./networks.ts";
 
 const MARKER = "SYSTOLE_POWER_DOMAIN";
+const DUMMY = '<resources><primitive id="web" class="ocf" provider="systole" type="dummy"/></resources>';
 
 /** Machines that share a file system, and nothing else. */
 function machines(t: TestContext, count: number) {
@@ -113,6 +114,7 @@ test("two nodes are set up by flags alone, one continues without the other, and 
     [true, 3_000, 20_000, { address: "10.99.2.2", port: 7406 }],
   );
   assert.doesNotMatch(readFileSync(join(folder(2), "node.log"), "utf8"), /accept-loss|fence confirm/);
+  assert.doesNotMatch((await run(2, "doctor")).out, /twoNode/);
   assert.match((await run(3, ...joining(3))).err, /quorum\.twoNode.*systole maintenance on/);
 
   const shows = (id: number, text: RegExp) =>
@@ -168,6 +170,15 @@ test("a cluster of two becomes one of one while its service runs on, and the mac
   assert.doesNotMatch(await does(1, "member", "list"), /n2/);
   rmSync(folder(2), { recursive: true });
   await does(2, ...join);
+  // Without twoNode or an arbiter, each check says what to set.
+  const saved = `${folder(1)}/cib.xml`;
+  writeFileSync(saved, (await does(1, "cib", "query")).replace(/<resources\s*\/>/, DUMMY));
+  for (const words of [
+    ["doctor"],
+    ["node", "--check", `${folder(1)}/node.json`],
+    ["cib", "apply", saved, "--force", "--dry-run"],
+  ])
+    assert.match((await run(1, ...words)).out, /Nothing fails over.*twoNode/, words.join(" "));
   await does(1, "property", "set", "stonith-enabled", "false");
   await does(1, "resource", "create", "web", "dummy");
 

@@ -17,6 +17,7 @@ import { checkConfiguredPlugins } from "../../host/plugins/check.ts";
 import { nodeFileText } from "../../host/settings/node-file.ts";
 import { parseMilliseconds } from "../../model/duration.ts";
 import { NAME } from "../../model/node-list.ts";
+import { lacksFailover, TWO_NODE_REMEDY } from "../../model/two-nodes.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { type SessionOptions, tell, withClient } from "../session.ts";
@@ -255,12 +256,9 @@ export async function joinCluster(io: CliIo, options: JoinFlags, word: string | 
   }
 }
 
-function twoNodeNotes({ nodes, quorum, arbiter }: NodeConfig): string[] {
-  if (nodes.length !== 2 || arbiter !== undefined) return [];
-  if (quorum.twoNode) return ["Failover between two nodes needs a fence device: systole fence-device create"];
-  return [
-    `Two nodes cannot go on when one fails. Add a third one, or set "quorum.twoNode" or an arbiter: see "quorum" in the manual.`,
-  ];
+function twoNodeNotes(config: NodeConfig): string[] {
+  if (lacksFailover(config)) return [`Two nodes cannot go on when one fails. ${TWO_NODE_REMEDY} Or add a third node.`];
+  return config.quorum.twoNode ? ["Failover between two nodes needs a fence device: systole fence-device create"] : [];
 }
 
 /** The cluster knows the node already, whatever happens to its files. */

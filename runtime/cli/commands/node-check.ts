@@ -3,6 +3,7 @@
 import { loadConfig } from "../../host/config.ts";
 import { keyFingerprint, readKeyFile } from "../../host/key.ts";
 import { checkConfiguredPlugins } from "../../host/plugins/check.ts";
+import { lacksFailover, TWO_NODES_PROBLEM } from "../../model/two-nodes.ts";
 import type { CliIo } from "../io.ts";
 
 /** The command ends this long after its answer at the latest. */
@@ -21,10 +22,16 @@ export async function checkConfig(io: CliIo, options: { readonly json?: true }, 
   });
   const { cluster, self, nodes } = config;
   const trusted = fullTrust.length === 0 ? {} : { fullTrust };
+  // Corosync has quorum settings of its own, which only a running node knows.
+  const warnings = config.transport.name !== "corosync" && lacksFailover(config) ? [TWO_NODES_PROBLEM.text] : [];
   if (options.json) {
-    io.out(`${JSON.stringify({ ok: true, cluster, node: self.name, nodes: nodes.length, fingerprint, ...trusted })}\n`);
+    const warned = warnings.length === 0 ? {} : { warnings };
+    io.out(
+      `${JSON.stringify({ ok: true, cluster, node: self.name, nodes: nodes.length, fingerprint, ...trusted, ...warned })}\n`,
+    );
     return;
   }
+  for (const warning of warnings) io.out(`warning: ${warning}\n`);
   const names = nodes.map((node) => node.name).join(", ");
   io.out(
     `The configuration is valid: ${self.name} of cluster ${cluster} (${names}); key fingerprint ${fingerprint}.\n`,

@@ -67,7 +67,7 @@ function refuseWrongValues({ entries }: CorosyncFile): void {
     if (value === "") continue;
     if (NUMBERS.includes(path) && wholeNumber(value) === undefined)
       throw brokenLine(line, `"${key}" must be a whole number. Correct it.`);
-    if (path === "totem.ip_version" && !IP_VERSIONS.has(value))
+    if (path === "totem.ip_version" && !IP_VERSIONS.has(value.toLowerCase()))
       throw brokenLine(line, `"${key}" must be one of ${[...IP_VERSIONS.keys()].join(", ")}. Correct it.`);
   }
 }
@@ -134,7 +134,8 @@ export function corosyncFacts(file: CorosyncFile, given: number, keeps: boolean)
     wholeRings,
     rings: Math.max(wholeRings.length, hasRedundantRing ? interfaceCount(file) : 0),
     ipVersions:
-      IP_VERSIONS.get(value("totem.ip_version") ?? "") ?? (generation === 2 || transport === "udp" ? [4] : [6, 4]),
+      IP_VERSIONS.get(value("totem.ip_version")?.toLowerCase() ?? "") ??
+      (generation === 2 || transport === "udp" ? [4] : [6, 4]),
     detectionMs: Math.min(DETECTION_MS.most, Math.max(DETECTION_MS.least, tokenMs + coefficientMs)),
     coefficientMs,
     hasDevice,

@@ -95,6 +95,6 @@ export function kindOf(
   if (lines.every(({ words }) => words[0]?.toLowerCase() === "node")) return { kind: "ha.cf" };
   if (malformed !== undefined && isNamed)
     return { other: `no haresources: line ${malformed.line} is not a node name followed by resources. Correct it` };
-  const hint = malformed === undefined ? "If it is a haresources, give the file that name" : "Check what it is";
-  return { other: `none of these: corosync.conf, ha.cf, haresources. ${hint}` };
+  const hint = malformed === undefined ? " (a haresources as plain as this must have that name)" : "";
+  return { other: `none of these: corosync.conf, ha.cf, haresources. Check what it is${hint}` };
 }

@@ -22,6 +22,7 @@ import { checkFenceAgents, type FenceAgentLookup } from "./fence-agent-check.ts"
 import type { Manifest } from "./manifest.ts";
 import { type Checking, checkParameters, ownersOf, type Used } from "./parameter-check.ts";
 import { missingParameters, parameterComplaint } from "./parameters.ts";
+import { needsPacemaker, replacementOf } from "./replacements.ts";
 
 /** What a plugin says of itself, or why there is none, in a sentence. */
 export type Lookup = (reference: PluginReference) => Promise<Manifest | string>;
@@ -34,26 +35,14 @@ const OPERATIONS = ["start", "stop", "monitor", "validate-all", "meta-data", "no
 const OF_GROUPS = ["promote", "demote", "migrate_to", "migrate_from"];
 
 const REMOTE = "ocf:pacemaker:remote";
-/** Of what other agents do, a part is done by agents of the release. */
-const INSTEAD: Readonly<Record<string, string>> = {
-  "ocf:heartbeat:IPaddr2": "ip-address",
-  "ocf:heartbeat:IPaddr": "ip-address",
-  "ocf:heartbeat:IPsrcaddr": "ip-address",
-  "ocf:heartbeat:Filesystem": "filesystem",
-  "ocf:heartbeat:nginx": "nginx",
-  "ocf:heartbeat:redis": "redis",
-  "ocf:heartbeat:pgsql": "postgresql",
-  "ocf:pacemaker:ping": "ping",
-  "ocf:heartbeat:Dummy": "dummy",
-  "ocf:pacemaker:Dummy": "dummy",
-  "ocf:pacemaker:Stateful": "stateful",
-  "ocf:heartbeat:anything": "process",
-};
 
 /** Elements that are read and planned with, and then nobody does them; and how bad that is. */
 const NOT_DONE: Readonly<Record<string, readonly [severity: Problem["severity"], text: string]>> = {
   bundle: ["error", "Bundles cannot run here: no container is started. Run its service as an ordinary resource."],
-  acls: ["warning", "ACLs are not obeyed here: groups of the machine say who may look, and who may change something."],
+  acls: [
+    "warning",
+    'ACLs are not obeyed here. Put users into the group "systole" to let them read everything, or "systole-admin" to let them change everything (docs/access.md).',
+  ],
 };
 
 const REMOTE_TEXT = "Remote nodes cannot be used here: nothing connects to them.";
@@ -73,16 +62,17 @@ export async function checkUse(
   const cib = { name: "cib", attributes: { "validate-with": "none" }, children: [configuration] };
   const pace = pacer();
   const checking = { survey, problems, pace };
-  for (const found of foundNamed(survey, "primitive")) {
-    await pace();
-    await checkPrimitive(found, cib, { lookup, installed }, checking);
-  }
-  await checkFenceAgents(cib, fenceAgents, checking);
+  // First, so that many findings about resources do not push these out of the list.
   for (const [name, [severity, text]] of Object.entries(NOT_DONE)) {
     for (const { element, place } of foundNamed(survey, name)) {
       if (element.children.length > 0) problems.add(severity, "not-done", place, text);
     }
   }
+  for (const found of foundNamed(survey, "primitive")) {
+    await pace();
+    await checkPrimitive(found, cib, { lookup, installed }, checking);
+  }
+  await checkFenceAgents(cib, fenceAgents, checking);
   for (const { element, place } of foundNamed(survey, "alert")) {
     await pace();
     const name = KINDS.alert.usedBy(element);
@@ -110,6 +100,11 @@ async function checkPrimitive(
     return;
   }
   if (resource.meta.has("remote-node")) problems.add("error", "not-done", found.place, GUEST_TEXT);
+  const obstacle = needsPacemaker(whole.attributes);
+  if (obstacle !== undefined) {
+    problems.add("warning", "agent-unsupported", place, obstacle);
+    return;
+  }
   const kind = SANDBOXED_KINDS.find((one) => KINDS[one].usedBy(whole) !== undefined);
   if (kind === undefined) {
     // The nodes do its work themselves.
@@ -145,7 +140,7 @@ async function checkPrimitive(
     }
     const isOurs = agentClass === "stonith" && /^[a-z0-9-]+$/.test(type);
     const ours = isOurs ? await lookup({ kind: "fence-device", name: type }) : "";
-    const next = typeof ours === "string" ? undefined : ` Write type="systole:${ours.name}".`;
+    const next = typeof ours === "string" ? undefined : `Write type="systole:${ours.name}".`;
     problems.add("warning", "agent-unsupported", place, foreignText(agent, next));
     return;
   }
@@ -196,9 +191,12 @@ async function checkInstalled(
   checking: Checking,
 ): Promise<void> {
   if (typeof metadata === "string") {
-    const own = INSTEAD[agent];
-    const next = own === undefined ? "" : ` ${referenceOf("resource-agent", own)} does the same.`;
-    checking.problems.add("warning", "plugin-missing", found.place, `${metadata}${next}`);
+    checking.problems.add(
+      "warning",
+      "plugin-missing",
+      found.place,
+      `${metadata} ${replacementOf(agent) ?? ""}`.trimEnd(),
+    );
     return;
   }
   const { parameters, actions } = metadata;
@@ -223,10 +221,9 @@ async function checkInstalled(
 }
 
 function foreignText(agent: string, hint: string | undefined): string {
-  const own = INSTEAD[agent];
-  const next = own === undefined ? "" : ` ${referenceOf("resource-agent", own)} does the same.`;
+  const next = hint ?? replacementOf(agent) ?? '"systole plugin list" shows what there is.';
   const kind = agent.startsWith("stonith:") ? "fence device" : "agent";
-  return `The ${kind} ${agent} cannot run here: there is no plugin for it.${hint ?? next} "systole plugin list" shows what there is.`;
+  return `The ${kind} ${agent} cannot run here: there is no plugin for it. ${next}`;
 }
 
 function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): Used {
