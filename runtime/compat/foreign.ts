@@ -34,7 +34,7 @@ const FILES: readonly ForeignFile[] = [
     is: "the status of a cluster. Get the CIB with: cibadmin --query > cib.xml",
   },
   {
-    sign: new RegExp(`^(\\s*(#.*)?\\n)*(${CRMSH})[ :]`),
+    sign: new RegExp(`^\\s*(#[^\\n]*\\n\\s*)*(${CRMSH})[ :]`),
     is: "the text of crmsh. Get the CIB with: crm configure show xml > cib.xml",
   },
 ];

@@ -7,6 +7,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { CliFailure } from "../../runtime/cli/failure.ts";
 import { decodeFile, importText } from "../../runtime/cli/import/work.ts";
+import { foreignFile } from "../../runtime/compat/foreign.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { parseConfig } from "../../runtime/host/config.ts";
 import { TEST_MACHINE } from "../golden/import/machine.ts";
@@ -119,4 +120,10 @@ test("any bytes give a sentence", async () => {
     }),
     { seed: 7, numRuns: runs(400) },
   );
+});
+
+test("a long header of comments and blank lines changes nothing, and does not hang the import", async () => {
+  const header = `${"#  a comment  # and more \n\n".repeat(200)}${"\n".repeat(200)}`;
+  assert.equal((await outcome(Buffer.from(`${header}n1 192.0.2.50 httpd\n`), new Map()))?.result.kind, "haresources");
+  assert.equal(foreignFile(`${header}something else\n`), undefined);
 });

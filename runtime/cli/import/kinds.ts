@@ -23,7 +23,7 @@ const OTHERS: readonly { readonly sign: RegExp; readonly is: string }[] = [
   },
   { sign: /^</, is: "XML, and no CIB. Check what it is" },
   {
-    sign: /^\s*(#.*\s+)*auth\s+\d+\s*$/m,
+    sign: /^auth\s+\d+$/m,
     is: 'the authkeys of Heartbeat. Systole needs a key of its own: "systole key new FILE"',
   },
   {
@@ -46,6 +46,7 @@ const SECTION = /^\s*(totem|nodelist)\s*\{/m;
 const RESOURCE = /^([\w.@/-]+(::.*)?|[\da-f:]+(\/\S*)?)$/i;
 /** `Filesystem::/dev/sda`, but not the IPv6 address `fe80::1`. */
 const WITH_ARGUMENTS = /^(?![\da-f]{1,4}:)[a-z][\w.-]*::[^:]/i;
+const NO_SERVICE_ADDRESS = /^(0\.|127\.|::1?$)/;
 /** Directives of other programs that look like a node with an address. */
 const NO_NODE =
   /^(nameserver|server|peer|pool|allow|deny|restrict|bind|listen\w*|address|gateway|host\w*|remote|route)$/i;
@@ -65,7 +66,8 @@ function isResourceLine({ words: [node = "", ...resources] }: WordLine): boolean
 /** Any two words have the form of a line of haresources, so there must be a further sign that the file is one. */
 function hasSignOfHaresources(lines: readonly WordLine[], hostName: string): boolean {
   const nodes = lines.map(({ words }) => words[0] ?? "");
-  const hasAddress = ({ words }: WordLine) => words.some((word) => isIP(word.split("/")[0] ?? "") !== 0);
+  const hasAddress = ({ words }: WordLine) =>
+    words.some((word) => isIP(word.split("/")[0] ?? "") !== 0 && !NO_SERVICE_ADDRESS.test(word));
   return (
     lines.some(({ words }) => words.some((word) => WITH_ARGUMENTS.test(word))) ||
     (nameAmong(hostName, nodes) !== undefined && lines.every(({ words }) => words.length > 1)) ||
@@ -79,14 +81,15 @@ export function kindOf(
   file: string,
   hostName: string,
 ): { readonly kind: Kind } | { readonly other: string } {
-  if (SECTION.test(text)) return { kind: "corosync.conf" };
-  const start = text.trimStart();
   const lines = parseWordLines(text);
+  // Without comments and blank lines, on which the patterns would backtrack.
+  const start = lines.map(({ words }) => words.join(" ")).join("\n");
+  if (SECTION.test(start)) return { kind: "corosync.conf" };
   if (lines.length === 0) return { other: "empty, or has only comments. Name the file that your cluster uses" };
   const other = OTHERS.find(({ sign }) => sign.test(start))?.is;
   if (other !== undefined) return { other };
   if (isHaCf(lines)) return { kind: "ha.cf" };
-  const foreign = foreignFile(text);
+  const foreign = foreignFile(start);
   const isNamed = /haresources/i.test(basename(file));
   const malformed = lines.find((line) => !isResourceLine(line));
   if (malformed === undefined && isNamed) return { kind: "haresources" };
