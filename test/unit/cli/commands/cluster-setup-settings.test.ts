@@ -22,7 +22,7 @@ const INVITED: ConfigFile = {
     name: `n${id}`,
     links: ["192.0.2.", "198.51.100."].map((network) => ({ address: `${network}${id}`, port: 7405 })),
   })),
-  keyFile: "/root/n1.key",
+  keyFile: "/srv/n1.key",
   stateDirectory: "/srv/n1",
   socket: "/run/n1.sock",
 };
