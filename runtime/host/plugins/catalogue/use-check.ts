@@ -109,20 +109,7 @@ async function checkPrimitive(
   if (kind === undefined) {
     // The nodes do its work themselves.
     if (whole.attributes["type"] === WATCHDOG) {
-      const objection = watchdogUse(cib, momentNow())?.objection;
-      if (objection !== undefined) problems.add("warning", "watchdog-unusable", place, objection);
-      for (const set of childrenNamed(element, "instance_attributes")) {
-        for (const { attributes } of childrenNamed(set, "nvpair")) {
-          const { name = "", id } = attributes;
-          if (name === "disk" || name.startsWith("pcmk_")) continue;
-          const where: Place = {
-            parent: { parent: place, name: set.name, id: set.attributes["id"] },
-            name: "nvpair",
-            id,
-          };
-          problems.add("error", "unknown-parameter", where, `${WATCHDOG} has no parameter "${name}". It has disk.`);
-        }
-      }
+      checkWatchdog(found, cib, problems);
       return;
     }
     // See checkFenceAgents.
@@ -154,6 +141,23 @@ async function checkPrimitive(
   if (kind !== "resource-agent") return;
   for (const owner of owners) await checkOperations(owner, agent, checking);
   checkClone(found, cib, manifest, problems);
+}
+
+function checkWatchdog({ element, place }: Found, cib: Element, problems: Problems): void {
+  const objection = watchdogUse(cib, momentNow())?.objection;
+  if (objection !== undefined) problems.add("warning", "watchdog-unusable", place, objection);
+  for (const set of childrenNamed(element, "instance_attributes")) {
+    for (const { attributes } of childrenNamed(set, "nvpair")) {
+      const { name = "", id } = attributes;
+      if (name === "disk" || name.startsWith("pcmk_")) continue;
+      const where: Place = {
+        parent: { parent: place, name: set.name, id: set.attributes["id"] },
+        name: "nvpair",
+        id,
+      };
+      problems.add("error", "unknown-parameter", where, `${WATCHDOG} has no parameter "${name}". It has disk.`);
+    }
+  }
 }
 
 /** Missing meta attributes are a warning, because configurations from before the agent declared them must still apply. */
