@@ -1,8 +1,9 @@
 // Everything about one resource, as data: what `resource show --json` prints. Timeouts and on-fail come from the scheduler's own reader.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/members.ts";
 import { valuesOf } from "../../model/cib/attribute-sets.ts";
+import { type ParameterSets, parameterSets } from "../../model/cib/parameter-sets.ts";
 import { baseId, type ConfiguredResource } from "../../model/cib/resources.ts";
 import { constraintText, isConstraint } from "../../model/constraint-words.ts";
 import { adviceOf } from "../../model/edits/advised-timeouts.ts";
@@ -30,15 +31,11 @@ export interface OperationDetails {
   readonly options: Values;
 }
 
-export interface ResourceConfiguration {
+export interface ResourceConfiguration extends ParameterSets {
   readonly id: string;
   readonly kind: string;
   readonly agent?: string;
   readonly description?: string;
-  /** Those that hold on every node and at all times. */
-  readonly parameters: Values;
-  /** Sets with a rule, by their id. */
-  readonly conditionalParameters: Readonly<Record<string, Values>>;
   /** With what it inherits, and the defaults. */
   readonly meta: Values;
   readonly utilization: Values;
@@ -105,26 +102,15 @@ function configurationOf(resource: ConfiguredResource, readings: Readings): Reso
   const { cluster, status } = readings;
   const input = ruleInput(cluster);
   const state = findStatus(status.resources, id);
-  const values = (kind: string, sets: readonly Element[]): Values =>
-    Object.fromEntries(valuesOf({ ...config, children: sets }, kind, input));
-  const sets = childrenNamed(config, "instance_attributes").flatMap((set) => input.resolve(set) ?? []);
-  const conditional = sets.filter((set) => childNamed(set, "rule") !== undefined);
-  const withoutRule = (set: Element): Element => ({ ...set, children: childrenNamed(set, "nvpair") });
   const scheduled = cluster.resourcesById.get(id)?.[0] ?? cluster.resourcesById.get(`${id}:0`)?.[0];
   return {
     ...{ id, kind: state?.kind ?? config.name },
     ...given({ agent: state?.agent, description: config.attributes["description"] }),
-    parameters: values(
-      "instance_attributes",
-      sets.filter((set) => !conditional.includes(set)),
-    ),
-    conditionalParameters: Object.fromEntries(
-      conditional.map((set) => [set.attributes["id"] ?? "", values("instance_attributes", [withoutRule(set)])]),
-    ),
+    ...parameterSets(config, input),
     meta: Object.fromEntries(
       [...meta].filter(([name]) => name !== "description" && !Object.hasOwn(config.attributes, name)),
     ),
-    utilization: values("utilization", config.children),
+    utilization: Object.fromEntries(valuesOf(config, "utilization", input)),
     operations: config.name === "primitive" && scheduled !== undefined ? operationsOf(cluster, scheduled) : [],
     members: children.map((member) => configurationOf(member, readings)),
   };

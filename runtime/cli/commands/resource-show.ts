@@ -8,6 +8,7 @@ import { redact } from "../../host/plugins/catalogue/redact.ts";
 import { momentNow } from "../../host/time-zone.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
+import { parameterSets } from "../../model/cib/parameter-sets.ts";
 import { type ConfiguredResource, fenceDevicesOf, isResource, readResource } from "../../model/cib/resources.ts";
 import { refusedDevice } from "../../model/edits/fence-level.ts";
 import { findResource } from "../../model/edits/plan.ts";
@@ -32,7 +33,7 @@ export async function showResources(
 ): Promise<void> {
   const { report, names } = await withClient(io, options, async (client) => {
     const answer = await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS });
-    return { report: answer, names: await secretNames(client, chosen(answer.cib, id, of)) };
+    return { report: answer, names: await secretNames(client, answer.cib, chosen(answer.cib, id, of)) };
   });
   const blotter = createBlotter(childNamed(report.cib, "configuration") ?? element("configuration"), names);
   const cib = blotter.shown(report.cib);
@@ -62,7 +63,11 @@ function chosen(cib: Element, id: string | undefined, of: "resources" | "devices
 }
 
 /** What the agents call secret. Of a plugin that cannot be asked, every parameter could be one. */
-async function secretNames(client: ApiClient, resources: readonly ConfiguredResource[]): Promise<ReadonlySet<string>> {
+async function secretNames(
+  client: ApiClient,
+  cib: Element,
+  resources: readonly ConfiguredResource[],
+): Promise<ReadonlySet<string>> {
   const used = resources.flatMap(withMembers).flatMap(({ config }) => agentsBelow(config));
   const agents = await knownAgents(client, used);
   const namesOf = (resource: ConfiguredResource): string[] => {
@@ -70,11 +75,12 @@ async function secretNames(client: ApiClient, resources: readonly ConfiguredReso
     const { parameters } = agents(resource.config.attributes);
     if (parameters !== undefined) return parameters.flatMap((one) => (one.type === "secret" ? [one.name] : []));
     const isPlugin = provider === "systole" || (type.startsWith("systole:") && type !== WATCHDOG);
-    return isPlugin ? resources.flatMap(withMembers).flatMap(({ config }) => pairNames(config)) : [];
+    return isPlugin ? resources.flatMap(withMembers).flatMap((one) => parameterNames(one, cib)) : [];
   };
   return new Set(resources.flatMap(withMembers).flatMap(namesOf));
 }
 
-function pairNames({ name, attributes, children }: Element): string[] {
-  return name === "nvpair" ? [attributes["name"] ?? ""] : children.flatMap(pairNames);
+function parameterNames({ config }: ConfiguredResource, cib: Element): string[] {
+  const { parameters, conditionalParameters } = parameterSets(config, configurationAt(cib, momentNow()).input);
+  return [parameters, ...Object.values(conditionalParameters)].flatMap((values) => Object.keys(values));
 }

@@ -1,6 +1,7 @@
 // The manual pages of the program, from the same definitions as --help: systole(1), and one page for each word below it.
 
 import type { Argument, Command, Option } from "commander";
+import { ALIASES } from "../aliases.ts";
 import { exitCodesText } from "../failure.ts";
 import { entry, section, text } from "./roff.ts";
 
@@ -17,6 +18,10 @@ export function commandPages(program: Command, commands: readonly Command[]): Re
   const first = page("systole", program.description(), [
     ...section("SYNOPSIS", [text("systole COMMAND [options]")]),
     ...section("COMMANDS", overview),
+    ...section(
+      "ALIASES",
+      ALIASES.flatMap(([alias, command]) => entry(`systole ${alias}`, `systole ${command}`, "")),
+    ),
     ...section("EXIT STATUS", codes),
     ...section("SEE ALSO", [text("systole.json(5), systole-options(7)")]),
   ]);

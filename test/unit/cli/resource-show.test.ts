@@ -84,6 +84,7 @@ test("no secret is shown: by its name, by the agent's word, or of a plugin that 
     assert.match(out, /\*{6}/);
     assert.doesNotMatch(out, /hush/);
   }
+  assert.match(await run("resource show web"), /under the rule of b\n +password=\*{6}/);
   assert.match(await run("resource show web"), /program=\/usr\/bin\/shop/);
 });
 
