@@ -1,6 +1,7 @@
 // What is wrong with a CIB, as data and in words: which element, where, because of what, and what to do.
 
 import { given } from "../../kernel/members.ts";
+import { CIB_LIMITS } from "./limits.ts";
 
 /** One fault. An `error` refuses the whole document; a `warning` is told and let through. */
 export interface Problem {
@@ -17,8 +18,10 @@ export interface Problem {
   readonly text: string;
 }
 
-/** No more are collected than a person would read; the rest is counted in the last one. */
+/** No more errors are listed than a person would read; the rest is counted. */
 export const MAX_PROBLEMS = 100;
+/** One for each resource of the largest CIB: commands compare the warnings before and after a change, and need all of them. */
+export const MAX_WARNINGS = CIB_LIMITS.resources;
 
 /** A place in the document, linked upwards so that the path's text is only made when something is wrong there. */
 export interface Place {
@@ -36,12 +39,12 @@ function pathText(place: Place): string {
   return `/${steps.reverse().join("/")}`;
 }
 
-/** Collects problems up to the bound. */
+/** Collects problems. Errors and warnings have separate bounds, so that warnings neither hide an error nor become one. */
 export class Problems {
   /** Whether anybody wants to hear of what is let through: looking for it costs time. */
   readonly wantsWarnings: boolean;
-  readonly #found: Problem[] = [];
-  #more = 0;
+  readonly #found: Record<Problem["severity"], Problem[]> = { error: [], warning: [] };
+  readonly #more = { error: 0, warning: 0 };
 
   constructor(wanted: "all" | "errors" = "all") {
     this.wantsWarnings = wanted === "all";
@@ -50,27 +53,29 @@ export class Problems {
   /** Notes a fault at a place. */
   add(severity: Problem["severity"], code: string, place: Place, text: string): void {
     if (severity === "warning" && !this.wantsWarnings) return;
-    if (this.#found.length >= MAX_PROBLEMS) {
-      this.#more += 1;
+    const found = this.#found[severity];
+    if (found.length >= (severity === "error" ? MAX_PROBLEMS : MAX_WARNINGS)) {
+      this.#more[severity] += 1;
       return;
     }
     const where = { element: place.name, ...given({ id: place.id }), path: pathText(place) };
-    this.#found.push({ severity, code, ...where, text });
+    found.push({ severity, code, ...where, text });
   }
 
-  /** Whether it makes sense to go on looking. */
+  /** Whether further errors are only counted, so that hints for them are not worth their time. */
   get full(): boolean {
-    return this.#found.length >= MAX_PROBLEMS;
+    return this.#found.error.length >= MAX_PROBLEMS;
   }
 
   /** All of them, errors first, otherwise in the order of the document. */
   list(): Problem[] {
-    const errors = this.#found.filter((problem) => problem.severity === "error");
-    const warnings = this.#found.filter((problem) => problem.severity === "warning");
-    const all = [...errors, ...warnings];
-    if (this.#more === 0) return all;
-    const text = `${this.#more} further problems are not listed. Correct these first.`;
-    return [...all, { severity: "error", code: "too-many-problems", element: "cib", path: "/cib", text }];
+    const rest = (severity: Problem["severity"], advice: string): Problem[] => {
+      const text = `${this.#more[severity]} further ${severity}s are not listed.${advice}`;
+      const summary = { severity, code: "too-many-problems", element: "cib", path: "/cib", text };
+      return this.#more[severity] === 0 ? [] : [summary];
+    };
+    const { error, warning } = this.#found;
+    return [...error, ...warning, ...rest("warning", ""), ...rest("error", " Correct these first.")];
   }
 }
 

@@ -5,7 +5,7 @@ import { describe, test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../../runtime/model/validate/limits.ts";
-import { MAX_PROBLEMS } from "../../../runtime/model/validate/problem.ts";
+import { MAX_PROBLEMS, MAX_WARNINGS, Problems } from "../../../runtime/model/validate/problem.ts";
 import { problemText, validateCib, validateConfiguration } from "../../../runtime/model/validate.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 
@@ -65,6 +65,18 @@ describe("sizes", () => {
     const problems = validateCib(cibWith(resources));
     assert.equal(problems.length, MAX_PROBLEMS + 1);
     assert.equal(problems.at(-1)?.code, "too-many-problems");
+  });
+
+  test("warnings neither add up to an error nor hide one", () => {
+    const place = { parent: undefined, name: "cib", id: undefined };
+    const problems = new Problems();
+    const errors = (): string[] =>
+      problems.list().flatMap(({ severity, code }) => (severity === "error" ? [code] : []));
+    for (let count = 0; count < MAX_WARNINGS + 5; count += 1) problems.add("warning", "harmless", place, "");
+    assert.deepEqual(errors(), []);
+    assert.equal(problems.list().length, MAX_WARNINGS + 1);
+    problems.add("error", "real", place, "");
+    assert.deepEqual(errors(), ["real"]);
   });
 
   test("a long list of faults does not look for hints that nobody is told", () => {
