@@ -51,6 +51,23 @@ export interface ResourceOptions extends CommonOptions {
   readonly utilization?: Readonly<Record<string, number>>;
 }
 
+/** What can be said of an alert. */
+export interface AlertOptions {
+  /** Recipients: addresses or files. */
+  readonly to?: readonly string[];
+  /** Only these events. Without it: all but attributes. */
+  readonly about?: readonly ("nodes" | "fencing" | "resources" | "attributes")[];
+  /** Only failures, as `systole alert add --failures-only`. */
+  readonly failuresOnly?: boolean;
+  /** Parameters of the plugin or program. */
+  readonly parameters?: Values;
+  /** Meta attributes, such as `timeout`. */
+  readonly meta?: Values;
+  readonly description?: string;
+  /** What there is no word for: elements as in the CIB. */
+  readonly more?: readonly Part[];
+}
+
 /** What can be said of a node. What you do not say stays as it is. */
 export interface NodeOptions {
   readonly attributes?: Values;
@@ -127,6 +144,12 @@ export function promotable<const Id extends string, Inner extends string>(
   return said;
 }
 
+/** An alert: `alert("ops", "webhook", { to: ["https://hooks.example.net/systole"] })`. `path` names a plugin or a program. */
+export function alert(id: string, path: string, options: AlertOptions = {}): Part {
+  const said = { ...options, kind: "alert", id, path, parameters: given(id, options.parameters), ...place() };
+  return said;
+}
+
 /** An element as it stands in the CIB, for what there is no word for. */
 export function element<const Id extends string = never, Inner extends string = never>(
   name: string,
@@ -138,36 +161,43 @@ export function element<const Id extends string = never, Inner extends string = 
 }
 
 type Between = "with" | "apart-from" | "before" | "after";
-type Placing = "prefers" | "avoids" | "never-on" | "only-on" | "with-ticket";
-type Split<Text extends string> = Text extends `${infer Word} ${infer Rest}` ? [Word, ...Split<Rest>] : [Text];
+type Placing = "prefers" | "avoids" | "never-on" | "only-on" | "with-ticket" | "rule";
+type Action = "start" | "stop" | "promote" | "demote";
+/** The first words: no resource is named later, and a rule may be longer than the compiler can follow. */
+type Head<Text extends string, Words extends string[] = []> = Words["length"] extends 7
+  ? Words
+  : Text extends `${infer Word} ${infer Rest}`
+    ? Head<Rest, [...Words, Word]>
+    : [...Words, Text];
 
 /** Shown by the editor below a constraint that cannot be. */
 interface Wrong<Why extends string> {
   readonly problem: Why;
 }
-type Known<Words, Id extends string> = Words extends ["promoted", ...infer Rest]
-  ? Known<Rest, Id>
-  : Words extends [infer Who extends string, ...unknown[]]
-    ? string extends Who
+type Bare<Words> = Words extends ["promoted", ...infer Rest]
+  ? Rest
+  : Words extends [Action, "of", ...infer Rest]
+    ? Rest
+    : Words;
+type Known<Words, Id extends string> = Words extends [infer Who extends string, ...unknown[]]
+  ? string extends Who
+    ? unknown
+    : Who extends Id
       ? unknown
-      : Who extends Id
-        ? unknown
-        : Wrong<`there is no resource ${Who}`>
-    : Wrong<"a constraint is a sentence such as: web with db">;
-type Judged<Words, Id extends string> = Words extends ["promoted", ...infer Rest]
-  ? Judged<Rest, Id>
-  : Words extends [string, infer Verb, ...infer Others]
-    ? Verb extends Between
-      ? Known<Words, Id> & Known<Others, Id>
-      : Verb extends Placing
-        ? Known<Words, Id>
-        : Wrong<"its verb is none of with, apart-from, before, after, prefers, avoids, never-on, only-on, with-ticket">
-    : Wrong<"a constraint is a sentence such as: web with db">;
+      : Wrong<`there is no resource ${Who}`>
+  : Wrong<"a constraint is a sentence such as: web with db">;
+type Judged<Words, Id extends string> = Words extends [string, infer Verb, ...infer Others]
+  ? Verb extends Between
+    ? Known<Words, Id> & Known<Bare<Others>, Id>
+    : Verb extends Placing
+      ? Known<Words, Id>
+      : Wrong<"its verb is none of with, apart-from, before, after, prefers, avoids, never-on, only-on, with-ticket, rule">
+  : Wrong<"a constraint is a sentence such as: web with db">;
 /** A text that is only known when the file is read is checked then. */
 type Checked<Said, Id extends string> = Said extends string
   ? string extends Said | Id
     ? unknown
-    : Judged<Split<Said>, Id>
+    : Judged<Bare<Head<Said>>, Id>
   : unknown;
 
 /** What a cluster consists of. */
@@ -175,6 +205,8 @@ export interface Content<Id extends string, Constraints extends readonly (string
   readonly resources?: readonly Part<Id>[];
   /** Sentences as for `systole constraint add`, such as "web with db". */
   readonly constraints?: Constraints & { readonly [Index in keyof Constraints]: Checked<Constraints[Index], Id> };
+  /** Who is notified of events, as for `systole alert add`. */
+  readonly alerts?: readonly Part[];
   /** As for `systole property set`. */
   readonly properties?: Readonly<Partial<Record<PropertyName, Value>>>;
   /** Meta attributes of all resources that say nothing else, as for `systole defaults set`. */

@@ -11,6 +11,11 @@ export const FORMS: readonly (readonly [form: string, meaning: string])[] = [
   ["web only-on n1 n2", "web runs on no other node, also if more nodes join"],
   ["web with promoted db", "web runs where db is promoted"],
   ["promoted db before web", "web starts after db is promoted"],
+  ["db before web symmetrical=false", "db starts first; they stop in any order"],
+  ["stop of web before stop of db", "web stops first, and starts last"],
+  ["web never-on nodes where not_defined pingd", "web runs only on nodes that have this attribute"],
+  ["web prefers nodes where site eq paris 50", "a score for each node that meets the condition"],
+  ["web rule score=-INFINITY pingd lt 1", "a rule as pcs writes it; also role= and score-attribute="],
   ["web with-ticket paris", "web runs only while this cluster has the ticket paris"],
   [
     "web with-ticket paris fence",

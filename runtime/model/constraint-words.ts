@@ -1,6 +1,7 @@
 // Constraints in words: the same that `systole constraint add` takes, as far as they go.
 
 import { childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { conditionText } from "./rule-syntax.ts";
 
 /** The words between the names. */
 export const VERBS = [
@@ -13,6 +14,7 @@ export const VERBS = [
   "never-on",
   "only-on",
   "with-ticket",
+  "rule",
 ] as const;
 export type Verb = (typeof VERBS)[number];
 
@@ -63,7 +65,7 @@ function locationText(constraint: Element): string {
     .map((rule) => {
       const { score: own = "INFINITY", "score-attribute": attribute, role: ownRole } = rule.attributes;
       const place = attribute === undefined ? placeText(own) : (where: string) => `prefers ${where} by ${attribute}`;
-      return `${named(who, ownRole)} ${place(`nodes where ${ruleText(rule)}`)}`;
+      return `${named(who, ownRole)} ${place(`nodes where ${conditionText(rule)}`)}`;
     })
     .join("; ");
 }
@@ -77,25 +79,15 @@ function placeText(score: string): (where: string) => string {
 
 /** The nodes of a rule that keeps a resource away from all others. */
 function onlyNodes(rule: Element): string[] | undefined {
-  const { score = "", "boolean-op": operator = "and" } = rule.attributes;
-  const isOnly = rule.children.every(
-    ({ name, attributes }) =>
-      name === "expression" && attributes["attribute"] === "#uname" && attributes["operation"] === "ne",
-  );
+  const { score = "", "boolean-op": operator = "and", role } = rule.attributes;
+  const isOnly =
+    role === undefined &&
+    rule.children.every(
+      ({ name, attributes }) =>
+        name === "expression" && attributes["attribute"] === "#uname" && attributes["operation"] === "ne",
+    );
   if (!isOnly || !/^-INFINITY$/i.test(score) || (operator !== "and" && rule.children.length > 1)) return undefined;
   return rule.children.map(({ attributes }) => attributes["value"] ?? "");
-}
-
-function ruleText(rule: Element): string {
-  const operator = ` ${rule.attributes["boolean-op"] ?? "and"} `;
-  const parts = rule.children.map((part) => {
-    const { attribute = "", operation = "", value, start, end } = part.attributes;
-    if (part.name === "rule") return `(${ruleText(part)})`;
-    if (part.name === "expression") return [attribute, operation, value].filter((word) => word !== undefined).join(" ");
-    const dates = [start === undefined ? "" : `from ${start}`, end === undefined ? "" : `until ${end}`];
-    return dates.filter((word) => word !== "").join(" ") || "the date fits";
-  });
-  return parts.join(operator);
 }
 
 function colocationText(constraint: Element): string {
@@ -112,9 +104,8 @@ function orderText(constraint: Element): string {
   const { first, kind, symmetrical, score } = constraint.attributes;
   const isWeak = kind === "Optional" || (kind === undefined && score === "0");
   const notes = [isWeak ? "if both start" : "", kind === "Serialize" ? "never at the same time" : ""];
-  if (symmetrical === "false") notes.push("not when they stop");
   const said = notes.filter((note) => note !== "").join(", ");
-  const after = said === "" ? "" : ` (${said})`;
+  const after = `${symmetrical === "false" ? " symmetrical=false" : ""}${said === "" ? "" : ` (${said})`}`;
   if (first === undefined) return `${setsText(constraint, " before ")}${after}`;
   const { "first-action": action, "then-action": next } = constraint.attributes;
   return `${acting(first, action)} before ${acting(constraint.attributes["then"], next ?? action)}${after}`;

@@ -130,6 +130,7 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
     await tellAndWait(io, options, client, {
       data: { ...report, changed: true, version: outcome.version },
       lines: [...warnings, ...words.lines, done],
+      before: cib,
       changed: next.ok ? next.cib : undefined,
     });
   });

@@ -11,6 +11,7 @@ import { type Agent, findAgent, findDevice } from "../agents.ts";
 export function agentsOfParts(parts: readonly Part[]): AgentAttributes[] {
   return parts.flatMap((part) => {
     if (part.kind === "element") return agentsOfParts(part.children);
+    if (part.kind === "alert") return [];
     if ("members" in part) return agentsOfParts(part.members);
     return [part.kind === "resource" ? agentNamed(part.agent) : deviceNamed(part.agent)];
   });

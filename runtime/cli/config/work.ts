@@ -73,10 +73,10 @@ async function prepare(io: CliIo, client: ApiClient, file: string, force: boolea
   const running = childNamed(cib, "configuration") ?? element("configuration");
   const used = [...agentsBelow(running), ...agentsOfParts(read.document.resources)];
   const agents = await knownAgents(client, used);
-  const configuration = wantedOf(read, cib, agents, file);
+  const { configuration, notes } = wantedOf(read, cib, agents, file);
   const places = placesOf(read);
   const sentence = (problem: Problem): string => {
-    const id = /.*\/(?:primitive|group|clone)\[@id='([^']+)'\]/.exec(problem.path)?.[1] ?? "";
+    const id = /.*\/(?:primitive|group|clone|alert)\[@id='([^']+)'\]/.exec(problem.path)?.[1] ?? "";
     return `${places.get(id) ?? file}: ${id === "" ? problemText(problem) : `${id}: ${problem.text}`}`;
   };
   const next = { ...cib, children: cib.children.map((child) => (child === running ? configuration : child)) };
@@ -92,7 +92,7 @@ async function prepare(io: CliIo, client: ApiClient, file: string, force: boolea
     lines: [...clean(lines), ...times.map(interruptionText)],
     data: { ...data, changes: clean(data.changes) },
   };
-  return { version, cib, configuration, next, preview, warnings: [...read.notes, ...warnings] };
+  return { version, cib, configuration, next, preview, warnings: [...read.notes, ...notes, ...warnings] };
 }
 
 function invalid(message: string, details: readonly string[] = []): CliFailure {
@@ -112,15 +112,24 @@ function placesOf({ document, located }: ReadConfiguration): ReadonlyMap<string,
     if (id !== undefined && place !== undefined) places.set(`${id}`, place);
     for (const inner of part.kind === "element" ? part.children : "members" in part ? part.members : []) collect(inner);
   };
-  document.resources.forEach(collect);
+  [...document.resources, ...(document.alerts ?? [])].forEach(collect);
   return places;
 }
 
-function wantedOf({ document, located }: ReadConfiguration, cib: Element, agents: Agents, file: string): Element {
+function wantedOf(
+  { document, located }: ReadConfiguration,
+  cib: Element,
+  agents: Agents,
+  file: string,
+): { readonly configuration: Element; readonly notes: readonly string[] } {
   try {
-    const { configuration, lost } = configurationOf(document, cib, agents);
+    const { configuration, lost, ignored } = configurationOf(document, cib, agents);
     const guarded = keepSafetyState(withChildren(cib, [configuration]), cib).cib;
-    if (lost.length === 0) return childNamed(guarded, "configuration") ?? configuration;
+    const notes =
+      ignored.length === 0
+        ? []
+        : [`Not applied, because agents maintain these values: ${ignored.join(", ")}. Remove them from ${file}.`];
+    if (lost.length === 0) return { configuration: childNamed(guarded, "configuration") ?? configuration, notes };
     const lines = lost.map(({ resource, parameter }) => `${parameter} of ${resource}`);
     const next = "Write each into a file on every node, and name the file: secret:file:/etc/systole/NAME";
     throw invalid(`${file} keeps secrets that this cluster does not have. ${next}`, lines);
@@ -172,7 +181,7 @@ export async function applyConfiguration(io: CliIo, options: ApplyFlags, file: s
     if (outcome.outcome !== "done") throw changeFailure(outcome);
     const done = `Applied; the configuration is now ${formatVersion(outcome.version)}.`;
     const data = { ...report, changed: true, version: outcome.version };
-    await tellAndWait(io, options, client, { data, lines: [done], changed: next });
+    await tellAndWait(io, options, client, { data, lines: [done], before: prepared.cib, changed: next });
   });
 }
 

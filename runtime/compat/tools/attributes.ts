@@ -3,10 +3,12 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { markedEdits } from "../../model/agent-written.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { parseIntervalMs } from "../../model/duration.ts";
 import { clusterProperties, nodeAttributeEdits, nodePairs, propertyEdits } from "../../model/edits/cluster.ts";
 import { findNode, freshId } from "../../model/edits/plan.ts";
+import { CLUSTER_PROPERTIES } from "../../model/validate/options.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 import { type GivenOptions, type OptionNames, readOptions } from "./command-words.ts";
 import { EXIT, fail, missing, say, type Tool, type ToolAnswer, type ToolFacts, type ToolQuestion } from "./tool.ts";
@@ -127,7 +129,10 @@ function write(
         : propertyEdits(facts.cib, name, wanted, true);
   if ("refused" in result) return fail(EXIT.error, `${tool}: ${result.refused}`);
   const why = value === null ? `delete ${name}` : `set ${name}`;
-  return { code: EXIT.ok, wish: { wish: "change", edits: result.edits, why } };
+  // The options and records of the cluster are not an agent's, whoever changes them.
+  const isOption = name.startsWith("systole-") || (scope === "crm_config" && Object.hasOwn(CLUSTER_PROPERTIES, name));
+  const edits = isOption ? result.edits : markedEdits(facts.cib, result.edits);
+  return { code: EXIT.ok, wish: { wish: "change", edits, why } };
 }
 
 /** A property in a set of its own: agents keep theirs apart from those of the administrator. */

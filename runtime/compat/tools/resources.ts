@@ -1,6 +1,7 @@
 // crm_resource: parameters, meta attributes and utilization of a resource, where it runs, and bans.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { markedEdits } from "../../model/agent-written.ts";
 import { clearEdits, moveEdits } from "../../model/edits/move.ts";
 import { deleteOption, type OptionHome, readOption, setOption } from "../../model/edits/options.ts";
 import { type EditResult, findResource } from "../../model/edits/plan.ts";
@@ -60,7 +61,9 @@ function parameter(cib: Element, id: string, home: OptionHome, given: GivenOptio
   }
   if (wanted !== undefined) {
     const edits = setOption(cib, home, wanted, given.get("parameter-value") ?? "");
-    return wish({ edits, summary: "", notes: [] }, `set ${wanted} of ${id}`);
+    // What the administrator has configured stays in the configuration file: a new cluster needs it. Utilization is measured.
+    const isOwn = given.has("utilization") || (!given.has("meta") && readOption(home, wanted) === undefined);
+    return wish({ edits: isOwn ? markedEdits(cib, edits) : edits, summary: "", notes: [] }, `set ${wanted} of ${id}`);
   }
   if (unwanted !== undefined)
     return wish({ edits: deleteOption(home, unwanted), summary: "", notes: [] }, `delete ${unwanted} of ${id}`);

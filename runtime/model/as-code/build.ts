@@ -4,11 +4,14 @@
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { type AgentAttributes, agentNamed, deviceNamed } from "../agent-names.ts";
 import type { CloneMeta } from "../clone-needs.ts";
+import { type DefaultTimeout, defaultTimeouts, underDefaults } from "../edits/advised-timeouts.ts";
+import { FAILURES_ONLY } from "../edits/alert.ts";
 import { constraintOf } from "../edits/constraint-add.ts";
 import { calledTimeouts, operationsOf, pairSet } from "../edits/create.ts";
 import { findNode } from "../edits/plan.ts";
 import { GRAMMAR } from "../validate/grammar.ts";
 import {
+  type Alert,
   type ClusterDocument,
   type Collection,
   FileFault,
@@ -28,8 +31,17 @@ export interface KnownAgent {
   readonly timeouts: Readonly<Record<string, string>>;
   readonly parameters?: readonly { readonly name: string; readonly type: string }[];
   readonly cloneMeta?: CloneMeta;
+  /** The timeouts in op_defaults, which beat the agent's. */
+  readonly defaultTimeout?: DefaultTimeout;
 }
 export type Agents = (agent: AgentAttributes) => KnownAgent;
+
+/** The agents under the op_defaults that are among these sections. */
+export function underOperationDefaults(agents: Agents, sections: readonly Element[]): Agents {
+  const sets = sections.flatMap(({ name, children }) => (name === "op_defaults" ? children : []));
+  const defaultTimeout = defaultTimeouts(element("configuration", {}, [element("op_defaults", {}, sets)]));
+  return (agent) => ({ ...agents(agent), defaultTimeout });
+}
 
 type Pairs = readonly (readonly [string, string])[];
 
@@ -38,6 +50,7 @@ const pairsOf = (values: Values = {}): Pairs => Object.entries(values).map(([nam
 /** The element that a part of the file stands for. */
 export function elementOf(part: Part, agents: Agents, around?: Collection["kind"]): Element {
   if (part.kind === "element") return rawElement(part, agents, part.name);
+  if (part.kind === "alert") return alert(part, agents);
   return "members" in part ? collection(part, agents) : service(part, agents, around);
 }
 
@@ -48,12 +61,14 @@ function service(part: Service, agents: Agents, around: Collection["kind"] | und
   }
   const agent = kind === "resource" ? agentNamed(part.agent) : deviceNamed(part.agent);
   const clone = around === "clone" || around === "promotable" ? around : undefined;
-  const timeouts = { ...calledTimeouts(agents(agent).timeouts, clone), ...part.timeouts };
-  const wish = { id, agent, timeouts, ...(clone && { clone }), ...(monitor !== false && { monitor }) };
+  const { timeouts: advice, defaultTimeout = () => undefined } = agents(agent);
+  const timeouts = { timeouts: part.timeouts ?? {}, advised: calledTimeouts(advice, clone) };
+  const wish = { id, agent, ...timeouts, ...(clone && { clone }), ...(monitor !== false && { monitor }) };
+  const usual = operationsOf(wish, madeId).map((one) => underDefaults(one, agent, defaultTimeout));
   const more = part.more.map((one) => inner(one, agents, id));
   const said = part.operations?.map((one) => operation(id, one));
   // Those with options of their own stand there as elements.
-  const operations = said ?? (more.some(({ name }) => name === "operations") ? [] : operationsOf(wish, madeId));
+  const operations = said ?? (more.some(({ name }) => name === "operations") ? [] : usual);
   return element("primitive", { id, ...agent, description }, [
     ...pairSet("instance_attributes", `${id}-instance_attributes`, pairsOf(part.parameters), madeId),
     ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(part.meta), madeId),
@@ -76,6 +91,21 @@ function collection(part: Collection, agents: Agents): Element {
   return element(kind === "group" ? "group" : "clone", { id, description }, [
     ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(meta), madeId),
     ...part.members.map((member) => elementOf(member, agents, kind)),
+    ...part.more.map((one) => inner(one, agents, id)),
+  ]);
+}
+
+function alert(part: Alert, agents: Agents): Element {
+  const { id, description, to = [], about = [], failuresOnly = false } = part;
+  // A program is named with its directory, so a bare word can only be a plugin.
+  const path = /[/:]/.test(part.path) ? part.path : `systole:${part.path}`;
+  const meta = { ...(failuresOnly && { [FAILURES_ONLY]: true }), ...part.meta };
+  const kinds = about.map((kind) => element(`select_${kind}`));
+  return element("alert", { id, path, description }, [
+    ...pairSet("instance_attributes", `${id}-instance_attributes`, pairsOf(part.parameters), madeId),
+    ...pairSet("meta_attributes", `${id}-meta_attributes`, pairsOf(meta), madeId),
+    ...(kinds.length === 0 ? [] : [element("select", {}, kinds)]),
+    ...to.map((value) => element("recipient", { id: madeId(`${id}-recipient`), value })),
     ...part.more.map((one) => inner(one, agents, id)),
   ]);
 }
@@ -128,7 +158,7 @@ function nodeElements({ nodes = {} }: ClusterDocument, cib: Element): Element[] 
  * @throws FileFault
  */
 export function sentenceElement(said: string, cib: Element): Element {
-  const found = constraintOf(cib, said.trim().split(/\s+/));
+  const found = constraintOf(cib, said);
   if ("refused" in found) throw new FileFault(`constraint "${said}": ${found.refused}`);
   return withMadeIds(found);
 }
@@ -157,7 +187,9 @@ function withMadeIds({ name, attributes, children }: Element): Element {
  * The <configuration> that the file says, in the place of the one that runs.
  * @throws FileFault
  */
-export function configurationOf(document: ClusterDocument, cib: Element, agents: Agents): ReturnType<typeof settle> {
+export function configurationOf(document: ClusterDocument, cib: Element, known: Agents): ReturnType<typeof settle> {
+  const raw = document.more.map((part) => elementOf(part, known));
+  const agents = underOperationDefaults(known, raw);
   const running = childNamed(cib, "configuration") ?? element("configuration");
   const resources = element(
     "resources",
@@ -165,7 +197,6 @@ export function configurationOf(document: ClusterDocument, cib: Element, agents:
     document.resources.map((part) => elementOf(part, agents)),
   );
   const nodes = childNamed(running, "nodes") ?? element("nodes");
-  const raw = document.more.map((part) => elementOf(part, agents));
   const around = [nodes, resources, ...raw.filter(({ name }) => name === "tags")];
   const sections = new Map([
     ["crm_config", pairSet("cluster_property_set", "cib-bootstrap-options", pairsOf(document.properties), madeId)],
@@ -173,6 +204,7 @@ export function configurationOf(document: ClusterDocument, cib: Element, agents:
     ["resources", resources.children],
     ["constraints", constraintElements(document, agents, around)],
     ["rsc_defaults", pairSet("meta_attributes", "rsc_defaults-meta_attributes", pairsOf(document.defaults), madeId)],
+    ["alerts", (document.alerts ?? []).map((part) => elementOf(part, agents))],
   ]);
   for (const { name, children } of raw) sections.set(name, [...(sections.get(name) ?? []), ...children]);
   const isThere = ([name, children]: readonly [string, readonly Element[]]): boolean =>

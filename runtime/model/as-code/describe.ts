@@ -2,16 +2,24 @@
 // as an element, so nothing is lost.
 
 import { commentText } from "../../kernel/cib/comment.ts";
-import { childNamed, childrenNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
+import {
+  childNamed,
+  childrenNamed,
+  type Element,
+  element as newElement,
+  sameElement,
+} from "../../kernel/cib/element.ts";
 import { shortName } from "../agent-names.ts";
+import { referencedIds } from "../agent-written.ts";
 import { constraintText } from "../constraint-words.ts";
 import { parseIntervalMs } from "../duration.ts";
-import { safetyKindOf } from "../safety-state.ts";
+import { ALERT_KINDS, FAILURES_ONLY } from "../edits/alert.ts";
 import { soundsSecret } from "../secrets.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../validate/options.ts";
-import { type Agents, elementOf, type KnownAgent, sentenceElement } from "./build.ts";
+import { type Agents, elementOf, type KnownAgent, sentenceElement, underOperationDefaults } from "./build.ts";
 import {
+  type Alert,
   type ClusterDocument,
   type Collection,
   FileFault,
@@ -20,15 +28,17 @@ import {
   type Service,
   type Values,
 } from "./document.ts";
-import { isHold, isMove, isPlain, isState, KEPT_SECRET, settledElement } from "./settle.ts";
+import { KEPT_SECRET, settledElement } from "./settle.ts";
+import { intentOf, isPlain } from "./state.ts";
 
 type Value = string | number | boolean;
 type Pairs = Readonly<Record<string, string>>;
 
 const RESOURCES = ["configuration", "resources"];
-
-/** JavaScript puts such names before all others. */
-const INDEX = /^\d+$/;
+const CONSTRAINTS = ["configuration", "constraints"];
+const ALERTS = ["configuration", "alerts"];
+/** The set of properties that has precedence by its id. */
+const BOOTSTRAP = "cib-bootstrap-options";
 
 /** As people write it: 5 and true without quotes, where that says the same. */
 function literalOf(text: string): Value {
@@ -40,20 +50,13 @@ function withoutComments(children: readonly Element[]): Element[] {
   return children.filter((child) => commentText(child) === undefined);
 }
 
-/** The pairs of the first set that always holds; undefined where one of them cannot be said. */
-function firstPairs(
-  owner: Element | undefined,
-  set: string,
-): { readonly set: Element | undefined; readonly pairs: Record<string, string> } {
-  const found = childrenNamed(owner, set).find(isPlain);
-  const pairs: Record<string, string> = {};
-  for (const { attributes } of childrenNamed(found, "nvpair")) {
-    const { name, value } = attributes;
-    if (name === undefined || value === undefined || INDEX.test(name)) return { set: undefined, pairs: {} };
-    pairs[name] = value;
-  }
-  return { set: found, pairs };
+/** A set of options that is said as an object, and its pairs. */
+interface WordedSet {
+  readonly set: Element | undefined;
+  readonly pairs: Pairs;
 }
+
+const NO_SET: WordedSet = { set: undefined, pairs: {} };
 
 const isResource = ({ name }: Element): boolean => RESOURCE_ELEMENTS.some((one) => one === name);
 const hasMembers = (values: object): boolean => Object.keys(values).length > 0;
@@ -95,17 +98,19 @@ function valuesOf(pairs: Pairs): Values {
 
 /** Monitor and timeouts, as far as they are not what the agent suggests. */
 function operationWords(
-  operations: Element | undefined,
-  { timeouts }: KnownAgent,
+  primitive: Element,
+  { timeouts, defaultTimeout }: KnownAgent,
 ): Pick<Service, "monitor" | "timeouts"> {
-  const all = childrenNamed(operations, "op").map(({ attributes }) => attributes);
+  const operations = childrenNamed(childNamed(primitive, "operations"), "op");
+  const all = operations.map(({ attributes }) => attributes);
   const monitors = all.filter(({ name, interval }) => name === "monitor" && parseIntervalMs(interval) > 0);
   const first = monitors.find(({ role }) => role === "Promoted") ?? monitors[0];
-  const own = all.flatMap(({ name = "", timeout }): [string, string][] =>
-    timeout === undefined || timeout === (timeouts[name] ?? (name === "monitor" ? "20s" : undefined))
-      ? []
-      : [[name, timeout]],
-  );
+  const own = operations.flatMap((operation): [string, string][] => {
+    const { name = "", timeout } = operation.attributes;
+    const isAdvised = timeout === (timeouts[name] ?? (name === "monitor" ? "20s" : undefined));
+    const isImplied = isAdvised && defaultTimeout?.(primitive.attributes, operation) === undefined;
+    return timeout === undefined || isImplied ? [] : [[name, timeout]];
+  });
   const said = own.length === 0 ? {} : { timeouts: Object.fromEntries(own) };
   return { monitor: first?.["interval"] ?? false, ...said };
 }
@@ -117,16 +122,37 @@ function operationValues({ attributes: { id = "", ...attributes } }: Element, wa
 
 class Describer {
   readonly #agents: Agents;
-  /** Ids that something refers to. */
-  readonly #wanted = new Set<string>();
+  /** Ids that something refers to. Words have no ids, so these stand in elements. */
+  readonly #wanted: ReadonlySet<string>;
 
   constructor(configuration: Element, agents: Agents) {
-    this.#agents = agents;
-    const collect = ({ attributes, children }: Element): void => {
-      for (const [name, value] of Object.entries(attributes)) if (name !== "id") this.#wanted.add(value);
-      children.forEach(collect);
-    };
-    collect(configuration);
+    this.#agents = underOperationDefaults(agents, configuration.children);
+    this.#wanted = referencedIds(configuration);
+  }
+
+  #referencedIn({ attributes: { id = "" }, children }: Element): string[] {
+    return [
+      ...(this.#wanted.has(id) ? [id] : []),
+      ...withoutComments(children).flatMap((child) => this.#referencedIn(child)),
+    ];
+  }
+
+  #isReferenced(element: Element): boolean {
+    return this.#referencedIn(element).length > 0;
+  }
+
+  /** The first set of this name, if an object can say it and `known` has all its names. */
+  #firstPairs(owner: Element | undefined, name: string, known?: object): WordedSet {
+    const set = childNamed(owner, name);
+    if (set === undefined || !isPlain(set) || this.#isReferenced(set)) return NO_SET;
+    const pairs: Record<string, string> = {};
+    for (const { attributes } of childrenNamed(set, "nvpair")) {
+      const { name, value, "id-ref": other } = attributes;
+      if (name === undefined || value === undefined || other !== undefined) return NO_SET;
+      if (Object.hasOwn(pairs, name) || (known !== undefined && !Object.hasOwn(known, name))) return NO_SET;
+      pairs[name] = value;
+    }
+    return { set, pairs };
   }
 
   part(element: Element, around?: Collection["kind"]): Part {
@@ -141,7 +167,9 @@ class Describer {
   }
 
   #makes(part: Part, element: Element, above: readonly string[], around?: Collection["kind"]): boolean {
-    return sameElement(settledElement(elementOf(part, this.#agents, around), element, above), element);
+    const made = elementOf(part, this.#agents, around);
+    const keepsIds = this.#referencedIn(made).length === this.#referencedIn(element).length;
+    return keepsIds && sameElement(settledElement(made, element, above), element);
   }
 
   /** Operations are said in words, else by their attributes, else as elements. */
@@ -151,7 +179,7 @@ class Describer {
     if (agent === undefined) return [];
     const kind = primitive.attributes["class"] === "stonith" ? "fence-device" : "resource";
     const known = this.#agents(primitive.attributes);
-    const parameters = firstPairs(primitive, "instance_attributes");
+    const parameters = this.#firstPairs(primitive, "instance_attributes");
     const options = this.#options(primitive);
     const said = [parameters.set, ...options.sets];
     const operations = childNamed(primitive, "operations");
@@ -167,7 +195,7 @@ class Describer {
     const attributes = withoutComments(operations?.children ?? []).map((one) => operationValues(one, this.#wanted));
     const elements = operations === undefined ? [] : [this.raw(operations, inPrimitive)];
     return [
-      { ...common, ...operationWords(operations, known), more },
+      { ...common, ...operationWords(primitive, known), more },
       { ...common, operations: attributes, more },
       { ...common, more: [...more, ...elements] },
     ];
@@ -177,15 +205,14 @@ class Describer {
     readonly values: { meta?: Values; utilization?: Values };
     readonly sets: readonly (Element | undefined)[];
   } {
-    const meta = firstPairs(owner, "meta_attributes");
-    const isKnown = Object.keys(meta.pairs).every((name) => Object.hasOwn(RESOURCE_META, name));
-    const own = isKnown ? valuesOf(meta.pairs) : {};
-    const utilization = firstPairs(owner, "utilization");
+    const meta = this.#firstPairs(owner, "meta_attributes", RESOURCE_META);
+    const own = valuesOf(meta.pairs);
+    const utilization = this.#firstPairs(owner, "utilization");
     const values = {
       ...(hasMembers(own) && { meta: own }),
       ...(hasMembers(utilization.pairs) && { utilization: valuesOf(utilization.pairs) }),
     };
-    return { values, sets: [isKnown ? meta.set : undefined, utilization.set] };
+    return { values, sets: [meta.set, utilization.set] };
   }
 
   #collection(element: Element): Collection {
@@ -204,9 +231,73 @@ class Describer {
     };
   }
 
+  alert(element: Element): Part {
+    const { id = "", path = "", description } = element.attributes;
+    const parameters = this.#firstPairs(element, "instance_attributes");
+    const meta = this.#firstPairs(element, "meta_attributes");
+    const { [FAILURES_ONLY]: filter, ...others } = meta.pairs;
+    const selected = childNamed(element, "select");
+    const about = (selected?.children ?? []).flatMap(({ name }) =>
+      ALERT_KINDS.filter((kind) => name === `select_${kind}`),
+    );
+    const isSimple = selected?.children.every(({ children }) => children.length === 0) === true && about.length > 0;
+    const recipients = childrenNamed(element, "recipient");
+    const isAddress = (one: Element): boolean =>
+      one.children.length === 0 && one.attributes["description"] === undefined && !this.#isReferenced(one);
+    const addresses = recipients.every(isAddress) ? recipients : [];
+    const said = [parameters.set, meta.set, isSimple ? selected : undefined, ...addresses];
+    const rest = withoutComments(element.children).filter((child) => !said.includes(child));
+    const part: Alert = {
+      ...{ kind: "alert", id, path: path.replace(/^systole:/, "") },
+      ...(description !== undefined && { description }),
+      to: addresses.map(({ attributes }) => attributes["value"] ?? ""),
+      about: isSimple ? about : [],
+      failuresOnly: filter === "true",
+      parameters: parameterValues(parameters.pairs, { timeouts: {} }),
+      meta: valuesOf(filter === "true" ? others : meta.pairs),
+      more: rest.map((child) => this.raw(child, [...ALERTS, "alert"])),
+    };
+    return this.#makes(part, element, ALERTS) ? part : this.raw(element, ALERTS);
+  }
+
+  /** Each as a sentence, where reading that sentence after the earlier constraints makes this very constraint. */
+  constraints(configuration: Element): (string | Part)[] {
+    const others = configuration.children.filter(({ name }) => name !== "constraints");
+    const all = withoutComments(childNamed(configuration, "constraints")?.children ?? []);
+    const earlier: Element[] = [];
+    const sections = [...others, newElement("constraints", {}, earlier)];
+    const cib = newElement("cib", {}, [newElement("configuration", {}, sections)]);
+    const said = (constraint: Element): string | Part => {
+      const sentence = constraintText(constraint);
+      try {
+        const made = settledElement(sentenceElement(sentence, cib), constraint, CONSTRAINTS);
+        if (sameElement(made, constraint) && !this.#isReferenced(constraint)) return sentence;
+      } catch (error) {
+        if (!(error instanceof FileFault)) throw error;
+      }
+      return this.raw(constraint, CONSTRAINTS);
+    };
+    return all.map((constraint) => {
+      const part = said(constraint);
+      earlier.push(constraint);
+      return part;
+    });
+  }
+
+  /** A section of options: what has words, and the section with the rest. */
+  options(section: Element, known: object): { readonly values: Values; readonly rest: Element } {
+    const sets = withoutComments(section.children);
+    const [first] = sets;
+    // The words make the set BOOTSTRAP, which must not overtake another one.
+    const mayLead = section.name !== "crm_config" || sets.length === 1 || first?.attributes["id"] === BOOTSTRAP;
+    const { set, pairs } = first !== undefined && mayLead ? this.#firstPairs(section, first.name, known) : NO_SET;
+    const worded = hasMembers(pairs) ? set : undefined;
+    return { values: valuesOf(pairs), rest: { ...section, children: sets.filter((one) => one !== worded) } };
+  }
+
   /** As it stands there. Ids that nobody refers to are left out where that says the same. */
   raw(element: Element, above: readonly string[], agent: KnownAgent = { timeouts: {} }): RawElement {
-    const short = this.#element(element, agent, (id) => this.#wanted.has(id));
+    const short = this.#element(element, agent, (id) => this.#wanted.has(id) || id === BOOTSTRAP);
     return this.#makes(short, element, above) ? short : this.#element(element, agent, () => true);
   }
 
@@ -224,83 +315,46 @@ class Describer {
   }
 }
 
-/** Those that the file is to say: commands and the cluster itself look after the others. */
-function withoutState(set: Element): Element {
-  if (set.name !== "cluster_property_set" || !isPlain(set)) return set;
-  const children = set.children.filter(({ attributes }) => !isState(set.name, attributes["name"]));
-  return children.length === set.children.length ? set : { ...set, children };
+/** The first plain set of a node. Its other sets stay in the cluster, as the node itself does. */
+function nodeValues(node: Element, name: string): Values {
+  const values = new Map<string, string | undefined>();
+  for (const { attributes } of childrenNamed(childrenNamed(node, name).find(isPlain), "nvpair")) {
+    const { name = "", value, "id-ref": other } = attributes;
+    if (!values.has(name)) values.set(name, other === undefined ? value : undefined);
+  }
+  return Object.fromEntries(
+    [...values].flatMap(([name, text]) => (text === undefined ? [] : [[name, literalOf(text)]])),
+  );
 }
 
-/** A section of options: what has words, and the rest. */
-function optionSection(
-  section: Element | undefined,
-  known: object,
-): { readonly values: Values; readonly rest: readonly Element[] } {
-  const sets = withoutComments(section?.children ?? [])
-    .filter((set) => !isHold(set))
-    .map(withoutState)
-    .filter(({ children }) => children.length > 0);
-  const first = firstPairs({ name: "", attributes: {}, children: sets }, sets[0]?.name ?? "");
-  const isKnown = Object.keys(first.pairs).every((name) => Object.hasOwn(known, name));
-  const rest = sets.filter((set) => !isKnown || set !== first.set);
-  return { values: isKnown ? valuesOf(first.pairs) : {}, rest };
-}
-
-/** What people have set of nodes. Standby and maintenance are for a time, and safety state is the cluster's. */
-function nodeWords(nodes: Element | undefined): NonNullable<ClusterDocument["nodes"]> {
+function nodeWords(nodes: Element): NonNullable<ClusterDocument["nodes"]> {
   const entries = childrenNamed(nodes, "node").flatMap((node) => {
-    const { standby, maintenance, ...all } = firstPairs(node, "instance_attributes").pairs;
-    const attributes = Object.fromEntries(
-      Object.entries(all).filter(([name]) => safetyKindOf("node", name) === undefined),
-    );
-    const { pairs } = firstPairs(node, "utilization");
-    const said = {
-      ...(hasMembers(attributes) && { attributes: valuesOf(attributes) }),
-      ...(hasMembers(pairs) && { utilization: valuesOf(pairs) }),
-    };
+    const [attributes, utilization] = [nodeValues(node, "instance_attributes"), nodeValues(node, "utilization")];
+    const said = { ...(hasMembers(attributes) && { attributes }), ...(hasMembers(utilization) && { utilization }) };
     return hasMembers(said) ? [[node.attributes["uname"] ?? "", said] as const] : [];
   });
   return Object.fromEntries(entries);
 }
 
-const WORDED = new Set(["crm_config", "nodes", "resources", "constraints", "rsc_defaults"]);
+const WORDED = new Set(["crm_config", "nodes", "resources", "constraints", "rsc_defaults", "alerts"]);
 
 /** A cluster's configuration in the words of a file. */
 export function describeConfiguration(cib: Element, agents: Agents): ClusterDocument {
-  const configuration = childNamed(cib, "configuration") ?? { name: "configuration", attributes: {}, children: [] };
+  const configuration = intentOf(childNamed(cib, "configuration") ?? newElement("configuration"));
   const describer = new Describer(configuration, agents);
-  const section = (name: string): Element | undefined => childNamed(configuration, name);
-  const properties = optionSection(section("crm_config"), CLUSTER_PROPERTIES);
-  const defaults = optionSection(section("rsc_defaults"), RESOURCE_META);
+  const section = (name: string): Element => childNamed(configuration, name) ?? newElement(name);
+  const properties = describer.options(section("crm_config"), CLUSTER_PROPERTIES);
+  const defaults = describer.options(section("rsc_defaults"), RESOURCE_META);
   const nodes = nodeWords(section("nodes"));
-  const places = {
-    ...cib,
-    children: [{ ...configuration, children: configuration.children.filter(({ name }) => name !== "constraints") }],
-  };
-  const constraint = (element: Element): string | Part => {
-    const above = ["configuration", "constraints"];
-    const sentence = constraintText(element);
-    try {
-      const made = settledElement(sentenceElement(sentence, places), element, above);
-      if (sameElement(made, element)) return sentence;
-    } catch (error) {
-      if (!(error instanceof FileFault)) throw error;
-    }
-    return describer.raw(element, above);
-  };
-  const left = [
-    ...[{ name: "crm_config", attributes: {}, children: properties.rest }],
-    ...[{ name: "rsc_defaults", attributes: {}, children: defaults.rest }],
-    ...configuration.children.filter(({ name }) => !WORDED.has(name)),
-  ];
+  const alerts = withoutComments(section("alerts").children).map((element) => describer.alert(element));
+  const left = [properties.rest, defaults.rest, ...configuration.children.filter(({ name }) => !WORDED.has(name))];
   return {
     ...(hasMembers(properties.values) && { properties: properties.values }),
     ...(hasMembers(defaults.values) && { defaults: defaults.values }),
     ...(hasMembers(nodes) && { nodes }),
-    resources: withoutComments(section("resources")?.children ?? []).map((element) => describer.part(element)),
-    constraints: withoutComments(section("constraints")?.children ?? [])
-      .filter((one) => !isMove(one))
-      .map(constraint),
+    resources: withoutComments(section("resources").children).map((element) => describer.part(element)),
+    constraints: describer.constraints(configuration),
+    ...(alerts.length > 0 && { alerts }),
     more: withoutComments(left)
       .filter(({ children }) => children.length > 0)
       .map((element) => describer.raw(element, ["configuration"])),

@@ -4,6 +4,7 @@
 import Type, { type Static } from "typebox";
 import { Compile } from "typebox/schema";
 import { isRecord } from "../../kernel/members.ts";
+import { ALERT_KINDS } from "../edits/alert.ts";
 import { didYouMean } from "../nearest.ts";
 
 /** Something in the file cannot be. `at`: line and column of the module that was read, for who knows which file they are from. */
@@ -58,6 +59,19 @@ const elementSchema = Type.Object(
   closed,
 );
 
+const alertSchema = Type.Object(
+  {
+    kind: Type.Literal("alert"),
+    ...common,
+    path: Type.String(),
+    to: Type.Optional(Type.Array(Type.String())),
+    about: Type.Optional(Type.Array(Type.Enum(ALERT_KINDS))),
+    failuresOnly: Type.Optional(Type.Boolean()),
+    parameters: Type.Optional(values),
+  },
+  closed,
+);
+
 const nodeSchema = Type.Object({ attributes: Type.Optional(values), utilization: Type.Optional(values) }, closed);
 
 const clusterSchema = Type.Object(
@@ -65,6 +79,7 @@ const clusterSchema = Type.Object(
     kind: Type.Literal("cluster"),
     resources: Type.Optional(parts),
     constraints: Type.Optional(parts),
+    alerts: Type.Optional(parts),
     properties: Type.Optional(values),
     defaults: Type.Optional(values),
     nodes: Type.Optional(Type.Record(Type.String(), nodeSchema)),
@@ -83,7 +98,9 @@ export type Collection = Omit<Static<typeof collectionSchema>, "more" | "members
 };
 /** An element as it stands in the CIB. */
 export type RawElement = Omit<Static<typeof elementSchema>, "children"> & { readonly children: readonly Part[] };
-export type Part = Service | Collection | RawElement;
+/** Who is notified of events. */
+export type Alert = Omit<Static<typeof alertSchema>, "more"> & { readonly more: readonly Part[] };
+export type Part = Service | Collection | RawElement | Alert;
 
 type Cluster = Static<typeof clusterSchema>;
 /** All that a file says. */
@@ -91,12 +108,14 @@ export interface ClusterDocument extends Pick<Cluster, "properties" | "defaults"
   readonly resources: readonly Part[];
   /** Sentences, and elements where there is no sentence. */
   readonly constraints: readonly (string | Part)[];
+  readonly alerts?: readonly Part[];
   readonly more: readonly Part[];
 }
 
 const checkService = Compile(serviceSchema);
 const checkCollection = Compile(collectionSchema);
 const checkElement = Compile(elementSchema);
+const checkAlert = Compile(alertSchema);
 const checkCluster = Compile(clusterSchema);
 
 const NOT_A_CLUSTER = "The file exports no cluster. Write: export default cluster({ ... })";
@@ -108,11 +127,12 @@ const NOT_A_CLUSTER = "The file exports no cluster. Write: export default cluste
 export function readDocument(exported: unknown): ClusterDocument {
   if (!isRecord(exported) || exported["kind"] !== "cluster") throw new FileFault(NOT_A_CLUSTER);
   if (!checkCluster.Check(exported)) throw faultOf("cluster", exported, clusterSchema, checkCluster);
-  const { resources = [], constraints = [], more = [], properties, defaults, nodes } = exported;
+  const { resources = [], constraints = [], more = [], alerts, properties, defaults, nodes } = exported;
   return {
     ...(properties === undefined ? {} : { properties }),
     ...(defaults === undefined ? {} : { defaults }),
     ...(nodes === undefined ? {} : { nodes }),
+    ...(alerts === undefined ? {} : { alerts: alerts.map(readPart) }),
     resources: resources.map(readPart),
     constraints: constraints.map((one) => (typeof one === "string" ? one : readPart(one))),
     more: more.map(readPart),
@@ -120,7 +140,7 @@ export function readDocument(exported: unknown): ClusterDocument {
 }
 
 function readPart(part: unknown): Part {
-  if (checkService.Check(part)) return { ...part, more: (part.more ?? []).map(readPart) };
+  if (checkService.Check(part) || checkAlert.Check(part)) return { ...part, more: (part.more ?? []).map(readPart) };
   if (checkCollection.Check(part)) {
     return { ...part, more: (part.more ?? []).map(readPart), members: part.members.map(readPart) };
   }
@@ -131,6 +151,7 @@ function readPart(part: unknown): Part {
   }
   const who = `${kind} "${String(part["id"] ?? part["name"])}"`;
   if (kind === "element") throw faultOf(who, part, elementSchema, checkElement);
+  if (kind === "alert") throw faultOf(who, part, alertSchema, checkAlert);
   if (kind === "resource" || kind === "fence-device") throw faultOf(who, part, serviceSchema, checkService);
   throw faultOf(who, part, collectionSchema, checkCollection);
 }

@@ -1,13 +1,14 @@
 // Puts a configuration from a file in the place of the one that runs. The file says what matters, and nothing else becomes different: ids that nobody
-// has chosen, an order without a meaning and comments stay as they are in the cluster. So does what is no business of the file: nodes, what the
-// cluster has written down for itself, and what people have switched with a command, such as standby or a move.
+// has chosen, an order without a meaning and comments stay as they are in the cluster. So does what is no business of the file: nodes, and state
+// (state.ts).
 
 import { commentText } from "../../kernel/cib/comment.ts";
-import { childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
-import { isConstraint } from "../constraint-words.ts";
+import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { constraintText, isConstraint } from "../constraint-words.ts";
 import { parseIntervalMs } from "../duration.ts";
+import { adviceOf } from "../edits/advised-timeouts.ts";
 import { idMaker, resourcePlaces } from "../edits/plan.ts";
-import { HOLD } from "../standstill.ts";
+import { applicable, isMove, isPlain, isWritable, OPTION_SETS, stateOf } from "./state.ts";
 
 /** Stands before an id that the program has made. No id that people choose can begin so. */
 const MADE = "\u0001";
@@ -22,63 +23,17 @@ const isMade = (id: string | undefined): boolean => id === undefined || id.start
 /** The value of a parameter that the cluster has, and the file does not tell. */
 export const KEPT_SECRET = "secret:kept";
 
-const OPTION_SETS = new Set(["instance_attributes", "meta_attributes", "utilization", "cluster_property_set"]);
 /** Here it does not matter what stands first. */
 const UNORDERED = new Set([...OPTION_SETS, "operations", "configuration", "crm_config", "constraints", "nodes"]);
 
-/** Options that commands and the cluster itself set, by the set that they stand in. */
-const STATE: Readonly<Record<string, RegExp>> = {
-  cluster_property_set:
-    /^(systole-.+|dc-version|cluster-infrastructure|have-watchdog|last-lrm-refresh|maintenance-mode)$/,
-  meta_attributes: /^(target-role|is-managed|maintenance)$/,
-};
-
-/** Whether an option is set by commands or by the cluster. */
-export function isState(set: string, name = ""): boolean {
-  return STATE[set]?.test(name) === true;
-}
-
-/** Whether it is a set of properties in which nobody but commands and the cluster has set anything. */
-function isOnlyState(set: string, pairs: readonly Element[]): boolean {
-  return (
-    set === "cluster_property_set" &&
-    pairs.length > 0 &&
-    pairs.every(({ attributes }) => isState(set, attributes["name"]))
-  );
-}
-
-/** Whether it is from `resource move`, here or under Pacemaker, or remembers for `cluster start` where a service ran. */
-export function isMove({ name, attributes: { id = "" } }: Element): boolean {
-  return name === "rsc_location" && (/^cli-(prefer|ban)-/.test(id) || id.startsWith(`${HOLD}-`));
-}
-
-/** Whether it is the set of options by which `cluster stop` holds all services. */
-export function isHold({ name, attributes }: Element): boolean {
-  return name === "cluster_property_set" && attributes["id"] === HOLD;
-}
-
-/** Whether a set of options holds always, and is its own. */
-export function isPlain({ attributes, children }: Element): boolean {
-  const { "id-ref": other, score } = attributes;
-  return other === undefined && score === undefined && children.every(({ name }) => name !== "rule");
-}
+/** Meta attributes that commands switch. A file may set them; if it does not, they stay. */
+const SWITCHES = /^(target-role|is-managed|maintenance)$/;
 
 /** An empty section, or one of empty sets. */
 function saysNothing(element: Element, isSection: boolean): boolean {
+  if (commentText(element) !== undefined) return true;
   const canBeEmpty = isSection || OPTION_SETS.has(element.name) || element.name === "operations";
   return canBeEmpty && isPlain(element) && element.children.every((child) => saysNothing(child, false));
-}
-
-/** What remains of a running element that the file does not name; undefined when it goes. `above`: the names of what it stands in. */
-function remainder(child: Element, above: readonly string[]): Element | undefined {
-  const parent = above.at(-1) ?? "";
-  if (above.includes("nodes") || isMove(child) || isHold(child)) return child;
-  const hasState = above.includes("crm_config") || above.includes("resources");
-  if (child.name === "nvpair") return hasState && isState(parent, child.attributes["name"]) ? child : undefined;
-  if (saysNothing(child, above.length === 1)) return child;
-  if (!hasState || !isPlain(child)) return undefined;
-  const children = child.children.filter((pair) => isState(child.name, pair.attributes["name"]));
-  return children.length === 0 ? undefined : { ...child, children };
 }
 
 /** What an order of two resources says, whether it is written out or not. */
@@ -86,6 +41,23 @@ function orderWords({ first, then, ...others }: Readonly<Record<string, string>>
   const { "first-action": action = "start", "then-action": next = action, kind = "Mandatory", ...rest } = others;
   const { symmetrical = "true", ...more } = rest;
   return { ...more, first: `${first}`, last: `${then}`, action, next, kind, symmetrical };
+}
+
+/** What a rule says besides its terms, whether it is written out or not. Within another rule, a score means nothing. */
+function ruleWords({ attributes, children }: Element, isNested: boolean): string {
+  const { role, score, "score-attribute": attribute, "boolean-op": operator = "and", "id-ref": other } = attributes;
+  const effect = isNested ? [] : [role?.replace("Master", "Promoted"), score, attribute];
+  return JSON.stringify([other, children.length > 1 ? operator : "", effect]);
+}
+
+/** An operation keeps its id, unless its timeout changes and the id would say wrongly whether that is the agent's advice (advised-timeouts.ts). */
+function operationAttributes(wanted: Element, running: Element): Readonly<Record<string, string>> {
+  const { id, timeout } = running.attributes;
+  const advice = adviceOf(wanted);
+  // Earlier releases wrote the advice in spite of a default, and left it out of the export. Their files must not shorten a stop.
+  const isEarlier = advice !== undefined && timeout === advice && adviceOf(running) === undefined;
+  const next = withAttributes(wanted, { id: id ?? wanted.attributes["id"], ...(isEarlier && { timeout }) });
+  return next.attributes["timeout"] === timeout || adviceOf(next) === advice ? next.attributes : wanted.attributes;
 }
 
 /** By what an element without an id of its own is found again: first all of it, then less. */
@@ -98,16 +70,14 @@ function marksOf(element: Element): readonly [string, string] {
     const { name: operation = "", interval, role = "" } = attributes;
     return [`${operation} ${parseIntervalMs(interval)} ${role}`, `${operation} ${role}`];
   }
-  if (OPTION_SETS.has(name)) {
-    const isOwn = isPlain(element) && !isHold(element) && !isOnlyState(name, children);
-    return twice(isOwn ? "plain" : "");
-  }
+  if (name === "recipient") return [attributes["value"] ?? "", ""];
+  if (OPTION_SETS.has(name)) return twice(isPlain(element) ? "plain" : "");
   if (!isConstraint(element)) return twice("");
   const hasMore = children.some((child) => commentText(child) === undefined);
   const { id, ...said } = name === "rsc_order" ? orderWords(attributes) : attributes;
   const words = ({ score, ...others }: Readonly<Record<string, string>>, weight: string): string =>
     JSON.stringify([Object.entries(others).sort(), hasMore, weight]);
-  return [words(said, said["score"] ?? ""), words(said, "")];
+  return [words(said, hasMore ? constraintText(element) : (said["score"] ?? "")), words(said, "")];
 }
 
 /** One child of the new configuration, and what it was. */
@@ -116,25 +86,27 @@ interface Pair {
   readonly running: Element | undefined;
 }
 
-/** The children in the order that they are to have. */
+/** The children in the order that they are to have. `kept`: what remains of running children that the file does not name. */
 function arranged(
   parent: string,
   made: readonly (readonly [Element, Element | undefined])[],
+  kept: ReadonlyMap<Element, Element>,
   before: readonly Element[],
 ): Element[] {
   const places = new Map(before.map((child, place) => [child, place]));
   const placeOf = (running: Element | undefined): number =>
     (running && places.get(running)) ?? Number.POSITIVE_INFINITY;
+  const all = [...made, ...[...kept].map(([running, child]) => [child, running] as const)];
   if (UNORDERED.has(parent))
-    return [...made].sort((a, b) => Math.sign(placeOf(a[1]) - placeOf(b[1]) || 0)).map(([child]) => child);
-  if (parent === "resources") return made.map(([child]) => child);
+    return all.sort((a, b) => Math.sign(placeOf(a[1]) - placeOf(b[1]) || 0)).map(([child]) => child);
+  if (parent === "resources") return all.map(([child]) => child);
   // Among those of one name, the first counts more. Which name comes first says nothing.
   const waiting = [...made.map(([child]) => child)];
   const next = (name: string): Element[] => {
     const at = waiting.findIndex((child) => child.name === name);
     return at < 0 ? [] : waiting.splice(at, 1);
   };
-  return [...before.flatMap(({ name }) => next(name)), ...waiting];
+  return [...before.flatMap((child) => kept.get(child) ?? next(child.name)), ...waiting];
 }
 
 /** Puts comments back before what they stood before. */
@@ -168,7 +140,10 @@ class Settling {
   /** Resources may go from one group to another. */
   readonly #resources = new Map<string, Element>();
 
-  constructor(running: Element) {
+  readonly #state: ReadonlySet<Element>;
+
+  constructor(running: Element, state: ReadonlySet<Element>) {
+    this.#state = state;
     const collect = (element: Element): void => {
       for (const child of element.children) {
         const { id } = child.attributes;
@@ -180,37 +155,55 @@ class Settling {
   }
 
   settle({ wanted, running }: Pair, above: readonly string[], owner = ""): Element {
-    const attributes = this.#attributes({ wanted, running }, owner);
+    const attributes = this.#attributes({ wanted, running }, owner, above.at(-1));
     const before = running?.children ?? [];
     const names = [...above, wanted.name];
-    const own = above.includes("resources") && wanted.name === "primitive" ? (attributes["id"] ?? "") : owner;
+    const own = wanted.name === "primitive" || wanted.name === "alert" ? (attributes["id"] ?? "") : owner;
     const pairs = this.#pairs(wanted.children, before);
     const found = new Set(pairs.map((pair) => pair.running));
     const made = pairs.map((pair) => [this.settle(pair, names, own), pair.running] as const);
     const left = before.filter((child) => !found.has(child) && commentText(child) === undefined);
-    const kept = left.flatMap((child) => {
-      const rest = remainder(child, names);
-      return rest === undefined ? [] : [[rest, child] as const];
-    });
-    const all = [...made, ...kept];
+    const kept = new Map(
+      left.flatMap((child) => {
+        const rest = this.#remainder(child, names);
+        return rest === undefined ? [] : [[child, rest] as const];
+      }),
+    );
+    const all = [...made, ...[...kept].map(([from, child]) => [child, from] as const)];
     const origins = new Map(all.flatMap(([child, from]) => (from === undefined ? [] : [[child, from] as const])));
-    const children = withComments(arranged(wanted.name, all, before), origins, before);
+    const children = withComments(arranged(wanted.name, made, kept, before), origins, before);
     return { name: wanted.name, attributes, children };
   }
 
-  #attributes({ wanted, running }: Pair, owner: string): Readonly<Record<string, string>> {
+  /** What remains of a running element that the file does not name; undefined when it goes. `above`: the names of what it stands in. */
+  #remainder(child: Element, above: readonly string[]): Element | undefined {
+    if (above.includes("nodes") || this.#state.has(child) || saysNothing(child, above.length === 1)) return child;
+    if (child.name === "nvpair") {
+      const isMeta = above.includes("resources") && above.at(-1) === "meta_attributes" && !above.includes("op");
+      return isMeta && SWITCHES.test(child.attributes["name"] ?? "") ? child : undefined;
+    }
+    if (!OPTION_SETS.has(child.name) || !isWritable(child)) return undefined;
+    const children = child.children.filter((pair) => this.#remainder(pair, [...above, child.name]) !== undefined);
+    return children.some(({ name }) => name === "nvpair") ? { ...child, children } : undefined;
+  }
+
+  #attributes({ wanted, running }: Pair, owner: string, parent: string | undefined): Readonly<Record<string, string>> {
     const { id, ...told } = wanted.attributes;
     const was = running?.attributes ?? {};
     const isKept = told["value"] === KEPT_SECRET;
     if (isKept && was["value"] === undefined) this.lost.push({ resource: owner, parameter: told["name"] ?? "" });
     const said = isKept && was["value"] !== undefined ? { ...told, value: was["value"] } : told;
     if (wanted.name === "node") return { ...was, ...wanted.attributes };
+    // Attributes of a namespace belong to XML, not to the configuration.
+    const foreign = Object.fromEntries(Object.entries(was).filter(([name]) => /:|^xmlns$/.test(name)));
     if (running !== undefined && isMade(id)) {
-      const isSame = wanted.name === "rsc_order" && marksOf(wanted)[0] === marksOf(running)[0];
-      if (isSame) return was;
+      if (wanted.name === "op") return { ...operationAttributes(wanted, running), ...foreign };
+      if (wanted.name === "rsc_order" && marksOf(wanted)[0] === marksOf(running)[0]) return was;
+      const words = (rule: Element): string => ruleWords({ ...rule, children: wanted.children }, parent === "rule");
+      if (wanted.name === "rule" && words(wanted) === words(running)) return was;
     }
     const own = isMade(id) ? (was["id"] ?? id) : id;
-    return own === undefined ? said : { id: own, ...said };
+    return { ...(own !== undefined && { id: own }), ...said, ...foreign };
   }
 
   /** Each child with what it was. Those with an id of their own come first. */
@@ -222,25 +215,45 @@ class Settling {
       found.set(child, old);
       free.delete(old);
     };
-    const byId = new Map(running.map((child) => [`${child.name} ${child.attributes["id"]}`, child]));
+    // A reference, such as <resource_ref>, may be there twice with one id.
+    const byId = grouped(running, (child) => `${child.name} ${child.attributes["id"]}`);
     for (const child of wanted) {
       const key = `${child.name} ${child.attributes["id"]}`;
-      if (!isMade(child.attributes["id"])) take(child, byId.get(key) ?? this.#resources.get(key));
+      if (!isMade(child.attributes["id"])) take(child, byId.get(key)?.shift() ?? this.#resources.get(key));
     }
     for (const pass of [0, 1] as const) {
-      const open = new Map<string, Element[]>();
-      for (const old of free) {
-        const key = `${old.name} ${marksOf(old)[pass]}`;
-        open.set(key, [...(open.get(key) ?? []), old]);
-      }
+      const candidates = [...free].filter((old) => old.name === "nvpair" || !this.#state.has(old));
+      const open = grouped(candidates, (old) => `${old.name} ${marksOf(old)[pass]}`);
       for (const child of wanted) {
         if (found.has(child) || !isMade(child.attributes["id"])) continue;
         const fitting = open.get(`${child.name} ${marksOf(child)[pass]}`);
-        take(child, fitting?.splice(0, 1)[0]);
+        take(child, fitting?.shift());
       }
+    }
+    for (const child of wanted) {
+      if (!found.has(child) && isMade(child.attributes["id"])) take(child, homeOf(child, free));
     }
     return wanted.map((child) => ({ wanted: child, running: found.get(child) }));
   }
+}
+
+function grouped(elements: readonly Element[], keyOf: (element: Element) => string): Map<string, Element[]> {
+  const groups = new Map<string, Element[]>();
+  for (const element of elements) {
+    const key = keyOf(element);
+    if (groups.get(key)?.push(element) === undefined) groups.set(key, [element]);
+  }
+  return groups;
+}
+
+/** A set that holds only state, and can take the options of this one too. The cluster's own sets cannot. */
+function homeOf(set: Element, free: Iterable<Element>): Element | undefined {
+  if (!OPTION_SETS.has(set.name) || !isPlain(set)) return undefined;
+  const isHome = (old: Element): boolean =>
+    old.name === set.name &&
+    isPlain(old) &&
+    !(old.name === "cluster_property_set" && old.attributes["id"]?.startsWith("systole-"));
+  return [...free].find(isHome);
 }
 
 /** Gives an id to what has none yet. */
@@ -261,13 +274,15 @@ function named(configuration: Element): Element {
 
 /** One element in the place of the one that runs. `above`: the names of what it stands in, from <configuration> on. */
 export function settledElement(wanted: Element, running: Element, above: readonly string[]): Element {
-  return new Settling(running).settle({ wanted, running }, above);
+  return new Settling(running, new Set()).settle({ wanted, running }, above);
 }
 
 /** A move goes with its resource. */
-function withoutIdleMoves(configuration: Element): Element {
-  const ids = new Set(resourcePlaces({ name: "cib", attributes: {}, children: [configuration] }).keys());
-  const isIdle = (child: Element): boolean => isMove(child) && !ids.has(child.attributes["rsc"] ?? "");
+function withoutIdleMoves(configuration: Element, running: Element): Element {
+  const has = (one: Element, id = ""): boolean =>
+    resourcePlaces({ name: "cib", attributes: {}, children: [one] }).has(id);
+  const isIdle = (child: Element): boolean =>
+    isMove(child) && has(running, child.attributes["rsc"]) && !has(configuration, child.attributes["rsc"]);
   const sections = configuration.children.map((section) =>
     withChildren(
       section,
@@ -277,12 +292,13 @@ function withoutIdleMoves(configuration: Element): Element {
   return withChildren(configuration, sections);
 }
 
-/** The configuration as the cluster is to have it, and what it lacks for that. */
+/** The configuration as the cluster is to have it, the secrets that it lacks for that, and the values of the file that belong to agents. */
 export function settle(
-  wanted: Element,
+  file: Element,
   running: Element,
-): { readonly configuration: Element; readonly lost: readonly LostSecret[] } {
-  const settling = new Settling(running);
-  const configuration = named(withoutIdleMoves(settling.settle({ wanted, running }, [])));
-  return { configuration, lost: settling.lost };
+): { readonly configuration: Element; readonly lost: readonly LostSecret[]; readonly ignored: readonly string[] } {
+  const { configuration: wanted, ignored } = applicable(file, running);
+  const settling = new Settling(running, stateOf(running));
+  const configuration = named(withoutIdleMoves(settling.settle({ wanted, running }, []), running));
+  return { configuration, lost: settling.lost, ignored };
 }

@@ -1,6 +1,6 @@
 // Writes a configuration as a TypeScript file, in the form that usual formatters give it.
 
-import type { ClusterDocument, Collection, Part, RawElement, Service } from "./document.ts";
+import type { Alert, ClusterDocument, Collection, Part, RawElement, Service } from "./document.ts";
 
 const WIDTH = 110;
 const INDENT = "  ";
@@ -97,6 +97,7 @@ class Writer {
     const word = part.kind === "fence-device" ? WORDS[part.kind] : part.kind;
     this.used.add(word);
     if (part.kind === "element") return this.#element(part);
+    if (part.kind === "alert") return this.#alert(part);
     return "members" in part ? this.#collection(part, word) : this.#service(part, word);
   }
 
@@ -120,7 +121,19 @@ class Writer {
     return call(word, [data(part.id), part.kind === "group" ? list(inner) : only, ...withoutEmptyEnd([options])]);
   }
 
-  #common({ description, more }: Service | Collection, meta: object): Record<string, Code | undefined> {
+  #alert(part: Alert): Code {
+    const { id, path, to = [], about = [], failuresOnly, parameters = {}, meta = {} } = part;
+    const options = members({
+      to: data(to),
+      about: data(about),
+      ...(failuresOnly === true && { failuresOnly: data(true) }),
+      parameters: data(parameters),
+      ...this.#common(part, meta),
+    });
+    return call("alert", [...[id, path].map(data), ...withoutEmptyEnd([options])]);
+  }
+
+  #common({ description, more }: Service | Collection | Alert, meta: object): Record<string, Code | undefined> {
     return {
       meta: data(meta),
       ...(description !== undefined && { description: data(description) }),
@@ -137,13 +150,14 @@ class Writer {
 /** The file. `opening`: comments for its first lines. */
 export function fileText(document: ClusterDocument, opening: readonly string[]): string {
   const writer = new Writer();
-  const { properties = {}, defaults = {}, nodes = {}, resources, constraints, more } = document;
+  const { properties = {}, defaults = {}, nodes = {}, resources, constraints, alerts = [], more } = document;
   const content = members({
     properties: data(properties),
     defaults: data(defaults),
     nodes: data(nodes),
     resources: list(resources.map((part) => writer.part(part))),
     constraints: list(constraints.map((one) => (typeof one === "string" ? data(one) : writer.part(one)))),
+    alerts: list(alerts.map((part) => writer.part(part))),
     more: list(more.map((part) => writer.part(part))),
   });
   const names = { open: "import {", items: [...writer.used].sort(), close: "}" };

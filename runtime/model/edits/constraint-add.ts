@@ -1,75 +1,116 @@
 // `constraint add`: a sentence such as `web with db` becomes a constraint. What was said before of the same resources and nodes is
 // replaced: two constraints that contradict each other help nobody.
 
-import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { childNamed, type Element, element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
 import { constraintText, VERBS, type Verb } from "../constraint-words.ts";
 import { didYouMean } from "../nearest.ts";
+import { conditionText } from "../rule-syntax.ts";
 import { ID, SCORE } from "../validate/values.ts";
+import { ACTIONS, type Action, orderOf, phaseOf, type Step } from "./constraint-order.ts";
+import { locationByRule, locationWhere, USUAL_SCORE } from "./constraint-rule.ts";
 import { onlyOn } from "./create.ts";
-import { type EditResult, findAnyNode, findResource, idMaker, plan, type Refused, stepTo } from "./plan.ts";
+import {
+  type EditResult,
+  findAnyNode,
+  findResource,
+  idMaker,
+  plan,
+  type Refused,
+  resourcePlaces,
+  stepTo,
+} from "./plan.ts";
 import { tagsOf } from "./tag.ts";
 
 const CONSTRAINTS: CibPath = [{ name: "configuration" }, { name: "constraints" }];
-/** A wish that other reasons can outweigh. */
-const USUAL_SCORE = "100";
+/** The attributes of a constraint that name a resource. */
+const NAMING = ["rsc", "with-rsc", "first", "then"];
 
+/** `db`, `promoted db` or `stop of db`. */
 interface Party {
   readonly id: string;
   readonly promoted: boolean;
+  readonly action?: Action;
 }
 
 interface Sentence {
+  readonly words: readonly string[];
   readonly who: Party;
   readonly verb: Verb;
   readonly rest: readonly string[];
 }
 
-/** The constraint that the words say, with an id that tells what it says. */
-export function constraintOf(cib: Element, words: readonly string[]): Element | Refused {
-  const sentence = parse(words);
-  if ("refused" in sentence) return sentence;
-  const { who, verb } = sentence;
-  const place = findConstrained(cib, who.id);
-  if (place !== undefined) return place;
+/** The constraint that a sentence says. Its ids tell what it says, and may be taken. */
+export function constraintOf(cib: Element, text: string): Element | Refused {
+  const parsed = parse(text.trim().split(/\s+/));
+  if ("refused" in parsed) return parsed;
+  const id = constrainedId(cib, parsed.who.id);
+  if (typeof id !== "string") return id;
+  const sentence = { ...parsed, who: { ...parsed.who, id } };
+  const { words, who, verb, rest } = sentence;
+  if (verb === "before" || verb === "after") return order(cib, sentence);
+  if (who.action !== undefined) return unclear(words);
   if (verb === "with-ticket") return withTicket(sentence);
-  const isBetween = verb === "with" || verb === "apart-from" || verb === "before" || verb === "after";
-  return isBetween ? between(cib, sentence) : onNodes(cib, sentence);
+  if (verb === "with" || verb === "apart-from") return colocation(cib, sentence);
+  // Spaces within the quoted values of a rule count.
+  const textAfter = (count: number): string => text.replace(new RegExp(`^(\\s*\\S+){${count}}`), "");
+  const verbEnd = words.length - rest.length;
+  if (verb === "rule") return locationByRule(id, who.promoted, textAfter(verbEnd));
+  if (rest[0] !== "nodes" || rest[1] !== "where") return onNodes(cib, sentence);
+  return verb === "only-on" ? unclear(words) : locationWhere(id, who.promoted, verb, textAfter(verbEnd + 2));
 }
 
 /** Adds what the words say. */
 export function addConstraint(cib: Element, words: readonly string[], ownId?: string): EditResult {
-  const made = constraintOf(cib, words);
+  const made = constraintOf(cib, words.join(" "));
   if ("refused" in made) return made;
   if (ownId !== undefined && !ID.accepts(ownId)) return { refused: `"${ownId}" is not ${ID.wanted}.`, code: "id" };
-  const { attributes } = made;
-  const all = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
-  const old = all.find((one) => keyOf(one) === keyOf(made));
+  const key = keyOf(cib, made);
+  const old = key === undefined ? undefined : constraintsOf(cib).find((one) => keyOf(cib, one) === key);
   const text = constraintText(made);
   if (old !== undefined && constraintText(old) === text) {
     return plan([], `That is so already: ${text} (${old.attributes["id"]}).`);
   }
-  const wanted = ownId ?? attributes["id"] ?? "";
+  const wanted = ownId ?? made.attributes["id"] ?? "";
   // Its name says what it is: one that says something else gets another name.
   const isSame = old?.attributes["id"] === wanted;
-  const id = isSame ? wanted : idMaker(cib)(wanted);
-  const put = { edit: "put", parent: CONSTRAINTS, element: { ...made, attributes: { ...attributes, id } } } as const;
-  if (old === undefined) return plan([put], `Added: ${text} (${id}).`);
+  const fresh = idMaker(cib);
+  const id = isSame ? wanted : fresh(wanted);
+  const named = withAttributes(withFreshIds(made, fresh), { id });
+  const put = { edit: "put", parent: CONSTRAINTS, element: named } as const;
+  const notes = cloneNotes(cib, words, made);
+  if (old === undefined) return plan([put], `Added: ${text} (${id}).`, notes);
   const edits = isSame ? [put] : [{ edit: "delete", path: [...CONSTRAINTS, stepTo(old)] } as const, put];
-  return plan(edits, `Added: ${text} (${id}).`, [`It replaces: ${constraintText(old)}.`]);
+  return plan(edits, `Added: ${text} (${id}).`, [...notes, `It replaces: ${constraintText(old)}.`]);
+}
+
+function constraintsOf(cib: Element): readonly Element[] {
+  return childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
+}
+
+/** With unused ids for everything in it. */
+function withFreshIds(parent: Element, fresh: (wanted: string) => string): Element {
+  const renamed = (child: Element): Element => withAttributes(child, { id: fresh(child.attributes["id"] ?? "") });
+  return withChildren(
+    parent,
+    parent.children.map((child) => withFreshIds(renamed(child), fresh)),
+  );
+}
+
+/** The party at the start of the words, and the words after it. */
+function partyOf(words: readonly string[]): readonly [Party, readonly string[]] {
+  const [first = "", second = "", third = ""] = words;
+  if (first === "promoted") return [{ id: second, promoted: true }, words.slice(2)];
+  const action = second === "of" ? ACTIONS.find((one) => one === first) : undefined;
+  if (action !== undefined) return [{ id: third, promoted: false, action }, words.slice(3)];
+  return [{ id: first, promoted: false }, words.slice(1)];
 }
 
 function parse(words: readonly string[]): Sentence | Refused {
-  const at = words[0] === "promoted" ? 2 : 1;
-  const id = words[at - 1];
-  const verb = VERBS.find((one) => one === words[at]);
-  const rest = words.slice(at + 1);
-  if (id === undefined || verb === undefined || rest.length === 0) {
-    const typed = words[at] ?? "";
-    const hint = typed === "" || verb !== undefined ? "" : didYouMean(typed, VERBS);
-    return unclear(words, hint);
-  }
-  return { who: { id, promoted: at === 2 }, verb, rest };
+  const [who, [typed = "", ...rest]] = partyOf(words);
+  const verb = VERBS.find((one) => one === typed);
+  if (verb !== undefined && rest.length > 0) return { words, who, verb, rest };
+  return unclear(words, typed === "" || verb !== undefined ? "" : didYouMean(typed, VERBS));
 }
 
 function unclear(words: readonly string[], hint = ""): Refused {
@@ -79,71 +120,81 @@ function unclear(words: readonly string[], hint = ""): Refused {
   };
 }
 
-/** Why a constraint cannot name this: it is neither a resource nor a tag. */
-function findConstrained(cib: Element, id: string): Refused | undefined {
+/** The clone that has this resource inside. */
+function cloneAround(cib: Element, id: string): string | undefined {
+  const parents = resourcePlaces(cib).get(id)?.parents;
+  return parents?.find(({ name }) => name === "clone" || name === "master")?.attributes["id"];
+}
+
+/** The id that a constraint must use for a resource or tag. One that names the member of a clone is ignored while that member has no history. */
+function constrainedId(cib: Element, id: string): string | Refused {
   const place = findResource(cib, id);
-  return "refused" in place && !tagsOf(cib).has(id) ? place : undefined;
+  if ("refused" in place) return tagsOf(cib).has(id) ? id : place;
+  const own = place.element.attributes["id"] ?? id;
+  return cloneAround(cib, own) ?? own;
+}
+
+function cloneNotes(cib: Element, words: readonly string[], { attributes }: Element): string[] {
+  const named = NAMING.flatMap((name) => attributes[name] ?? []);
+  return [...new Set(words.join(" ").split(/\s+/))].flatMap((word) => {
+    const clone = cloneAround(cib, word);
+    const isReplaced = clone !== undefined && named.includes(clone);
+    return isReplaced ? [`${word} is inside ${clone}, so the constraint names ${clone}.`] : [];
+  });
 }
 
 const LOSS_POLICIES = ["stop", "demote", "fence", "freeze"];
 
 /** A resource, and the ticket that it needs. */
-function withTicket({ who, verb, rest }: Sentence): Element | Refused {
+function withTicket({ words, who, verb, rest }: Sentence): Element | Refused {
   const [ticket = "", policy, ...more] = rest;
-  if (more.length > 0 || (policy !== undefined && !LOSS_POLICIES.includes(policy)))
-    return unclear([who.id, verb, ...rest]);
+  if (more.length > 0 || (policy !== undefined && !LOSS_POLICIES.includes(policy))) return unclear(words);
   return element("rsc_ticket", {
     ...{ id: `${who.id}-${verb}-${ticket}`, rsc: who.id, ...(who.promoted ? { "rsc-role": "Promoted" } : {}) },
     ...{ ticket, ...(policy === undefined ? {} : { "loss-policy": policy }) },
   });
 }
 
-/** Two resources, and where or when. */
-function between(cib: Element, { who, verb, rest }: Sentence): Element | Refused {
-  const promoted = rest[0] === "promoted";
-  const [id = "", score, ...more] = promoted ? rest.slice(1) : rest;
-  const isOrder = verb === "before" || verb === "after";
-  if (id === "" || more.length > 0 || (score !== undefined && (isOrder || !/^\d+$/.test(score)))) {
-    return unclear([who.id, verb, ...rest]);
-  }
-  const refusal = findConstrained(cib, id);
-  if (refusal !== undefined) return refusal;
-  if (id === who.id) return { refused: `"${id}" cannot stand on both sides.`, code: "same" };
-  const other: Party = { id, promoted };
+/** The id of the second resource of a sentence. */
+function otherId(cib: Element, who: Party, other: Party): string | Refused {
+  const id = constrainedId(cib, other.id);
+  if (id !== who.id) return id;
+  const why = id === other.id ? "" : ` ${other.id} is inside it.`;
+  return { refused: `"${id}" cannot stand on both sides.${why}`, code: "same" };
+}
+
+function colocation(cib: Element, { words, who, verb, rest }: Sentence): Element | Refused {
+  const [other, [score, ...more]] = partyOf(rest);
+  if (other.id === "" || other.action !== undefined || more.length > 0 || !/^\d+$/.test(score ?? "0"))
+    return unclear(words);
+  const id = otherId(cib, who, other);
+  if (typeof id !== "string") return id;
   const roleOf = (party: Party): string | undefined => (party.promoted ? "Promoted" : undefined);
-  if (isOrder) return order(cib, verb === "before" ? [who, other] : [other, who]);
-  const sign = verb === "apart-from" ? "-" : "";
-  const roles = { "rsc-role": roleOf(who), "with-rsc-role": roleOf(other) };
-  const attributes = {
+  return element("rsc_colocation", {
     id: `${who.id}-${verb}-${id}`,
     rsc: who.id,
     "with-rsc": id,
-    score: `${sign}${score ?? "INFINITY"}`,
-  };
-  return element("rsc_colocation", { ...attributes, ...roles });
-}
-
-function order(cib: Element, [first, next]: readonly [Party, Party]): Element | Refused {
-  const all = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
-  const opposite = all.find(({ attributes }) => attributes["first"] === next.id && attributes["then"] === first.id);
-  if (opposite !== undefined) {
-    const id = opposite.attributes["id"];
-    const text = `The opposite is configured: ${constraintText(opposite)} (${id}). Remove that first: systole constraint remove ${id}`;
-    return { refused: text, code: "circle" };
-  }
-  const actionOf = ({ promoted }: Party): string => (promoted ? "promote" : "start");
-  const needsActions = first.promoted || next.promoted;
-  const actions = needsActions ? { "first-action": actionOf(first), "then-action": actionOf(next) } : {};
-  return element("rsc_order", {
-    ...{ id: `${first.id}-before-${next.id}`, kind: "Mandatory", first: first.id },
-    // biome-ignore lint/suspicious/noThenProperty: the attribute is called so in the CIB
-    then: next.id,
-    ...actions,
+    score: `${verb === "apart-from" ? "-" : ""}${score ?? "INFINITY"}`,
+    "rsc-role": roleOf(who),
+    "with-rsc-role": roleOf(other),
   });
 }
 
+function order(cib: Element, { words, who, verb, rest }: Sentence): Element | Refused {
+  const [other, [option = "symmetrical=true", ...more]] = partyOf(rest);
+  if (other.id === "" || more.length > 0 || !/^symmetrical=(true|false)$/.test(option)) return unclear(words);
+  const id = otherId(cib, who, other);
+  if (typeof id !== "string") return id;
+  const stepOf = ({ id, promoted, action }: Party): Step => ({
+    id,
+    action: action ?? (promoted ? "promote" : "start"),
+  });
+  const [first, next] = verb === "before" ? [who, { ...other, id }] : [{ ...other, id }, who];
+  return orderOf(stepOf(first), stepOf(next), option === "symmetrical=true", constraintsOf(cib));
+}
+
 /** A resource, and nodes. */
-function onNodes(cib: Element, { who, verb, rest }: Sentence): Element | Refused {
+function onNodes(cib: Element, { words, who, verb, rest }: Sentence): Element | Refused {
   const isWish = verb === "prefers" || verb === "avoids";
   const score = isWish && rest.length > 1 ? rest[rest.length - 1] : undefined;
   const names: string[] = [];
@@ -154,31 +205,31 @@ function onNodes(cib: Element, { who, verb, rest }: Sentence): Element | Refused
   }
   const [node = "", ...others] = names;
   if (verb === "only-on") {
-    return who.promoted ? unclear(["promoted", who.id, verb, ...rest]) : withRule(cib, who.id, names);
+    return who.promoted ? unclear(words) : onlyOn(who.id, names, (id) => id);
   }
   const isScore = score === undefined || (SCORE.accepts(score) && !score.startsWith("-"));
-  if (others.length > 0 || !isScore) return unclear([who.id, verb, ...rest]);
+  if (others.length > 0 || !isScore) return unclear(words);
   const own =
     verb === "prefers" ? (score ?? USUAL_SCORE) : verb === "avoids" ? `-${score ?? USUAL_SCORE}` : "-INFINITY";
   const role = who.promoted ? "Promoted" : undefined;
   return element("rsc_location", { id: `${who.id}-${verb}-${node}`, rsc: who.id, role, node, score: own });
 }
 
-/** Its own id is given later, when it is known what it replaces. */
-function withRule(cib: Element, resource: string, nodes: readonly string[]): Element {
-  const fresh = idMaker(cib);
-  const own = `${resource}-only-on-${nodes.join("-")}`;
-  return onlyOn(resource, nodes, (id) => (id === own ? id : fresh(id)));
-}
-
 /** What a constraint is about: two with the same are one. */
-function keyOf(constraint: Element): string {
+function keyOf(cib: Element, constraint: Element): string | undefined {
   const { name, attributes, children } = constraint;
-  if (constraintText(constraint).startsWith(`${attributes["rsc"]} only-on `)) return `only-on ${attributes["rsc"]}`;
-  const { id, score, kind, "first-action": first, "then-action": next, "loss-policy": loss, ...rest } = attributes;
-  const isPlain = !(id ?? "").startsWith("cli-") && children.length === 0;
-  const names = Object.keys(rest).sort();
-  // Those with rules and sets, and those of "resource move", stand for themselves.
-  if (!isPlain) return `${id}`;
-  return JSON.stringify([name, names.map((key) => [key, rest[key]])]);
+  const { id = "", score, kind, symmetrical, "loss-policy": loss, ...others } = attributes;
+  const { "first-action": first, "then-action": next, ...rest } = others;
+  // Earlier releases wrote the member of a clone; repeating the command corrects that.
+  const about = Object.entries(rest)
+    .map(([key, value]) => [key, (NAMING.includes(key) ? cloneAround(cib, value) : undefined) ?? value])
+    .sort();
+  const key = (...more: readonly unknown[]): string => JSON.stringify([name, about, more]);
+  if (constraintText(constraint).startsWith(`${attributes["rsc"]} only-on `)) return key("only-on");
+  const [rule] = children;
+  // Those with sets or several rules, and those of "resource move", stand for themselves.
+  if (/^cli-(prefer|ban)-/.test(id) || children.length > 1 || (rule !== undefined && rule.name !== "rule"))
+    return undefined;
+  if (rule !== undefined) return key(rule.attributes["role"], conditionText(rule));
+  return name === "rsc_order" ? key(phaseOf(constraint)) : key();
 }

@@ -3,6 +3,7 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { constraintText } from "../constraint-words.ts";
 import { didYouMean } from "../nearest.ts";
+import { constraintOf } from "./constraint-add.ts";
 import { type EditResult, plan, stepTo } from "./plan.ts";
 
 /** What a constraint is called by people. */
@@ -13,7 +14,10 @@ const WORDS: Readonly<Record<string, string>> = {
 /** Deletes a constraint. `said` is its id, or the words that `constraint list` has for it; a score may be left out. */
 export function removeConstraint(cib: Element, said: string): EditResult {
   const constraints = childNamed(childNamed(cib, "configuration"), "constraints")?.children ?? [];
-  const meant = constraints.filter((one) => namesOf(one).includes(said));
+  const named = (name: string): Element[] => constraints.filter((one) => namesOf(one).includes(name));
+  // What `constraint add` was given may be listed in other words: a rule as pcs writes it, the member of a clone.
+  const added = constraintOf(cib, said);
+  const meant = named(said).length > 0 || "refused" in added ? named(said) : named(constraintText(added));
   const [found] = meant;
   if (found === undefined) {
     const names = constraints.flatMap(namesOf);

@@ -12,7 +12,7 @@ import { clusterStatus } from "../status.ts";
 import { type EditResult, plan, stepTo } from "./plan.ts";
 
 /** An option of people that would speak against the hold waits under another name. */
-const KEPT = "systole-kept-";
+export const KEPT = "systole-kept-";
 const PLACE = `${HOLD}-place-`;
 /** Stronger than any preference, and weaker than a move that somebody asks for meanwhile. */
 const PLACE_SCORE = "999999";

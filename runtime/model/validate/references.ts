@@ -4,14 +4,17 @@
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import type { Problems } from "./problem.ts";
-import { type Found, foundNamed, type Survey } from "./structure.ts";
+import { type Found, type FoundReference, foundNamed, type Survey } from "./structure.ts";
 
 /** Checks every reference that the walk has noted, and the lists and names that the grammar cannot see. */
 export function checkReferences(survey: Survey, problems: Problems): void {
   const names = new Map<string, string[]>();
   for (const reference of survey.references) {
     const target = survey.byId.get(reference.value);
-    if (target !== undefined && reference.targets.includes(target.place.name)) continue;
+    if (target !== undefined && reference.targets.includes(target.place.name)) {
+      checkCloneMember(reference, target, problems);
+      continue;
+    }
     if (target === undefined && implicitOfBundle(reference.value, survey)) continue;
     const { attribute, value } = reference;
     const wanted = wantedText(reference.targets);
@@ -25,6 +28,16 @@ export function checkReferences(survey: Survey, problems: Problems): void {
   checkFencingLevels(survey, problems);
   checkNodeNames(survey, problems);
   checkTags(survey, problems);
+}
+
+/** Only a warning: Pacemaker accepts such a constraint, and earlier releases have written it. */
+function checkCloneMember({ place, value }: FoundReference, target: Found, problems: Problems): void {
+  if (!RESOURCE_ELEMENTS.some((name) => name === target.place.name)) return;
+  for (let above = target.parent?.place; above !== undefined; above = above.parent) {
+    if (above.name !== "clone" && above.name !== "master") continue;
+    const text = `${value} is inside ${above.id}. Use ${above.id}. This constraint is ignored whenever ${value} has no history, as after a cleanup or a start of the cluster.`;
+    problems.add("warning", "clone-member", place, text);
+  }
 }
 
 function wantedText(targets: readonly string[]): string {

@@ -5,29 +5,23 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import * as words from "systole/config";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { md5Hex } from "../../../runtime/host/md5.ts";
 import { diffElements } from "../../../runtime/kernel/cib/diff.ts";
 import { childNamed, type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { type Agents, configurationOf } from "../../../runtime/model/as-code/build.ts";
 import { describeConfiguration } from "../../../runtime/model/as-code/describe.ts";
-import { type ClusterDocument, readDocument } from "../../../runtime/model/as-code/document.ts";
-import { isMove } from "../../../runtime/model/as-code/settle.ts";
+import type { ClusterDocument } from "../../../runtime/model/as-code/document.ts";
+import { isMove } from "../../../runtime/model/as-code/state.ts";
 import { fileText } from "../../../runtime/model/as-code/text.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { ROOT } from "../../docs/pages.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 import { CIB_TEXT } from "../../unit/cli/fake-node.ts";
+import { evaluate } from "../../unit/model/as-code/evaluate.ts";
 
 const OWN = join(ROOT, "test/golden/cli/files");
 const OPTIONS = { nowEpochSeconds: 1_795_000_000, md5Hex, timeZoneOffsetMinutes: () => 0 };
-
-/** What the text of a file comes to; the sandbox does the same with any TypeScript. */
-function evaluate(text: string): ClusterDocument {
-  const code = text.replace(/^import (\{[^}]*\}) from .*$/m, "const $1 = words;").replace("export default", "return");
-  return readDocument(JSON.parse(JSON.stringify(new Function("words", code)(words))));
-}
 
 /** Agents that say of every parameter that it is a text, and none is a secret: a cluster without the old configuration has no old secrets. */
 function openAgents(cib: Element): Agents {

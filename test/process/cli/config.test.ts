@@ -64,6 +64,8 @@ export default cluster({ resources, constraints: ["${constraint}"] });`);
   };
   assert.equal(check("program", "web with db"), "");
   assert.match(check("progam", "web with db"), /'progam' does not exist .* Did you mean to write 'program'\?/);
+  const rule = `web rule score=1 ${"defined a and ".repeat(30)}defined b`;
+  assert.equal(check("program", `stop of web before stop of db symmetrical=false", "${rule}`), "");
   assert.match(check("program", "web with bd"), /there is no resource bd/);
 });
 
@@ -112,6 +114,23 @@ test("what commands and the cluster have set stays", async () => {
   const { out } = await node.run("cib query");
   for (const kept of ["standby", "rack", "target-role", "is-managed", "cli-prefer-"])
     assert.ok(out.includes(kept), kept);
+});
+
+test("rules, alerts and awkward texts that commands have made are exported in typed form, and read again", async () => {
+  for (const line of [
+    "constraint add web rule score=-INFINITY not_defined pingd or pingd lt 1",
+    "alert add ops syslog --about nodes fencing --force",
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: it must stay text
+    "attribute set n1 note `${a}`*/\\u\u202e'\"import(",
+  ]) {
+    const { code, err } = await node.run(line);
+    assert.equal(code, 0, err);
+  }
+  const { out } = await node.run("config export");
+  assert.ok(out.includes('"web never-on nodes where not_defined pingd or pingd lt 1"'), out);
+  assert.ok(out.includes('alert("ops", "syslog", { about: ["nodes", "fencing"] })'), out);
+  write(out);
+  assert.equal((await run("plan")).code, 0);
 });
 
 test("a cluster that is stopped as a whole stays so", async () => {

@@ -14,13 +14,25 @@ export function constraintResource(cluster: Cluster, id: string | undefined): Re
 }
 
 /** Notes that a constraint is left out, and why. */
-export function ignoreConstraint(cluster: Cluster, id: string | undefined, why: string): void {
+export function ignoreConstraint(
+  cluster: Cluster,
+  id: string | undefined,
+  why: string,
+  remedy = "Correct or remove it",
+): void {
   cluster.problems.push({
     severity: "error",
     code: "constraint-ignored",
     ...given({ element: id }),
-    text: `Constraint "${id ?? "(without id)"}" is ignored: ${why}. Correct or remove it.`,
+    text: `Constraint "${id ?? "(without id)"}" is ignored: ${why}. ${remedy}.`,
   });
+}
+
+/** Notes that a constraint is left out because of a name. As in Pacemaker, the member of a clone is only found while it has a history. */
+export function ignoreUnknownName(cluster: Cluster, id: string | undefined, name: string | undefined): void {
+  const clone = constraintResource(cluster, `${name}:0`);
+  if (clone === undefined) ignoreConstraint(cluster, id, `"${name}" is no resource, template or tag`);
+  else ignoreConstraint(cluster, id, `${name} is inside ${topResource(clone).id}`, `Use ${topResource(clone).id}`);
 }
 
 /** What a name stands for: one resource, the members of a tag or template, or nothing. */
@@ -63,7 +75,7 @@ function expandTags(cluster: Cluster, constraint: Element, sets: readonly Elemen
       const id = reference.attributes["id"];
       const meaning = id === undefined ? undefined : meaningOf(cluster, id);
       if (meaning === undefined) {
-        ignoreConstraint(cluster, constraint.attributes["id"], `"${id}" is no resource, template or tag`);
+        ignoreUnknownName(cluster, constraint.attributes["id"], id);
         return sets;
       }
       if (!isList(meaning)) {
@@ -94,7 +106,7 @@ export function nameAsSet(
   if (id === undefined) return "plain";
   const meaning = meaningOf(cluster, id);
   if (meaning === undefined) {
-    ignoreConstraint(cluster, constraint.attributes["id"], `"${id}" is no resource, template or tag`);
+    ignoreUnknownName(cluster, constraint.attributes["id"], id);
     return undefined;
   }
   if (isList(meaning)) {

@@ -3,10 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import * as words from "systole/config";
-import { readDocument } from "../../../../runtime/model/as-code/document.ts";
 import { fileText } from "../../../../runtime/model/as-code/text.ts";
 import { runs } from "../../../runs.ts";
+import { evaluate } from "./evaluate.ts";
 
 const AWKWARD = [..."\"'\\`\r\n\t\u0085\u2028\u2029\u202e\ufeff\u007f é😀a$/*{}", "\r\n", "\\u", "throw 1;"];
 const texts = fc.string({ unit: fc.constantFrom(...AWKWARD), maxLength: 6 });
@@ -21,9 +20,7 @@ test("values, names and the cluster name in the first line survive the export", 
       "nothing that an editor would change or hide",
     );
     assert.match(text, /^\/\/.*\n\nimport /, "the comment ends with its line");
-    const code = text.replace(/^import (\{[^}]*\}) from .*$/m, "const $1 = words;").replace("export default", "return");
-    const read = readDocument(JSON.parse(JSON.stringify(new Function("words", code)(words))));
-    assert.deepEqual(read.properties, properties);
+    assert.deepEqual(evaluate(text).properties, properties);
   });
   fc.assert(property, { seed: 13, numRuns: runs(1_000) });
 });

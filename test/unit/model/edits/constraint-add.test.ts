@@ -1,16 +1,23 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, test } from "node:test";
+import fc from "fast-check";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
-import { childNamed, type Element } from "../../../../runtime/kernel/cib/element.ts";
+import { childNamed, type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import { FORMS } from "../../../../runtime/model/constraint-forms.ts";
 import { constraintText } from "../../../../runtime/model/constraint-words.ts";
+import { removeConstraint } from "../../../../runtime/model/edits/constraint.ts";
 import { addConstraint } from "../../../../runtime/model/edits/constraint-add.ts";
 import { validateCib } from "../../../../runtime/model/validate.ts";
+import { ROOT } from "../../../docs/pages.ts";
+import { runs } from "../../../runs.ts";
 
 const CIB = parseXml(`<cib epoch="3" num_updates="0" admin_epoch="0"><configuration><crm_config/>
 <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/><node id="3" uname="n3"/></nodes>
-<resources><primitive id="web" class="ocf" provider="systole" type="dummy"/><primitive id="db" class="ocf" provider="systole" type="dummy"/></resources>
+<resources><primitive id="web" class="ocf" provider="systole" type="dummy"/><primitive id="db" class="ocf" provider="systole" type="dummy"/>
+<clone id="kv-clone"><group id="kv-group"><primitive id="kv" class="ocf" provider="systole" type="dummy"/></group></clone></resources>
 <constraints/></configuration><status/></cib>`);
 
 const constraints = (cib: Element): readonly Element[] =>
@@ -27,7 +34,7 @@ function say(cib: Element, sentence: string): Element {
 }
 
 describe("constraints in words", () => {
-  for (const [form] of FORMS) {
+  for (const [form] of FORMS.filter(([one]) => !one.includes(" rule "))) {
     test(`"${form}" is listed as it was said`, () => {
       assert.deepEqual(constraints(say(CIB, form)).map(constraintText), [form]);
     });
@@ -49,8 +56,154 @@ describe("constraints in words", () => {
     const rule =
       '<rule id="r" score="-INFINITY" boolean-op="or"><expression id="e" attribute="pingd" operation="lt" value="1"/><expression id="f" attribute="pingd" operation="not_defined"/></rule>';
     const location = `<rsc_location id="l" rsc="x">${rule}</rsc_location>`;
-    assert.equal(words(location), "x never-on nodes where pingd lt 1 or pingd not_defined");
+    assert.equal(words(location), "x never-on nodes where pingd lt 1 or not_defined pingd");
     const colocation = '<rsc_colocation id="c" rsc="x" with-rsc="y" with-rsc-role="Master" score="INFINITY"/>';
     assert.equal(words(colocation), "x with promoted y");
+  });
+});
+
+const listed = (...sentences: string[]): string[] => constraints(sentences.reduce(say, CIB)).map(constraintText);
+
+function refusal(...sentences: string[]): string | undefined {
+  const made = addConstraint(sentences.slice(0, -1).reduce(say, CIB), sentences.slice(-1));
+  return "refused" in made ? made.code : undefined;
+}
+
+describe("the member of a clone", () => {
+  test("stands for its clone in every form", () => {
+    const sentences = ["web with promoted kv", "promoted kv before web", "kv-group prefers n1 5", "kv:0 only-on n1"];
+    assert.deepEqual(listed(...sentences, "kv with-ticket a", "kv rule score=5 defined x"), [
+      ...["web with promoted kv-clone", "promoted kv-clone before web", "kv-clone prefers n1 5", "kv-clone only-on n1"],
+      ...["kv-clone with-ticket a", "kv-clone prefers nodes where defined x 5"],
+    ]);
+    assert.equal(refusal("kv-clone before kv"), "same");
+  });
+
+  test("in an existing constraint is flagged, and repeating the command corrects it", () => {
+    const old = element("rsc_colocation", { id: "c", rsc: "web", "with-rsc": "kv", score: "INFINITY" });
+    const edited = applyEdits(CIB, [
+      { edit: "put", parent: [{ name: "configuration" }, { name: "constraints" }], element: old },
+    ]);
+    assert.ok(edited.ok);
+    const flagged = (cib: Element) => validateCib(cib).filter(({ code }) => code === "clone-member");
+    assert.match(flagged(edited.cib)[0]?.text ?? "", /^kv is inside kv-clone\. Use kv-clone\./);
+    assert.deepEqual(flagged(say(edited.cib, "web with kv")), []);
+  });
+});
+
+describe("two orders between the same resources", () => {
+  for (const pair of [
+    ["db before web", "stop of web before stop of db"],
+    ["stop of web before stop of db", "db before web"],
+    ["db before web symmetrical=false", "stop of db before stop of web symmetrical=false"],
+    ["db before web", "web before promoted db"],
+  ]) {
+    test(`stand together: ${pair.join(", ")}`, () => assert.deepEqual(listed(...pair), pair));
+  }
+
+  for (const pair of [
+    ["db before web", "web before db"],
+    ["promoted db before web", "web before db"],
+    ["db before web", "stop of db before stop of web"],
+    ["db before web", "stop of db before stop of web symmetrical=false"],
+  ]) {
+    test(`are a cycle: ${pair.join(", ")}`, () => assert.equal(refusal(...pair), "circle"));
+  }
+});
+
+describe("location rules", () => {
+  const PING = "web never-on nodes where not_defined pingd or pingd lt 1";
+  for (const [typed, shown] of [
+    ["web rule score=-INFINITY not_defined pingd or pingd lt 1", PING],
+    ["web rule -inf: not_defined pingd or pingd lt 1", PING],
+    ["web never-on nodes where pingd not_defined or (pingd lt 1)", PING],
+    ["web rule score-attribute=pingd defined pingd", "web prefers nodes where defined pingd by pingd"],
+    ["web rule pingd: pingd number:gt 0", "web prefers nodes where pingd gt number 0 by pingd"],
+    ["kv rule $role=Master score=-5 #uname eq n1", "promoted kv-clone avoids nodes where #uname eq n1 5"],
+    ["promoted kv never-on nodes where #uname ne n1", "promoted kv-clone never-on nodes where #uname ne n1"],
+    ["web rule score=1 site eq 'New  York'", 'web prefers nodes where site eq "New  York" 1'],
+    ["web rule 1: date spec hours=9-16 weekdays=1-5", "web prefers nodes where date-spec hours=9-16 weekdays=1-5 1"],
+    [
+      "web avoids nodes where date in_range 2026-03-01 to duration days=2",
+      "web avoids nodes where date in_range 2026-03-01 to duration days=2 100",
+    ],
+  ] as const) {
+    test(typed, () => {
+      assert.deepEqual(listed(typed), [shown]);
+      assert.deepEqual(listed(typed, shown), [shown], "the listed form is the same constraint");
+      assert.ok("edits" in removeConstraint(say(CIB, typed), typed));
+    });
+  }
+
+  test("the examples of the manual are accepted, and both columns say the same", () => {
+    const page = readFileSync(join(ROOT, "docs/constraints.md"), "utf8");
+    const rows = [...page.matchAll(/^\| `([^`]+ nodes where [^`]+)` \| `([^`]+)` \|$/gm)];
+    assert.ok(rows.length > 0);
+    for (const [, shown = "", typed = ""] of rows) assert.deepEqual(listed(typed), [shown]);
+    for (const [, condition] of page.matchAll(/`(date[ -][^`]+)`/g)) say(CIB, `web rule score=1 ${condition}`);
+  });
+
+  test("another score replaces a rule, another condition does not", () => {
+    const [one, other] = ["web prefers nodes where a gt 1 5", "web prefers nodes where a gt 2 5"];
+    assert.deepEqual(listed("web rule score=1 a gt 1", other, one), [one, other]);
+  });
+
+  for (const rule of [
+    ...[
+      "not_defined pingd",
+      "score=1 score-attribute=a defined a",
+      "score=high defined a",
+      "role=boss score=1 defined a",
+    ],
+    ...[
+      "score=1 a eq b and c eq d or e eq f",
+      "score=1 (defined a",
+      "score=1 a lt",
+      "score=1 a eq New York",
+      "score=1 a eq 'b",
+    ],
+    ...[
+      "score=1 date gt 2026-02-30",
+      "score=1 date-spec hours=22-6",
+      "score=1 date-spec hour=1",
+      `score=1 ${"(".repeat(5_000)}`,
+    ],
+  ]) {
+    test(`refused: ${rule.slice(0, 50)}`, () => assert.equal(refusal(`web rule ${rule}`), "rule"));
+  }
+
+  test("whatever is typed is refused, or is valid and is listed in words that say the same", () => {
+    const junk = fc.constantFrom(..."and or ( ) date lt to duration number defined by = \" ' \\ 5 a:".split(" "));
+    const text = fc.string({ unit: fc.constantFrom(..."a1 \"'\\()=:é\n", "and", "date", "param{a}"), maxLength: 3 });
+    const value = fc.oneof(
+      text.map((one) => JSON.stringify(one)),
+      fc.constantFrom("a", "1", "#uname", "meta{a}"),
+    );
+    const { condition } = fc.letrec<{ condition: string; term: string }>((tie) => ({
+      term: fc.oneof(
+        { maxDepth: 3 },
+        fc.tuple(value, fc.constantFrom("eq", "lt version", "integer:gte"), value).map((words) => words.join(" ")),
+        value.map((name) => `defined ${name}`),
+        fc.constantFrom("date lt 2026-03-01", "date in_range to '2026-03-01 08:00:00'", "date-spec hours=-6"),
+        tie("condition").map((inner) => `(${inner})`),
+      ),
+      condition: fc
+        .tuple(fc.array(tie("term"), { minLength: 1, maxLength: 3 }), fc.constantFrom(" and ", " or "))
+        .map(([terms, operator]) => terms.join(operator)),
+    }));
+    let acceptedCount = 0;
+    const property = fc.property(condition, fc.option(junk, { freq: 2 }), fc.nat(), (rule, damage, place) => {
+      const at = place % rule.length;
+      const sentence = `web rule score=7 ${damage === null ? rule : `${rule.slice(0, at)} ${damage} ${rule.slice(at)}`}`;
+      if (refusal(sentence) !== undefined) return;
+      acceptedCount += 1;
+      const made = constraints(say(CIB, sentence));
+      assert.deepEqual(
+        made.map(constraintText).flatMap((shown) => constraints(say(CIB, shown))),
+        made,
+      );
+    });
+    fc.assert(property, { seed: 31, numRuns: runs(1_000) });
+    assert.ok(acceptedCount > runs(1_000) / 5);
   });
 });

@@ -1,0 +1,83 @@
+// Order constraints from their text: `db before web`, `stop of web before stop of db symmetrical=false`.
+
+import { type Element, element } from "../../kernel/cib/element.ts";
+import { constraintText } from "../constraint-words.ts";
+import { isTrue } from "../text.ts";
+import type { Refused } from "./plan.ts";
+
+/** In the order in which a restart performs them. */
+export const ACTIONS = ["demote", "stop", "start", "promote"] as const;
+export type Action = (typeof ACTIONS)[number];
+
+/** One side of an order. */
+export interface Step {
+  readonly id: string;
+  readonly action: Action;
+}
+
+/** Two actions, by their places in ACTIONS. The inverse of a place is LAST minus that place. */
+type Edge = readonly [first: number, next: number];
+const SEQUENCE: readonly string[] = ACTIONS;
+const LAST = ACTIONS.length - 1;
+
+function edgeOf({ attributes }: Element): Edge {
+  const { "first-action": first = "start", "then-action": next = first } = attributes;
+  const place = (action: string): number => SEQUENCE.indexOf(action);
+  return [place(first), place(next)];
+}
+
+const isDown = (place: number): boolean => place < ACTIONS.indexOf("start");
+
+/** Orders of the same two resources replace each other only if this is equal: a stop order stands beside a start order. */
+export function phaseOf(order: Element): string {
+  return edgeOf(order).map(isDown).join();
+}
+
+/** What an order demands from `resource` to the other one. */
+function edgesFrom(order: Element, resource: string | undefined): Edge[] {
+  const [first, next] = edgeOf(order);
+  if (order.attributes["first"] === resource) return [[first, next]];
+  return isTrue(order.attributes["symmetrical"] ?? "true") ? [[LAST - next, LAST - first]] : [];
+}
+
+/** Whether two orders of the same two resources make each wait for the other. */
+function formCycle(one: Element, other: Element): boolean {
+  const ends = [one.attributes["first"], one.attributes["then"]];
+  return ends.some((resource, at) =>
+    edgesFrom(one, resource).some(([from, to]) =>
+      edgesFrom(other, ends[1 - at]).some(([backFrom, backTo]) => to <= backFrom && backTo <= from),
+    ),
+  );
+}
+
+/** The order, unless it contradicts one of `others`. */
+export function orderOf(
+  first: Step,
+  next: Step,
+  isSymmetrical: boolean,
+  others: readonly Element[],
+): Element | Refused {
+  const isUsual = first.action === "start" && next.action === "start";
+  const label = ({ id, action }: Step): string => (isDown(ACTIONS.indexOf(action)) ? `${action}-${id}` : id);
+  const made = element("rsc_order", {
+    ...{ id: `${label(first)}-before-${label(next)}`, kind: "Mandatory", first: first.id },
+    // biome-ignore lint/suspicious/noThenProperty: the attribute is called so in the CIB
+    then: next.id,
+    ...(!isUsual && { "first-action": first.action, "then-action": next.action }),
+    ...(!isSymmetrical && { symmetrical: "false" }),
+  });
+  const runs = ({ attributes }: Element, from: Step, to: Step): boolean =>
+    attributes["first"] === from.id && attributes["then"] === to.id;
+  const opposite = others.find(
+    (other) =>
+      (runs(other, next, first) || (runs(other, first, next) && phaseOf(other) !== phaseOf(made))) &&
+      formCycle(made, other),
+  );
+  if (opposite === undefined) return made;
+  const { id } = opposite.attributes;
+  const remedy = runs(opposite, next, first)
+    ? "Remove that first"
+    : "An order also holds in reverse, unless it ends with symmetrical=false. Add that to both, or remove it";
+  const text = `The opposite is configured: ${constraintText(opposite)} (${id}). ${remedy}: systole constraint remove ${id}`;
+  return { refused: text, code: "circle" };
+}

@@ -1,0 +1,99 @@
+// Location constraints with a rule, from their text. Two notations share one condition syntax (rule-syntax.ts):
+//
+//   web never-on nodes where CONDITION          as constraints are listed
+//   web rule score=-INFINITY CONDITION          as pcs writes it; crmsh writes `-inf:` for the score
+
+import { type Element, element } from "../../kernel/cib/element.ts";
+import { type Condition, parseCondition } from "../rule-syntax.ts";
+import { SCORE } from "../validate/values.ts";
+import type { Refused } from "./plan.ts";
+
+/** The attributes of a <rule> that say what follows from it. */
+type Effect = Readonly<Partial<Record<"role" | "score" | "score-attribute", string>>>;
+
+/** A preference that other reasons can outweigh. */
+export const USUAL_SCORE = "100";
+
+const ROLES: ReadonlyMap<string, string> = new Map([
+  ["promoted", "Promoted"],
+  ["master", "Promoted"],
+  ["unpromoted", "Unpromoted"],
+  ["slave", "Unpromoted"],
+  ["started", "Started"],
+]);
+
+const OPTION = /^\s*(?:\$?(role|score|score-attribute)=(\S+)|([^\s()"']+):(?=\s))/;
+
+function invalid(fault: string): Refused {
+  return { refused: `The rule is not valid. ${fault}`, code: "rule" };
+}
+
+/** `inf` and `-infinity` too. */
+function scoreOf(word: string): string | undefined {
+  const score = word.replace(/inf(inity)?$/i, "INFINITY");
+  return SCORE.accepts(score) ? score : undefined;
+}
+
+/** `text`: what follows the word `rule`. */
+export function locationByRule(resource: string, isPromoted: boolean, text: string): Element | Refused {
+  const effect: Record<string, string> = isPromoted ? { role: "Promoted" } : {};
+  let rest = text;
+  for (let found = OPTION.exec(rest); found !== null; found = OPTION.exec(rest)) {
+    const [all, written, value, label = ""] = found;
+    const name = written ?? (scoreOf(label) === undefined ? "score-attribute" : "score");
+    const word = value ?? label;
+    const meant = name === "role" ? ROLES.get(word.toLowerCase()) : name === "score" ? scoreOf(word) : word;
+    if (meant === undefined)
+      return invalid(`"${word}" is not ${name === "role" ? "promoted, unpromoted or started" : SCORE.wanted}.`);
+    if (Object.hasOwn(effect, name)) return invalid(`${name} is given twice.`);
+    effect[name] = meant;
+    rest = rest.slice(all.length);
+  }
+  // pcs would assume INFINITY, which turns a rule that was meant as a ban into its opposite.
+  if (Object.hasOwn(effect, "score") === Object.hasOwn(effect, "score-attribute"))
+    return invalid('Give either score=SCORE or score-attribute=NAME after "rule". score=-INFINITY bans the nodes.');
+  const condition = parseCondition(rest);
+  if ("fault" in condition) return invalid(condition.fault);
+  return condition.rest.length > 0 ? trailing(condition.rest) : location(resource, effect, condition);
+}
+
+/** `text`: what follows `nodes where`. */
+export function locationWhere(resource: string, isPromoted: boolean, verb: string, text: string): Element | Refused {
+  const condition = parseCondition(text);
+  if ("fault" in condition) return invalid(condition.fault);
+  const weight = weightOf(verb, condition.rest);
+  if (weight === undefined) return trailing(condition.rest);
+  return location(resource, { ...(isPromoted && { role: "Promoted" }), ...weight }, condition);
+}
+
+function weightOf(verb: string, words: readonly string[]): Effect | undefined {
+  const [first = USUAL_SCORE, attribute] = words;
+  if (verb === "never-on") return words.length === 0 ? { score: "-INFINITY" } : undefined;
+  if (verb === "prefers" && first === "by" && attribute !== undefined && words.length === 2)
+    return { "score-attribute": attribute };
+  if (words.length > 1 || !/^(\d{1,18}|INFINITY)$/.test(first)) return undefined;
+  return { score: verb === "avoids" ? `-${first}` : first };
+}
+
+function trailing(words: readonly string[]): Refused {
+  return invalid(`Expected "and", "or" or the end, found "${words.join(" ")}". Put a value with spaces in quotes.`);
+}
+
+function location(resource: string, effect: Effect, { operator, terms }: Condition): Element {
+  const { score = "" } = effect;
+  const verb = score === "-INFINITY" ? "never-on" : score.startsWith("-") ? "avoids" : "prefers";
+  const id = `${resource}-${verb}-${subjectOf(terms)}`;
+  const rule = element("rule", { ...effect, "boolean-op": operator }, terms);
+  return element("rsc_location", { id, rsc: resource }, [withIds(rule, `${id}-rule`)]);
+}
+
+/** What the first term is about, for the id. */
+function subjectOf([first]: readonly Element[]): string {
+  if (first?.name === "rule") return subjectOf(first.children);
+  return first?.attributes["attribute"]?.replace(/^#/, "").slice(0, 40) ?? "date";
+}
+
+function withIds({ name, attributes, children }: Element, id: string): Element {
+  const inner = children.map((child, at) => withIds(child, `${id}-${at + 1}`));
+  return element(name, { id, ...attributes }, inner);
+}

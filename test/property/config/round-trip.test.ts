@@ -1,0 +1,108 @@
+// Every CIB that the cluster accepts survives `config export`: the file changes nothing in the same cluster, and builds the same configuration in a new one.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatXml } from "../../../runtime/compat/xml.ts";
+import { withoutComments } from "../../../runtime/kernel/cib/comment.ts";
+import { childNamed, type Element, element } from "../../../runtime/kernel/cib/element.ts";
+import { type Agents, configurationOf } from "../../../runtime/model/as-code/build.ts";
+import { describeConfiguration } from "../../../runtime/model/as-code/describe.ts";
+import { fileText } from "../../../runtime/model/as-code/text.ts";
+import { validateCib } from "../../../runtime/model/validate.ts";
+import { Random } from "../../../runtime/sim/random.ts";
+import { runs } from "../../runs.ts";
+import { evaluate } from "../../unit/model/as-code/evaluate.ts";
+import { randomCib } from "./random-configuration.ts";
+
+const SEEDS = Array.from({ length: runs(150) }, (_, seed) => seed);
+const agents: Agents = () => ({ timeouts: { start: "10s", monitor: "5" } });
+
+const configurationIn = (cib: Element): Element => childNamed(cib, "configuration") ?? element("configuration");
+const exported = (cib: Element): string => fileText(describeConfiguration(cib, agents), []);
+
+/** With sorted attributes, so that a failure shows only the lines that differ. */
+function xmlOf(top: Element): string {
+  const sorted = ({ name, attributes, children }: Element): Element =>
+    element(name, Object.fromEntries(Object.entries(attributes).sort()), children.map(sorted));
+  return formatXml(sorted(top), { indent: " " });
+}
+
+/** Fails with the lines around the first difference. */
+function assertSame(found: Element, wanted: Element, seed: number): void {
+  const [one, other] = [xmlOf(found).split("\n"), xmlOf(wanted).split("\n")];
+  const at = one.findIndex((line, number) => line !== other[number]);
+  const around = (lines: readonly string[]): string => lines.slice(Math.max(0, at - 5), at + 6).join("\n");
+  assert.ok(at < 0, `seed ${seed}: the file makes\n${around(one)}\nof\n${around(other)}`);
+}
+
+test("applied to the same cluster, an exported file changes nothing", () => {
+  for (const seed of SEEDS) {
+    const cib = randomCib(new Random(`same ${seed}`), true);
+    const { configuration, lost, ignored } = configurationOf(evaluate(exported(cib)), cib, agents);
+    assert.deepEqual([...lost, ...ignored], [], `seed ${seed}`);
+    assertSame(configuration, configurationIn(cib), seed);
+  }
+});
+
+/** Those whose id is a name that people chose. */
+const NAMED = /^(primitive|template|group|clone|master|bundle|tag|alert|acl_.*|role|resource_ref|obj_ref)$/;
+const MAY_BE_EMPTY = /^(.*_attributes|utilization|cluster_property_set|operations)$/;
+
+/** What an element means: defaults written out, and without generated ids, empty sets and any order that has no effect. */
+function meaningOf({ name, attributes, children }: Element, parent = ""): Element {
+  const said: Record<string, string | undefined> = {
+    ...attributes,
+    id: NAMED.test(name) ? attributes["id"] : undefined,
+  };
+  if (name === "rsc_order" && children.length === 0) {
+    said["then-action"] ??= said["first-action"] ?? "start";
+    said["first-action"] ??= "start";
+    said["kind"] ??= "Mandatory";
+    said["symmetrical"] ??= "true";
+  }
+  if (name === "rule") {
+    said["boolean-op"] = children.length > 1 ? (said["boolean-op"] ?? "and") : undefined;
+    said["role"] = said["role"]?.replace("Master", "Promoted");
+    if (parent === "rule") for (const key of ["role", "score", "score-attribute"]) said[key] = undefined;
+  }
+  const saysNothing = (child: Element): boolean =>
+    (name === "configuration" || MAY_BE_EMPTY.test(child.name)) &&
+    child.children.length + Object.keys(child.attributes).length === 0;
+  const inner = children.map((child) => meaningOf(child, name)).filter((child) => !saysNothing(child));
+  const keyOf = (child: Element): string =>
+    child.name === "op" ? xmlOf(child) : child.name === "nvpair" ? `nvpair ${child.attributes["name"]}` : child.name;
+  const isOrdered = name === "resources" || name === "constraints";
+  return element(
+    name,
+    said,
+    isOrdered ? inner : inner.toSorted((a, b) => Number(keyOf(a) > keyOf(b)) - Number(keyOf(a) < keyOf(b))),
+  );
+}
+
+test("applied to a cluster that has only the nodes, it makes a valid configuration that means the same", () => {
+  const texts: string[] = [];
+  for (const seed of SEEDS) {
+    const cib = randomCib(new Random(`new ${seed}`), false);
+    const nodes = configurationIn(cib).children.filter(({ name }) => name === "nodes");
+    const bare = element("cib", {}, [element("configuration", {}, nodes)]);
+    texts.push(exported(cib));
+    const { configuration } = configurationOf(evaluate(texts.at(-1) ?? ""), bare, agents);
+    const errors = validateCib(element("cib", {}, [configuration])).filter(({ severity }) => severity === "error");
+    assert.deepEqual(errors, [], `seed ${seed}: ${errors[0]?.path} ${errors[0]?.text}`);
+    assertSame(meaningOf(withoutComments(configuration)), meaningOf(withoutComments(configurationIn(cib))), seed);
+  }
+  // The property would also hold if everything were written as elements.
+  for (const form of [
+    /resource\(/,
+    /clone\(/,
+    /alert\(/,
+    /"stop of /,
+    / symmetrical=false"/,
+    / nodes where /,
+    /properties: /,
+  ])
+    assert.ok(
+      texts.some((text) => form.test(text)),
+      `no file has ${form}`,
+    );
+});

@@ -1,0 +1,128 @@
+// A file neither exports nor changes what agents and the cluster write.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { answerTool } from "../../../../runtime/compat/tools/tools.ts";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { diffElements } from "../../../../runtime/kernel/cib/diff.ts";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
+import { childNamed, type Element, element } from "../../../../runtime/kernel/cib/element.ts";
+import { type Agents, configurationOf } from "../../../../runtime/model/as-code/build.ts";
+import { describeConfiguration } from "../../../../runtime/model/as-code/describe.ts";
+import { fileText } from "../../../../runtime/model/as-code/text.ts";
+import { nodeAttributeEdits } from "../../../../runtime/model/edits/cluster.ts";
+import { defaultEdits, metaEdits } from "../../../../runtime/model/edits/meta.ts";
+import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
+import { holdEdits } from "../../../../runtime/model/edits/standstill.ts";
+import { validateCib } from "../../../../runtime/model/validate.ts";
+import { evaluate } from "./evaluate.ts";
+
+const CIB = parseXml(`<cib epoch="1" num_updates="0" admin_epoch="0"><configuration>
+<crm_config><cluster_property_set id="cib-bootstrap-options"><nvpair id="o1" name="startup-fencing" value="true"/></cluster_property_set></crm_config>
+<nodes><node id="1" uname="n1"><instance_attributes id="a"><nvpair id="a1" name="rack" value="left"/><nvpair id="a2" name="current" value="yes"/></instance_attributes></node><node id="2" uname="n2"/></nodes>
+<resources><primitive id="db" class="ocf" provider="lab" type="db"><instance_attributes id="i"><nvpair id="i1" name="port" value="1"/></instance_attributes>
+<operations><op id="db-stop" name="stop" interval="0s" timeout="90s"/></operations></primitive></resources>
+<constraints/></configuration><status/></cib>`);
+
+const agents: Agents = () => ({ timeouts: { stop: "90s" } });
+const exported = (cib: Element): string => fileText(describeConfiguration(cib, agents), []);
+
+function edited(cib: Element, result: EditResult | Pick<Exclude<EditResult, { refused: string }>, "edits">): Element {
+  assert.ok("edits" in result);
+  const next = applyEdits(cib, result.edits);
+  assert.ok(next.ok);
+  assert.deepEqual(
+    validateCib(next.cib).filter(({ severity }) => severity === "error"),
+    [],
+  );
+  return next.cib;
+}
+
+/** After an agent on n1 has called these tools. */
+function after(cib: Element, ...lines: string[]): Element {
+  return lines.reduce((now, line) => {
+    const [name = "", ...words] = line.split(" ");
+    const facts = { cib: now, self: "n1", nodes: [], quorate: true, epochMs: 0, pending: () => undefined };
+    const { wish } = answerTool({ name, words, resource: "db" }, facts);
+    assert.ok(wish?.wish === "change", line);
+    return edited(now, wish);
+  }, cib);
+}
+
+function planOf(file: string, cib: Element): { changeCount: number; ignored: readonly string[] } {
+  const { configuration, ignored } = configurationOf(evaluate(file), cib, agents);
+  const running = childNamed(cib, "configuration") ?? element("configuration");
+  return { changeCount: diffElements(running, configuration).length, ignored };
+}
+
+const SAME = { changeCount: 0, ignored: [] };
+
+for (const line of [
+  "crm_attribute -l forever -n fresh -v",
+  "crm_attribute -N n2 -z -n cpu -v",
+  "crm_attribute --type crm_config -n position -v",
+  "crm_attribute --type crm_config -n position -s replication -v",
+  "crm_resource -z -p cpu -v",
+  "crm_resource -p position -v",
+]) {
+  test(`is neither exported nor drift: ${line}`, () => {
+    for (const cib of [after(CIB, `${line} 1`), after(CIB, `${line} 1`, `${line} 2`)]) {
+      assert.equal(exported(cib), exported(CIB));
+      assert.deepEqual(planOf(exported(CIB), cib), SAME);
+    }
+  });
+}
+
+test("a value in the file is ignored once an agent has changed it, or has moved it to another node", () => {
+  const ignoring = { changeCount: 0, ignored: ["current of n1"] };
+  const changed = after(CIB, "crm_attribute -l forever -n current -v no");
+  assert.deepEqual(planOf(exported(CIB), changed), ignoring);
+  assert.deepEqual(
+    planOf(exported(CIB), edited(changed, nodeAttributeEdits(changed, "n1", "current", "manual"))),
+    ignoring,
+  );
+  const moved = after(CIB, "crm_attribute -l forever -n current -D", "crm_attribute -N n2 -n current -v yes");
+  assert.deepEqual(planOf(exported(CIB), moved), ignoring);
+});
+
+test("what the administrator has configured is still drift", () => {
+  for (const cib of [
+    edited(CIB, nodeAttributeEdits(CIB, "n1", "rack", "right")),
+    after(CIB, "crm_resource -p port -v 2"),
+    after(CIB, "crm_attribute --type crm_config -n startup-fencing -v false"),
+  ])
+    assert.deepEqual(planOf(exported(CIB), cib), { changeCount: 1, ignored: [] });
+});
+
+test("a file of an earlier release brings back neither an agent's value nor the time of a restart", () => {
+  const file = `import { cluster, element, resource } from "systole/config";
+export default cluster({
+  properties: { "startup-fencing": true },
+  nodes: { n1: { attributes: { rack: "left", "db-data-status": "LATEST" } }, n2: { attributes: { "db-data-status": "LATEST" } } },
+  resources: [resource("db", "ocf:lab:db", { port: "1" }, { monitor: false,
+    more: [element("meta_attributes", {}, [element("nvpair", { name: "systole-restarted", value: "then" })])] })],
+  more: [element("crm_config", {}, [element("cluster_property_set", {}, [element("nvpair", { name: "db_REPL_INFO", value: "n1|4" })])])],
+});`;
+  const unmarked = edited(CIB, nodeAttributeEdits(CIB, "n1", "db-data-status", "DISCONNECT"));
+  const restarted = edited(unmarked, metaEdits(unmarked, "db", [["systole-restarted", "now"]]));
+  const ignored = ["db_REPL_INFO of the cluster", "db-data-status of n1", "db-data-status of n2"];
+  assert.deepEqual(planOf(file, restarted), { changeCount: 0, ignored });
+  assert.equal(exported(restarted), exported(CIB));
+});
+
+test("a property that a cluster stop has set aside is exported, and is no drift", () => {
+  const held = edited(CIB, holdEdits(CIB, false));
+  assert.equal(exported(held), exported(CIB));
+  assert.deepEqual(planOf(exported(CIB), held), SAME);
+});
+
+test("a default timeout beats the agent's advice for a new resource, and leaves the timeouts of an existing one", () => {
+  const cib = edited(CIB, defaultEdits(CIB, "operations", "timeout", "30s"));
+  const explicit = 'timeouts: { stop: "90s" }';
+  assert.ok(exported(cib).includes(explicit));
+  // As earlier releases exported it.
+  const file = exported(cib).replace(explicit, "timeouts: {}");
+  assert.deepEqual(planOf(file, cib), SAME);
+  const renamed = configurationOf(evaluate(file.replace('"db"', '"other"')), cib, agents).configuration;
+  assert.doesNotMatch(JSON.stringify(childNamed(renamed, "resources")), /"timeout"/);
+});
