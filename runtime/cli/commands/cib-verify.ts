@@ -75,7 +75,6 @@ export function environmentProblems(cib: Element, exists: Exists = existsSync): 
   );
   const problems = new Problems();
   for (const { element, place } of foundNamed(survey, "primitive", "template", "alert")) {
-    if (problems.full) break;
     const text = element.name === "alert" ? unusableAlert(element, exists) : missingProgram(element.attributes, exists);
     if (text !== undefined) problems.add("warning", "program-missing", place, text);
   }

@@ -94,7 +94,7 @@ function withoutDevices({ fencing, nodes }: ClusterStatus): string[] {
 
 function uncleanServices({ nodes, resources }: ClusterStatus): Located[] {
   const idsOn = (node: string, { id, activities, members }: ResourceStatus): string[] => [
-    ...(activities.some((activity) => activity.unclean && activity.node === node) ? [id] : []),
+    ...(activities.some((activity) => activity.unclean && !activity.leftRunning && activity.node === node) ? [id] : []),
     ...members.flatMap((member) => idsOn(node, member)),
   ];
   return nodes.flatMap(({ name: node }): Located[] => {

@@ -62,7 +62,6 @@ export async function checkUse(
   const cib = { name: "cib", attributes: { "validate-with": "none" }, children: [configuration] };
   const pace = pacer();
   const checking = { survey, problems, pace };
-  // First, so that many findings about resources do not push these out of the list.
   for (const [name, [severity, text]] of Object.entries(NOT_DONE)) {
     for (const { element, place } of foundNamed(survey, name)) {
       if (element.children.length > 0) problems.add(severity, "not-done", place, text);
