@@ -7,6 +7,9 @@ import { AgentError, Duration, defineResourceAgent, Signal, Type, Words } from "
 import { untilReady } from "./shared/http.ts";
 import { serverState } from "./shared/web-server.ts";
 
+/** A program with a wrong configuration usually ends right away. This is within the second for which a waiting command observes a start. */
+const EARLY_MONITOR_MS = 750;
+
 /** NAME=value words as an environment. */
 function readEnvironment(words: readonly string[]): Record<string, string> {
   const environment: Record<string, string> = {};
@@ -41,16 +44,23 @@ export default defineResourceAgent({
       }),
     ),
   }),
-  permissions: { daemon: ["{program}"], env: ["{environment}"], net: ["{readyUrl}"], write: ["{logFile}"] },
+  permissions: {
+    daemon: ["{program}"],
+    env: ["{environment}"],
+    net: ["{readyUrl}"],
+    write: ["{logFile}"],
+    schedule: true,
+  },
   timeouts: { monitor: "10s", start: "20s", stop: "20s" },
   monitor: (ctx) => serverState(ctx, ctx.params.readyUrl),
-  async start({ daemon, fetch, params, remainingMs, sleep }) {
+  async start({ daemon, fetch, params, remainingMs, schedule, sleep }) {
     await daemon.start(params.program, params.arguments, {
       directory: params.directory,
       env: readEnvironment(params.environment),
       ...(params.logFile === undefined ? {} : { logFile: params.logFile }),
     });
     if (params.readyUrl !== undefined) await untilReady(params.readyUrl, { daemon, fetch, remainingMs, sleep });
+    await schedule.recheck(EARLY_MONITOR_MS);
   },
   async stop({ daemon, params }) {
     await daemon.stop({ signal: params.stopSignal, graceMs: params.killAfter });

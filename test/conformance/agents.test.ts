@@ -10,6 +10,7 @@ import httpCheck from "../../plugins/agents/http-check.ts";
 import ipAddress from "../../plugins/agents/ip-address/mod.ts";
 import nginx from "../../plugins/agents/nginx.ts";
 import ping from "../../plugins/agents/ping.ts";
+import processAgent from "../../plugins/agents/process.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
 import { readMonitorAnswer } from "../../sdk/monitor-answer.ts";
 import { fakeSystemctl, reachable } from "./agent-fakes.ts";
@@ -78,6 +79,13 @@ test("http-check takes only the answer that is wanted", async () => {
   const failing = [{ status: 500 }, { status: 500 }, { status: 200 }];
   assert.notEqual(await asked(failing, { tries: 2 }), "running");
   assert.equal(await asked(failing, { tries: 3 }), "running");
+});
+
+test("process asks for a monitor within a second of its start", async () => {
+  const world = createFakeWorld();
+  const params = { program: "server", arguments: [], directory: "/", environment: [], killAfter: 5_000 };
+  await processAgent.spec.start(world.context({ ...params, stopSignal: "SIGTERM" as const }));
+  assert.ok(world.rechecks.some((afterMs) => afterMs < 1_000));
 });
 
 test("ping counts hosts that answer, and takes the attribute back", async () => {

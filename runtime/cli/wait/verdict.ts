@@ -208,7 +208,9 @@ export class Verdict {
     const unexplained = problems.filter(({ resource, isExplained }) => !isExplained && this.#last.configured(resource));
     const reasons = [...new Set(unexplained.map(({ resource }) => resource))]
       .slice(0, MAX_EXPLAINED)
-      .flatMap((id) => whyLines(cib, status, id));
+      .flatMap((id) =>
+        this.#failures.of(id).length > 0 ? `After the fix: systole resource cleanup ${id}` : whyLines(cib, status, id),
+      );
     const details = [...others, ...reasons, otherwiseText(this.#goal)];
     return { state: "failed", failure: new CliFailure("held", EXIT.failed, `Failed: ${first}`, details) };
   }

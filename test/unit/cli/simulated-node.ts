@@ -10,7 +10,7 @@ import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts"
 import { versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest } from "../../../runtime/kernel/messages.ts";
-import type { NodeInput } from "../../../runtime/services/messages.ts";
+import type { NodeInput, RequestOutcome } from "../../../runtime/services/messages.ts";
 import { Cluster, EPOCH_MS } from "../services/cluster.ts";
 import { FakeNode, type Ran, systole } from "./fake-node.ts";
 
@@ -77,6 +77,11 @@ export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(li
       await client.call("cib-change", { change });
       return cluster.change(change);
     },
+    request({ request }) {
+      cluster.input(1, { type: "request", request });
+      cluster.run(SETTLE_MS, () => cluster.answers.has(request.id));
+      return cluster.answers.get(request.id) as RequestOutcome;
+    },
     shutdown() {
       cluster.input(1, { type: "shutdown" });
       return { accepted: true };
@@ -95,6 +100,7 @@ export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(li
     rmSync(directory, { recursive: true, force: true });
   });
   return async (line) => {
+    fake.cib = cluster.cib;
     const ran = await systole(line.split(" "), { env: { SYSTOLE_SOCKET: path } });
     cluster.run(SETTLE_MS);
     return ran;
