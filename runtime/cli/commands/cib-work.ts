@@ -39,6 +39,7 @@ import { whoAsks } from "../who-asks.ts";
 import { isNumber, numberedDocument, onlyRecordsChangedSince } from "./cib-history.ts";
 import { planAfter, withConfiguration } from "./cib-plan.ts";
 import { refuseBlotted, refuseUnusable } from "./cib-use.ts";
+import { environmentProblems } from "./cib-verify.ts";
 import { interruptionsOf, interruptionText } from "./interruption.ts";
 import { warnIfVetoed } from "./veto.ts";
 
@@ -230,7 +231,12 @@ async function standingAfter(client: ApiClient): Promise<StatusReport["standing"
 /** Checks a file. */
 export async function verifyFile(io: CliIo, options: { readonly json?: true }, file: string): Promise<void> {
   const cib = await readCibFile(io, file);
-  const problems = [...validateCib(cib), ...capacityProblems(cib), ...(await unusable(cib))];
+  const problems = [
+    ...validateCib(cib),
+    ...capacityProblems(cib),
+    ...(await unusable(cib)),
+    ...environmentProblems(cib),
+  ];
   const valid = !problems.some((problem) => problem.severity === "error");
   if (options.json) {
     io.out(`${JSON.stringify({ ok: valid, problems })}\n`);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import fc from "fast-check";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { md5Hex } from "../../../../runtime/host/md5.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element, element } from "../../../../runtime/kernel/cib/element.ts";
 import { FORMS } from "../../../../runtime/model/constraint-forms.ts";
@@ -11,6 +12,7 @@ import { constraintText } from "../../../../runtime/model/constraint-words.ts";
 import { removeConstraint } from "../../../../runtime/model/edits/constraint.ts";
 import { addConstraint } from "../../../../runtime/model/edits/constraint-add.ts";
 import { validateCib } from "../../../../runtime/model/validate.ts";
+import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { ROOT } from "../../../docs/pages.ts";
 import { runs } from "../../../runs.ts";
 
@@ -87,6 +89,9 @@ describe("the member of a clone", () => {
     assert.ok(edited.ok);
     const flagged = (cib: Element) => validateCib(cib).filter(({ code }) => code === "clone-member");
     assert.match(flagged(edited.cib)[0]?.text ?? "", /^kv is inside kv-clone\. Use kv-clone\./);
+    const { problems } = schedule(edited.cib, { nowEpochSeconds: 0, md5Hex, timeZoneOffsetMinutes: () => 0 });
+    const ignored = problems.find(({ code }) => code === "constraint-ignored");
+    assert.match(ignored?.text ?? "", /kv is inside kv-clone\. Use kv-clone\.$/);
     assert.deepEqual(flagged(say(edited.cib, "web with kv")), []);
   });
 });
