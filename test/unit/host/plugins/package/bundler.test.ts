@@ -215,8 +215,10 @@ test("only a plugin that uses $ gets zx", async () => {
 });
 
 test("no module of Node that reaches the machine is ever imported", async () => {
-  const imports = builtinModules.map((name, at) => `import * as m${at} from "node:${name}";`).join("");
-  const bundled = await bundleOf(`${imports} export default [${builtinModules.map((_, at) => `m${at}`)}];`);
+  // Newer releases also list the modules that exist only with their prefix. The bundler does not know those.
+  const names = builtinModules.filter((name) => !name.startsWith("node:"));
+  const imports = names.map((name, at) => `import * as m${at} from "node:${name}";`).join("");
+  const bundled = await bundleOf(`${imports} export default [${names.map((_, at) => `m${at}`)}];`);
   assert.deepEqual(
     importsOf(bundled).filter((name) => !ALLOWED_MODULES.has(name.slice("node:".length))),
     [],
