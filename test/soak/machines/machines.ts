@@ -13,7 +13,7 @@ import { offerPackage, prepareBase, prepareImage, prepareRelease } from "./setup
 
 const USAGE = `usage: npm run soak -- machines [--scenarios ${Object.keys(SCENARIOS)}] [--directory FOLDER] [--package FILE] [--keep]
   Disks are saved in the directory and used again. Without "install", scenarios resume from the disks that the last "install" has saved, with its build.
-  --keep leaves the guests on; the next run without "install" continues with them.`;
+  --keep leaves the guests on, and ends at a scenario that breaks off; the next run without "install" continues with them.`;
 
 const PROGRAMS = {
   "qemu-system-x86_64": "qemu-system-x86",
@@ -42,6 +42,7 @@ export async function machines(options: readonly string[]): Promise<boolean> {
   if (obstacle) return refuse(`The campaign cannot run: ${obstacle}.`);
   const lab = new Lab(resolve(textOption(options, "directory") ?? join(tmpdir(), "systole-machines")));
   const installs = names.includes("install") || names.includes("upgrade");
+  const keepsGuests = options.includes("--keep");
   const cluster = new Cluster(lab);
   const checks = new Checks(cluster);
   const seconds: string[] = [];
@@ -50,9 +51,16 @@ export async function machines(options: readonly string[]): Promise<boolean> {
     await prepareBase(cluster);
     if (names.includes("upgrade")) await prepareRelease(cluster);
     if (installs) await offerPackage(lab, "build", PROJECT, textOption(options, "package"));
-    for (const name of names) seconds.push(`${name} ${await play(name, { cluster, checks })} s`);
+    for (const name of names) {
+      const startedMs = performance.now();
+      const isComplete = await play(name, { cluster, checks });
+      seconds.push(`${name} ${Math.round((performance.now() - startedMs) / 1000)} s`);
+      if (!isComplete && keepsGuests) break;
+      // The next scenario then resumes from saved disks.
+      if (!isComplete) await lab.tool(["down"]);
+    }
   } finally {
-    if (!options.includes("--keep")) await lab.tool(["down"]);
+    if (!keepsGuests) await lab.tool(["down"]);
   }
   const { acknowledged, lost, onRoot } = checks.figures;
   const records = `${acknowledged} records acknowledged, ${lost} lost, ${onRoot} on a root file system`;
@@ -62,10 +70,10 @@ export async function machines(options: readonly string[]): Promise<boolean> {
   return checks.faults.length === 0;
 }
 
-/** Resolves to the seconds that it took. A scenario that breaks off leaves the guests off, so that the next one resumes from saved disks. */
-async function play(name: Name, scene: Scene): Promise<number> {
+/** Resolves to whether the scenario has run to its end. */
+async function play(name: Name, scene: Scene): Promise<boolean> {
   const { cluster, checks } = scene;
-  const [startedMs, faults] = [performance.now(), checks.faults.length];
+  const faults = checks.faults.length;
   note(`--- ${name}`);
   let hasEnded = false;
   try {
@@ -79,8 +87,7 @@ async function play(name: Name, scene: Scene): Promise<number> {
     checks.expect(`${name} runs to its end`, false, String(error));
   }
   if (checks.faults.length > faults) await saveJournals(cluster, name);
-  if (!hasEnded) await cluster.lab.tool(["down"]);
-  return Math.round((performance.now() - startedMs) / 1000);
+  return hasEnded;
 }
 
 async function saveJournals(cluster: Cluster, name: Name): Promise<void> {
