@@ -15,6 +15,8 @@ import { errorText, systemCode } from "./errors.ts";
 const MAGIC = "SBD_SBD_";
 const VERSION = 2;
 const LARGEST_SECTOR = 4_096;
+/** Of memory, on arm64. */
+const LARGEST_PAGE = 65_536;
 const LARGEST_NAME = 63;
 /** Somebody else may take the same free slot at the same moment: who reads his own name after this has it. */
 const CLAIM_MS = 2_000;
@@ -139,10 +141,15 @@ function textIn(sector: Buffer): string {
   return sector.toString("utf8", 1, end < 0 ? LARGEST_NAME + 1 : end);
 }
 
-/** Reading past the system's memory needs an aligned address, which Node does not promise: it is found by trying. */
+/**
+ * Direct I/O needs an aligned address, which Node does not promise: it is found by trying.
+ *
+ * The sector shares its page with nothing else. If the node forks during a read and then writes to that page, Linux (seen with 6.1) gives it a copy,
+ * and the data goes to the original: the read succeeds with the previous content, and a reset message is missed. See open(2), "O_DIRECT".
+ */
 async function alignedSector(file: FileHandle): Promise<Buffer> {
-  const room = Buffer.allocUnsafeSlow(2 * LARGEST_SECTOR);
-  for (let at = 0; at < LARGEST_SECTOR; at += 8) {
+  const room = Buffer.allocUnsafeSlow(2 * (LARGEST_PAGE + LARGEST_SECTOR));
+  for (let at = LARGEST_PAGE; at < LARGEST_PAGE + LARGEST_SECTOR; at += 8) {
     const sector = room.subarray(at, at + LARGEST_SECTOR);
     try {
       await file.read(sector, 0, sector.length, 0);

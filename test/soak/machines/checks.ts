@@ -54,6 +54,9 @@ export class Checks {
     const { failedOperations } = await this.#cluster.status(active);
     const failed = failedOperations.filter(({ epochSeconds = Infinity }) => epochSeconds * 1000 >= startedEpochMs);
     this.expect("no operation has failed", failed.length === 0, failed);
+    const misread = `journalctl --quiet --boot --unit=systole --output=cat | grep 'lost its slot' || true`;
+    const misreads = (await this.#cluster.onBoth((node) => node.run(misread))).flatMap(lines);
+    this.expect("no node has misread the watchdog's disk", misreads.length === 0, misreads);
     this.figures.acknowledged += acknowledged.length;
     this.figures.lost += lost.length;
     this.figures.onRoot += onRoot.length;
