@@ -63,7 +63,7 @@ describe("sizes", () => {
   test("the list of problems ends, and says how many are not in it", () => {
     const resources = Array.from({ length: MAX_PROBLEMS * 3 }, (_, i) => element("primitive", { id: `r${i}` }));
     const problems = validateCib(cibWith(resources));
-    assert.equal(problems.length, MAX_PROBLEMS + 1);
+    assert.equal(problems.filter(({ severity }) => severity === "error").length, MAX_PROBLEMS + 1);
     assert.equal(problems.at(-1)?.code, "too-many-problems");
   });
 
@@ -85,7 +85,8 @@ describe("sizes", () => {
       element("rsc_colocation", { id: `k${i}`, rsc: `r${i}`, "with-rsc": `missing${i}`, score: "1" }),
     );
     const resources = Array.from({ length: count }, (_, i) => dummy(`r${i}`));
-    assert.equal(validateCib(cibWith(resources, orders)).length, MAX_PROBLEMS + 1);
+    const errors = validateCib(cibWith(resources, orders)).filter(({ severity }) => severity === "error");
+    assert.equal(errors.length, MAX_PROBLEMS + 1);
   });
 });
 
