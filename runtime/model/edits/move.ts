@@ -71,10 +71,12 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
     options.from === undefined ? onlyNodeOf(cib, resource, options.promoted === true) : findAnyNode(cib, options.from);
   if ("refused" in from) return from;
   const made = constraint(resource, from.name, "-INFINITY", options);
-  const preferred = own.filter((location) => location.attributes["id"] === `cli-prefer-${resource}`);
+  const preferred = own.filter(
+    (location) => location.attributes["id"] === `cli-prefer-${resource}` && nodeOf(location) === from.name,
+  );
   return plan(
     [...preferred.map(deletion), put(made)],
-    `"${resource}" will not run on ${from.name}${untilText(options)}.`,
+    `"${resource}" will not ${options.promoted ? "be promoted" : "run"} on ${from.name}${untilText(options)}.`,
     [stayNote(resource, options)],
   );
 }
