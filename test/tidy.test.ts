@@ -352,6 +352,12 @@ test("time is given to work by withDeadline only", () => {
   assert.deepEqual(wrong, []);
 });
 
+test("a fixed time limit has a comment with its reason", () => {
+  const bare = /(?<!\*\/\n)^(?:export )?const (\w*(?:TIMEOUT|LIMIT|PATIENCE|GRACE)_MS) = \d/gm;
+  const found = sources.flatMap(({ path, text }) => [...text.matchAll(bare)].map(([, name]) => `${path}: ${name}`));
+  assert.deepEqual(found, []);
+});
+
 test("a function fits one screen and a file has one reason to exist", () => {
   const long: string[] = [];
   for (const source of sources) {

@@ -14,6 +14,7 @@ const PATH = "/metrics";
 const MAX_CLIENTS = 64;
 /** A connection without traffic is closed after this time. */
 const IDLE_MS = 30_000;
+/** For a client to send its request, which is one packet: a stalled one must not hold a connection. */
 const TIMEOUT_MS = 5_000;
 /** However many ask, the node makes them no more often than this. */
 const FRESH_MS = 1_000;

@@ -5,9 +5,9 @@ import type { ApiParams, ApiResult } from "../api/schema.ts";
 import { SystoleError } from "../host/errors.ts";
 import { given } from "../kernel/members.ts";
 import type { CliIo } from "./io.ts";
+import { DESCRIBE_TIMEOUT_MS } from "./timeouts.ts";
 import { whoAsks } from "./who-asks.ts";
 
-const DESCRIBE_TIMEOUT_MS = 30_000;
 /** The node answers shortly after the request's own timeout at the latest. */
 const ANSWER_MARGIN_MS = 10_000;
 

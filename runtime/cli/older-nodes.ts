@@ -5,8 +5,8 @@ import { SystoleError } from "../host/errors.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { Problem } from "../model/validate.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
+import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
 
-const STATUS_TIMEOUT_MS = 10_000;
 const FIRST_LEVEL = 1;
 
 /** The members that run the first release, by name. */
@@ -16,7 +16,7 @@ export function firstReleaseMembers(client: ApiClient): Promise<string[]> {
 
 /** The members with a lower feature level, by name. */
 export async function membersBelow(client: ApiClient, level: number): Promise<string[]> {
-  const { node, nodes, standing } = await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS });
+  const { node, nodes, standing } = await client.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS });
   const old = (standing?.view.members ?? [node]).filter(({ featureLevel }) => featureLevel < level);
   return old.map(({ id }) => nodes.find((one) => one.id === id)?.name ?? `node ${id}`);
 }

@@ -17,10 +17,9 @@ import { askerFor } from "./confirm.ts";
 import { CliFailure, refused } from "./failure.ts";
 import type { CliIo } from "./io.ts";
 import { socketPath } from "./options.ts";
+import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
 import { whoAsks } from "./who-asks.ts";
 
-/** How long a question about the present state may take. */
-const QUERY_TIMEOUT_MS = 10_000;
 /** How long the cluster may take to decide about a change: a view may form in between. */
 const CHANGE_TIMEOUT_MS = 60_000;
 /** How often a change is made anew because the configuration changed under it. */

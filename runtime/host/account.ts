@@ -20,6 +20,7 @@ import type { AccountFile } from "./schema/account.ts";
 const LOG_BYTES = 256 * 1024;
 /** As many fit into what a program may print. */
 const JOURNAL_LINES = 1_000;
+/** A third of the time for which the asking node waits (account-exchange.ts), so that the rest still arrives. */
 const JOURNAL_TIMEOUT_MS = 10_000;
 /** Of all plans together: a node writes no more beside its work. */
 const PLAN_CHARACTERS = 4 * 1024 * 1024;

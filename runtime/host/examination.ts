@@ -18,6 +18,7 @@ const DATAGRAM_BYTES = 1_232;
 const HEADER_BYTES = 48;
 /** A datagram that passes wherever anything does. */
 const SMALL_BYTES = 56;
+/** One program that hangs must not cost the whole checkup (checkup-exchange.ts). */
 const PROGRAM_TIMEOUT_MS = 4_000;
 const MAX_LINKS_TRIED = 64;
 

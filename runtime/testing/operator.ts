@@ -9,6 +9,7 @@ import { md5Hex } from "../sim/hashes.ts";
 import type { Machine } from "./machine.ts";
 import type { Stage } from "./stage.ts";
 
+/** In virtual time. An action that never ends must end its test. */
 const REQUEST_TIMEOUT_MS = 30_000;
 const POLL_MS = 50;
 

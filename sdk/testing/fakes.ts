@@ -94,6 +94,7 @@ export interface FakeWorld {
 }
 
 const BOOT_ID = "00000000-0000-4000-8000-000000000000";
+/** In the fake world's time, where a test gives no `timeoutMs`. */
 const DEFAULT_TIMEOUT_MS = 60_000;
 const TICKS_OF_A_WORLD = 1_000;
 let worlds = 0;

@@ -24,11 +24,10 @@ import {
   withClient,
 } from "../session.ts";
 import { tellAndWait } from "../tell-change.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { planAfter, withConfiguration } from "./cib-plan.ts";
 import { interruptionsOf, interruptionText } from "./interruption.ts";
 import { warnIfVetoed } from "./veto.ts";
-
-const QUERY_TIMEOUT_MS = 10_000;
 
 type Told = ApiResult<"cib-history">["changes"][number];
 

@@ -16,12 +16,12 @@ import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
 import { authorOf, type ChangeOptions, change, changeCib, preview, queryCib, tell, withClient } from "../session.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { awaitGoal } from "../wait/await-goal.ts";
 import { isRunning } from "../wait/snapshot.ts";
 import { scheduleNow } from "./cib-plan.ts";
 import { isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "./left-running.ts";
 
-const STATUS_TIMEOUT_MS = 10_000;
 const LOOK_EVERY_MS = 500;
 /** Nothing runs any more, so the nodes have only to say goodbye. */
 const END_TIMEOUT_MS = 2 * 60_000;
@@ -98,7 +98,7 @@ function stoppedText(stopped: readonly string[], left: readonly LeftRunning[]): 
 }
 
 async function statusOf(client: ApiClient): Promise<ClusterStatus> {
-  return await readStatus(client, STATUS_TIMEOUT_MS);
+  return await readStatus(client, QUERY_TIMEOUT_MS);
 }
 
 /** Whether some of it is active or failed where the cluster can stop it. Fence devices do not count. */

@@ -9,6 +9,7 @@ const SINCE_MS = 90 * 86_400_000;
 /** Of the last ones, the one in the middle counts. */
 const LAST = 5;
 const EVENTS = 500;
+/** The node waits for the events of the others no longer than half of this. */
 const TIMEOUT_MS = 15_000;
 /** What stops a service and starts it again. */
 const INTERRUPTING: ReadonlySet<string> = new Set(["Move", "Restart", "Recover"]);

@@ -24,12 +24,11 @@ import { printOne, printPairs } from "../render/pairs.ts";
 import { type ChangeOptions, queryCib, requestAndTell, type SessionOptions, tell, withClient } from "../session.ts";
 import { editNodeState, withTransientAttribute } from "../simulate/status-edit.ts";
 import { changeAndTell } from "../tell-change.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import type { Goal } from "../wait/goal.ts";
 import { whoAsks } from "../who-asks.ts";
 import { leftRunning } from "./left-running.ts";
 import { refuseIfVetoed, type VetoOptions } from "./veto.ts";
-
-const STATUS_TIMEOUT_MS = 10_000;
 
 function nodeMeant(client: ApiClient, node: string | undefined): string {
   return node ?? client.hello.node;
@@ -102,7 +101,7 @@ export async function stopNode(io: CliIo, options: StopNodeFlags): Promise<void>
     if (cib !== undefined && !options.keepServices)
       await refuseIfVetoed(io, options, client, cib, withShutdown(cib, node));
     const kept = (cib && leftRunning(cib))?.find((left) => left.node === node)?.resources ?? [];
-    await client.call("shutdown", { who: whoAsks(io) }, { timeoutMs: STATUS_TIMEOUT_MS });
+    await client.call("shutdown", { who: whoAsks(io) }, { timeoutMs: QUERY_TIMEOUT_MS });
     const keeps = `${kept.join(", ")} ${kept.length === 1 ? "keeps" : "keep"} running, unmanaged`;
     const stopping = `${node} is stopping${kept.length === 0 ? "" : `; ${keeps}`}.`;
     if (!options.wait) return tell(io, options, { node, stopped: false }, stopping);
@@ -223,7 +222,7 @@ export async function confirmFence(io: CliIo, options: FenceFlags, nodeName: str
 async function configuredNode(io: CliIo, options: SessionOptions, name: string): Promise<string> {
   return withClient(io, options, async (client) => {
     // A new cluster has no node in its CIB before it has had quorum: then it is the configuration files that say who belongs to it.
-    const { cib, nodes } = await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS });
+    const { cib, nodes } = await client.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS });
     const listed = nodes.find((one) => one.name === name);
     const node = findNode(cib, name);
     if ("refused" in node && listed === undefined) throw refused("not-found", node.refused);

@@ -33,6 +33,7 @@ import {
   tell,
   withClient,
 } from "../session.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { fetchDropIn, findDropIn, listDropIns } from "./plugin-drop-in.ts";
 import {
   approve,
@@ -60,7 +61,6 @@ import {
 
 /** Beyond the time for which a new version is watched. */
 const PROVE_TIMEOUT_MS = 120_000;
-const STATUS_TIMEOUT_MS = 10_000;
 
 interface PackageFlags extends ChangeOptions {
   readonly yes?: true;
@@ -245,7 +245,7 @@ function refuseUnproven(proof: ApiResult<"plugin-prove">, shown: readonly string
 async function someCame(client: ApiClient, { nodes }: ApiResult<"plugin-prove">): Promise<boolean> {
   const absent = nodes.filter(({ state }) => state === "absent").map(({ node }) => node);
   if (absent.length === 0) return false;
-  const report = await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS });
+  const report = await client.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS });
   const members = report.standing?.view.members.map(({ id }) => id) ?? [];
   return report.nodes.some(({ id, name }) => members.includes(id) && absent.includes(name));
 }

@@ -7,9 +7,8 @@ import { isPluginKind, referenceOf } from "../../model/plugin-kinds.ts";
 import type { DropIn } from "../../model/status/schema.ts";
 import { refused } from "../failure.ts";
 import { columns, line, type RenderOptions, span, wrap } from "../render/text.ts";
+import { DESCRIBE_TIMEOUT_MS } from "../timeouts.ts";
 import { findDropIn, listDropIns, nameOfDropIn } from "./plugin-drop-in.ts";
-
-const TIMEOUT_MS = 30_000;
 
 /** An OCF agent or fence agent that others have installed. */
 const INSTALLED = /^(ocf:(?!systole:)[^:]+:[^:]+|(stonith:)?fence_[\w-]+)$/;
@@ -20,12 +19,12 @@ export type Plugin = ApiResult<"plugin-list">["plugins"][number];
 /** The plugin of that name. One that could not be loaded is known by its file only, and its kind is not known. */
 export async function findPlugin(client: ApiClient, name: string, kind: string | undefined): Promise<Plugin> {
   if (INSTALLED.test(name)) {
-    const [agent] = (await client.call("plugin-describe", { name }, { timeoutMs: TIMEOUT_MS })).plugins;
+    const [agent] = (await client.call("plugin-describe", { name }, { timeoutMs: DESCRIBE_TIMEOUT_MS })).plugins;
     // A fence agent that is refused is there, and its description says why.
     if (agent !== undefined && agent.problem?.code !== "not-installed") return agent;
     throw refused("not-found", agent?.problem?.text ?? `There is no agent "${name}".`);
   }
-  const { plugins } = await client.call("plugin-list", {}, { timeoutMs: TIMEOUT_MS });
+  const { plugins } = await client.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
   const bare = name.replace(/^(ocf|stonith):systole:|^systole:/, "");
   const usable = plugins.filter(
     (plugin) =>
@@ -62,7 +61,7 @@ type Listed = Omit<Plugin, "origin"> & { readonly origin: Plugin["origin"] | "dr
 
 /** The plugins of the node, and then its drop-ins that the cluster does not run. */
 export async function listPlugins(client: ApiClient): Promise<readonly Listed[]> {
-  const { plugins } = await client.call("plugin-list", {}, { timeoutMs: TIMEOUT_MS });
+  const { plugins } = await client.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
   const dropIns = (await listDropIns(client)).filter(({ state }) => state !== "approved");
   return [...plugins, ...dropIns.map(asListed)];
 }

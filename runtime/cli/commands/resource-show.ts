@@ -20,9 +20,8 @@ import { refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { renderDetails } from "../render/resource.ts";
 import { type SessionOptions, withClient } from "../session.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { resourceDetails, withMembers } from "./resource-details.ts";
-
-const STATUS_TIMEOUT_MS = 10_000;
 
 /** Without an id, all resources or all devices. */
 export async function showResources(
@@ -32,7 +31,7 @@ export async function showResources(
   of: "resources" | "devices",
 ): Promise<void> {
   const { report, names } = await withClient(io, options, async (client) => {
-    const answer = await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS });
+    const answer = await client.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS });
     return { report: answer, names: await secretNames(client, answer.cib, chosen(answer.cib, id, of)) };
   });
   const blotter = createBlotter(childNamed(report.cib, "configuration") ?? element("configuration"), names);

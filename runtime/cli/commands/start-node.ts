@@ -9,6 +9,7 @@ import { EXIT } from "../../host/errors.ts";
 import { DEFAULT_FOLDER } from "../../host/paths.ts";
 import { CliFailure } from "../failure.ts";
 
+/** A node starts within seconds. Only the command gives up: the node is left running. */
 const START_TIMEOUT_MS = 60_000;
 const LOOK_EVERY_MS = 100;
 const LOG_LINES = 5;

@@ -7,10 +7,9 @@ import { findAgent } from "../agents.ts";
 import { refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { queryCib, type SessionOptions, withClient } from "../session.ts";
+import { DESCRIBE_TIMEOUT_MS } from "../timeouts.ts";
 import { agentsBelow } from "./known-agents.ts";
 import { knownText, type NamedAgent } from "./known-text.ts";
-
-const TIMEOUT_MS = 30_000;
 
 /** The declarations of runtime/config/mod.ts, as they are in the package. */
 function ownDeclarations(): string {
@@ -23,7 +22,7 @@ function ownDeclarations(): string {
 /** Prints the declarations. */
 export async function printTypes(io: CliIo, options: SessionOptions): Promise<void> {
   const known = await withClient(io, options, async (client) => {
-    const { plugins } = await client.call("plugin-list", {}, { timeoutMs: TIMEOUT_MS });
+    const { plugins } = await client.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
     const usable = plugins.filter(({ problem, verbs }) => problem === undefined || verbs.length > 0);
     const ofKind = (kind: string): NamedAgent[] => usable.filter((plugin) => plugin.kind === kind);
     const { cib } = await queryCib(client);

@@ -12,6 +12,7 @@ import { type Patience, whenOver } from "./standstill.ts";
 const CONNECT_INTERVAL_MS = 20;
 /** A node that is stopped keeps silent until it is killed, and one on a busy machine needs its time. */
 const CONNECT_TIMEOUT_MS = 30_000;
+/** Longer than for a command: all nodes of the demonstration share one machine. */
 const STATUS_TIMEOUT_MS = 30_000;
 /** Without a push, the state is read again after this long. */
 const REFRESH_INTERVAL_MS = 250;

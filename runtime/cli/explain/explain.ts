@@ -33,9 +33,8 @@ import { CliFailure, refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { wrap } from "../render/text.ts";
 import { type SessionOptions, withClient } from "../session.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { liveNotes } from "./live-notes.ts";
-
-const STATUS_TIMEOUT_MS = 10_000;
 
 /** What the command was asked. */
 export interface ExplainOptions extends SessionOptions {
@@ -53,7 +52,7 @@ interface Subject {
 
 /** The running cluster. */
 export async function readLive(io: CliIo, options: SessionOptions): Promise<Required<Subject>> {
-  const report = await withClient(io, options, (client) => client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS }));
+  const report = await withClient(io, options, (client) => client.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS }));
   return { cib: report.cib, status: statusOfReport(report) };
 }
 

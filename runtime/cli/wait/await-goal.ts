@@ -6,11 +6,11 @@ import { statusOfReport } from "../../api/status-of-report.ts";
 import { SystoleError } from "../../host/errors.ts";
 import type { CliIo } from "../io.ts";
 import type { Change, SessionOptions } from "../session.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import type { Goal } from "./goal.ts";
 import { Snapshot } from "./snapshot.ts";
 import { type Result, Verdict } from "./verdict.ts";
 
-const STATUS_TIMEOUT_MS = 10_000;
 /** Ends the command for a script that nobody watches. The cluster goes on, and the exit code says that the result is unknown. */
 const WAIT_TIMEOUT_MS = 10 * 60_000;
 const POLL_MS = 250;
@@ -46,7 +46,7 @@ export async function awaitGoal(
 
 async function poll(client: ApiClient, verdict: Verdict, goal: Goal): Promise<Result> {
   try {
-    const report = await client.call("status", {}, { timeoutMs: STATUS_TIMEOUT_MS });
+    const report = await client.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS });
     return verdict.observe(new Snapshot(report.cib, statusOfReport(report)), performance.now());
   } catch (error) {
     if (goal.kind !== "shut-down" || !(error instanceof SystoleError)) throw error;

@@ -63,7 +63,8 @@ export function needsPacemaker({
 }: Readonly<Record<string, string | undefined>>): string | undefined {
   const known = type.replace(/\.service$/, "");
   // Unlike the OCF agent, the service lvmlockd also works with sanlock.
-  if (agentClass === "stonith" || provider === "systole" || (known === "lvmlockd" && agentClass !== "ocf")) return undefined;
+  if (agentClass === "stonith" || provider === "systole" || (known === "lvmlockd" && agentClass !== "ocf"))
+    return undefined;
   const why = NEED_PACEMAKER.get(known);
   const name = [agentClass, provider, type].filter((part) => part !== undefined).join(":");
   return why === undefined ? undefined : `The agent ${name} cannot run here: ${why}.`;

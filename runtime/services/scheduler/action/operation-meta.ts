@@ -20,6 +20,7 @@ import {
 } from "../state/state.ts";
 import { findNode, isRemoteMachine } from "../state/tree.ts";
 
+/** Pacemaker's default, where the CIB sets none. */
 const DEFAULT_TIMEOUT_MS = 20_000;
 const MAX_MS = 2_147_483_647;
 
