@@ -65,10 +65,7 @@ const FENCING = `<primitive id="watchdog" class="stonith" type="systole:watchdog
 
 /** `unfenced`: in maintenance and without a watchdog, so that a node can crash under its services. */
 export function configuration(storage: Storage, mode: "fenced" | "unfenced" = "fenced"): string {
-  const options =
-    mode === "fenced"
-      ? { "stonith-watchdog-timeout": WATCHDOG_TIMEOUT }
-      : { "stonith-enabled": "false", "maintenance-mode": "true" };
+  const options = mode === "fenced" ? { "stonith-watchdog-timeout": WATCHDOG_TIMEOUT } : { "maintenance-mode": "true" };
   const group = members(storage).map((member) => primitive(member));
   return `<configuration><crm_config>${set("cluster_property_set", "options", options)}</crm_config>
 <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>
