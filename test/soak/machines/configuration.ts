@@ -63,13 +63,16 @@ const ON_MIRROR = `<rsc_colocation id="with-mirror" rsc="site" with-rsc="mirror"
 
 const FENCING = `<primitive id="watchdog" class="stonith" type="systole:watchdog">${set("instance_attributes", "watchdog-parameters", { disk: WATCHDOG_DISK })}</primitive>`;
 
+/** Two nodes must have a device. This one is for neither of them. */
+const IDLE_FENCING = `<primitive id="idle" class="stonith" type="systole:dummy">${set("instance_attributes", "idle-parameters", { directory: "/run", pcmk_host_list: "n3" })}</primitive>`;
+
 /** `unfenced`: in maintenance and without a watchdog, so that a node can crash under its services. */
 export function configuration(storage: Storage, mode: "fenced" | "unfenced" = "fenced"): string {
   const options = mode === "fenced" ? { "stonith-watchdog-timeout": WATCHDOG_TIMEOUT } : { "maintenance-mode": "true" };
   const group = members(storage).map((member) => primitive(member));
   return `<configuration><crm_config>${set("cluster_property_set", "options", options)}</crm_config>
 <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>
-<resources>${mode === "fenced" ? FENCING : ""}${storage === "drbd" ? MIRROR : ""}<group id="site">${group.join("")}</group></resources>
+<resources>${mode === "fenced" ? FENCING : IDLE_FENCING}${storage === "drbd" ? MIRROR : ""}<group id="site">${group.join("")}</group></resources>
 <constraints>${storage === "drbd" ? ON_MIRROR : ""}</constraints>
 <rsc_defaults>${set("meta_attributes", "resource-defaults", { "resource-stickiness": "100" })}</rsc_defaults>
 <op_defaults>${set("meta_attributes", "operation-defaults", { timeout: OPERATION_TIMEOUT })}</op_defaults></configuration>`;

@@ -124,7 +124,7 @@ const restartNode: Fault = async (scene, { active }) => {
   const services = await servicePids(active);
   await restartKeepingServices(scene, active);
   await checks.controlGroups(active);
-  await cluster.apply(configuration("disk", "unfenced"), "--wait");
+  await cluster.apply(configuration("disk", "unfenced"));
   await until(
     "the watchdog is disarmed",
     async () => (await active.run("cat /sys/class/watchdog/watchdog0/state")) === "inactive",
