@@ -21,7 +21,7 @@ import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/members.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
-import { lacksFailover, TWO_NODES_PROBLEM } from "../model/two-nodes.ts";
+import { lacksFailover, twoNodesProblem } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import { recounted } from "../services/judgement.ts";
@@ -167,7 +167,7 @@ async function checkConfiguration(parts: NodeApiParts, configuration: Element): 
 }
 
 function quorumProblems({ host, config }: NodeApiParts): Problem[] {
-  return lacksFailover(config, host.standing?.view.backendVotes) ? [TWO_NODES_PROBLEM] : [];
+  return lacksFailover(config, host.standing?.view.backendVotes) ? [twoNodesProblem(config.quorum)] : [];
 }
 
 /** @throws SystoleError `not-found` */

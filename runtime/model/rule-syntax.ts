@@ -14,18 +14,24 @@ const COMPARISONS = ["lt", "gt", "lte", "gte", "eq", "ne"];
 const PRESENCE = ["defined", "not_defined"];
 const TYPES = ["string", "integer", "number", "version"];
 const DURATION_PARTS = ["years", "months", "weeks", "days", "hours", "minutes", "seconds"];
-const CALENDAR_PARTS = [
-  "years",
-  "months",
-  "monthdays",
-  "hours",
-  "minutes",
-  "seconds",
-  "yeardays",
-  "weekyears",
-  "weeks",
-  "weekdays",
-];
+/** The least and the greatest value of each part. */
+const CALENDAR_PARTS: Readonly<Record<string, readonly [number, number]>> = {
+  years: [1, 9999],
+  months: [1, 12],
+  monthdays: [1, 31],
+  hours: [0, 23],
+  minutes: [0, 59],
+  seconds: [0, 59],
+  yeardays: [1, 366],
+  weekyears: [1, 9999],
+  weeks: [1, 53],
+  weekdays: [1, 7],
+};
+/** A value that is no number would be compared as text. */
+const NUMERALS: Readonly<Record<string, RegExp>> = {
+  integer: /^[+-]?\d+$/,
+  number: /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i,
+};
 /** A name or value that is spelt like one of these needs quotes. */
 const KEYWORDS = new Set(["and", "or", "(", ")", "date", "date-spec", ...PRESENCE, ...TYPES]);
 /** Levels of parentheses; well within the depth of a CIB. */
@@ -94,6 +100,8 @@ class Parser {
     const type = typed?.[0] ?? this.#accept(...TYPES);
     const [, source, name] = VALUE_SOURCE.exec(this.#tokens[this.#at] ?? "") ?? [];
     const value = this.#text("a value");
+    if (source === undefined && NUMERALS[type ?? ""]?.test(value) === false)
+      throw new SyntaxFault(`"${value}" is not of the type ${type}.`);
     return { operation, value: name ?? value, type, "value-source": source };
   }
 
@@ -111,10 +119,16 @@ class Parser {
   }
 
   #dateSpec(): Element {
-    const parts = this.#parts(CALENDAR_PARTS, CALENDAR_RANGE);
+    const parts = this.#parts(Object.keys(CALENDAR_PARTS), CALENDAR_RANGE);
     for (const [name, value] of Object.entries(parts)) {
       const range = parseRange(value);
-      if (range === undefined || range.from <= range.to) continue;
+      const [least = 0, greatest = 0] = CALENDAR_PARTS[name] ?? [];
+      if (range === undefined) continue;
+      if ([range.from, range.to].some((end) => Number.isFinite(end) && (end < least || end > greatest))) {
+        const hint = name === "weekdays" ? " (Monday to Sunday)" : "";
+        throw new SyntaxFault(`${name}=${value} is out of range: ${name} go from ${least} to ${greatest}${hint}.`);
+      }
+      if (range.from <= range.to) continue;
       const both = `date-spec ${name}=${range.from}- or date-spec ${name}=-${range.to}`;
       throw new SyntaxFault(`${name}=${value} ends before it begins, so it never holds. Write: ${both}`);
     }

@@ -10,6 +10,7 @@ import { propertiesIn } from "./cib/properties.ts";
 import { baseId } from "./cib/resources.ts";
 import { type CloneMeta, cloneMetaProblems } from "./clone-needs.ts";
 import type { ZoneOffset } from "./iso8601.ts";
+import { cycleWarnings } from "./order-cycles.ts";
 import { pendingRosterChanges } from "./roster.ts";
 import { INFINITY, parseScore } from "./score.ts";
 import { Configured, type Connection, REMOTE_AGENT } from "./status/configured.ts";
@@ -68,6 +69,7 @@ export function clusterStatus(cib: Element, standing?: Standing, extras: StatusE
 /** The same. The first status of thousands of resources takes long. */
 export function* statusSteps(cib: Element, standing: Standing | undefined, extras: StatusExtras): Steps<ClusterStatus> {
   const inVain = yield* saidInVain(childNamed(cib, "configuration") ?? cib);
+  const cycles = yield* cycleWarnings(childNamed(cib, "configuration") ?? cib);
   const moment = extras.epochMs === undefined ? lastWritten(cib) : momentAt(extras.epochMs, extras.zoneMinutes);
   const configuration = configurationAt(cib, moment);
   const properties = propertiesIn(configuration);
@@ -113,6 +115,7 @@ export function* statusSteps(cib: Element, standing: Standing | undefined, extra
     })),
     problems: [
       ...inVain,
+      ...cycles,
       ...cloneMetaProblems(configuration, cloneNeeds(extras.plugins)),
       ...risks,
       ...pendingRosterChanges(cib),

@@ -5,11 +5,17 @@ import type { BackendVotes } from "../kernel/membership/view.ts";
 import { literalValue } from "./cib/attribute-sets.ts";
 import type { Problem } from "./validate/problem.ts";
 
-export const NO_FAILOVER =
+const NO_FAILOVER =
   "Nothing fails over between these two nodes: one alone has no quorum, and starts nothing even with no-quorum-policy=ignore.";
 
 export const TWO_NODE_REMEDY =
   'Set "quorum": { "twoNode": true } in the configuration file of both nodes, or an arbiter (docs/quorum.md).';
+
+/** What two nodes do when one is lost, and how to get failover. `remedy`: for a cluster whose votes are configured elsewhere. */
+export function noFailoverText(hasTieBreaker: boolean, remedy = TWO_NODE_REMEDY): string {
+  if (!hasTieBreaker) return `${NO_FAILOVER} ${remedy}`;
+  return `With the tie breaker, only the node with the lowest id goes on alone. If that node is lost, nothing fails over. ${remedy} Remove the tie breaker then.`;
+}
 
 /**
  * Whether nothing decides between two nodes. `autoTieBreaker` does not count: it survives the loss of only one of them.
@@ -32,7 +38,9 @@ function warning(text: string): Problem {
 }
 
 /** For a running cluster, whose quorum settings are known. */
-export const TWO_NODES_PROBLEM = warning(`${NO_FAILOVER} ${TWO_NODE_REMEDY}`);
+export function twoNodesProblem({ autoTieBreaker }: { readonly autoTieBreaker: boolean }): Problem {
+  return warning(noFailoverText(autoTieBreaker));
+}
 
 /** For a file, which says nothing of the quorum settings. `isOurs`: a cluster of Systole wrote it, and has given this advice already. */
 export function quorumProblemsOfFile(configuration: Element, isOurs: boolean): Problem[] {

@@ -135,6 +135,20 @@ export function withSettings(content: object, settings: readonly Setting[]): obj
   return isRecord(result) ? result : content;
 }
 
+/**
+ * The settings of flags and of `--set` together. Those of flags come last, so that an object from `--set` does not replace them.
+ * @throws CliFailure when they give a key different values.
+ */
+export function mergeSettings(ofFlags: readonly Setting[], ofSet: readonly Setting[]): Setting[] {
+  const content = withSettings({}, ofSet);
+  for (const { path, value } of ofFlags) {
+    const other = path.reduce<unknown>((inner, key) => (isRecord(inner) ? inner[key] : undefined), content);
+    if (other !== undefined && other !== value)
+      throw usage(`--set and another flag give "${path.join(".")}" different values. Give only one of them.`);
+  }
+  return [...ofSet, ...ofFlags];
+}
+
 /** The inviter's metrics address becomes this node's address in the same network; undefined if it has none there. */
 function ownMetrics({ metrics, nodes, node }: ConfigFile): ConfigFile["metrics"] {
   if (metrics === undefined) return undefined;

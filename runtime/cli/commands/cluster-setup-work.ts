@@ -26,6 +26,7 @@ import {
   type ClusterFlags,
   clusterSettings,
   inherit,
+  mergeSettings,
   readMachineSettings,
   readSettings,
   type Setting,
@@ -178,7 +179,7 @@ export async function initCluster(io: CliIo, options: InitFlags, cluster: string
   checkedName(cluster, "Give the cluster another one");
   const { arbiterTokenFile } = options;
   const arbiterToken = arbiterTokenFile === undefined ? undefined : await readTokenFile(io, arbiterTokenFile);
-  const settings = [...clusterSettings(options, arbiterToken?.trim()), ...readSettings(options.set)];
+  const settings = mergeSettings(clusterSettings(options, arbiterToken?.trim()), readSettings(options.set));
   const file = fileIn(options, settings);
   const node = nameOf(options);
   const nodes = [{ id: 1, name: node, links: ownLinks(options) }];

@@ -3,7 +3,7 @@
 import { loadConfig } from "../../host/config.ts";
 import { keyFingerprint, readKeyFile } from "../../host/key.ts";
 import { checkConfiguredPlugins } from "../../host/plugins/check.ts";
-import { lacksFailover, TWO_NODES_PROBLEM } from "../../model/two-nodes.ts";
+import { lacksFailover, twoNodesProblem } from "../../model/two-nodes.ts";
 import type { CliIo } from "../io.ts";
 
 /** The command ends this long after its answer at the latest. */
@@ -23,7 +23,8 @@ export async function checkConfig(io: CliIo, options: { readonly json?: true }, 
   const { cluster, self, nodes } = config;
   const trusted = fullTrust.length === 0 ? {} : { fullTrust };
   // Corosync has quorum settings of its own, which only a running node knows.
-  const warnings = config.transport.name !== "corosync" && lacksFailover(config) ? [TWO_NODES_PROBLEM.text] : [];
+  const warnings =
+    config.transport.name !== "corosync" && lacksFailover(config) ? [twoNodesProblem(config.quorum).text] : [];
   if (options.json) {
     const warned = warnings.length === 0 ? {} : { warnings };
     io.out(

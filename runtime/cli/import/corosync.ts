@@ -1,7 +1,7 @@
 // From a corosync.conf to the configuration of a node.
 
 import { given } from "../../kernel/members.ts";
-import { NO_FAILOVER, TWO_NODE_REMEDY } from "../../model/two-nodes.ts";
+import { noFailoverText } from "../../model/two-nodes.ts";
 import { type CorosyncFacts, corosyncFacts, wholeNumber } from "./corosync-facts.ts";
 import { parseCorosyncFile } from "./corosync-file.ts";
 import { keepCorosync } from "./corosync-kept.ts";
@@ -42,9 +42,10 @@ function defaults(facts: CorosyncFacts): readonly Finding[] {
 }
 
 /** Many such clusters relied on no-quorum-policy=ignore, which is in the CIB and not in this file. */
-function twoNodeStep({ twoNode, hasDevice }: CorosyncFacts, nodes: number, keeps: boolean): string | undefined {
-  if (nodes !== 2 || twoNode || (keeps && hasDevice)) return undefined;
-  return `${NO_FAILOVER} ${keeps ? 'Set "two_node: 1" in corosync.conf, or add a quorum device.' : TWO_NODE_REMEDY}`;
+function twoNodeStep(facts: CorosyncFacts, nodes: number, keeps: boolean): string | undefined {
+  if (nodes !== 2 || facts.twoNode || (keeps && facts.hasDevice)) return undefined;
+  const remedy = keeps ? 'Set "two_node: 1" in corosync.conf, or add a quorum device.' : undefined;
+  return noFailoverText(quorumOf(facts)?.autoTieBreaker === true, remedy);
 }
 
 const NO_LIST =

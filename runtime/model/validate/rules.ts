@@ -1,7 +1,9 @@
 // What a table of elements cannot say: which attributes go together, what a resource needs, what is said twice.
 
 import { serviceNameProblem } from "../agent-names.ts";
+import { cycleWarning, orderCycles } from "../order-cycles.ts";
 import { parseRange } from "../rule.ts";
+import { atOnce } from "../steps.ts";
 import { isTrue } from "../text.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import { CIB_LIMITS } from "./limits.ts";
@@ -23,6 +25,7 @@ export function checkRules(survey: Survey, problems: Problems): void {
   for (const found of foundNamed(survey, "rule")) checkRule(found, problems);
   for (const found of foundNamed(survey, "expression", "date_expression")) checkExpression(found, problems);
   for (const found of foundNamed(survey, "date_spec")) checkCalendar(found, problems);
+  checkOrderCycles(survey, problems);
   checkNodes(survey, problems);
   checkFencing(survey, problems);
   checkWithoutEffect(survey, problems);
@@ -132,8 +135,19 @@ function checkPair(found: Found, one: string, other: string, problems: Problems)
       found.place,
       `This constraint names no resources: give ${names}, or <resource_set>.`,
     );
-  } else if (both && one !== other && first === second) {
+  } else if (both && found.place.name === "rsc_colocation" && first === second) {
     problems.add("warning", "self-reference", found.place, `It relates "${first}" to itself, which has no effect.`);
+  }
+}
+
+/** Only a warning, so that a stored configuration stays valid. */
+function checkOrderCycles(survey: Survey, problems: Problems): void {
+  const [configuration] = foundNamed(survey, "configuration");
+  if (configuration === undefined) return;
+  const parent = { parent: configuration.place, name: "constraints", id: undefined };
+  for (const cycle of atOnce(orderCycles(configuration.element))) {
+    const place = { parent, name: "rsc_order", id: cycle.order.attributes["id"] };
+    problems.add("warning", "order-cycle", place, cycleWarning(cycle));
   }
 }
 

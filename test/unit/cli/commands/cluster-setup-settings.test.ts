@@ -4,6 +4,7 @@ import fc from "fast-check";
 import {
   clusterSettings,
   inherit,
+  mergeSettings,
   readMachineSettings,
   readSettings,
   withSettings,
@@ -64,6 +65,17 @@ test("flags and --set give values of the type that the key has", () => {
     log: { file: "7" },
     sandbox: { wall: false },
   });
+});
+
+test("--set adds to what the flags say, and cannot contradict them", () => {
+  const flags = clusterSettings({ twoNode: true, detectionTimeout: "10s" }, undefined);
+  const merged = (...pairs: string[]) => withSettings({}, mergeSettings(flags, readSettings(pairs)));
+  assert.deepEqual(merged('quorum={"waitForAll":true}', "detectionTimeoutMs=10000"), {
+    detectionTimeoutMs: 10_000,
+    quorum: { twoNode: true, waitForAll: true },
+  });
+  for (const pair of ["detectionTimeoutMs=500", "quorum.twoNode=false", 'quorum={"twoNode":false}'])
+    assert.throws(() => merged(pair), { code: "usage" }, pair);
 });
 
 test("wrong settings are usage errors", () => {

@@ -16,10 +16,15 @@ import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { ROOT } from "../../../docs/pages.ts";
 import { runs } from "../../../runs.ts";
 
+const promotable = (id: string): string =>
+  `<meta_attributes id="${id}-meta"><nvpair id="${id}-promotable" name="promotable" value="true"/></meta_attributes>`;
 const CIB = parseXml(`<cib epoch="3" num_updates="0" admin_epoch="0"><configuration><crm_config/>
 <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/><node id="3" uname="n3"/></nodes>
-<resources><primitive id="web" class="ocf" provider="systole" type="dummy"/><primitive id="db" class="ocf" provider="systole" type="dummy"/>
-<clone id="kv-clone"><group id="kv-group"><primitive id="kv" class="ocf" provider="systole" type="dummy"/></group></clone></resources>
+<resources><primitive id="web" class="ocf" provider="systole" type="dummy"/>
+<clone id="db">${promotable("db")}<primitive id="db-server" class="ocf" provider="systole" type="dummy"/></clone>
+<clone id="plain"><primitive id="plain-server" class="ocf" provider="systole" type="dummy"/></clone>
+<group id="g"><primitive id="g1" class="ocf" provider="systole" type="dummy"/><primitive id="g2" class="ocf" provider="systole" type="dummy"/></group>
+<clone id="kv-clone">${promotable("kv")}<group id="kv-group"><primitive id="kv" class="ocf" provider="systole" type="dummy"/></group></clone></resources>
 <constraints/></configuration><status/></cib>`);
 
 const constraints = (cib: Element): readonly Element[] =>
@@ -116,7 +121,42 @@ describe("two orders between the same resources", () => {
   }
 });
 
+describe("a new order", () => {
+  test("is refused if it closes a cycle, which is named", () => {
+    const made = addConstraint(CIB, ["g2 before g1"]);
+    assert.match("refused" in made ? made.refused : "", /g1 -> g2 -> g1 \(group g, g2-before-g1\)/);
+    assert.equal(refusal("web before db", "db before g", "g before web"), "circle");
+    assert.equal(refusal("g2 before web", "web before g1"), "circle");
+    assert.equal(refusal("stop of g1 before stop of g2 symmetrical=false"), "circle");
+    assert.equal(refusal("g1 before web", "web before g2"), undefined);
+  });
+
+  test("is accepted beside a cycle that exists", () => {
+    const old = parseXml('<rsc_order id="old" first="g2" then="g1"/>');
+    const edited = applyEdits(CIB, [
+      { edit: "put", parent: [{ name: "configuration" }, { name: "constraints" }], element: old },
+    ]);
+    assert.ok(edited.ok);
+    say(edited.cib, "web before g");
+    assert.ok("edits" in removeConstraint(edited.cib, "g2 before g1"));
+  });
+
+  test("cannot promote or demote what is not promotable", () => {
+    for (const order of ["promoted plain before web", "db after promoted web", "stop of web before demote of g1"])
+      assert.equal(refusal(order), "not-promotable", order);
+  });
+});
+
 describe("location rules", () => {
+  test("an unknown node is a warning", () => {
+    const notes = (node: string) => {
+      const made = addConstraint(CIB, [`web rule score=1 defined a and (defined b or #uname eq ${node})`]);
+      return "notes" in made ? made.notes : undefined;
+    };
+    assert.match(notes("n9")?.join() ?? "", /no node "n9"/);
+    assert.deepEqual(notes("N1"), []);
+  });
+
   const PING = "web never-on nodes where not_defined pingd or pingd lt 1";
   for (const [typed, shown] of [
     ["web rule score=-INFINITY not_defined pingd or pingd lt 1", PING],
@@ -171,6 +211,10 @@ describe("location rules", () => {
       "score=1 date gt 2026-02-30",
       "score=1 date-spec hours=22-6",
       "score=1 date-spec hour=1",
+      "score=1 date-spec weekdays=0",
+      "score=1 date-spec months=6-13",
+      "score=1 gen gt integer abc",
+      "score=1 gen number:gt 1x",
       `score=1 ${"(".repeat(5_000)}`,
     ],
   ]) {

@@ -1,0 +1,49 @@
+// Checks of a new constraint against the rest of the configuration. Only `constraint add` makes them, so that existing files stay valid.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../cib/configuration.ts";
+import { lastWritten } from "../cib/moment.ts";
+import { readResource } from "../cib/resources.ts";
+import { commandLine } from "../command-line.ts";
+import { orderCycles } from "../order-cycles.ts";
+import { canBePromoted } from "../order-graph.ts";
+import { atOnce } from "../steps.ts";
+import { findAnyNode, type Refused, resourcePlaces } from "./plan.ts";
+
+/** Why a constraint cannot be added in the place of `replaced`. */
+export function objectionTo(cib: Element, made: Element, replaced: Element | undefined): Refused | undefined {
+  return made.name === "rsc_order" ? (unpromotable(cib, made) ?? closedCycle(cib, made, replaced)) : undefined;
+}
+
+/** An order with an action that never happens orders nothing. */
+function unpromotable(cib: Element, { attributes }: Element): Refused | undefined {
+  for (const side of ["first", "then"]) {
+    const id = attributes[side] ?? "";
+    const place = resourcePlaces(cib).get(id);
+    if (place === undefined || !["promote", "demote"].includes(attributes[`${side}-action`] ?? "")) continue;
+    const [top = place.element] = place.parents;
+    if (canBePromoted(readResource(configurationAt(cib, lastWritten(cib)), top))) continue;
+    const remedy =
+      top.name === "bundle"
+        ? "set its promoted-max"
+        : `make it promotable: ${commandLine("resource", "promotable", top.attributes["id"] ?? id)}`;
+    return { refused: `${id} is not promotable. Order its start instead, or ${remedy}`, code: "not-promotable" };
+  }
+  return undefined;
+}
+
+function closedCycle(cib: Element, made: Element, replaced: Element | undefined): Refused | undefined {
+  const configuration = childNamed(cib, "configuration") ?? cib;
+  const others = childrenNamed(childNamed(configuration, "constraints"), "rsc_order").filter((one) => one !== replaced);
+  const cycle = atOnce(orderCycles(configuration, [...others, made])).find(({ order }) => order === made);
+  return cycle && { refused: `This order would close a cycle: ${cycle.text} Nothing was changed.`, code: "circle" };
+}
+
+/** A warning for each unknown node that a rule names. It is no error, because the node may join later. */
+export function unknownNodeWarnings(cib: Element, { attributes, children }: Element): string[] {
+  const { attribute, operation, value = "", "value-source": source = "literal" } = attributes;
+  if (attribute !== "#uname" || source !== "literal" || (operation !== "eq" && operation !== "ne"))
+    return children.flatMap((child) => unknownNodeWarnings(cib, child));
+  const node = findAnyNode(cib, value);
+  return "refused" in node ? [`Warning: ${node.refused}`] : [];
+}

@@ -1,0 +1,111 @@
+// Cycles among start orders and among stop orders. The scheduler leaves the actions of a cycle out of its plan, and that shows only when
+// they are all due: at the next failover. Linear in the size of the graph, and without recursion.
+
+import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { type Edge, orderGraph, type Vertex } from "./order-graph.ts";
+import { eachInSteps, ITEMS_A_STEP, type Steps } from "./steps.ts";
+
+export interface OrderCycle {
+  /** The last order that is part of it. */
+  readonly order: Element;
+  /** The actions, and the orders and groups that put them in a cycle. */
+  readonly text: string;
+}
+
+const MAX_NAMED = 12;
+
+/** The strongly connected component of each vertex, as one of its vertices (Tarjan). */
+function* componentsOf(edges: readonly Edge[]): Steps<ReadonlyMap<Vertex, Vertex>> {
+  const components = new Map<Vertex, Vertex>();
+  const indexes = new Map<Vertex, number>();
+  const open: Vertex[] = [];
+  const path: { readonly vertex: Vertex; readonly index: number; low: number; next: number }[] = [];
+  const enter = (vertex: Vertex): void => {
+    path.push({ vertex, index: indexes.size, low: indexes.size, next: 0 });
+    indexes.set(vertex, indexes.size);
+    open.push(vertex);
+  };
+  for (const { from } of edges) {
+    if (!indexes.has(from)) enter(from);
+    for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
+      const to = top.vertex.edges[top.next]?.to;
+      top.next += 1;
+      if (to !== undefined) {
+        const index = indexes.get(to);
+        if (index === undefined) enter(to);
+        else if (!components.has(to)) top.low = Math.min(top.low, index);
+        continue;
+      }
+      path.pop();
+      const above = path.at(-1);
+      if (above !== undefined) above.low = Math.min(above.low, top.low);
+      if (top.low === top.index)
+        for (const member of open.splice(open.lastIndexOf(top.vertex))) components.set(member, top.vertex);
+      if (top.index % ITEMS_A_STEP === 0) yield;
+    }
+  }
+  return components;
+}
+
+/** The shortest cycle that ends with this edge. */
+function cycleThrough(last: Edge, components: ReadonlyMap<Vertex, Vertex>): Edge[] {
+  const reachedBy = new Map([[last.to, last]]);
+  for (const vertex of reachedBy.keys()) {
+    for (const edge of vertex.edges)
+      if (!reachedBy.has(edge.to) && components.get(edge.to) === components.get(vertex)) reachedBy.set(edge.to, edge);
+  }
+  const cycle = [last];
+  for (let edge = reachedBy.get(last.from); edge !== undefined && edge !== last; edge = reachedBy.get(edge.from))
+    cycle.push(edge);
+  return cycle.reverse();
+}
+
+function shortened(names: readonly string[]): readonly string[] {
+  return names.length <= MAX_NAMED ? names : [...names.slice(0, MAX_NAMED - 1), `${names.length - MAX_NAMED + 1} more`];
+}
+
+function cycleText(cycle: readonly Edge[], verb: string): string {
+  const names = cycle.flatMap(({ from }) => from.name ?? []);
+  const sources = [...new Set(cycle.map(({ source }) => source))].flatMap(({ name, attributes: { id = "" } }) =>
+    name === "rsc_order" ? id : name === "group" ? `group ${id}` : [],
+  );
+  const chain = [...shortened(names), names[0]].join(" -> ");
+  return `${chain} (${shortened(sources).join(", ")}). Each waits for the one before it, so none of them can ${verb} when all have to, as in a failover.`;
+}
+
+/** One cycle for each tangle of orders. `orders`: those of the configuration, unless given. */
+export function* orderCycles(
+  configuration: Element,
+  orders: readonly Element[] = childrenNamed(childNamed(configuration, "constraints"), "rsc_order"),
+): Steps<readonly OrderCycle[]> {
+  const edges = yield* orderGraph(configuration, orders);
+  const components = yield* componentsOf(edges);
+  const lastEdges = new Map<Vertex | undefined, Edge>();
+  yield* eachInSteps(edges, (edge) => {
+    const component = components.get(edge.from);
+    if (edge.source.name === "rsc_order" && component === components.get(edge.to)) lastEdges.set(component, edge);
+  });
+  // Symmetrical orders make the same cycle of starts and of stops.
+  const closing = new Map<Element, Edge>();
+  for (const edge of lastEdges.values())
+    if (!closing.has(edge.source) || !edge.from.isStop) closing.set(edge.source, edge);
+  return [...closing].map(([order, edge]) => ({
+    order,
+    text: cycleText(cycleThrough(edge, components), edge.from.isStop ? "stop" : "start"),
+  }));
+}
+
+/** For a cycle that is configured. */
+export function cycleWarning({ text }: OrderCycle): string {
+  return `Orders form a cycle: ${text} Remove one of these orders.`;
+}
+
+/** Asked for with every status. */
+const known = new WeakMap<Element, readonly string[]>();
+
+/** A warning for each cycle of a <configuration>. */
+export function* cycleWarnings(configuration: Element): Steps<readonly string[]> {
+  const warnings = known.get(configuration) ?? (yield* orderCycles(configuration)).map(cycleWarning);
+  known.set(configuration, warnings);
+  return warnings;
+}

@@ -1,0 +1,203 @@
+// The start and stop orders of a configuration as a graph, for finding cycles before they block a transition.
+//
+// It has only edges that the scheduler is sure to have when all resources start, or all stop (scheduler/constraints/order.ts). Left out:
+// orders between a start and a stop, "any one of this set", and orders that name the member of a clone.
+
+import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { makeResolver } from "./cib/attribute-sets.ts";
+import type { Configuration } from "./cib/configuration.ts";
+import { type ConfiguredResource, isResource, readResource } from "./cib/resources.ts";
+import { eachInSteps, type Steps } from "./steps.ts";
+import { isTrue, parseBoolean } from "./text.ts";
+
+export interface Vertex {
+  /** Such as `db` or `promote of db`. None for the end of a group, and for the junction between the sides of an order. */
+  readonly name: string | undefined;
+  readonly isStop: boolean;
+  readonly edges: Edge[];
+}
+
+export interface Edge {
+  readonly from: Vertex;
+  readonly to: Vertex;
+  /** The order or the group that demands it. */
+  readonly source: Element;
+}
+
+/** An action of a resource. Those of a group's members lie between its two ends; for other resources, the ends are the same vertex. */
+interface Span {
+  readonly begin: Vertex;
+  readonly end: Vertex;
+  /** The same action of the group around it. */
+  readonly outer?: Span;
+}
+
+/** The resources on one side of an order. */
+interface Side {
+  readonly ids: readonly string[];
+  readonly action: string;
+}
+
+const INVERSE: ReadonlyMap<string, string> = new Map([
+  ["start", "stop"],
+  ["stop", "start"],
+  ["promote", "demote"],
+  ["demote", "promote"],
+]);
+
+const isStop = (action: string): boolean => action === "stop" || action === "demote";
+const inverted = ({ ids, action }: Side): Side => ({ ids, action: INVERSE.get(action) ?? "" });
+const idOf = ({ attributes }: Element): string => attributes["id"] ?? "";
+
+/** Whether it has promote and demote actions. */
+export function canBePromoted({ config, meta }: ConfiguredResource): boolean {
+  if (config.name !== "bundle")
+    return config.name === "master" || (config.name === "clone" && isTrue(meta.get("promotable")));
+  return config.children.some(({ attributes }) => Number(attributes["promoted-max"] ?? attributes["masters"]) > 0);
+}
+
+class Builder {
+  /** In the order of the constraints that brought them. */
+  readonly edges: Edge[] = [];
+  readonly #configuration: Configuration;
+  /** By the id of a resource or of a member of its group. */
+  readonly #topResources = new Map<string, Element>();
+  /** What tags and templates stand for. */
+  readonly #lists = new Map<string, string[]>();
+  /** By action and id. */
+  readonly #spans = new Map<string, Span>();
+  readonly #added = new Set<Element>();
+
+  constructor(configuration: Element) {
+    const input = { nowEpochSeconds: 0, zoneMinutes: 0, resolve: makeResolver(configuration) };
+    this.#configuration = { element: configuration, input };
+    for (const top of childNamed(configuration, "resources")?.children.filter(isResource) ?? []) {
+      for (const resource of [top, ...(top.name === "group" ? childrenNamed(top, "primitive") : [])]) {
+        this.#topResources.set(idOf(resource), top);
+        const { template } = resource.attributes;
+        if (template === undefined) continue;
+        const derived = this.#lists.get(template) ?? [];
+        derived.push(idOf(resource));
+        this.#lists.set(template, derived);
+      }
+    }
+    for (const tag of childrenNamed(childNamed(configuration, "tags"), "tag"))
+      this.#lists.set(idOf(tag), childrenNamed(tag, "obj_ref").map(idOf));
+  }
+
+  addOrder(order: Element): void {
+    const { first = "", then: next = "", kind, symmetrical } = order.attributes;
+    const isSymmetrical = kind !== "Serialize" && (parseBoolean(symmetrical) ?? true);
+    const sets = childrenNamed(order, "resource_set").flatMap((set) => this.#configuration.input.resolve(set) ?? []);
+    if (sets.length === 0) {
+      const { "first-action": action = "start" } = order.attributes;
+      // With a tag or template, both sides are read as sets, each with its own default.
+      const hasList = this.#lists.has(first) || this.#lists.has(next);
+      const nextAction = order.attributes["then-action"] ?? (hasList ? "start" : action);
+      const [one, other] = [this.#side([first], action), this.#side([next], nextAction)];
+      this.#join(order, one, other);
+      if (isSymmetrical) this.#join(order, inverted(other), inverted(one));
+    }
+    let previous: { readonly side: Side; readonly needsAll: boolean } | undefined;
+    for (const set of sets) {
+      const side = this.#side(childrenNamed(set, "resource_ref").map(idOf), set.attributes["action"] ?? "start");
+      const needsAll = parseBoolean(set.attributes["require-all"]) ?? true;
+      this.#addSequence(order, set, side);
+      if (previous !== undefined) {
+        if (previous.needsAll || isStop(previous.side.action)) this.#join(order, previous.side, side);
+        if (isSymmetrical && (needsAll || !isStop(side.action)))
+          this.#join(order, inverted(side), inverted(previous.side));
+      }
+      previous = { side, needsAll };
+    }
+  }
+
+  #addSequence(order: Element, { attributes }: Element, { ids, action }: Side): void {
+    const isSerial = (attributes["kind"] ?? order.attributes["kind"]) === "Serialize";
+    if (!isSerial && !isTrue(attributes["sequential"] ?? "true")) return;
+    const isSymmetrical = !isSerial && isTrue(attributes["symmetrical"] ?? order.attributes["symmetrical"] ?? "true");
+    for (let at = 1; at < ids.length; at += 1) {
+      const one = { ids: ids.slice(at - 1, at), action };
+      const other = { ids: ids.slice(at, at + 1), action };
+      this.#join(order, one, other);
+      if (isSymmetrical) this.#join(order, inverted(other), inverted(one));
+    }
+  }
+
+  #side(names: readonly string[], action: string): Side {
+    return { ids: names.flatMap((name) => this.#lists.get(name) ?? name), action };
+  }
+
+  /** All of one side before all of the other. The junction keeps the number of edges linear. */
+  #join(order: Element, first: Side, next: Side): void {
+    if (isStop(first.action) !== isStop(next.action)) return;
+    const before = new Set(this.#spansOf(first));
+    // A group before its own member only repeats what the group does.
+    const after = this.#spansOf(next).filter((span) => span.outer === undefined || !before.has(span.outer));
+    const junction: Vertex = { name: undefined, isStop: isStop(first.action), edges: [] };
+    for (const { end } of before) this.#link(end, junction, order);
+    for (const { begin } of after) this.#link(junction, begin, order);
+  }
+
+  #spansOf({ ids, action }: Side): Span[] {
+    return ids.flatMap((id) => {
+      const top = this.#topResources.get(id);
+      if (top !== undefined && !this.#added.has(top)) this.#addResource(top);
+      return this.#spans.get(`${action} ${id}`) ?? [];
+    });
+  }
+
+  #addResource(top: Element): void {
+    this.#added.add(top);
+    const resource = top.name === "primitive" ? undefined : readResource(this.#configuration, top);
+    if (resource?.config.name === "group") {
+      const isOrdered = parseBoolean(resource.meta.get("ordered")) ?? true;
+      const members = childrenNamed(top, "primitive");
+      this.#addGroup(top, members, "start", isOrdered);
+      this.#addGroup(top, members.toReversed(), "stop", isOrdered);
+      return;
+    }
+    const [start, stop] = [this.#addSpan(top, "start"), this.#addSpan(top, "stop")];
+    if (resource === undefined || !canBePromoted(resource)) return;
+    this.#link(start.end, this.#addSpan(top, "promote").begin, top);
+    this.#link(this.#addSpan(top, "demote").end, stop.begin, top);
+  }
+
+  #addGroup(group: Element, members: readonly Element[], action: string, isOrdered: boolean): void {
+    const outer = this.#addSpan(group, action);
+    let previous = outer.begin;
+    for (const member of members) {
+      const { begin, end } = this.#addSpan(member, action, outer);
+      this.#link(previous, begin, group);
+      this.#link(end, outer.end, group);
+      if (isOrdered) previous = end;
+    }
+  }
+
+  #addSpan(resource: Element, action: string, outer?: Span): Span {
+    const id = idOf(resource);
+    const name = action === "start" || action === "stop" ? id : `${action} of ${id}`;
+    const begin: Vertex = { name, isStop: isStop(action), edges: [] };
+    const span = {
+      begin,
+      end: resource.name === "group" ? { ...begin, name: undefined, edges: [] } : begin,
+      ...(outer && { outer }),
+    };
+    this.#spans.set(`${action} ${id}`, span);
+    return span;
+  }
+
+  #link(from: Vertex, to: Vertex, source: Element): void {
+    const edge = { from, to, source };
+    from.edges.push(edge);
+    this.edges.push(edge);
+  }
+}
+
+/** The edges that these orders make among the resources of a <configuration>, with those inside the resources that they name. */
+export function* orderGraph(configuration: Element, orders: readonly Element[]): Steps<readonly Edge[]> {
+  if (orders.length === 0) return [];
+  const builder = new Builder(configuration);
+  yield* eachInSteps(orders, (order) => builder.addOrder(order));
+  return builder.edges;
+}
