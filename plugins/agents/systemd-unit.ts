@@ -49,6 +49,8 @@ async function look(run: Run, unit: string): Promise<Unit> {
     run,
     ...["show", "--property=LoadState,ActiveState,SubState,UnitFileState,Result,MainPID", unit],
   );
+  // systemctl gives up on a busy systemd after 25 s, whatever the timeout of the operation is.
+  if (/Failed to get properties: Connection timed out/.test(stderr)) return await look(run, unit);
   if (code !== 0) throw new AgentError("generic", `systemctl cannot show ${unit}: ${stderr.trim()}`);
   const value = (name: string): string => new RegExp(`^${name}=(.*)$`, "m").exec(stdout)?.[1] ?? "";
   return {

@@ -42,6 +42,8 @@ export interface ScriptKind {
    */
   command(call: AgentCall, run: RunProgram, warn: (text: string) => void): Promise<ScriptCommand | ScriptAnswer>;
   answer(result: RunResult, call: AgentCall): ScriptAnswer;
+  /** Whether a monitor has learnt nothing of the service. It is then repeated until its deadline. */
+  isUnanswered?(result: RunResult): boolean;
 }
 
 /** Plugins. */
@@ -117,7 +119,9 @@ export class ScriptAgents {
     if ("code" in command) return { outcome: "exit", ...command };
     const { path, words, environment, notes } = command;
     if (STARTING.has(verb)) started.begin(as);
-    const result = await runCommand(path, words, { env: environment, allowFailure: true }, around);
+    const runScript = () => runCommand(path, words, { env: environment, allowFailure: true }, around);
+    let result = await runScript();
+    while (verb === "monitor" && kind.isUnanswered?.(result)) result = await runScript();
     const hidden = [...secrets, ...secretValues(parameters, notes)];
     if (result.code < 0) {
       this.#log(call, result, result.code, hidden);

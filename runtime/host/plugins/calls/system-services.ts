@@ -30,6 +30,7 @@ export function systemServices(paths: SystemPaths = SYSTEM_PATHS): readonly Scri
     class: "service",
     command: (call, run, warn) => present().command(call, run, warn),
     answer: (result, call) => present().answer(result, call),
+    isUnanswered: (result) => present().isUnanswered?.(result) ?? false,
   };
   return [lsb, systemd, service];
 }

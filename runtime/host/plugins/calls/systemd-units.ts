@@ -77,6 +77,8 @@ export function systemdUnits({ systemctl, systemdMark }: SystemdPaths): ScriptKi
       }
       return { path: systemctl, words: [word, ...(word === "show" ? [PROPERTIES] : []), unit], environment: {} };
     },
+    // systemctl gives up on a busy systemd after 25 s, whatever the timeout of the operation is.
+    isUnanswered: ({ stderr }) => /Failed to get properties: Connection timed out/.test(stderr),
     answer(result, { verb, resource }) {
       const unit = unitOf(resource.type);
       if (verb !== "monitor") return deedAnswer(result, verb === "stop", unit);

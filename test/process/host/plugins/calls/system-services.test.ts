@@ -109,3 +109,9 @@ test("the name of a unit reaches systemctl whole, colons included", async () => 
   await ask("systemd", "tunnel@db:5432", "stop");
   assert.equal(readFileSync(join(folder, "stopped"), "utf8"), "stop tunnel@db:5432.service\n");
 });
+
+test("a probe that a busy systemd has not answered is repeated, and is no failure", async () => {
+  const busy = `touch ${folder}/busy; echo "Failed to get properties: Connection timed out" >&2; exit 1`;
+  program(paths.systemctl, `[ -e ${folder}/busy ] || { ${busy}; }; echo ActiveState=inactive`);
+  assert.deepEqual(await ask("service", "late", "monitor"), exit(7));
+});
