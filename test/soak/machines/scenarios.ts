@@ -1,4 +1,4 @@
-// The scenarios. Each but `install` and `upgrade` begins and ends with a settled cluster of this build.
+// The scenarios. Each but `install` and `upgrade` begins with a settled cluster of this build.
 
 import { type Checks, lines, mainPid, sandboxGroups, served } from "./checks.ts";
 import type { Client } from "./client.ts";
@@ -118,28 +118,32 @@ async function restartKeepingServices({ cluster, checks }: Scene, node: Guest): 
   await cluster.settled();
 }
 
-/** The node ends and returns under its services: once on request, once by a crash. */
 const restartNode: Fault = async (scene, { active }) => {
-  const { cluster, checks } = scene;
   const services = await servicePids(active);
   await restartKeepingServices(scene, active);
-  await checks.controlGroups(active);
+  await scene.checks.controlGroups(active);
+  scene.checks.expect("the services are the same processes", (await servicePids(active)) === services);
+};
+
+/** The node ends under its services: on request, then by a crash. Nothing can fence the crashed node, so the guests are switched off afterwards. */
+async function restart(scene: Scene): Promise<void> {
+  const { cluster, checks } = scene;
+  await withStorage(scene, "disk", restartNode);
+  const { active } = await cluster.settled();
+  const services = await servicePids(active);
   await cluster.apply(configuration("disk", "unfenced"));
-  await until(
-    "the watchdog is disarmed",
-    async () => (await active.run("cat /sys/class/watchdog/watchdog0/state")) === "inactive",
-  );
+  const watchdogState = () => active.run("cat /sys/class/watchdog/watchdog0/state");
+  await until("the watchdog is disarmed", async () => (await watchdogState()) === "inactive");
   const crashed = await mainPid(active, "systole");
   await active.run(`kill -KILL ${crashed}`);
-  await until("systemd has restarted the node", async () => {
-    await active.run("systemctl is-active systole");
-    return (await mainPid(active, "systole")) !== crashed;
+  await until("the restarted node has sandboxes", async () => {
+    const groups = await sandboxGroups(active);
+    return groups.some((group) => !group.includes(`systole-${crashed}-`));
   });
-  await cluster.formed();
-  await cluster.apply(configuration("disk"), "--wait");
   await checks.controlGroups(active);
-  checks.expect("the services are the same processes", (await servicePids(active)) === services);
-};
+  checks.expect("the services have survived the crash", (await servicePids(active)) === services);
+  await cluster.lab.tool(["down"]);
+}
 
 /** As docs/start.md says for an upgrade from an older release. The reboot then uses the new unit for services that the old node has started. */
 async function upgrade(scene: Scene): Promise<void> {
@@ -185,9 +189,9 @@ export const SCENARIOS = {
   install,
   reboot: (scene) => withStorage(scene, "disk", shutDown("reboot")),
   "power-off": (scene) => withStorage(scene, "disk", orderAfterBoot),
-  restart: (scene) => withStorage(scene, "disk", restartNode),
   watchdog: (scene) => withStorage(scene, "disk", freezeNode),
   nfs,
   drbd: (scene) => withStorage(scene, "drbd", onWholeMirror(cutPower), onWholeMirror(shutDown("reboot"))),
+  restart,
   upgrade,
 } satisfies Record<string, (scene: Scene) => Promise<void>>;
