@@ -93,7 +93,8 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
   ];
 }
 
-const isUnclean = ({ unclean }: Activity): boolean => unclean === true;
+/** What a node has left running counts in its last role, as in the status: an upgrade raises no alarm. */
+const isUnclean = ({ unclean, leftRunning }: Activity): boolean => unclean === true && !leftRunning;
 const isRunning = (activity: Activity): boolean => activity.role !== "Stopped" && !isUnclean(activity);
 
 /** Of each primitive, as deep as it stands. */
@@ -124,7 +125,8 @@ function reportMetrics({ resources }: ClusterStatus): Metric[] {
 
 function roleMetrics({ resources }: ClusterStatus): Metric[] {
   const promotable = resources.filter(({ kind }) => kind === "promotable");
-  const isPromoted = (activity: Activity): boolean => activity.role === "Promoted" && isReporting(activity);
+  const isPromoted = (activity: Activity): boolean =>
+    activity.role === "Promoted" && isReporting({ ...activity, unclean: isUnclean(activity) });
   return [
     gauge(
       "systole_resource_promoted",

@@ -44,6 +44,21 @@ export function pendingAttributes(cib: Element, moment: Moment): PendingAttribut
   });
 }
 
+/** The attributes in rules that these primitives set once they run. */
+export function attributesSetBy(
+  cib: Element,
+  moment: Moment,
+  primitives: readonly string[],
+): Required<PendingAttribute>[] {
+  const configuration = configurationAt(cib, moment);
+  const names = attributesInRules(configuration);
+  return [...sourcesIn(configuration).values()].flatMap(({ id, attribute }) =>
+    attribute !== undefined && names.includes(attribute) && primitives.includes(id)
+      ? [{ name: attribute, source: id }]
+      : [],
+  );
+}
+
 const attributesInRules = cachedPerConfiguration(({ element }): readonly string[] => {
   const namesIn = ({ attributes, children }: Element): string[] =>
     [attributes["attribute"] ?? attributes["score-attribute"] ?? [], ...children.map(namesIn)].flat();

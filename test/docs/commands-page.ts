@@ -25,7 +25,7 @@ const OPENING = `# Commands
 | \`--socket <path>\` | The control socket of the node that is asked. Without it, the variable \`SYSTOLE_SOCKET\` counts, then \`/run/systole/control.sock\`. |
 | \`--reason <text>\` | Why you change something. The history shows it (\`systole cib history\`). |
 | \`--plan\` | Only shows what would change, and what the cluster would do then. Nothing is changed. |
-| \`--yes\` | Does not ask before services stop or move. Only a person at a terminal is asked, never a script without one, nor with \`--json\`. |
+| \`--yes\` | Does not ask before services stop or move. Only a person at a terminal is asked that, and not with \`--json\`. But a command that has you type a name, such as \`cluster stop\` or \`fence\`, needs \`--yes\` in a script: without a terminal it exits with 64. |
 | \`--help\` | Prints the help of the command. |`;
 
 /** Nothing is printed and nothing is asked: only definitions are read. */

@@ -3,10 +3,13 @@
 import type { ApiClient } from "../../api/client.ts";
 import { readStatus } from "../../api/read-status.ts";
 import { EXIT } from "../../host/errors.ts";
+import { localZone } from "../../host/time-zone.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { momentAt } from "../../model/cib/moment.ts";
 import { findNode } from "../../model/edits/plan.ts";
 import { endNodesEdits, holdEdits, releaseEdits } from "../../model/edits/standstill.ts";
+import { attributesSetBy } from "../../model/pending-attributes.ts";
 import { holdOf, nodesBefore, ranBefore } from "../../model/standstill.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
@@ -155,7 +158,10 @@ export async function startCluster(io: CliIo, options: StartFlags): Promise<void
     const { cib } = await queryCib(client);
     const spared = without(cib, options);
     const make = (now: Element) => releaseEdits(now, [...spared]);
-    if (options.plan) return preview(io, options, client, make);
+    if (options.plan) {
+      const notes: string[] = [];
+      return preview(io, options, client, make, async (_now, next) => void notes.push(...awaitedResults(next)), notes);
+    }
     // What was deleted or disabled in the meantime is not to start.
     const ran = ranBefore(cib);
     const resources = clusterStatus(cib).resources.flatMap((one) => (ran.includes(one.id) ? enabledParts(one) : []));
@@ -166,6 +172,17 @@ export async function startCluster(io: CliIo, options: StartFlags): Promise<void
     const runs = await awaitGoal(io, options, client, release, { kind: "running", resources });
     tell(io, options, { ...done, runs }, runs);
   });
+}
+
+/** A plan ends where a rule needs a node attribute that a resource has yet to set. */
+function awaitedResults(cib: Element): string[] {
+  const starting = [...byPrimitive(scheduleNow(cib))].flatMap(([id, { actions }]) =>
+    actions.some(({ operation }) => operation === "start") ? [id] : [],
+  );
+  return attributesSetBy(cib, momentAt(Date.now(), localZone), starting).map(
+    ({ name, source }) =>
+      `Resources with a rule on ${name} wait for the first result of ${source}. What starts or moves then is not in this plan.`,
+  );
 }
 
 /** The resource itself, or its members before the first disabled one: in a group, the later ones depend on that. */

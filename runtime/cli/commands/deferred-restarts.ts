@@ -15,20 +15,29 @@ export interface Unmanaged {
   readonly resource: string;
   /** "the cluster is in maintenance" */
   readonly cause: string;
-  /** The command that ends it. */
-  readonly command: string;
+  /** What ends it, as an instruction: `Run "systole maintenance off"`. */
+  readonly remedy: string;
+  /** The same as a time: `after "systole maintenance off"`. */
+  readonly when: string;
 }
 
 export function unmanagedIn(cib: Element, isMeant: (resource: string) => boolean): Unmanaged[] {
-  const left = leftRunning(cib).flatMap(({ node, resources }) =>
-    resources.filter(isMeant).map((resource) => ({ node, resource })),
+  const left = leftRunning(cib).flatMap(({ node, offline, resources }) =>
+    resources.filter(isMeant).map((resource) => ({ node, offline, resource })),
   );
   if (left.length === 0) return [];
   const status = clusterStatus(cib, undefined, { epochMs: Date.now(), zoneMinutes: localZone });
-  return left.map(({ node, resource }) => ({ resource, ...causeOf(status, resource, node) }));
+  return left.map(({ node, offline, resource }) => {
+    if (offline) {
+      const when = `when ${node} is back and managed again`;
+      return { resource, cause: `${node} is offline`, remedy: `Start ${node}`, when };
+    }
+    const { cause, command } = causeOf(status, resource, node);
+    return { resource, cause, remedy: `Run "${command}"`, when: `after "${command}"` };
+  });
 }
 
-function causeOf(status: ClusterStatus, resource: string, node: string): Omit<Unmanaged, "resource"> {
+function causeOf(status: ClusterStatus, resource: string, node: string): { cause: string; command: string } {
   if (status.maintenance) return { cause: "the cluster is in maintenance", command: "systole maintenance off" };
   const contains = ({ id, members }: ResourceStatus): boolean => id === resource || members.some(contains);
   const outermost = (resources: readonly ResourceStatus[]): ResourceStatus | undefined => {
@@ -48,8 +57,8 @@ function causeOf(status: ClusterStatus, resource: string, node: string): Omit<Un
 export function deferredRestarts(before: Element, after: Element): { resource: string; text: string }[] {
   const moment = momentAt(Date.now(), localZone);
   const changed = unmanagedIn(after, (resource) => hasNewParameters(before, after, resource, moment));
-  const announcements = changed.map(({ resource, cause, command }) => {
-    const text = `${resource} keeps running with its old parameters: ${cause}. It is restarted or reloaded after "${command}".`;
+  const announcements = changed.map(({ resource, cause, when }) => {
+    const text = `${resource} keeps running with its old parameters: ${cause}. It is restarted or reloaded ${when}.`;
     return [text, { resource, text }] as const;
   });
   return [...new Map(announcements).values()];

@@ -28,6 +28,7 @@ import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import type { Goal } from "../wait/goal.ts";
 import { whoAsks } from "../who-asks.ts";
 import { leftRunning } from "./left-running.ts";
+import { checkQuorumLoss } from "./quorum-loss.ts";
 import { refuseIfVetoed, type VetoOptions } from "./veto.ts";
 
 function nodeMeant(client: ApiClient, node: string | undefined): string {
@@ -64,16 +65,18 @@ export async function maintenance(
 export interface StopNodeFlags extends SessionOptions, VetoOptions {
   readonly wait: boolean;
   readonly keepServices?: true;
+  readonly force?: true;
 }
 
 /** A transient attribute goes when the node comes back: then its services are managed again. */
-async function leaveServicesAlone(io: CliIo, client: ApiClient): Promise<void> {
+async function leaveServicesAlone(io: CliIo, client: ApiClient, isForced: boolean): Promise<void> {
   const old = (await firstReleaseMembers(client)).filter((name) => name === client.hello.node);
   refuseOlderNodes(
     old,
     "end while its services run on",
     'Use "systole stop": the services then move to other nodes first.',
   );
+  await checkQuorumLoss(io, client, isForced);
   const about = {
     request: "attribute",
     node: client.hello.node,
@@ -95,7 +98,7 @@ function withShutdown(cib: Element, node: string): Element {
 export async function stopNode(io: CliIo, options: StopNodeFlags): Promise<void> {
   await withClient(io, options, async (client) => {
     const { node } = client.hello;
-    if (options.keepServices) await leaveServicesAlone(io, client);
+    if (options.keepServices) await leaveServicesAlone(io, client, options.force === true);
     // A node that cannot even show its CIB must still be stoppable.
     const cib = (await queryCib(client).catch(() => undefined))?.cib;
     if (cib !== undefined && !options.keepServices)

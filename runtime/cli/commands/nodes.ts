@@ -34,8 +34,15 @@ export function nodeCommands(io: CliIo): Command[] {
       "systole stop --keep-services",
     ])
       .option("--keep-services", "the services run on, and nobody manages them until the node is back")
-      .addOption(forceSwitchover())
+      .addOption(forceSwitchover().hideHelp())
       .option("--no-wait", "return at once instead of when the process has ended")
+      .addOption(
+        new Option(
+          "--force",
+          "ignore the promoted instance's veto and, with --keep-services, a loss of quorum",
+        ).implies({ forceSwitchover: true }),
+      )
+      .setOptionValue("forceFlag", "--force")
       .action(async (options: StopNodeFlags) => (await work()).stopNode(io, options)),
   ];
 }

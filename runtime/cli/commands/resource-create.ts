@@ -143,12 +143,23 @@ export async function deleteResources(io: CliIo, options: DeleteFlags, ids: read
       await awaitGoal(io, options, client, stop, {
         kind: "stopped",
         resources: chosen,
-        otherwise: "Nothing was deleted.",
+        otherwise: notDeletedText(stop.before, chosen),
       });
     }
     const done = await change(client, author, make);
     tell(io, options, done, [done.summary, ...done.notes].join("\n"));
   });
+}
+
+/** Names what `stopFirst` has disabled, because that stays. */
+function notDeletedText(before: Element, chosen: readonly string[]): string {
+  const disabled = chosen.flatMap((id) => {
+    const [whole, stop] = [wholeOf(before, id), stopFirst(before, id)];
+    if ("refused" in whole || "refused" in stop || stop.edits.length === 0) return [];
+    return [whole.element.attributes["id"] ?? id];
+  });
+  if (disabled.length === 0) return "Nothing was deleted.";
+  return `Nothing was deleted. Now disabled: ${disabled.join(", ")}. To enable again: systole resource start ${disabled.join(" ")}`;
 }
 
 /** Stops what is to be deleted, if it runs. */

@@ -23,8 +23,8 @@ function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[]): 
   const related = new Related(now);
   const sets = new Set(ids.map((id) => related.setOf(id)));
   const unmanaged = unmanagedIn(now, (resource) => sets.has(related.setOf(resource)));
-  const refusal = ({ cause, command }: Unmanaged, before = "") =>
-    refused("unmanaged", `Not restarted: ${before}${cause}. Run "${command}" first.`);
+  const refusal = ({ cause, remedy }: Unmanaged, before = "") =>
+    refused("unmanaged", `Not restarted: ${before}${cause}. ${remedy} first.`);
   const own = unmanaged.find(({ resource }) => ids.includes(resource));
   if (own !== undefined) throw refusal(own);
   if (unmanaged.length === 0) return;

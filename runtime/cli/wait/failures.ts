@@ -1,7 +1,7 @@
 // The operations that have failed since a change. The status keeps only the last failure of an instance, so they are collected.
 
 import { baseId } from "../../model/cib/resources.ts";
-import { failedReloads } from "../../model/failed-reload.ts";
+import { failedReloads, isReload } from "../../model/failed-reload.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 export interface Failure {
@@ -13,6 +13,8 @@ export interface Failure {
   readonly error: string;
   /** Tells one attempt from the next. */
   readonly attempt: string;
+  /** A reload that has failed while the service kept running. The cluster does not recover it. */
+  readonly keepsRunning?: true;
 }
 
 /** All that the CIB has on record. */
@@ -29,6 +31,7 @@ export function failuresIn({ cib, status }: Snapshot): Failure[] {
       ...{ resource: baseId(resource), node, operation: "reload", intervalMs: 0 },
       error: reason,
       attempt: transitionKey,
+      keepsRunning: true,
     }),
   );
   return [...operations, ...reloads];
@@ -42,8 +45,11 @@ export function failureText({ operation, resource, node, error }: Failure): stri
 export class FailureLog {
   readonly #known: Set<string>;
   readonly #failures: Failure[] = [];
+  readonly #after: Snapshot;
 
-  constructor(before: Snapshot) {
+  /** `before` and `after`: without and with the change. */
+  constructor(before: Snapshot, after: Snapshot) {
+    this.#after = after;
     this.#known = new Set(failuresIn(before).map(({ attempt }) => attempt));
   }
 
@@ -57,10 +63,19 @@ export class FailureLog {
 
   /** Records the new failures that `isRelevant` accepts, and returns them. */
   observe(now: Snapshot, isRelevant: (failure: Failure) => boolean): Failure[] {
-    const added = failuresIn(now).filter((one) => !this.#known.has(one.attempt) && isRelevant(one));
+    const added = failuresIn(now)
+      .filter((one) => !this.#known.has(one.attempt) && isRelevant(one))
+      .map((one) => (this.#isReload(one) ? { ...one, operation: "reload" } : one));
     for (const { attempt } of added) this.#known.add(attempt);
     this.#failures.push(...added);
     return added;
+  }
+
+  /** The history has a failed reload as a start, or after a timeout as a probe. Only the plan tells them apart. */
+  #isReload({ resource, node, operation }: Failure): boolean {
+    if (operation !== "start" && operation !== "probe") return false;
+    if (this.of(resource).some((one) => one.node === node)) return false;
+    return this.#after.planned(resource).actions.some((one) => one.node === node && isReload(one.operation));
   }
 
   /** An operation whose retry has failed, too. The cluster may retry for ever, and never become idle. */

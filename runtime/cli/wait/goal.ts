@@ -68,9 +68,13 @@ export function unmet(goal: Goal, now: Snapshot): Problem[] {
 
 export function notRunning(now: Snapshot, resource: string): Problem[] {
   if (now.running(resource).length > 0) return [];
-  const node = now.activities(resource).find(({ unclean }) => unclean)?.node;
-  const unknown = `${resource} is UNCLEAN on ${node}: it may still run there. Start ${node}. If it cannot come back, run "systole fence ${node}".`;
-  return [{ resource, text: node === undefined ? `${resource} does not run.` : unknown }];
+  const unknown = now.activities(resource).find(({ unclean }) => unclean);
+  if (unknown === undefined) return [{ resource, text: `${resource} does not run.` }];
+  const { node, leftRunning } = unknown;
+  const remedy = `Start ${node}. If it cannot come back, run "systole fence ${node}".`;
+  if (!leftRunning) return [{ resource, text: `${resource} is UNCLEAN on ${node}: it may still run there. ${remedy}` }];
+  const text = `${resource} was left running on ${node}, which is offline, so its state cannot be checked. ${remedy}`;
+  return [{ resource, text, isExplained: true }];
 }
 
 export function notStopped(now: Snapshot, resource: string, isMeant: (node: string) => boolean): Problem[] {

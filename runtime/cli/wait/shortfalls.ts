@@ -36,7 +36,7 @@ export function shortfallsOf(subject: Subject, timeline: Timeline): Problem[] {
   const isStuck = (node: string): boolean =>
     [...stops, ...failures].some((one) => one.operation === "stop" && one.node === node) &&
     now.activities(resource).some((one) => one.node === node && one.failed);
-  const reloads = failures.filter(({ operation }) => operation === "reload");
+  const reloads = failures.filter(({ keepsRunning }) => keepsRunning);
   return [
     ...notStopped(now, resource, isStuck),
     ...missingInstances(subject, timeline),

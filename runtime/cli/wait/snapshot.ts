@@ -2,11 +2,12 @@
 
 import { md5Hex } from "../../host/md5.ts";
 import { localZone } from "../../host/time-zone.ts";
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { baseId, type ConfiguredResource, isResource, primitivesOf, readResource } from "../../model/cib/resources.ts";
 import { findResource } from "../../model/edits/plan.ts";
+import { historiesOf } from "../../model/status/history.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { byPrimitive, type PrimitivePlan, primitiveIds } from "../../services/scheduler/explain/goal.ts";
 import type { InstanceExplanation, Schedule } from "../../services/scheduler/result.ts";
@@ -50,6 +51,18 @@ export class Snapshot {
     return this.activities(primitive).filter(
       ({ role, failed, node }) => role !== "Stopped" || (failed && hasFailedStop(node)),
     );
+  }
+
+  /** The transition keys of the successful starts and promotions that are the last operation of an instance. */
+  activations(primitive: string): string[] {
+    return childrenNamed(childNamed(this.cib, "status"), "node_state")
+      .flatMap(historiesOf)
+      .filter(({ attributes }) => baseId(attributes["id"] ?? "") === primitive)
+      .flatMap(({ children }) => children)
+      .filter(
+        ({ attributes: { operation = "", "rc-code": rc } }) => ["start", "promote"].includes(operation) && rc === "0",
+      )
+      .map(({ attributes }) => attributes["transition-key"] ?? "");
   }
 
   /** The primitives that these resources consist of. */

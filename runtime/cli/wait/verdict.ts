@@ -58,7 +58,7 @@ export class Verdict {
     this.#after = changed === before ? this.#before : at(changed);
     this.#last = this.#after;
     this.#scope = scopeOf(goal, this.#before, this.#after);
-    this.#failures = new FailureLog(this.#before);
+    this.#failures = new FailureLog(this.#before, this.#after);
     if (this.#scope.judged.some((id) => isActivating(this.#after, id))) this.#observationMs = STABLE_MS;
   }
 
@@ -86,8 +86,7 @@ export class Verdict {
     if (attribute !== undefined) return this.#busy(attribute);
     this.#idleSinceMs ??= nowMs;
     const idleMs = nowMs - this.#idleSinceMs;
-    if (problems.length === 0)
-      return idleMs < this.#observationMs ? waiting("") : { state: "reached", text: reachedText(goal, now) };
+    if (problems.length === 0) return idleMs < this.#observationMs ? waiting("") : this.#reached(now);
     const electing = hasFailed ? undefined : judged.find((id) => lacksPromotionScore(now, id));
     if (electing !== undefined && idleMs < ELECTION_MS) return waiting(`Waiting for the promotion of ${electing}.`);
     return idleMs < STABLE_MS ? waiting("") : this.#failed(problems);
@@ -107,6 +106,23 @@ export class Verdict {
     const text = `The cluster has not finished, and this command has stopped waiting. "systole status" shows the progress.`;
     const details = [...this.#failures.all.map((one) => `Failed: ${failureText(one)}`), otherwiseText(this.#goal)];
     return new CliFailure(UNFINISHED[this.#goal.kind], EXIT.unavailable, text, details);
+  }
+
+  /** Who asks for a reload expects no interruption, so the restarts after a failed one are named. */
+  #reached(now: Snapshot): Result {
+    const reloaded = this.#failures.all
+      .filter(({ operation }) => operation === "reload")
+      .map(({ resource }) => resource);
+    const isRestarted = (id: string): boolean =>
+      (reloaded.includes(id) || !hasWork(this.#after, id)) &&
+      this.#before.running(id).length > 0 &&
+      now.activations(id).some((key) => !this.#before.activations(id).includes(key));
+    const restarted = reloaded.length === 0 ? [] : this.#scope.judged.filter(isRestarted);
+    if (restarted.length > 0)
+      this.#notices.push(
+        `Warning: to recover from the failed reload, the cluster has restarted ${restarted.join(", ")}.`,
+      );
+    return { state: "reached", text: reachedText(this.#goal, now) };
   }
 
   #busy(text: string): Result {

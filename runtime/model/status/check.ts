@@ -89,9 +89,8 @@ export function countRunning(resources: readonly ResourceStatus[]): { readonly r
   let all = 0;
   for (const { kind, activities, members } of resources) {
     const below = countRunning(members);
-    running +=
-      below.running +
-      (activities.some(({ role, failed, unclean }) => role !== "Stopped" && !failed && !unclean) ? 1 : 0);
+    const runs = activities.some((one) => one.role !== "Stopped" && !one.failed && (!one.unclean || one.leftRunning));
+    running += below.running + (runs ? 1 : 0);
     all += below.all + (kind === "primitive" ? 1 : 0);
   }
   return { running, all };

@@ -22,6 +22,8 @@ interface Setup {
   readonly verbs?: readonly string[];
   readonly hasFailed?: true;
   readonly hasQuorum?: false;
+  /** no-quorum-policy */
+  readonly policy?: string;
   readonly answer?: ApiResult<"agent-request">;
 }
 
@@ -46,6 +48,7 @@ async function cluster(t: TestContext, setup: Setup = {}) {
     .replace("<constraints/>", WITH_PRIMARY)
     .replace(/<status>.*<\/status>/s, `<status>${status}</status>`);
   node.cib = parseXml(text);
+  if (setup.policy !== undefined) node.setProperty("no-quorum-policy", setup.policy);
   const [other] = node.described;
   assert.ok(other);
   const actions = [
@@ -99,7 +102,7 @@ const NOT_ASKED: readonly (readonly [command: string, setup: Setup])[] = [
   ["standby n1 --force", {}],
   ["stop --force", {}],
   ["stop", { hasQuorum: false }],
-  ["stop --keep-services", {}],
+  ["stop --keep-services", { policy: "freeze" }],
   ["resource move dbs n2 --promoted --force --no-wait", {}],
   ["standby n2", {}],
   ["resource move dbs n1 --promoted --no-wait", {}],

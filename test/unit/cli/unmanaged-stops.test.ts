@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { connectApi } from "../../../runtime/api/client.ts";
+import { metricsText } from "../../../runtime/api/metrics.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { holdEdits } from "../../../runtime/model/edits/standstill.ts";
@@ -12,10 +14,12 @@ const AGENT = 'class="ocf" provider="systole" type="dummy"';
 const RESOURCES = [{ name: "configuration" }, { name: "resources" }];
 const ONLINE = 'in_ccm="true" crmd="online" join="member" expected="member"';
 const DOWN = 'in_ccm="false" crmd="offline" join="down" expected="down"';
+/** Without this digest in their history, the services would be restarted anyway. */
+const NO_PARAMETERS = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
 const KEEPS = `<transient_attributes id="3"><instance_attributes id="status-3"><nvpair id="status-3-m" name="maintenance" value="true"/></instance_attributes></transient_attributes>`;
 
 function nodeState(id: number, state: string, running: string | undefined, more = ""): string {
-  const start = `<lrm_rsc_op id="${running}_last_0" operation="start" interval="0" call-id="4" rc-code="0" op-status="0" transition-key="3:1:0:x"/>`;
+  const start = `<lrm_rsc_op id="${running}_last_0" operation="start" interval="0" call-id="4" rc-code="0" op-status="0" op-digest="${NO_PARAMETERS}" transition-key="3:1:0:x"/>`;
   const history = running === undefined ? "" : `<lrm_resource id="${running}" ${AGENT}>${start}</lrm_resource>`;
   return `<node_state id="${id}" uname="n${id}" ${state}>${more}<lrm id="${id}"><lrm_resources>${history}</lrm_resources></lrm></node_state>`;
 }
@@ -137,7 +141,7 @@ test("cluster start does not count a service on an unclean node as running", asy
   node.cib = edited.cib;
   const { code, err } = await node.run("cluster start --without n3 --yes");
   assert.equal(code, 1);
-  assert.match(err, /c is UNCLEAN on n3/);
+  assert.match(err, /c was left running on n3.* Start n3/);
 });
 
 test("maintenance off does not claim to manage what a node has left running", async (t) => {
@@ -149,4 +153,46 @@ test("maintenance off does not claim to manage what a node has left running", as
   assert.match((await node.run("maintenance off --node n3")).out, /n3 stays in maintenance/);
   await node.run("maintenance on");
   assert.doesNotMatch((await node.run("maintenance off --node n1")).out, /are managed/);
+});
+
+for (const policy of ["stop", "demote", "fence"]) {
+  test(`a second stop --keep-services needs --force with no-quorum-policy ${policy}`, async (t) => {
+    const node = await cluster(t, true);
+    node.setProperty("no-quorum-policy", policy);
+    const { code, out } = await node.run("stop --keep-services --json");
+    assert.deepEqual([code, JSON.parse(out).error.code, node.requests], [1, "quorum-loss", []]);
+    const forced = await node.run("stop --keep-services --force");
+    assert.equal(forced.code, 0, forced.err);
+    assert.match(forced.err, /quorum is lost on n2.*(Stop +b|Fence.* n2)/s);
+    assert.doesNotMatch(forced.err, /Stop +[ac] /);
+  });
+}
+
+for (const command of [
+  "maintenance on",
+  "resource unmanage b",
+  "property set no-quorum-policy freeze",
+  "property set no-quorum-policy ignore",
+]) {
+  test(`after ${command}, a second stop --keep-services only warns`, async (t) => {
+    const node = await cluster(t, true);
+    const prepared = await node.run(command);
+    assert.equal(prepared.code, 0, prepared.err);
+    const { code, err } = await node.run("stop --keep-services");
+    assert.equal(code, 0, err);
+    assert.match(err, /quorum is lost on n2/);
+    assert.doesNotMatch(err, /then stop/);
+  });
+}
+
+test("commands and metrics treat a service that was left running as the status does", async (t) => {
+  const node = await cluster(t, true);
+  assert.match((await node.run("resource restart c")).err, /n3 is offline\. Start n3 first/);
+  assert.match((await node.run("resource update c --param delay=1s")).out, /when n3 is back/);
+  const client = await connectApi(node.socket);
+  t.after(() => client.close());
+  const metrics = await metricsText(await client.call("status", {}));
+  assert.match(metrics, /^systole_resource_running\{resource="c"\} 1$/m);
+  assert.match(metrics, /^systole_resource_unclean\{resource="c"\} 0$/m);
+  assert.match((await node.run("status --check")).out, /resources_running=3;/);
 });
