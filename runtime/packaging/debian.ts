@@ -44,9 +44,8 @@ const PROGRAM = ["dist", "templates", "docs", "package.json", "CHANGELOG.md"];
 /** Of these: our source maps, and libraries for another libc. */
 const UNUSED = /^dist\/.*\.map$|\/musl_\w+\//;
 
-/** Of these, what is executed: machine code, and the command that `systole new` links into a project. */
-const PROGRAMS =
-  /^bin\/node$|^dist\/systole\.mjs$|^node_modules\/(@deno\/[^/]+\/deno|(@esbuild\/[^/]+|esbuild)\/bin\/esbuild)$/;
+/** The only programs of the packages that are executed. The others are scripts, for a Node.js that the machine need not have. */
+const NATIVE_PROGRAMS = /^node_modules\/(@deno\/[^/]+\/deno|(@esbuild\/[^/]+|esbuild)\/bin\/esbuild)$/;
 
 /** Whoever builds the package, by Debian's convention. The project has no mail address. */
 const MAINTAINER = `${process.env["DEBFULLNAME"] ?? "The Systole authors"} <${process.env["DEBEMAIL"] ?? "nobody@systole.invalid"}>`;
@@ -97,11 +96,10 @@ async function putProgram(tree: string, node: NodeRelease, brought: readonly Pac
   const release = join(tree, "usr/lib/systole/release");
   mkdirSync(join(release, "node_modules"), { recursive: true });
   await $`cp -a --parents ${PROGRAM} ${brought.map(({ path }) => path)} ${release}`;
-  put(release, "bin/node", node.program);
+  put(release, "bin/node", node.program, 0o755);
   for (const path of filesBelow(release)) {
     if (UNUSED.test(path)) rmSync(join(release, path));
-    // Scripts name an interpreter that the machine need not have. They are given to bin/node.
-    else chmodSync(join(release, path), PROGRAMS.test(path) ? 0o755 : 0o644);
+    else if (path.startsWith("node_modules/") && !NATIVE_PROGRAMS.test(path)) chmodSync(join(release, path), 0o644);
   }
 }
 

@@ -68,6 +68,7 @@ test("installed, upgraded while a service runs, and removed", { skip }, async (t
     'source /usr/share/bash-completion/completions/systole; COMP_LINE="systole tick" COMP_POINT=12; _systole; echo "$COMPREPLY"';
   assert.equal(run("bash", "-c", completed), "ticket");
   assert.equal(run("/usr/lib/systole/release/bin/node", "--version"), `v${NODE_VERSION}`);
+  run("test", "-x", "/usr/lib/systole/current/dist/cluster-tools/crm_master");
   run("cp", one.configPath, "/etc/systole/node.json");
   assert.match(run("systole", "node", "--check", "/etc/systole/node.json"), /is valid/);
   run("systemctl", "start", "systole");
