@@ -279,10 +279,10 @@ export async function preview(
   const { interruptionsOf, interruptionText } = await import("./commands/interruption.ts");
   const interruptions = await interruptionsOf(client, data.actions);
   const shown = made.edits.length === 0 ? [made.summary] : [...lines, ...interruptions.map(interruptionText)];
-  tell(io, options, { ...data, interruptions, changed: false, version }, "Nothing was changed (--plan).", [
-    ...warnings,
-    ...shown,
-  ]);
+  // The other notes report what was done.
+  const notes = made.notes.filter((note) => note.startsWith("Warning:"));
+  const report = { ...data, interruptions, changed: false, version, ...(notes.length > 0 && { notes }) };
+  tell(io, options, report, "Nothing was changed (--plan).", [...warnings, ...notes, ...shown]);
 }
 
 /** A request without its id and author, which are filled in here. */

@@ -3,9 +3,10 @@
 import type { ApiClient } from "../../api/client.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { type AgentAttributes, agentNamed, deviceNamed, shortName } from "../../model/agent-names.ts";
-import type { Agents } from "../../model/as-code/build.ts";
+import type { Agents, KnownAgent } from "../../model/as-code/build.ts";
 import type { Part } from "../../model/as-code/document.ts";
-import { type Agent, findAgent, findDevice } from "../agents.ts";
+import { withPasswordTypes } from "../../model/as-code/kept-secrets.ts";
+import { findAgent, findDevice } from "../agents.ts";
 
 /** The agents that a file names. */
 export function agentsOfParts(parts: readonly Part[]): AgentAttributes[] {
@@ -28,12 +29,14 @@ const keyOf = ({ class: kind, provider, type }: AgentAttributes): string => `${k
 
 /** Asks the cluster about each of them once. */
 export async function knownAgents(client: ApiClient, used: readonly AgentAttributes[]): Promise<Agents> {
-  const known = new Map<string, Agent>();
+  const known = new Map<string, KnownAgent>();
   for (const attributes of used) {
     const name = shortName(attributes);
     if (name === undefined || known.has(keyOf(attributes))) continue;
     const isDevice = attributes["class"] === "stonith";
-    known.set(keyOf(attributes), await (isDevice ? findDevice(client, name, true) : findAgent(client, name, true)));
+    const agent = await (isDevice ? findDevice(client, name, true) : findAgent(client, name, true));
+    const { parameters } = agent;
+    known.set(keyOf(attributes), { ...agent, ...(parameters && { parameters: withPasswordTypes(parameters) }) });
   }
   return (attributes) => known.get(keyOf(attributes)) ?? { timeouts: {} };
 }

@@ -7,9 +7,10 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { formatVersion } from "../../kernel/cib/version.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
-import { type Agents, configurationOf } from "../../model/as-code/build.ts";
-import { describeConfiguration, openSecrets } from "../../model/as-code/describe.ts";
+import { type Agents, configurationOf, shortDefaultWarnings } from "../../model/as-code/build.ts";
+import { describeConfiguration } from "../../model/as-code/describe.ts";
 import { FileFault, type Part } from "../../model/as-code/document.ts";
+import { type LostSecret, withoutSecrets } from "../../model/as-code/kept-secrets.ts";
 import { fileText } from "../../model/as-code/text.ts";
 import { clusterProperties } from "../../model/edits/cluster.ts";
 import { keepSafetyState } from "../../model/safety-state.ts";
@@ -84,7 +85,7 @@ async function prepare(io: CliIo, client: ApiClient, file: string, force: boolea
   if (wrong.length > 0) throw invalid(`The cluster cannot be what ${file} says:`, wrong.map(sentence));
   refuseBlotted(diffElements(running, configuration), file);
   const warnings = await refuseUnusable(client, configuration, running, { force, sentence });
-  const secrets = [running, configuration].flatMap((one) => openSecrets(one, agents));
+  const secrets = [running, configuration].flatMap((one) => withoutSecrets(one, agents).secrets);
   const { lines, data } = previewOf(io, cib, next);
   const times = data.changes.length === 0 ? [] : await interruptionsOf(client, data.actions);
   const clean = (texts: readonly string[]): string[] => texts.map((text) => redact(text, secrets));
@@ -92,7 +93,8 @@ async function prepare(io: CliIo, client: ApiClient, file: string, force: boolea
     lines: [...clean(lines), ...times.map(interruptionText)],
     data: { ...data, changes: clean(data.changes) },
   };
-  return { version, cib, configuration, next, preview, warnings: [...read.notes, ...notes, ...warnings] };
+  const all = [...read.notes, ...notes, ...warnings, ...shortDefaultWarnings(next, agents)];
+  return { version, cib, configuration, next, preview, warnings: all };
 }
 
 function invalid(message: string, details: readonly string[] = []): CliFailure {
@@ -130,13 +132,23 @@ function wantedOf(
         ? []
         : [`Not applied, because agents maintain these values: ${ignored.join(", ")}. Remove them from ${file}.`];
     if (lost.length === 0) return { configuration: childNamed(guarded, "configuration") ?? configuration, notes };
-    const lines = lost.map(({ resource, parameter }) => `${parameter} of ${resource}`);
-    const next = "Write each into a file on every node, and name the file: secret:file:/etc/systole/NAME";
-    throw invalid(`${file} keeps secrets that this cluster does not have. ${next}`, lines);
+    throw lostSecrets(lost, file);
   } catch (error) {
     if (!(error instanceof FileFault)) throw error;
     throw invalid(`${located(error.at) ?? file}: ${error.message}`);
   }
+}
+
+function lostSecrets(lost: readonly LostSecret[], file: string): CliFailure {
+  const ambiguous = lost.filter(({ isAmbiguous }) => isAmbiguous);
+  const lines = (ambiguous.length > 0 ? ambiguous : lost).map(
+    ({ resource, parameter }) => `${parameter} of ${resource}`,
+  );
+  const text =
+    ambiguous.length > 0
+      ? `In ${file}, secret:kept does not identify one value of the cluster. Export again and repeat your change, keeping the ids of the export; or write the value itself.`
+      : `${file} keeps secrets that this cluster does not have. Write each value in the place of secret:kept, or put a parameter into a file on every node and name the file: secret:file:/etc/systole/NAME`;
+  return invalid(text, [...new Set(lines)]);
 }
 
 /** Shows where the cluster differs from the file. */

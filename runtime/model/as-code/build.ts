@@ -1,14 +1,28 @@
 // Makes a configuration, as it stands in the CIB, of what a file says. The same functions do it that the commands use, so a resource of a file is like
 // one of `systole resource create`, and a constraint like one of `systole constraint add`.
 
-import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import {
+  childNamed,
+  childrenNamed,
+  type Element,
+  element,
+  withAttributes,
+  withChildren,
+} from "../../kernel/cib/element.ts";
 import { type AgentAttributes, agentNamed, deviceNamed } from "../agent-names.ts";
 import type { CloneMeta } from "../clone-needs.ts";
-import { type DefaultTimeout, defaultTimeouts, underDefaults } from "../edits/advised-timeouts.ts";
+import {
+  adviceOf,
+  advisedId,
+  type DefaultTimeout,
+  defaultTimeouts,
+  shortDefaultNotes,
+  underDefaults,
+} from "../edits/advised-timeouts.ts";
 import { FAILURES_ONLY } from "../edits/alert.ts";
 import { constraintOf } from "../edits/constraint-add.ts";
 import { calledTimeouts, operationsOf, pairSet } from "../edits/create.ts";
-import { findNode } from "../edits/plan.ts";
+import { findNode, resourcePlaces } from "../edits/plan.ts";
 import { GRAMMAR } from "../validate/grammar.ts";
 import {
   type Alert,
@@ -20,6 +34,7 @@ import {
   type Service,
   type Values,
 } from "./document.ts";
+import { type LostSecret, withKeptSecrets } from "./kept-secrets.ts";
 import { madeId, settle } from "./settle.ts";
 
 /** How often something is looked at when the file does not say it; as the commands have it. */
@@ -187,7 +202,11 @@ function withMadeIds({ name, attributes, children }: Element): Element {
  * The <configuration> that the file says, in the place of the one that runs.
  * @throws FileFault
  */
-export function configurationOf(document: ClusterDocument, cib: Element, known: Agents): ReturnType<typeof settle> {
+export function configurationOf(
+  document: ClusterDocument,
+  cib: Element,
+  known: Agents,
+): ReturnType<typeof settle> & { readonly lost: readonly LostSecret[] } {
   const raw = document.more.map((part) => elementOf(part, known));
   const agents = underOperationDefaults(known, raw);
   const running = childNamed(cib, "configuration") ?? element("configuration");
@@ -210,5 +229,21 @@ export function configurationOf(document: ClusterDocument, cib: Element, known: 
   const isThere = ([name, children]: readonly [string, readonly Element[]]): boolean =>
     children.length > 0 || childNamed(running, name) !== undefined;
   const wanted = [...sections].filter(isThere).map(([name, children]) => element(name, {}, children));
-  return settle(element("configuration", {}, wanted), running);
+  const { element: complete, lost } = withKeptSecrets(element("configuration", {}, wanted), running);
+  return { ...settle(complete, running), lost };
+}
+
+/** A warning if the default leaves operations without a timeout less time than their agents advise. */
+export function shortDefaultWarnings(cib: Element, agents: Agents): string[] {
+  const primitives = [...resourcePlaces(cib).values()].flatMap(({ element: primitive }) => {
+    if (primitive.name !== "primitive") return [];
+    const { timeouts } = agents(primitive.attributes);
+    const operations = childrenNamed(childNamed(primitive, "operations"), "op").flatMap((one) => {
+      const { id = "", name = "", timeout } = one.attributes;
+      return timeout === undefined ? [withAttributes(one, { id: advisedId(id, adviceOf(one) ?? timeouts[name]) })] : [];
+    });
+    return [withChildren(primitive, [element("operations", {}, operations)])];
+  });
+  const defaults = defaultTimeouts(childNamed(cib, "configuration"));
+  return shortDefaultNotes(primitives, defaults, 'write timeouts: { stop: "DURATION" } in the options of its resource');
 }

@@ -13,8 +13,8 @@ import { shortName } from "../agent-names.ts";
 import { referencedIds } from "../agent-written.ts";
 import { constraintText } from "../constraint-words.ts";
 import { parseIntervalMs } from "../duration.ts";
+import { adviceOf } from "../edits/advised-timeouts.ts";
 import { ALERT_KINDS, FAILURES_ONLY } from "../edits/alert.ts";
-import { soundsSecret } from "../secrets.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../validate/options.ts";
 import { type Agents, elementOf, type KnownAgent, sentenceElement, underOperationDefaults } from "./build.ts";
@@ -28,7 +28,8 @@ import {
   type Service,
   type Values,
 } from "./document.ts";
-import { KEPT_SECRET, settledElement } from "./settle.ts";
+import { hasKeptSecret, withKeptSecrets, withoutSecrets } from "./kept-secrets.ts";
+import { settledElement } from "./settle.ts";
 import { intentOf, isPlain } from "./state.ts";
 
 type Value = string | number | boolean;
@@ -68,24 +69,9 @@ const NAMELESS = new Set([
   "resource_set",
 ]);
 
-/** Whether a parameter is a secret that stands there for all to read. */
-function isOpenSecret({ parameters }: KnownAgent, name: string, value: string): boolean {
-  const type = parameters?.find((one) => one.name === name)?.type;
-  return (type === undefined ? soundsSecret(name) : type === "secret") && value !== "" && !value.startsWith("secret:");
-}
-
-/** All secrets that stand in a configuration for all to read. */
-export function openSecrets(element: Element, agents: Agents, agent: KnownAgent = { timeouts: {} }): string[] {
-  const { name = "", value = "", type } = element.attributes;
-  if (element.name === "nvpair") return isOpenSecret(agent, name, value) ? [value] : [];
-  const own = type === undefined ? agent : agents(element.attributes);
-  return element.children.flatMap((child) => openSecrets(child, agents, own));
-}
-
 /** In the type that the agent takes, so that the file compiles. */
 function parameterValues(pairs: Pairs, agent: KnownAgent): Values {
   const entries = Object.entries(pairs).map(([name, text]): [string, Value] => {
-    if (isOpenSecret(agent, name, text)) return [name, KEPT_SECRET];
     const type = agent.parameters?.find((one) => one.name === name)?.type;
     return [name, type === "integer" || type === "number" || type === "boolean" ? literalOf(text) : text];
   });
@@ -108,7 +94,9 @@ function operationWords(
   const own = operations.flatMap((operation): [string, string][] => {
     const { name = "", timeout } = operation.attributes;
     const isAdvised = timeout === (timeouts[name] ?? (name === "monitor" ? "20s" : undefined));
-    const isImplied = isAdvised && defaultTimeout?.(primitive.attributes, operation) === undefined;
+    // A timeout of the user may equal the advice. It still has to beat a default.
+    const isImplied =
+      isAdvised && adviceOf(operation) !== undefined && defaultTimeout?.(primitive.attributes, operation) === undefined;
     return timeout === undefined || isImplied ? [] : [[name, timeout]];
   });
   const said = own.length === 0 ? {} : { timeouts: Object.fromEntries(own) };
@@ -163,13 +151,14 @@ class Describer {
           ? [this.#collection(element)]
           : [];
     const found = worded.find((part) => this.#makes(part, element, RESOURCES, around));
-    return found ?? this.raw(element, RESOURCES, this.#agents(element.attributes));
+    return found ?? this.raw(element, RESOURCES);
   }
 
   #makes(part: Part, element: Element, above: readonly string[], around?: Collection["kind"]): boolean {
     const made = elementOf(part, this.#agents, around);
     const keepsIds = this.#referencedIn(made).length === this.#referencedIn(element).length;
-    return keepsIds && sameElement(settledElement(made, element, above), element);
+    const keepsSecrets = withKeptSecrets(made, element).lost.length === 0;
+    return keepsIds && keepsSecrets && sameElement(settledElement(made, element, above), element);
   }
 
   /** Operations are said in words, else by their attributes, else as elements. */
@@ -185,7 +174,7 @@ class Describer {
     const operations = childNamed(primitive, "operations");
     const rest = withoutComments(primitive.children).filter((child) => !said.includes(child) && child !== operations);
     const inPrimitive = [...RESOURCES, "primitive"];
-    const more = rest.map((child) => this.raw(child, inPrimitive, known));
+    const more = rest.map((child) => this.raw(child, inPrimitive));
     const common: Omit<Service, "more"> = {
       kind,
       ...{ id, agent, parameters: parameterValues(parameters.pairs, known) },
@@ -244,7 +233,7 @@ class Describer {
     const recipients = childrenNamed(element, "recipient");
     const isAddress = (one: Element): boolean =>
       one.children.length === 0 && one.attributes["description"] === undefined && !this.#isReferenced(one);
-    const addresses = recipients.every(isAddress) ? recipients : [];
+    const addresses = recipients.every(isAddress) && recipients.filter(hasKeptSecret).length <= 1 ? recipients : [];
     const said = [parameters.set, meta.set, isSimple ? selected : undefined, ...addresses];
     const rest = withoutComments(element.children).filter((child) => !said.includes(child));
     const part: Alert = {
@@ -290,26 +279,25 @@ class Describer {
     const [first] = sets;
     // The words make the set BOOTSTRAP, which must not overtake another one.
     const mayLead = section.name !== "crm_config" || sets.length === 1 || first?.attributes["id"] === BOOTSTRAP;
-    const { set, pairs } = first !== undefined && mayLead ? this.#firstPairs(section, first.name, known) : NO_SET;
+    const { set, pairs } =
+      first !== undefined && mayLead && !hasKeptSecret(first) ? this.#firstPairs(section, first.name, known) : NO_SET;
     const worded = hasMembers(pairs) ? set : undefined;
     return { values: valuesOf(pairs), rest: { ...section, children: sets.filter((one) => one !== worded) } };
   }
 
-  /** As it stands there. Ids that nobody refers to are left out where that says the same. */
-  raw(element: Element, above: readonly string[], agent: KnownAgent = { timeouts: {} }): RawElement {
-    const short = this.#element(element, agent, (id) => this.#wanted.has(id) || id === BOOTSTRAP);
-    return this.#makes(short, element, above) ? short : this.#element(element, agent, () => true);
+  /** As it stands there. Ids that nobody refers to are left out where that says the same. A secret is found again by its ids. */
+  raw(element: Element, above: readonly string[]): RawElement {
+    const short = this.#element(element, (id) => this.#wanted.has(id) || id === BOOTSTRAP);
+    return this.#makes(short, element, above) ? short : this.#element(element, () => true);
   }
 
-  #element(element: Element, agent: KnownAgent, needs: (id: string) => boolean): RawElement {
-    const { name: option = "", value = "" } = element.attributes;
-    const isHidden = element.name === "nvpair" && isOpenSecret(agent, option, value);
+  #element(element: Element, needs: (id: string) => boolean): RawElement {
     const attributes = Object.entries(element.attributes).flatMap(([name, text]): [string, Value][] => {
-      if (name === "id" && !needs(text) && NAMELESS.has(element.name)) return [];
-      return [[name, isHidden && name === "value" ? KEPT_SECRET : literalOf(text)]];
+      if (name === "id" && !needs(text) && NAMELESS.has(element.name) && !hasKeptSecret(element)) return [];
+      return [[name, literalOf(text)]];
     });
     const children = withoutComments(element.children).map((child) =>
-      isResource(child) ? this.part(child) : this.#element(child, agent, needs),
+      isResource(child) ? this.part(child) : this.#element(child, needs),
     );
     return { kind: "element", name: element.name, attributes: Object.fromEntries(attributes), children };
   }
@@ -340,7 +328,8 @@ const WORDED = new Set(["crm_config", "nodes", "resources", "constraints", "rsc_
 
 /** A cluster's configuration in the words of a file. */
 export function describeConfiguration(cib: Element, agents: Agents): ClusterDocument {
-  const configuration = intentOf(childNamed(cib, "configuration") ?? newElement("configuration"));
+  const intent = intentOf(childNamed(cib, "configuration") ?? newElement("configuration"));
+  const { configuration } = withoutSecrets(intent, agents);
   const describer = new Describer(configuration, agents);
   const section = (name: string): Element => childNamed(configuration, name) ?? newElement(name);
   const properties = describer.options(section("crm_config"), CLUSTER_PROPERTIES);

@@ -18,10 +18,8 @@ export function madeId(wanted: string): string {
   return `${MADE}${wanted.replaceAll(MADE, "")}`;
 }
 
-const isMade = (id: string | undefined): boolean => id === undefined || id.startsWith(MADE);
-
-/** The value of a parameter that the cluster has, and the file does not tell. */
-export const KEPT_SECRET = "secret:kept";
+/** Whether nobody has chosen this id. */
+export const isMade = (id: string | undefined): boolean => id === undefined || id.startsWith(MADE);
 
 /** Here it does not matter what stands first. */
 const UNORDERED = new Set([...OPTION_SETS, "operations", "configuration", "crm_config", "constraints", "nodes"]);
@@ -129,14 +127,7 @@ function withComments(
   return [...children.flatMap((child) => [...(over.get(child) ?? []), child]), ...waiting];
 }
 
-/** A secret that is to stay and is not there. */
-export interface LostSecret {
-  readonly resource: string;
-  readonly parameter: string;
-}
-
 class Settling {
-  readonly lost: LostSecret[] = [];
   /** Resources may go from one group to another. */
   readonly #resources = new Map<string, Element>();
 
@@ -154,14 +145,13 @@ class Settling {
     for (const section of childrenNamed(running, "resources")) collect(section);
   }
 
-  settle({ wanted, running }: Pair, above: readonly string[], owner = ""): Element {
-    const attributes = this.#attributes({ wanted, running }, owner, above.at(-1));
+  settle({ wanted, running }: Pair, above: readonly string[]): Element {
+    const attributes = this.#attributes({ wanted, running }, above.at(-1));
     const before = running?.children ?? [];
     const names = [...above, wanted.name];
-    const own = wanted.name === "primitive" || wanted.name === "alert" ? (attributes["id"] ?? "") : owner;
     const pairs = this.#pairs(wanted.children, before);
     const found = new Set(pairs.map((pair) => pair.running));
-    const made = pairs.map((pair) => [this.settle(pair, names, own), pair.running] as const);
+    const made = pairs.map((pair) => [this.settle(pair, names), pair.running] as const);
     const left = before.filter((child) => !found.has(child) && commentText(child) === undefined);
     const kept = new Map(
       left.flatMap((child) => {
@@ -187,12 +177,9 @@ class Settling {
     return children.some(({ name }) => name === "nvpair") ? { ...child, children } : undefined;
   }
 
-  #attributes({ wanted, running }: Pair, owner: string, parent: string | undefined): Readonly<Record<string, string>> {
-    const { id, ...told } = wanted.attributes;
+  #attributes({ wanted, running }: Pair, parent: string | undefined): Readonly<Record<string, string>> {
+    const { id, ...said } = wanted.attributes;
     const was = running?.attributes ?? {};
-    const isKept = told["value"] === KEPT_SECRET;
-    if (isKept && was["value"] === undefined) this.lost.push({ resource: owner, parameter: told["name"] ?? "" });
-    const said = isKept && was["value"] !== undefined ? { ...told, value: was["value"] } : told;
     if (wanted.name === "node") return { ...was, ...wanted.attributes };
     // Attributes of a namespace belong to XML, not to the configuration.
     const foreign = Object.fromEntries(Object.entries(was).filter(([name]) => /:|^xmlns$/.test(name)));
@@ -292,13 +279,13 @@ function withoutIdleMoves(configuration: Element, running: Element): Element {
   return withChildren(configuration, sections);
 }
 
-/** The configuration as the cluster is to have it, the secrets that it lacks for that, and the values of the file that belong to agents. */
+/** The configuration as the cluster is to have it, and the values of the file that belong to agents. */
 export function settle(
   file: Element,
   running: Element,
-): { readonly configuration: Element; readonly lost: readonly LostSecret[]; readonly ignored: readonly string[] } {
+): { readonly configuration: Element; readonly ignored: readonly string[] } {
   const { configuration: wanted, ignored } = applicable(file, running);
   const settling = new Settling(running, stateOf(running));
   const configuration = named(withoutIdleMoves(settling.settle({ wanted, running }, []), running));
-  return { configuration, lost: settling.lost, ignored };
+  return { configuration, ignored };
 }

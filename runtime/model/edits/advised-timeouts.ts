@@ -68,7 +68,11 @@ export function underDefaults(operation: Element, agent: Attributes, defaults: D
 const MAX_NAMED = 5;
 
 /** A warning if the default leaves operations of these primitives less time than their agents advise. */
-export function shortDefaultNotes(primitives: readonly Element[], defaults: DefaultTimeout): string[] {
+export function shortDefaultNotes(
+  primitives: readonly Element[],
+  defaults: DefaultTimeout,
+  remedy = 'systole resource update ID --op "stop timeout=DURATION"',
+): string[] {
   const short = primitives.flatMap((primitive) =>
     childrenNamed(childNamed(primitive, "operations"), "op").flatMap((operation) => {
       const [advice, timeout] = [adviceOf(operation), defaults(primitive.attributes, operation)];
@@ -80,7 +84,7 @@ export function shortDefaultNotes(primitives: readonly Element[], defaults: Defa
   if (named.length === 0) return [];
   const more = named.length > MAX_NAMED ? ` and ${named.length - MAX_NAMED} more` : "";
   return [
-    `Warning: the default timeout is shorter than the agent advises for ${named.slice(0, MAX_NAMED).join(", ")}${more}. A stop that times out gets its node fenced. To give an operation more time: systole resource update ID --op "stop timeout=DURATION"`,
+    `Warning: the default timeout is shorter than the agent advises for ${named.slice(0, MAX_NAMED).join(", ")}${more}. A stop that times out gets its node fenced. To give an operation more time: ${remedy}`,
   ];
 }
 

@@ -116,6 +116,30 @@ test("what commands and the cluster have set stays", async () => {
     assert.ok(out.includes(kept), kept);
 });
 
+test("a resource that was disabled at the export is disabled again, unless the file no longer says so", async () => {
+  assert.equal((await node.run("resource disable basket")).code, 0);
+  const { out } = await node.run("config export");
+  assert.equal((await node.run("resource enable basket")).code, 0);
+  write(out);
+  assert.match((await run("plan")).out, /target-role.*Stopped/);
+  write(exported);
+  assert.equal((await run("plan")).code, 0);
+});
+
+test("plan and apply warn of a default timeout below an agent's advice", async () => {
+  const warning = /default timeout is shorter .* of "fresh"/;
+  assert.equal((await node.run("resource create fresh dummy --no-wait")).code, 0);
+  assert.match((await node.run("defaults set timeout 1s --operations --plan")).out, warning);
+  exported = (await node.run("config export")).out;
+  write(exported);
+  assert.doesNotMatch((await run("plan")).out, warning);
+  const pair = 'element("nvpair", { name: "timeout", value: "1s" })';
+  const more = `more: [element("op_defaults", {}, [element("meta_attributes", {}, [${pair}])])],`;
+  write(exported.replace("{ cluster,", "{ cluster, element,").replace("resources: [", `${more} resources: [`));
+  assert.match((await run("plan")).out, warning);
+  assert.match((await run("apply --yes")).out, warning);
+});
+
 test("rules, alerts and awkward texts that commands have made are exported in typed form, and read again", async () => {
   for (const line of [
     "constraint add web rule score=-INFINITY not_defined pingd or pingd lt 1",

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { answerTool } from "../../../../runtime/compat/tools/tools.ts";
-import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
 import { diffElements } from "../../../../runtime/kernel/cib/diff.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element, element } from "../../../../runtime/kernel/cib/element.ts";
@@ -125,4 +125,10 @@ test("a default timeout beats the agent's advice for a new resource, and leaves 
   assert.deepEqual(planOf(file, cib), SAME);
   const renamed = configurationOf(evaluate(file.replace('"db"', '"other"')), cib, agents).configuration;
   assert.doesNotMatch(JSON.stringify(childNamed(renamed, "resources")), /"timeout"/);
+});
+
+test("a timeout of the user that equals the advice is exported, and an advised one is not", () => {
+  assert.match(exported(CIB), /timeouts: \{ stop: "90s" \}/);
+  const advised = parseXml(formatXml(CIB).replace("db-stop", "db-stop-advised-90s"));
+  assert.doesNotMatch(exported(advised), /90s/);
 });

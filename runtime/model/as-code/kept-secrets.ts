@@ -1,0 +1,155 @@
+// An exported file has `secret:kept` in the place of each value with a password. Applying the file takes the value from the element that it came from.
+// That element is never found by its position: sets and recipients can be deleted and reordered.
+
+import { commentText } from "../../kernel/cib/comment.ts";
+import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { parseIntervalMs } from "../duration.ts";
+import { markedIn } from "../secret-marks.ts";
+import { isDistinctive, secretsInRecipient, soundsSecret } from "../secrets.ts";
+import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
+import { isMade } from "./settle.ts";
+import { isPlain, OPTION_SETS } from "./state.ts";
+
+/** Stands for a value that the cluster has and the file does not show. */
+export const KEPT_SECRET = "secret:kept";
+
+type Parameters = readonly { readonly name: string; readonly type: string }[] | undefined;
+type ParametersOf = (agent: Element["attributes"]) => { readonly parameters?: Parameters };
+
+/** Many OCF agents declare a password as an ordinary string. */
+export function withPasswordTypes(parameters: NonNullable<Parameters>): NonNullable<Parameters> {
+  return parameters.map(({ name, type }) => ({
+    name,
+    type: type === "string" && /pass(?:w(?:or)?d|phrase)$/i.test(name) ? "secret" : type,
+  }));
+}
+
+/** The secrets in the value of a pair or recipient. */
+function secretsIn({ name: kind, attributes }: Element, parameters: Parameters, inAlerts: boolean): string[] {
+  const { name = "", value = "" } = attributes;
+  if ((kind !== "nvpair" && kind !== "recipient") || value === "" || value.startsWith("secret:")) return [];
+  const type = parameters?.find((one) => one.name === name)?.type;
+  if (type === undefined ? soundsSecret(name) : type === "secret") return [value];
+  return (inAlerts ? secretsInRecipient(value) : markedIn(value)).map((part) => (isDistinctive(part) ? part : value));
+}
+
+/** A configuration with `secret:kept` for each value that is or contains a secret, and those secrets. */
+export function withoutSecrets(
+  configuration: Element,
+  agents: ParametersOf,
+): { readonly configuration: Element; readonly secrets: readonly string[] } {
+  const secrets: string[] = [];
+  const hide = (element: Element, above: Parameters, inAlerts: boolean): Element => {
+    if (element.name === "utilization") return element;
+    const parameters = element.attributes["type"] === undefined ? above : agents(element.attributes).parameters;
+    const found = secretsIn(element, parameters, inAlerts);
+    secrets.push(...found);
+    const children = element.children.map((child) => hide(child, parameters, inAlerts || element.name === "alerts"));
+    return withChildren(found.length === 0 ? element : withAttributes(element, { value: KEPT_SECRET }), children);
+  };
+  return { configuration: hide(configuration, undefined, false), secrets };
+}
+
+/** Whether `secret:kept` stands in this element or below it. */
+export function hasKeptSecret({ attributes, children }: Element): boolean {
+  return attributes["value"] === KEPT_SECRET || children.some(hasKeptSecret);
+}
+
+/** A pair or a secret recipient, with the keys by which it is found again. */
+interface Slot {
+  readonly element: Element;
+  readonly owner: Element;
+  /** By its id, by the id of its parent, and by where it applies. The first two are absent without such an id. */
+  readonly keys: readonly string[];
+}
+
+const OWNERS: ReadonlySet<string> = new Set([...RESOURCE_ELEMENTS, "template", "alert", "node"]);
+
+function isSecretRecipient({ name, attributes: { value = "" } }: Element): boolean {
+  return name === "recipient" && (value === KEPT_SECRET || secretsInRecipient(value).length > 0);
+}
+
+function ruleKey({ name, attributes: { id, ...attributes }, children }: Element): unknown {
+  const terms = children.filter((child) => commentText(child) === undefined);
+  return [name, Object.entries(attributes).sort(), terms.map(ruleKey)];
+}
+
+/** What distinguishes an element from its siblings without an id. The score of a set does not: changing it only reorders the sets. */
+function scopeOf(element: Element): unknown {
+  const { name, interval, role, value } = element.attributes;
+  if (OPTION_SETS.has(element.name)) return [element.name, childrenNamed(element, "rule").map(ruleKey)];
+  if (element.name === "op") return [name, parseIntervalMs(interval), role];
+  return [element.name, isSecretRecipient(element) ? undefined : value];
+}
+
+function slotsIn(parent: Element, outer: Element = parent, path: readonly Element[] = []): Slot[] {
+  const [owner, above] = OWNERS.has(parent.name) ? [parent, []] : [outer, [...path, parent]];
+  return parent.children.flatMap((element) => {
+    // A file describes only the plain sets of a node.
+    if (parent.name === "node" && !isPlain(element)) return [];
+    const below = slotsIn(element, owner, above);
+    if (element.name !== "nvpair" && !isSecretRecipient(element)) return below;
+    const ids = [element, parent].map((one) => one.attributes["id"]).filter((id) => !isMade(id));
+    const keys = [...ids, above.map(scopeOf)].map((place) =>
+      JSON.stringify([owner.name === "node", owner.attributes["id"], element.name, element.attributes["name"], place]),
+    );
+    return [{ element, owner, keys }, ...below];
+  });
+}
+
+function byKey(slots: readonly Slot[]): ReadonlyMap<string, readonly Element[]> {
+  const found = new Map<string, Element[]>();
+  for (const { element, keys } of slots) {
+    for (const key of keys) if (found.get(key)?.push(element) === undefined) found.set(key, [element]);
+  }
+  return found;
+}
+
+/** A `secret:kept` for which the cluster has no value, or no single one. */
+export interface LostSecret {
+  readonly resource: string;
+  readonly parameter: string;
+  readonly isAmbiguous: boolean;
+}
+
+/** An element of a file, with the running value for each `secret:kept` whose origin is certain. */
+export function withKeptSecrets(
+  wanted: Element,
+  running: Element,
+): { readonly element: Element; readonly lost: readonly LostSecret[] } {
+  if (!hasKeptSecret(wanted)) return { element: wanted, lost: [] };
+  const slots = slotsIn(wanted);
+  const kept = slots.filter(({ element }) => element.attributes["value"] === KEPT_SECRET);
+  // A recipient that the file spells out is not the one that it hides.
+  const isSpelledOut = ({ element: { name, attributes }, owner }: Slot): boolean =>
+    name === "recipient" &&
+    attributes["value"] !== KEPT_SECRET &&
+    slots.some(
+      (one) =>
+        one.owner.attributes["id"] === owner.attributes["id"] &&
+        one.element.name === name &&
+        one.element.attributes["value"] === attributes["value"],
+    );
+  const [claims, origins] = [byKey(kept), byKey(slotsIn(running).filter((slot) => !isSpelledOut(slot)))];
+  const values = new Map<Element, string>();
+  const lost: LostSecret[] = [];
+  for (const { element, owner, keys } of kept) {
+    const [key = ""] = keys;
+    const [origin, ...others] = origins.get(key) ?? [];
+    const value = origin?.attributes["value"];
+    // Of a node's attributes, a file always has the first of each name.
+    const isAmbiguous =
+      value !== undefined && owner.name !== "node" && (others.length > 0 || claims.get(key)?.length !== 1);
+    const { id = "the cluster", uname: resource = id } = owner.attributes;
+    if (value !== undefined && !isAmbiguous) values.set(element, value);
+    else lost.push({ resource, parameter: element.attributes["name"] ?? "a recipient", isAmbiguous });
+  }
+  const filled = (element: Element): Element => {
+    const value = values.get(element);
+    return withChildren(
+      value === undefined ? element : withAttributes(element, { value }),
+      element.children.map(filled),
+    );
+  };
+  return { element: filled(wanted), lost };
+}
