@@ -13,6 +13,17 @@ const keptStateSchema = Type.Object({
   /** MACHINE.BOOT; empty where it is not known. */
   boot: Type.String(),
   services: Type.Array(Type.String()),
+  /** The agent of each service, so that one that is deleted meanwhile can still be probed. */
+  agents: Type.Optional(
+    Type.Array(
+      Type.Object({
+        id: Type.String(),
+        class: Type.String(),
+        provider: Type.Optional(Type.String()),
+        type: Type.String(),
+      }),
+    ),
+  ),
   /** Transient attributes: name and value. */
   attributes: Type.Array(Type.Tuple([Type.String(), Type.String()])),
 });

@@ -91,7 +91,20 @@ export interface StillStarting {
   readonly isStarting: true;
 }
 
-export type AgentOutcome = AgentAnswer & { readonly notes?: ParameterNotes };
+/** The meta attribute that marks the probe of a resource which is no longer configured. It has no parameters: the host knows those of the start. */
+export const DELETED_PROBE = "systole_deleted";
+
+/** Of a probe: the service runs, but was started with other parameters or another agent than the call has. */
+export interface Outdated {
+  /** As they stood in the CIB: references to secrets are not resolved. */
+  readonly parameters: Readonly<Record<string, string>>;
+  /** Only if the agent differs. */
+  readonly resource?: ResourceIdentity;
+  /** What the agent has read, where the answer is "failed" only because of the change. */
+  readonly state?: "running" | "promoted";
+}
+
+export type AgentOutcome = AgentAnswer & { readonly notes?: ParameterNotes; readonly outdated?: Outdated };
 
 type AgentAnswer =
   /** Of an agent that is a script: its exit code is its whole answer, and stands in the history as it is. */

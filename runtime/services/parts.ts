@@ -11,6 +11,7 @@ import { given } from "../kernel/members.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, KernelEffect, KernelInput, Standing } from "../kernel/messages.ts";
 import { faultPlanted } from "../kernel/planted-fault.ts";
+import { operationParameterNames } from "../model/cib/operation-parameters.ts";
 import { hasServices } from "../model/watchdog.ts";
 import { Alerts, type AlertsEffect } from "./alerts/alerts.ts";
 import { ArbiterWatch, type ArbiterWatchEffect } from "./arbiter/arbiter-watch.ts";
@@ -86,6 +87,7 @@ export class Parts {
     this.executor = new Executor({
       ...{ self, name: this.#name, incarnation, digest, nextCallId, planted },
       gatherMonitors: config.gatherMonitors === true,
+      operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
     });
     this.fencer = new Fencer({
       ...{ self, nodes, random: config.random, nextCallId, planted },

@@ -22,7 +22,7 @@ import type { InstanceSurroundings } from "./calls/instance.ts";
 import { ocfScripts } from "./calls/ocf-scripts.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
 import { ScriptAgents, type ScriptKind } from "./calls/script-agents.ts";
-import { StartedResources } from "./calls/started.ts";
+import { StartedResources, withStartParameters } from "./calls/started.ts";
 import { deferringStartup } from "./calls/startup.ts";
 import { systemServices } from "./calls/system-services.ts";
 import { CallWatch } from "./calls/watch.ts";
@@ -167,7 +167,8 @@ function agentPlanner(
   const started = new StartedResources(around.states);
   const agents = new AgentCalls(plugins, around, started);
   const scripts = new ScriptAgents(kinds, around, started);
-  return (call) => {
+  return (asked) => {
+    const call = withStartParameters(asked, started);
     if (scripts.answers(call)) return scripts.plan(call);
     onPlugin(call);
     return agents.plan(call);

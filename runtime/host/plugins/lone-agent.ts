@@ -67,7 +67,11 @@ export async function openLoneAgent(source: PluginSource, options: LoneAgentOpti
   return {
     manifest: running.manifest,
     mayRun: (resource) => started.of(resource).mayRun,
-    call: (call) => calls.make("resource-agent", call, agents.plan(call)),
+    async call(call) {
+      // The outcome is printed, and the earlier parameters may contain secrets.
+      const { outdated: _outdated, ...outcome } = await calls.make("resource-agent", call, agents.plan(call));
+      return outcome;
+    },
     async close() {
       await calls.close(CLOSE_GRACE_MS);
       await running.resident.close();

@@ -95,7 +95,12 @@ function keptOn(cib: Element, id: string): readonly string[] {
 }
 
 function unprobedOn(cib: Element, id: string): readonly string[] {
-  return keptOn(cib, id).filter((resource) => lastCallId(cib, id, resource) <= 0 && lineage(cib, resource).length > 0);
+  return keptOn(cib, id).filter((resource) => lastCallId(cib, id, resource) <= 0 && isConfigured(cib, resource));
+}
+
+/** Whether the configuration has this primitive, or the one that it is an instance of. */
+export function isConfigured(cib: Element, resource: string): boolean {
+  return lineage(cib, resource).length > 0;
 }
 
 /** Unmanaged services are listed before their node stops: the last nodes to leave have no quorum to write anything. */

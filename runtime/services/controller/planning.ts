@@ -8,6 +8,7 @@ import type { DisturbingPlan, Plan } from "../messages.ts";
 import { admittedNodes } from "../roster/admission.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../transition.ts";
 import type { Conductor } from "./conductor.ts";
+import { withDeletedServicesProbed } from "./deleted-services.ts";
 import type { Desk } from "./effects.ts";
 import { withKeptServicesProbed, withOnlyKeptProbes } from "./kept-services.ts";
 import { progressOf, type TransitionStatus } from "./moves.ts";
@@ -217,7 +218,7 @@ export class Planning {
     this.#count += 1;
     this.#tookMs = plan.tookMs ?? 0;
     this.#pace.made(sinceMs, this.#tookMs);
-    const graph = withoutDone(withOnlyKeptProbes(plan.graph, desk), cib);
+    const graph = withoutDone(withDeletedServicesProbed(withOnlyKeptProbes(plan.graph, desk), desk), cib);
     this.#parts.fences.timeoutMs = graph.stonithTimeoutMs;
     desk.writer.write(stayEdits(graph, cib, desk.config.nodes));
     // Each probe that finds a service running leads to a new plan. The finding has its own line in the log.

@@ -6,6 +6,7 @@
 // The scheduler only reads that there is a record: while the node is away, its services satisfy order constraints.
 
 import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/members.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { type KeptState, keptStateOf } from "../../model/kept-state.ts";
 import { KEPT_STATE, nodeRecord, nodeRecordEdits } from "../../model/node-records.ts";
@@ -13,7 +14,7 @@ import { REPORT_PREFIX } from "../../model/resource-report.ts";
 import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../attributes/edits.ts";
 import type { GraphAction } from "../transition.ts";
 import type { Desk } from "./effects.ts";
-import { activeResources } from "./history.ts";
+import { activeResources, historyOf } from "./history.ts";
 import { type ConfiguredNode, INCARNATION, isLeaving, statusBoot } from "./node-states.ts";
 import { isProbe } from "./operations.ts";
 import { Related } from "./related.ts";
@@ -49,7 +50,11 @@ function keptStateText(cib: Element, id: string): string | undefined {
     .map(({ attributes: { name = "", value = "" } }): [string, string] => [name, value])
     .filter(([name]) => survives(name));
   const incarnation = Number(nodeState(cib, id)?.attributes[INCARNATION] ?? 0);
-  return JSON.stringify({ incarnation, boot: statusBoot(cib, id), services, attributes } satisfies KeptState);
+  const agents = services.map((service) => {
+    const { class: agentClass = "", provider, type = "" } = historyOf(cib, id, service)?.attributes ?? {};
+    return { id: service, class: agentClass, ...given({ provider }), type };
+  });
+  return JSON.stringify({ incarnation, boot: statusBoot(cib, id), services, agents, attributes } satisfies KeptState);
 }
 
 /** The record of a member that is a later incarnation. */

@@ -17,6 +17,8 @@ export interface ExecutorConfig extends Plantable {
   readonly nextCallId: () => number;
   /** Whether recurring monitors that are due at nearly the same time start together (timetable.ts). */
   readonly gatherMonitors?: boolean;
+  /** The names of the parameters that the configuration sets for single operations of a resource (outdated.ts). */
+  readonly operationParameters?: (resource: string) => ReadonlySet<string>;
 }
 
 /** Operations of a stonith resource look whether its device answers. */

@@ -34,6 +34,7 @@ import {
   withoutResult,
 } from "./managed.ts";
 import { type Ending, OCF_GENERIC_ERROR } from "./ocf.ts";
+import { probeAsStarted } from "./outdated.ts";
 import { Requests } from "./requests.ts";
 import { agentCall, type Next, Run, seenAfter } from "./run.ts";
 import { Timetable } from "./timetable.ts";
@@ -425,8 +426,12 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       recurring.last = ending;
       if (last !== undefined && last.rc === ending.rc && last.status === ending.status) return;
     }
-    const { startedMs } = running.run;
-    this.#report(managed, operation, ending, startedMs, nowMs - startedMs, startedMs - running.waiting.arrivedMs);
+    const { startedMs, outdated } = running.run;
+    const reported =
+      outdated === undefined
+        ? operation
+        : probeAsStarted(operation, outdated, this.#config.operationParameters?.(managed.id) ?? new Set());
+    this.#report(managed, reported, ending, startedMs, nowMs - startedMs, startedMs - running.waiting.arrivedMs);
   }
 
   #report(

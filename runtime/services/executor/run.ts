@@ -18,7 +18,7 @@
 // configuration. So the operation counts as done, and keeps the error as its reason (model/failed-reload.ts).
 
 import { isReload } from "../../model/failed-reload.ts";
-import type { AgentCall, AgentOutcome, AgentVerb } from "../calls.ts";
+import type { AgentCall, AgentOutcome, AgentVerb, Outdated } from "../calls.ts";
 import type { Operation, OperationResult } from "../messages.ts";
 import {
   type Ending,
@@ -63,6 +63,8 @@ type AgentState = Extract<AgentOutcome, { outcome: "state" }>["state"];
 export class Run {
   readonly operation: Operation;
   readonly startedMs: number;
+  /** Set when a probe has found the service running as it was configured earlier. */
+  outdated: Outdated | undefined;
   #deadlineMs: number;
   /** When the last call was made. */
   #calledMs = 0;
@@ -176,6 +178,11 @@ export class Run {
   #acted(outcome: AgentOutcome, nowMs: number): Next {
     const { action } = this.operation;
     if (action === "notify") return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };
+    if (outcome.outdated !== undefined && action === "monitor" && this.operation.intervalMs === 0) {
+      this.outdated = outcome.outdated;
+      const { state } = outcome.outdated;
+      return { next: "end", ending: endingOf(state ? { outcome: "state", state } : outcome, this.#wasPromoted) };
+    }
     // The host, which knows better than an agent that was never called: nothing was ever started.
     if (outcome.outcome === "state" && action === "stop" && outcome.state === "stopped")
       return { next: "end", ending: { rc: OCF_OK, status: "done", reason: "" } };

@@ -21,8 +21,8 @@ class Rig extends Cluster {
   readonly home: number;
 
   /** The promoted `db`, `vip` and `web` run on the node `home`. */
-  constructor(count: number, home: number) {
-    super(count, CONFIGURATION);
+  constructor(count: number, home: number, configuration = CONFIGURATION) {
+    super(count, configuration);
     this.ids = this.nodes.map(({ id }) => id);
     this.home = home;
     this.start(...this.ids);
@@ -52,6 +52,20 @@ class Rig extends Cluster {
     if (others.length > 0) this.view(others, "left");
     this.run(1000);
     this.actions.length = 0;
+  }
+
+  deleteWeb(): void {
+    const edits = [
+      { edit: "delete", path: [{ name: "configuration" }, { name: "constraints" }, { name: "rsc_location", id: "l" }] },
+      { edit: "delete", path: [{ name: "configuration" }, { name: "resources" }, { name: "primitive", id: "web" }] },
+    ] as const;
+    this.input(1, { type: "change", request: { id: "delete", who: "test", why: "", edits } });
+    this.run(1000);
+  }
+
+  /** The verbs that have changed `web`. */
+  get doneToWeb(): string[] {
+    return this.actions.filter(({ resource }) => resource === "web").map(({ action }) => action);
   }
 
   comeBack(): void {
@@ -131,5 +145,73 @@ describe("a node that has left its services running", () => {
     rig.run(5000);
     assert.deepEqual([rig.attribute("master-db"), rig.where("db")], [undefined, ["n1", "n2", "n3"]]);
     assert.equal(keptStateOf(rig.node(1).machine.cib, `${rig.home}`), undefined);
+  });
+});
+
+describe("a service that is deleted while its node is away", () => {
+  const withProperty = (name: string) =>
+    CONFIGURATION.replace("</cluster_property_set>", `<nvpair id="p" name="${name}" value="false"/>$&`);
+
+  for (const [name, configuration, done] of [
+    ["is stopped when the node returns", CONFIGURATION, ["stop"]],
+    ["is stopped where probes are disabled", withProperty("enable-startup-probes"), ["stop"]],
+    ["runs on where orphans are not stopped", withProperty("stop-orphan-resources"), []],
+  ] as const) {
+    it(name, () => {
+      const rig = new Rig(3, 2, configuration);
+      rig.stopKeepingServices();
+      rig.deleteWeb();
+      rig.comeBack();
+      rig.run(20_000);
+      assert.deepEqual([rig.doneToWeb, rig.actions.length], [done, done.length]);
+      assert.equal(rig.xml(1).includes('<lrm_resource id="web"'), done.length === 0);
+      assert.equal(keptStateOf(rig.node(1).machine.cib, "2"), undefined);
+    });
+  }
+
+  it("is stopped after a restart of all nodes", () => {
+    const rig = new Rig(3, 2);
+    rig.stopKeepingServices();
+    rig.deleteWeb();
+    rig.start(...rig.ids);
+    rig.view(rig.ids);
+    rig.run(20_000);
+    assert.deepEqual([rig.doneToWeb, rig.where("web")], [["stop"], []]);
+  });
+});
+
+describe("a service that a probe finds with earlier parameters", () => {
+  /** Until it is stopped or reloaded, as the plugin host says it. */
+  function startedWith(rig: Rig, parameters: Record<string, string>, notes = {}): void {
+    rig.onAgentCall = (node, { resource, verb, intervalMs }) => {
+      const isProbe = node === "n2" && resource.id === "web" && verb === "monitor" && intervalMs === 0;
+      if (!isProbe || rig.doneToWeb.length > 0) return undefined;
+      return { outcome: "state", state: "failed", outdated: { parameters, state: "running" }, notes };
+    };
+  }
+
+  for (const [notes, done] of [
+    [{}, ["stop", "start"]],
+    [{ restart: [] }, ["reload"]],
+  ] as const) {
+    it(`gets the change by ${done.join(" and ")} when its node returns, without a failure`, () => {
+      const rig = new Rig(3, 2);
+      rig.stopKeepingServices();
+      startedWith(rig, { p: "old" }, notes);
+      rig.comeBack();
+      rig.run(20_000);
+      assert.deepEqual([rig.doneToWeb, rig.actions.length], [done, done.length]);
+      assert.equal(rig.whenEvent({ code: "monitor-failed" }), undefined);
+    });
+  }
+
+  it("is not disturbed by a cleanup if only its start operation has set them", () => {
+    const start = `<op id="s" name="start" interval="0"><instance_attributes id="s1"><nvpair id="s2" name="p" value="old"/></instance_attributes></op>`;
+    const rig = new Rig(3, 2, CONFIGURATION.replace('<op id="web-m"', `${start}$&`));
+    rig.actions.length = 0;
+    startedWith(rig, { p: "old" });
+    rig.input(1, { type: "request", request: { id: "cleanup", request: "cleanup", who: "test" } });
+    rig.run(10_000);
+    assert.deepEqual(rig.actions, []);
   });
 });

@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type AgentErrorCode, isAgentError, OCF_EXIT_CODES } from "../../../../sdk/mod.ts";
+import { given } from "../../../kernel/members.ts";
 import { withFailedReload } from "../../../model/failed-reload.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import type { AgentCall, AgentOutcome } from "../../../services/calls.ts";
@@ -276,10 +277,16 @@ export class AgentCalls {
     }
     if (isRecorded && change !== undefined && outcome.state !== "failed") {
       const reason = `It runs as it was started, and ${change}: it has to be restarted.`;
-      return { outcome: "state", state: "failed", reason };
+      const former = as.type === resource.type ? undefined : { ...resource, type: as.type };
+      const outdated = { parameters: as.parameters, state: outcome.state, ...given({ resource: former }) };
+      return { outcome: "state", state: "failed", reason, outdated };
     }
-    if (!isRecorded && ending === undefined && !isDeepStrictEqual(started.as?.parameters, parameters))
-      started.found({ ...as, permissions: manifest.permissions, by: "found" });
+    if (isRecorded || ending !== undefined || isDeepStrictEqual(started.as?.parameters, parameters)) return outcome;
+    // One that was only found is probed as it is configured now, but a change since then is still to be applied.
+    const found = outcome.state !== "failed" && started.as?.type === as.type ? started.as : undefined;
+    if (found && started.mayRunInThisBoot() && changeSince(as, instance, manifest, as.type, found.parameters))
+      return { ...outcome, outdated: { parameters: found.parameters } };
+    started.found({ ...as, permissions: manifest.permissions, by: "found" });
     return outcome;
   }
 

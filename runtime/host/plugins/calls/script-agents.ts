@@ -1,12 +1,14 @@
 // Performs AgentCalls for agents that are scripts: one program for each call, whose exit code is the answer. Each class of them is a `ScriptKind`.
 //
 // What runs is stopped as it was started, by the same agent with the same parameters, whatever the configuration says by now (started.ts).
+// A probe says when that differs from what is configured.
 
+import { isDeepStrictEqual } from "node:util";
 import { AgentError, isAgentError, type RunResult } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/members.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { isDistinctive, secretsInParameter } from "../../../model/secrets.ts";
-import type { AgentCall, AgentOutcome, ParameterNotes } from "../../../services/calls.ts";
+import { type AgentCall, type AgentOutcome, DELETED_PROBE, type ParameterNotes } from "../../../services/calls.ts";
 import { errorText } from "../../errors.ts";
 import { runCommand } from "../../programs/run.ts";
 import { redact } from "../catalogue/redact.ts";
@@ -56,6 +58,8 @@ const SUCCESS = 0;
 const NOT_RUNNING = 7;
 /** A monitor of what works, or of what is cleanly stopped. */
 const IS_STATE = new Set([SUCCESS, NOT_RUNNING, 8, 190, 191]);
+/** A probe that has not found the service: wrong arguments, not installed, not configured, not running. */
+const NOT_FOUND = new Set([2, 5, 6, NOT_RUNNING]);
 
 const STARTING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["start", "migrateFrom"]);
 const ENDING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["stop", "demote", "migrateTo"]);
@@ -104,10 +108,46 @@ export class ScriptAgents {
     if (verb === "veto") return { outcome: "done" };
     if (verb === "action") throw new AgentError("unimplemented", `${nameOf(resource)} has no operator actions.`);
     const started = this.#started.of(resource.id);
+    // Without a record there are no parameters to ask the agent with.
+    if (DELETED_PROBE in call.meta && started.as === undefined) return { outcome: "state", state: "stopped" };
     const as = runsAs(call, started);
+    const earlier = this.#earlierStart(call, started, as);
+    const outcome = await (earlier ? this.#probeChanged(call, as, earlier, signal) : this.#run(call, as, signal));
+    if (outcome.outcome === "exit") this.#remember(call, started, as, outcome.code);
+    return outcome;
+  }
+
+  /** Of a probe: how a script has started the service in this boot, if that is not what is configured. */
+  #earlierStart({ verb, intervalMs }: AgentCall, started: StartedResource, configured: RunsAs): RunsAs | undefined {
+    const { as } = started;
+    if (verb !== "monitor" || intervalMs > 0 || as === undefined || !this.#kindOf(as.type)) return undefined;
+    const isSame = as.type === configured.type && isDeepStrictEqual({ ...as.parameters }, { ...configured.parameters });
+    return isSame || !started.mayRunInThisBoot() ? undefined : as;
+  }
+
+  /** The new parameters may name another service, such as another address. Then only the earlier ones find what still runs. */
+  async #probeChanged(call: AgentCall, as: RunsAs, earlier: RunsAs, signal: AbortSignal): Promise<AgentOutcome> {
+    const probe = (how: RunsAs) =>
+      this.#run(call, how, signal).catch((error: unknown) => {
+        if (signal.aborted) throw error;
+        return this.#failed(call, error);
+      });
+    const first = await probe(as);
+    const isMissed = first.outcome === "error" || (first.outcome === "exit" && NOT_FOUND.has(first.code));
+    const last = isMissed ? await probe(earlier) : first;
+    if (last.outcome !== "exit" || last.code === NOT_RUNNING || !IS_STATE.has(last.code)) return first;
+    const resource = earlier.type === as.type ? undefined : { id: call.resource.id, ...identityOf(earlier.type) };
+    return { ...last, outdated: { parameters: earlier.parameters, ...given({ resource }) } };
+  }
+
+  async #run(call: AgentCall, as: RunsAs, signal: AbortSignal): Promise<AgentOutcome> {
+    const { resource, verb } = call;
+    const started = this.#started.of(resource.id);
     const kind = this.#kindOf(as.type);
     if (kind === undefined) throw new AgentError("not-installed", `${resource.id}: nothing here runs ${as.type}.`);
-    const { given: parameters, secrets } = resolveSecrets(as.parameters, ENDING.has(verb) ? undefined : resource.id);
+    // The secret of an earlier configuration may be gone.
+    const mustWork = ENDING.has(verb) || as === started.as || DELETED_PROBE in call.meta;
+    const { given: parameters, secrets } = resolveSecrets(as.parameters, mustWork ? undefined : resource.id);
     const wanted = { ...call, parameters, resource: { id: resource.id, ...identityOf(as.type) } };
     const { childEnvironment } = this.#around;
     const around = { signal, childEnvironment, isAgent: true };
@@ -130,7 +170,6 @@ export class ScriptAgents {
     }
     const { code, reason } = kind.answer(result, call);
     this.#log(call, result, code, hidden);
-    this.#remember(call, started, as, code);
     return { outcome: "exit", code, reason: oneLine(redact(reason, hidden), 300), ...given({ notes }) };
   }
 

@@ -5,6 +5,7 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
 import type { Permissions } from "../../../../sdk/permissions.ts";
+import { type AgentCall, DELETED_PROBE } from "../../../services/calls.ts";
 import { bootId } from "../../processes/proc.ts";
 import type { InstanceState, StateStore } from "../capabilities/state.ts";
 
@@ -59,6 +60,12 @@ function read(state: InstanceState): RunsAs | undefined {
   if (written === undefined) return undefined;
   const parsed: unknown = JSON.parse(written);
   return record.Check(parsed) ? parsed : undefined;
+}
+
+/** The probe of a deleted resource gets the parameters of its start. Any other call stays as it is. */
+export function withStartParameters(call: AgentCall, started: StartedResources): AgentCall {
+  if (!(DELETED_PROBE in call.meta)) return call;
+  return { ...call, parameters: started.of(call.resource.id).as?.parameters ?? call.parameters };
 }
 
 /** What may run on this node. */

@@ -124,6 +124,26 @@ test("what runs is stopped as it was started, in the node's next life, too", asy
   assert.ok(!next.answers(other));
 });
 
+test("a probe finds what was started with other parameters, and names them", async () => {
+  const file = `${folder}/address-$OCF_RESKEY_ip`;
+  install("address", `case $1 in start) touch ${file};; stop) rm ${file};; *) [ -e ${file} ] || exit 7;; esac`);
+  const secret = join(folder, "secret");
+  writeFileSync(secret, "one");
+  const parameters = { ip: "1", key: `secret:file:${secret}` };
+  const probe = async (more: Partial<AgentCall>) => {
+    const outcome = await call(life(), callOf("address", "monitor", more));
+    return ["code" in outcome && outcome.code, outcome.outdated];
+  };
+  await call(life(), callOf("address", "start", { parameters }));
+  writeFileSync(secret, "two");
+  assert.deepEqual(await probe({ parameters }), [0, undefined], "a new secret is no change");
+  assert.deepEqual(await probe({ parameters: { ...parameters, more: "x" } }), [0, { parameters }]);
+  rmSync(secret);
+  assert.deepEqual(await probe({ parameters: { ip: "2" } }), [0, { parameters }], "another address");
+  await call(life(), callOf("address", "stop", { parameters: { ip: "2" } }));
+  assert.deepEqual(await probe({ parameters: { ip: "2" } }), [7, undefined]);
+});
+
 test("a late agent is killed with all that it has started; what a start leaves behind lives on", async () => {
   const pids = join(folder, "pids");
   install("slow", `sleep 1000 & echo $! > ${pids}; echo "still waiting" >&2; sleep 1000`);

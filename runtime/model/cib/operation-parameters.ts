@@ -1,0 +1,21 @@
+// Parameters that the configuration sets for single operations of a resource.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "./configuration.ts";
+import { lastWritten } from "./moment.ts";
+import { baseId, isResource, primitivesIn, primitivesOf, readResource } from "./resources.ts";
+
+/** The names of the parameters that any <op> of a resource sets, whatever its rules say. */
+export function operationParameterNames(cib: Element, resource: string): ReadonlySet<string> {
+  const configuration = configurationAt(cib, lastWritten(cib));
+  const resolved = (part: Element): Element => configuration.input.resolve(part) ?? part;
+  const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
+  const primitive = tops
+    .filter((top) => primitivesIn(top).some(({ attributes }) => attributes["id"] === baseId(resource)))
+    .flatMap((top) => primitivesOf(readResource(configuration, top)))
+    .find(({ id }) => id === baseId(resource));
+  const operations = childrenNamed(primitive?.config, "operations").flatMap((list) => resolved(list).children);
+  const sets = operations.flatMap((operation) => childrenNamed(operation, "instance_attributes"));
+  const pairs = sets.flatMap((set) => childrenNamed(resolved(set), "nvpair"));
+  return new Set(pairs.map((pair) => resolved(pair).attributes["name"] ?? ""));
+}
