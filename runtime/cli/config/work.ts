@@ -81,7 +81,8 @@ async function prepare(io: CliIo, client: ApiClient, file: string, force: boolea
     return `${places.get(id) ?? file}: ${id === "" ? problemText(problem) : `${id}: ${problem.text}`}`;
   };
   const next = { ...cib, children: cib.children.map((child) => (child === running ? configuration : child)) };
-  const wrong = validateCib(next).filter(({ severity }) => severity === "error");
+  const problems = validateCib(next);
+  const wrong = problems.filter(({ severity }) => severity === "error");
   if (wrong.length > 0) throw invalid(`The cluster cannot be what ${file} says:`, wrong.map(sentence));
   refuseBlotted(diffElements(running, configuration), file);
   const warnings = await refuseUnusable(client, configuration, running, { force, sentence });
@@ -93,7 +94,8 @@ async function prepare(io: CliIo, client: ApiClient, file: string, force: boolea
     lines: [...clean(lines), ...times.map(interruptionText)],
     data: { ...data, changes: clean(data.changes) },
   };
-  const all = [...read.notes, ...notes, ...warnings, ...shortDefaultWarnings(next, agents)];
+  const cycles = problems.filter(({ code }) => code === "order-cycle").map(sentence);
+  const all = [...read.notes, ...notes, ...warnings, ...cycles, ...shortDefaultWarnings(next, agents)];
   return { version, cib, configuration, next, preview, warnings: all };
 }
 

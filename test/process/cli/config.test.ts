@@ -140,6 +140,13 @@ test("plan and apply warn of a default timeout below an agent's advice", async (
   assert.match((await run("apply --yes")).out, warning);
 });
 
+test("plan warns of orders that form a cycle", async () => {
+  write(`import { cluster, resource } from "systole/config";
+const resources = ["a", "b", "c"].map((id) => resource(id, "dummy"));
+export default cluster({ resources, constraints: ["a before b", "b before c", "c before a"] });`);
+  assert.match((await run("plan")).out, /Orders form a cycle/);
+});
+
 test("rules, alerts and awkward texts that commands have made are exported in typed form, and read again", async () => {
   for (const line of [
     "constraint add web rule score=-INFINITY not_defined pingd or pingd lt 1",
