@@ -1,10 +1,14 @@
 // `systole export …`: what of Systole can be used elsewhere.
 
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import type { CliIo } from "../io.ts";
 import { family, verb } from "../options.ts";
 import type { ExportFlags } from "./export-file.ts";
 import type { ExportFenceFlags } from "./export-work.ts";
+
+/** The manual pages are made on another machine, so they describe the default instead of showing it. */
+const nodeOption = (): Option =>
+  new Option("--node <path>", "the Node.js that starts it").default(process.execPath, "the one that runs this command");
 
 /** The commands. */
 export function exportCommand(io: CliIo): Command {
@@ -17,7 +21,7 @@ export function exportCommand(io: CliIo): Command {
       .argument("<device>", "a fence device of the release, or a file or folder with one of yours")
       .argument("<folder>", "where to write it")
       .option("--as <name>", "its name; with that of a known agent, it takes the options of that agent")
-      .option("--node <path>", "the Node.js that starts it", process.execPath)
+      .addOption(nodeOption())
       .option("--overwrite", "also when there is such a file already")
       .action(async (device: string, folder: string, options: ExportFenceFlags) =>
         (await import("./export-work.ts")).exportFence(io, options, device, folder),
@@ -28,7 +32,7 @@ export function exportCommand(io: CliIo): Command {
     ])
       .argument("<agent>", "an agent of the release, or a file or folder with one of yours")
       .argument("<folder>", "where to write it; its name is that of the agent")
-      .option("--node <path>", "the Node.js that starts it", process.execPath)
+      .addOption(nodeOption())
       .option("--overwrite", "also when there is such a file already")
       .action(async (agent: string, folder: string, options: ExportFlags) =>
         (await import("./export-ocf.ts")).exportOcf(io, options, agent, folder),

@@ -67,9 +67,12 @@ function argumentName(argument: Argument): string {
   return argument.required ? `<${argument.name()}>` : `[${argument.name()}]`;
 }
 
-function choices({ argChoices, defaultValue }: Argument | Option): string {
+function choices({ argChoices, defaultValue, defaultValueDescription }: Argument | Option): string {
   const one = argChoices === undefined ? [] : [`one of ${argChoices.join(", ")}`];
-  const preset = defaultValue === undefined || typeof defaultValue === "boolean" ? [] : [`default ${defaultValue}`];
+  const preset =
+    defaultValue === undefined || typeof defaultValue === "boolean"
+      ? []
+      : [`default ${defaultValueDescription ?? defaultValue}`];
   return [...one, ...preset].join("; ");
 }
 
