@@ -36,7 +36,7 @@ let calls = 0;
 
 async function ask(kind: string, type: string, verb: AgentCall["verb"]): Promise<AgentOutcome> {
   calls += 1;
-  const call = { id: calls, resource: { id: `r-${type}`, class: kind, type }, verb, parameters: {}, meta: {} };
+  const call = { id: calls, resource: { id: `${kind}-${type}`, class: kind, type }, verb, parameters: {}, meta: {} };
   const plan = agents.plan({ ...call, timeoutMs: 10_000, intervalMs: 0 });
   return await plan.perform(new Lifetime()).catch((error: unknown) => plan.failed(error));
 }
