@@ -69,9 +69,10 @@ function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.?!]$/.test(text) ? "" : "."}`;
 }
 
-function more({ argChoices, defaultValue }: Argument | Option): string {
+function more({ argChoices, defaultValue, defaultValueDescription }: Argument | Option): string {
   const choices = argChoices === undefined ? [] : [`one of ${argChoices.map((word) => `\`${word}\``).join(", ")}`];
-  const without = defaultValue === undefined || defaultValue === true ? [] : [`default \`${defaultValue}\``];
+  const shown = defaultValueDescription ?? `\`${defaultValue}\``;
+  const without = defaultValue === undefined || defaultValue === true ? [] : [`default ${shown}`];
   const both = [...choices, ...without];
   return both.length === 0 ? "" : ` (${both.join("; ")})`;
 }
