@@ -56,7 +56,7 @@ export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(li
   const client = await connectApi(fake.socket);
   const forwarded = Object.fromEntries(
     Object.keys(API).map((method) => [method, (params: never) => client.call(method as ApiMethod, params)]),
-  ) as unknown as ApiHandlers;
+  );
   const handlers: ApiHandlers = {
     ...forwarded,
     async status() {
