@@ -76,6 +76,7 @@ test("from empty directories to a running service", { skip }, async (t) => {
   assert.match(await does(3, "cluster", "join", token, ...place(3), ...addresses(3)), /which has 3 nodes here/);
   assert.match((await run(3, "cluster", "join", token, ...place(3), ...addresses(3))).err, /belongs to a cluster/);
 
+  assert.equal((await does(3, "defaults", "get", "resource-stickiness")).trim(), "1");
   await does(3, "property", "set", "stonith-enabled", "false");
   assert.match(await does(2, "resource", "create", "web", "dummy"), /runs on n\d now/);
   assert.match(await does(1, "status"), /quorum \(3 of 3 votes\)/);

@@ -35,6 +35,7 @@ import {
 import { askToJoin } from "./join-client.ts";
 import { readAddress } from "./member-work.ts";
 import { startThisNode } from "./start-node.ts";
+import { setInitialStickiness } from "./stickiness.ts";
 
 /** What is said of this machine. */
 export interface MachineFlags {
@@ -191,6 +192,7 @@ export async function initCluster(io: CliIo, options: InitFlags, cluster: string
   const { client, how } = await startThisNode(config);
   try {
     await untilMember(client);
+    await setInitialStickiness(io, client);
     const { token, untilEpochMs } = await client.call("invite", { who: whoAsks(io), forMs: FIRST_TOKEN_MS });
     const lines = [`The cluster ${cluster} runs, with ${node} as its first node. ${how}`];
     const next = `Run this on ${config.quorum.twoNode ? "the second" : "each further"} machine, within an hour:\n  systole cluster join ${token}`;

@@ -29,6 +29,7 @@ import type { Goal } from "../wait/goal.ts";
 import { whoAsks } from "../who-asks.ts";
 import { leftRunning } from "./left-running.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
+import { warnWithoutStickiness } from "./stickiness.ts";
 import { refuseIfVetoed, type VetoOptions } from "./veto.ts";
 
 function nodeMeant(client: ApiClient, node: string | undefined): string {
@@ -77,6 +78,7 @@ async function leaveServicesAlone(io: CliIo, client: ApiClient, isForced: boolea
     'Use "systole stop": the services then move to other nodes first.',
   );
   await checkQuorumLoss(io, client, isForced);
+  await warnWithoutStickiness(io, client);
   const about = {
     request: "attribute",
     node: client.hello.node,

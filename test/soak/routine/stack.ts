@@ -30,7 +30,8 @@ echo 'server { listen 80; server_name ${WEB_IP}; root /srv/site; access_log off;
 echo 'server { listen 127.0.0.1:8081; return 200; access_log off; }' > /etc/nginx/conf.d/health.conf
 cd /srv; systole new resource-agent marker`;
 
-const webScript = (disk: string): string => `systole plugin add ${PLUGIN} --yes
+const webScript = (disk: string): string => `systole defaults set resource-stickiness 1
+systole plugin add ${PLUGIN} --yes
 systole resource create ping ping --clone --param hosts=192.0.2.254 --wait
 systole resource create web-disk filesystem --param device=${disk} --param directory=/srv/site --param type=ext4 --disabled
 systole resource create web-ip ip-address --param address=${WEB_IP}/24 --param device=eth0 --disabled
