@@ -84,7 +84,7 @@ const SHORT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
 /** Plugins and the program that they run in import nothing but what is pure computation (`node:crypto`). */
 const CLOSED = { ...OPTIONS, platform: "neutral", banner: {}, external: ["node:*"] };
 
-/** These go into bundles of others, which hold nothing but what may run in a sandbox: runtime/host/plugins/package/release-module.ts. */
+/** These go into bundles of others, which hold nothing but what may run in a sandbox: runtime/plugin-host/package/release-module.ts. */
 const MODULE_OPTIONS = {
   entryPoints: {
     sdk: "sdk/mod.ts",
@@ -139,10 +139,10 @@ const changed = Math.max(...SOURCES.map((source) => newest(join(ROOT, source))))
 if (changed >= built) {
   const programs = {
     systole: join(ROOT, "runtime/cli/main.ts"),
-    pulse: join(ROOT, "runtime/host/pulse-worker.ts"),
-    planner: join(ROOT, "runtime/host/planner/worker.ts"),
+    pulse: join(ROOT, "runtime/node/network/worker.ts"),
+    planner: join(ROOT, "runtime/node/planner/worker.ts"),
     "demo-web": join(ROOT, "runtime/cli/demo/web-server.ts"),
-    "closed-check": join(ROOT, "runtime/host/plugins/package/closed-worker.ts"),
+    "closed-check": join(ROOT, "runtime/plugin-host/package/closed-worker.ts"),
   };
   const started = new Date();
   try {
@@ -152,16 +152,16 @@ if (changed >= built) {
     await build({
       ...CLOSED,
       minify: true,
-      entryPoints: { guest: join(ROOT, "runtime/host/plugins/sandbox/guest/main.ts") },
+      entryPoints: { guest: join(ROOT, "runtime/plugin-host/sandbox/guest/main.ts") },
     });
-    // Scripts that whoever has an exported agent runs without this package: runtime/host/plugins/package/standalone.ts.
+    // Scripts that whoever has an exported agent runs without this package: runtime/plugin-host/package/standalone.ts.
     for (const [name, globalName] of [
       ["fence-agent", "systoleFenceAgent"],
       ["ocf-agent", "systoleOcfAgent"],
     ])
       await build({
         ...OPTIONS,
-        entryPoints: { [name]: join(ROOT, `runtime/${name}/main.ts`) },
+        entryPoints: { [name]: join(ROOT, `runtime/standalone/${name}/main.ts`) },
         outExtension: { ".js": ".js" },
         format: "iife",
         globalName,
@@ -177,7 +177,7 @@ if (changed >= built) {
     const testing = {
       "sdk-testing": join(ROOT, "sdk/testing/mod.ts"),
       "sdk-testing-register": join(ROOT, "sdk/testing/register.ts"),
-      "kit-hooks": join(ROOT, "runtime/host/plugins/kit/hooks.ts"),
+      "kit-hooks": join(ROOT, "runtime/plugin-host/kit/hooks.ts"),
       testing: join(ROOT, "runtime/testing/mod.ts"),
       conform: join(ROOT, "sdk/testing/conformance/program.ts"),
     };

@@ -1,17 +1,17 @@
 // A node as a process of its own: `systole node CONFIG`. Signals, last words, exit code.
 
 import { resolve } from "node:path";
-import { EXIT, errorText } from "./host/errors.ts";
-import { forgetLastWords, leaveLastWords } from "./host/last-words.ts";
-import { compiledAhead, tendMemory } from "./host/memory.ts";
-import { endProcess } from "./host/native.ts";
-import { adoptOrphans } from "./host/orphans.ts";
-import { isDelegated } from "./host/own-unit.ts";
-import { prepareControlGroups } from "./host/plugins/sandbox/cgroup.ts";
-import { takePrecedence } from "./host/precedence.ts";
-import { endByForce } from "./host/processes/forced-end.ts";
-import { claimNode } from "./host/processes/marks.ts";
 import type { RunningNode } from "./main.ts";
+import { isDelegated } from "./node/diagnostics/own-unit.ts";
+import { EXIT, errorText } from "./os/errors.ts";
+import { forgetLastWords, leaveLastWords } from "./os/exit-reason.ts";
+import { compiledAhead, tendMemory } from "./os/memory.ts";
+import { endProcess } from "./os/native.ts";
+import { adoptOrphans } from "./os/orphans.ts";
+import { endByForce } from "./os/processes/forced-end.ts";
+import { claimNode } from "./os/processes/marks.ts";
+import { takePrecedence } from "./os/scheduling-priority.ts";
+import { prepareControlGroups } from "./plugin-host/sandbox/cgroup.ts";
 
 /** After the end, files and sockets get this long to close. */
 const CLOSE_TIMEOUT_MS = 2_000;
@@ -31,7 +31,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   // The pulse's thread may be inside of a native library, whatever the node ends for.
   process.on("exit", endProcess);
   const { startNode } = await compiledAhead(() => import("./main.ts"));
-  const { loadConfig } = await import("./host/config.ts");
+  const { loadConfig } = await import("./node/config/config.ts");
   const config = loadConfig(configFile);
   claimNode(config.stateDirectory);
   adoptOrphans();

@@ -26,7 +26,7 @@ const SLOW = [
 const SMOKE = ["process/demo.test.ts", "process/readme.test.ts"];
 
 /** Code that may read the date or the time zone. Kernel, model and services have no clock, which test/tidy.test.ts checks. */
-const DATED = ["process/host/log", "process/host/plugins/trust/signature", "golden/", "unit/", "docs/"];
+const DATED = ["process/os/log", "process/plugin-host/trust/signature", "golden/", "unit/", "docs/"];
 const TIMELESS = ["golden/kernel/", "unit/kernel/", "unit/model/", "unit/services/"];
 
 const isIn = (file: string, prefixes: readonly string[]): boolean => prefixes.some((prefix) => file.startsWith(prefix));

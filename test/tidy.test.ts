@@ -7,11 +7,12 @@ import { builtinModules } from "node:module";
 import { dirname, join, relative, sep } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { parseSync, Visitor } from "oxc-parser";
+import { parseSync, type Span, Visitor } from "oxc-parser";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const MAX_FUNCTION_LINES = 70;
 const MAX_FILE_LINES = 500;
+const MAX_DIRECTORY_FILES = 30;
 
 interface Import {
   readonly specifier: string;
@@ -85,25 +86,40 @@ function layer(path: string): string {
   return parts[1] ?? path;
 }
 
-/** Who may import whom; the drawing stands in docs/internals/architecture.md. */
+/** The layers of the program, lowest first. Each may import those before it; the drawing is in docs/internals/architecture.md. */
+const LAYERS = [
+  "kernel",
+  "model",
+  "services",
+  "compat",
+  "os",
+  "plugin-host",
+  "protocol",
+  "node",
+  "client",
+  "api",
+  "standalone",
+  "main",
+  "cli",
+];
+
+/** Layers from `os` upward may also import the SDK. */
+function layersUpTo(name: string): string[] {
+  const lower = LAYERS.slice(0, LAYERS.indexOf(name) + 1);
+  return lower.includes("os") ? ["sdk", ...lower] : lower;
+}
+
 const ALLOWED: Readonly<Record<string, readonly string[]>> = {
+  ...Object.fromEntries(LAYERS.map((name) => [name, layersUpTo(name)])),
+  os: ["sdk", "kernel", "model", "os"],
+  standalone: [...layersUpTo("node"), "standalone"],
   sdk: ["sdk"],
   plugins: ["sdk", "plugins"],
   templates: ["sdk", "config", "testing", "templates"],
   packaging: ["packaging"],
   config: ["config"],
-  kernel: ["kernel"],
-  model: ["kernel", "model"],
-  services: ["kernel", "model", "services"],
-  compat: ["kernel", "model", "services", "compat"],
-  host: ["sdk", "kernel", "model", "services", "compat", "host"],
-  api: ["sdk", "kernel", "model", "services", "compat", "host", "api"],
-  "fence-agent": ["sdk", "kernel", "model", "compat", "host", "fence-agent"],
-  "ocf-agent": ["sdk", "kernel", "model", "services", "compat", "host", "ocf-agent"],
   sim: ["kernel", "model", "services", "sim"],
   testing: ["config", "sdk", "plugins", "kernel", "model", "services", "sim", "testing"],
-  main: ["sdk", "kernel", "model", "services", "compat", "host", "api", "main"],
-  cli: ["sdk", "kernel", "model", "services", "compat", "host", "api", "main", "fence-agent", "ocf-agent", "cli"],
 };
 
 /** Pure packages that pure layers may use besides their own files. */
@@ -300,17 +316,17 @@ test("the release's plugins touch the world through ctx only", () => {
 
 /** Files that go through attribute sets without asking which value is in effect, and why they may. */
 const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
-  "runtime/cli/simulate/history-edit.ts": "edits the status as crm_simulate does",
-  "runtime/cli/simulate/status-edit.ts": "edits the status as crm_simulate does",
+  "runtime/compat/simulate/history-edit.ts": "edits the status as crm_simulate does",
+  "runtime/compat/simulate/status-edit.ts": "edits the status as crm_simulate does",
   "runtime/compat/tools/attributes.ts": "writes into the set that crm_attribute names",
-  "runtime/host/known-secrets.ts": "a secret is one in every set",
-  "runtime/host/plugins/catalogue/secret-names.ts": "a secret is one in every set",
-  "runtime/host/plugins/catalogue/parameter-check.ts": "checks every value, in effect or not",
-  "runtime/host/plugins/catalogue/use-check.ts": "checks every value, in effect or not",
-  "runtime/host/rival-things.ts": "every address and disk that another cluster may use counts",
+  "runtime/node/diagnostics/known-secrets.ts": "a secret is one in every set",
+  "runtime/plugin-host/catalogue/secret-names.ts": "a secret is one in every set",
+  "runtime/plugin-host/catalogue/parameter-check.ts": "checks every value, in effect or not",
+  "runtime/plugin-host/catalogue/use-check.ts": "checks every value, in effect or not",
+  "runtime/node/diagnostics/managed-objects.ts": "every address and disk that another cluster may use counts",
   "runtime/services/attributes/edits.ts": "transient attributes, which the cluster writes",
-  "runtime/services/controller/kept-services.ts": "rewrites every pair of one name for a plan",
-  "runtime/services/controller/unexpected.ts": "compares two documents",
+  "runtime/services/controller/maintenance/kept-services.ts": "rewrites every pair of one name for a plan",
+  "runtime/services/controller/planning/unexpected-changes.ts": "compares two documents",
   "runtime/services/controller/voters.ts": "state that all nodes must read alike, whatever their clocks say",
   "runtime/services/guard.ts": "judges which pairs an edit touches",
 };
@@ -346,7 +362,7 @@ test("only model/ and the scheduler interpret attribute sets", () => {
 test("time is given to work by withDeadline only", () => {
   const wrong = sources.flatMap(({ path, text }) =>
     [...text.matchAll(/^(?!\s*(?:\/\/|\*|\/\*)).*\bAbortSignal\s*\.\s*(timeout|any)\b/gm)].map(
-      ([, name]) => `${path} uses AbortSignal.${name}: runtime/host/deadline.ts says what is wrong with it`,
+      ([, name]) => `${path} uses AbortSignal.${name}: runtime/os/deadline.ts says what is wrong with it`,
     ),
   );
   assert.deepEqual(wrong, []);
@@ -363,8 +379,13 @@ test("a function fits one screen and a file has one reason to exist", () => {
   for (const source of sources) {
     const lines = source.text.split("\n").length - 1;
     if (lines > MAX_FILE_LINES) long.push(`${source.path}: ${lines} lines`);
-    const measure = (node: { start: number; end: number; body?: unknown }): void => {
-      const length = source.text.slice(node.start, node.end).split("\n").length;
+    const linesOf = ({ start, end }: Span): number => source.text.slice(start, end).split("\n").length;
+    const literals: Span[] = [];
+    new Visitor({ ObjectExpression: (node) => void literals.push(node) }).visit(source.program);
+    const measure = (node: Span): void => {
+      // One table of members is read at a glance, however long it is.
+      const inside = literals.filter(({ start, end }) => start > node.start && end < node.end);
+      const length = linesOf(node) - Math.max(0, ...inside.map((literal) => linesOf(literal) - 1));
       if (length > MAX_FUNCTION_LINES) {
         long.push(
           `${source.path}:${source.text.slice(0, node.start).split("\n").length}: a function of ${length} lines`,
@@ -376,6 +397,12 @@ test("a function fits one screen and a file has one reason to exist", () => {
     );
   }
   assert.deepEqual(long, []);
+});
+
+test("no directory has more than 30 source files", () => {
+  const directories = sources.map(({ path }) => dirname(path));
+  const isCrowded = (directory: string) => directories.filter((one) => one === directory).length > MAX_DIRECTORY_FILES;
+  assert.deepEqual([...new Set(directories)].filter(isCrowded), []);
 });
 
 test("private members are written with #, which holds at run time too", () => {

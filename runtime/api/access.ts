@@ -3,11 +3,11 @@
 
 import type { Socket } from "node:net";
 import { hostname } from "node:os";
-import { SystoleError } from "../host/errors.ts";
-import { type Peer, peerOf } from "../host/native.ts";
-import { findUserName, type Group } from "../host/system-names.ts";
-import type { ApiMethod } from "./schema.ts";
-import { thisUser } from "./who.ts";
+import { thisUser } from "../client/caller.ts";
+import { SystoleError } from "../os/errors.ts";
+import { type Peer, peerOf } from "../os/native.ts";
+import { findUserName, type Group } from "../os/system-names.ts";
+import type { ApiMethod } from "../protocol/control/schema.ts";
 
 /** look: everything but secrets. change: everything. */
 export type Role = "look" | "change";

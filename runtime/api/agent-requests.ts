@@ -1,11 +1,11 @@
 // The method `agent-request`: an operator action or a veto of one instance, on any member. Actions and refused switchovers are recorded as events.
 
-import { type AgentExchange, LEVEL_OF_AGENT_REQUESTS } from "../host/agent-exchange.ts";
-import type { NodeHost } from "../host/node-host.ts";
-import type { AgentQuestion } from "../host/schema/agent-requests.ts";
+import type { NodeHost } from "../node/node-host.ts";
+import { type AgentExchange, LEVEL_OF_AGENT_REQUESTS } from "../node/rpc/agent-requests.ts";
+import type { ApiParams } from "../protocol/control/schema.ts";
+import type { AgentQuestion } from "../protocol/peer/agent-requests.ts";
 import type { RequestOutcome } from "../services/messages.ts";
-import { personEvent } from "./people.ts";
-import type { ApiParams } from "./schema.ts";
+import { personEvent } from "./operator-actions.ts";
 
 /** What it needs of a node. */
 export interface AgentRequestParts {

@@ -1,30 +1,18 @@
 // `systole alert test`: tells the recipients of an alert once, past their queues, and says what each has answered.
 
 import { randomUUID } from "node:crypto";
-import * as Type from "typebox";
 import type { Alert } from "../../sdk/mod.ts";
-import { epochMs } from "../host/clock.ts";
-import { SystoleError } from "../host/errors.ts";
-import type { NodeHost } from "../host/node-host.ts";
-import type { PluginHost } from "../host/plugins/types.ts";
-import { localZone } from "../host/time-zone.ts";
 import { childrenNamed } from "../kernel/cib/element.ts";
-import { given } from "../kernel/members.ts";
+import { given } from "../kernel/objects.ts";
 import { findAlert } from "../model/edits/alert.ts";
+import type { NodeHost } from "../node/node-host.ts";
+import { epochMs } from "../os/clock.ts";
+import { SystoleError } from "../os/errors.ts";
+import { localZone } from "../os/time-zone.ts";
+import type { PluginHost } from "../plugin-host/types.ts";
+import type { Sent } from "../protocol/control/alert-test.ts";
 import { alertsSection, readSinks, type Sink } from "../services/alerts/sinks.ts";
 import { formatTimestamp } from "../services/alerts/timestamp.ts";
-
-/** What became of one test. */
-export const sentSchema = Type.Object(
-  {
-    id: Type.String(),
-    path: Type.String(),
-    recipient: Type.Optional(Type.String()),
-    problem: Type.Optional(Type.String()),
-  },
-  { additionalProperties: false },
-);
-type Sent = Type.Static<typeof sentSchema>;
 
 /** What the test needs of a node. */
 interface Parts {

@@ -1,7 +1,7 @@
 // A request to the control socket in a few words, for the audit: who, what, about which things, and what came of it. Values are left out, because
 // some of them are secrets.
 
-import { isRecord } from "../kernel/members.ts";
+import { isRecord } from "../kernel/objects.ts";
 import type { Caller } from "./access.ts";
 
 /** One answered request. */

@@ -7,10 +7,10 @@
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { turns } from "../host/turns.ts";
+import { turns } from "../os/turns.ts";
+import { API_LIMITS } from "../protocol/control/schema.ts";
+import { narrow, variantOf } from "../protocol/control/shape.ts";
 import { RELEASED_ANSWERS, RELEASED_PUSHES, TOLERANT_LEVEL } from "./released.ts";
-import { API_LIMITS } from "./schema.ts";
-import { narrow, variantOf } from "./shape.ts";
 
 /** The methods whose answers differ between levels 1 and 4. */
 const AMBIGUOUS: ReadonlySet<string> = new Set(["status", "plugin-list", "plugin-offer"]);

@@ -1,8 +1,8 @@
 // The status of a node without quorum says how to go on without the others. That advice is wrong where they are plainly running: this node has
 // another key, for example because it was removed from the cluster before a key change.
 
-import type { PeerReport } from "../host/pulse-protocol.ts";
 import type { Standing } from "../kernel/messages.ts";
+import type { PeerReport } from "../node/network/worker-protocol.ts";
 
 /** The standing with another reason, if a node has lately sent datagrams with another key, and none that could be read. */
 export function withDroppedPeers(standing: Standing, peers: readonly PeerReport[]): Standing {

@@ -1,53 +1,11 @@
 // Which nodes can be fenced, put together from what each member has read.
 
-import type { Static } from "typebox";
-import * as Type from "typebox";
-import { isSameMachine, type Machine } from "../host/machine.ts";
-import type { PowerView } from "../host/power-exchange.ts";
-import { type PowerReading, powerReadingSchema } from "../host/schema/powers.ts";
-import { given } from "../kernel/members.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
-
-const closed = { additionalProperties: false } as const;
-
-export const fencingBoardSchema = Type.Object(
-  {
-    nodes: Type.Array(
-      Type.Object(
-        {
-          name: Type.String(),
-          devices: Type.Array(
-            Type.Object(
-              {
-                id: Type.String(),
-                type: Type.String(),
-                /** Whether the device knows the machine that it would switch as that of the node; absent where nobody can tell. */
-                machine: Type.Optional(Type.Union([Type.Literal("same"), Type.Literal("other")])),
-                readings: Type.Array(
-                  Type.Object(
-                    {
-                      from: Type.String(),
-                      ...Type.Omit(powerReadingSchema, ["node", "device", "type"]).properties,
-                    },
-                    closed,
-                  ),
-                ),
-              },
-              closed,
-            ),
-          ),
-        },
-        closed,
-      ),
-    ),
-    /** Who has read, and who of the members did not answer. */
-    readers: Type.Array(Type.String()),
-    silent: Type.Array(Type.String()),
-  },
-  closed,
-);
-
-type FencingBoard = Static<typeof fencingBoardSchema>;
+import { given } from "../kernel/objects.ts";
+import type { PowerView } from "../node/rpc/power-status.ts";
+import { isSameMachine, type Machine } from "../os/machine-identity.ts";
+import type { FencingBoard } from "../protocol/control/fencing-board.ts";
+import type { PowerReading } from "../protocol/peer/power-status.ts";
 
 /** By node, then by device, then by who has read. `nodes`: all that are configured. */
 export function fencingBoard(

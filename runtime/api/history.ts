@@ -1,11 +1,11 @@
 // What a node answers about the past of its configuration.
 
-import { SystoleError } from "../host/errors.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { documentAfter } from "../kernel/cib/history.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import type { LogSnapshot, PastChange } from "../kernel/messages.ts";
-import type { ApiResult } from "./schema.ts";
+import { SystoleError } from "../os/errors.ts";
+import type { ApiResult } from "../protocol/control/schema.ts";
 
 /** What a node has on its disk, and what of it is committed. */
 export interface HistorySource {

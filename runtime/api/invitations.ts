@@ -5,13 +5,14 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import type { Server, TLSSocket } from "node:tls";
 import { Compile } from "typebox/schema";
-import { epochMs } from "../host/clock.ts";
-import { type ConfiguredNode, readConfigText } from "../host/config.ts";
-import { errorText, SystoleError } from "../host/errors.ts";
-import { readKeyFile } from "../host/key.ts";
-import type { Log } from "../host/log.ts";
-import { withNode, withNodes } from "../host/settings/node-file.ts";
-import { keyStateOf } from "../model/roster.ts";
+import { keyStateOf } from "../model/records/roster.ts";
+import { type ConfiguredNode, readConfigText } from "../node/config/config.ts";
+import { readKeyFile } from "../node/config/key.ts";
+import { withNode, withNodes } from "../node/config/node-file.ts";
+import { epochMs } from "../os/clock.ts";
+import { errorText, SystoleError } from "../os/errors.ts";
+import type { Log } from "../os/log.ts";
+import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import {
   formatToken,
   JOIN_IDENTITY,
@@ -24,7 +25,6 @@ import {
   type Token,
 } from "./joining.ts";
 import { addMember, clusterNodes, commit, type MembersParts } from "./members.ts";
-import type { ApiParams, ApiResult } from "./schema.ts";
 
 /** A new machine says at once what it wants. */
 const PATIENCE_MS = 30_000;

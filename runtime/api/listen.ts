@@ -3,11 +3,11 @@
 import { chmodSync, chownSync, lstatSync, mkdirSync, renameSync, rmSync, type Stats, statSync } from "node:fs";
 import { connect, type Server } from "node:net";
 import { dirname } from "node:path";
-import { type ErrorCode, errorText, SystoleError, systemCode } from "../host/errors.ts";
-import { shareFile } from "../host/native.ts";
-import { DEFAULT_SOCKET } from "../host/paths.ts";
-import { reserveSocket } from "../host/plugins/capabilities/reserved-sockets.ts";
-import type { Group } from "../host/system-names.ts";
+import { type ErrorCode, errorText, SystoleError, systemCode } from "../os/errors.ts";
+import { shareFile } from "../os/native.ts";
+import { DEFAULT_SOCKET } from "../os/paths.ts";
+import type { Group } from "../os/system-names.ts";
+import { reserveSocket } from "../plugin-host/capabilities/network/reserved-sockets.ts";
 
 /** How long a socket that is already there may take to show that somebody listens. */
 const PROBE_TIMEOUT_MS = 1_000;

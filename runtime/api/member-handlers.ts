@@ -1,11 +1,11 @@
 // What a node answers to requests that change which machines belong to the cluster, and its key.
 
+import { recordedWho } from "../client/caller.ts";
+import type { MEMBER_METHODS } from "../protocol/control/members.ts";
 import type { Caller } from "./access.ts";
 import type { Invitations } from "./invitations.ts";
 import { addMember, changeKey, listMembers, type MembersParts, removeMember } from "./members.ts";
-import type { MEMBER_METHODS } from "./members-schema.ts";
 import type { ApiHandlers } from "./server.ts";
-import { recordedWho } from "./who.ts";
 
 /** The handlers. */
 export function memberHandlers(

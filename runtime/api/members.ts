@@ -3,22 +3,22 @@
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { nowMs } from "../host/clock.ts";
-import type { NodeConfig } from "../host/config.ts";
-import { SystoleError } from "../host/errors.ts";
-import { keyFingerprint, newKey } from "../host/key.ts";
-import type { NodeHost } from "../host/node-host.ts";
-import type { SettingsStep } from "../host/schema/settings.ts";
-import { listOf } from "../host/settings/node-file.ts";
-import { given } from "../kernel/members.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
+import { given } from "../kernel/objects.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { endpointsOf, entryOf, MAX_NODES, type NodeEntry, type NodeList, votesOf } from "../model/node-list.ts";
-import { isUnderWay, keyStateOf, outdatedEntries, pendingRosterChanges, rosterOf } from "../model/roster.ts";
+import { isUnderWay, keyStateOf, outdatedEntries, pendingRosterChanges, rosterOf } from "../model/records/roster.ts";
+import type { NodeConfig } from "../node/config/config.ts";
+import { keyFingerprint, newKey } from "../node/config/key.ts";
+import { listOf } from "../node/config/node-file.ts";
+import type { NodeHost } from "../node/node-host.ts";
+import { nowMs } from "../os/clock.ts";
+import { SystoleError } from "../os/errors.ts";
+import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
+import type { SettingsStep } from "../protocol/peer/settings.ts";
 import { committedVoters } from "../services/controller/voters.ts";
 import { LEVEL_OF_ROSTER, type RosterCommand } from "../services/roster/contract.ts";
 import { olderRelease } from "../services/roster/coordinator.ts";
-import type { ApiParams, ApiResult } from "./schema.ts";
 
 export interface MembersParts {
   readonly host: NodeHost;

@@ -2,13 +2,13 @@
 
 import { createServer, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { nowMs } from "../host/clock.ts";
-import type { NodeConfig } from "../host/config.ts";
-import { errorText } from "../host/errors.ts";
-import type { Log } from "../host/log.ts";
-import type { Statistics } from "../host/statistics.ts";
+import type { NodeConfig } from "../node/config/config.ts";
+import type { Statistics } from "../node/statistics.ts";
+import { nowMs } from "../os/clock.ts";
+import { errorText } from "../os/errors.ts";
+import type { Log } from "../os/log.ts";
+import type { StatusReport } from "../protocol/control/schema.ts";
 import { metricsText } from "./metrics.ts";
-import type { StatusReport } from "./schema.ts";
 
 const PATH = "/metrics";
 const MAX_CLIENTS = 64;

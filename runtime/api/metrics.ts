@@ -1,11 +1,11 @@
 // A node in the text format of Prometheus. Names are a promise: people's alarms are made of them. Units stand last.
 
-import { FENCE_RESULTS, type Histogram, Statistics } from "../host/statistics.ts";
-import { inTurns } from "../host/turns.ts";
+import { stepsOfReport } from "../client/status-of-report.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
-import type { StatusReport } from "./schema.ts";
-import { stepsOfReport } from "./status-of-report.ts";
+import { FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts";
+import { inTurns } from "../os/turns.ts";
+import type { StatusReport } from "../protocol/control/schema.ts";
 
 interface Sample {
   /** Of a histogram: _bucket, _sum, _count. */

@@ -1,29 +1,32 @@
 // What a node answers to the requests of the control API.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { epochMs, nowMs, runClock } from "../host/clock.ts";
-import type { NodeConfig } from "../host/config.ts";
-import type { Discretion } from "../host/discretion.ts";
-import { SystoleError } from "../host/errors.ts";
-import { eventFilter } from "../host/event-history.ts";
-import type { NodeHost } from "../host/node-host.ts";
-import { PluginError } from "../host/plugins/plugin-error.ts";
-import type { PluginHost } from "../host/plugins/types.ts";
-import { precedence } from "../host/precedence.ts";
-import { LEVEL_OF_PURPOSES } from "../host/proof-exchange.ts";
-import type { PulseLink } from "../host/pulse-link.ts";
-import type { TransportReport } from "../host/pulse-protocol.ts";
-import { rivalProblems } from "../host/rivals.ts";
-import { detectionAdvice } from "../host/silences.ts";
-import { localZone } from "../host/time-zone.ts";
-import { inTurns } from "../host/turns.ts";
+import { recordedWho } from "../client/caller.ts";
+import { stepsOfReport } from "../client/status-of-report.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
-import { given } from "../kernel/members.ts";
+import { given } from "../kernel/objects.ts";
 import { leftBehind } from "../model/status/left-behind.ts";
 import { lacksFailover, twoNodesProblem } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import type { Problem } from "../model/validate/problem.ts";
+import type { NodeConfig } from "../node/config/config.ts";
+import { rivalProblems } from "../node/diagnostics/foreign-cluster-manager.ts";
+import type { Discretion } from "../node/diagnostics/redactor.ts";
+import { eventFilter } from "../node/events/event-history.ts";
+import { detectionAdvice } from "../node/network/silence-history.ts";
+import type { PulseLink } from "../node/network/worker-link.ts";
+import type { TransportReport } from "../node/network/worker-protocol.ts";
+import type { NodeHost } from "../node/node-host.ts";
+import { LEVEL_OF_PURPOSES } from "../node/rpc/plugin-trial.ts";
+import { epochMs, nowMs, runClock } from "../os/clock.ts";
+import { SystoleError } from "../os/errors.ts";
+import { precedence } from "../os/scheduling-priority.ts";
+import { localZone } from "../os/time-zone.ts";
+import { inTurns } from "../os/turns.ts";
+import { PluginError } from "../plugin-host/plugin-error.ts";
+import type { PluginHost } from "../plugin-host/types.ts";
+import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
 import { recounted } from "../services/judgement.ts";
 import type { Caller } from "./access.ts";
 import { requestOfAgent } from "./agent-requests.ts";
@@ -33,14 +36,11 @@ import { fencingBoard } from "./fencing-board.ts";
 import { changedAt, documentAt, historyOf } from "./history.ts";
 import type { Invitations } from "./invitations.ts";
 import { memberHandlers } from "./member-handlers.ts";
-import { whatPeopleDo } from "./people.ts";
+import { whatPeopleDo } from "./operator-actions.ts";
+import type { Placements } from "./placement-reasons.ts";
 import { redactedFile, withRedactedTexts } from "./redacted.ts";
-import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "./schema.ts";
 import type { ApiHandlers } from "./server.ts";
-import { stepsOfReport } from "./status-of-report.ts";
 import { answerAgent } from "./tool-answers.ts";
-import { recordedWho } from "./who.ts";
-import type { Placements } from "./why.ts";
 
 /** What the answers are made of. */
 export interface NodeApiParts {

@@ -1,7 +1,7 @@
 // Redacts the free text in answers for read-only users. Nodes of older releases send and store such text unredacted.
 
-import type { AccountFile } from "../host/schema/account.ts";
-import { isRecord } from "../kernel/members.ts";
+import { isRecord } from "../kernel/objects.ts";
+import type { AccountFile } from "../protocol/peer/node-report.ts";
 
 type Clean = (text: string) => string;
 

@@ -1,7 +1,7 @@
 // The answers that the clients of feature levels 1 and 4 know. They reject anything else, so the server narrows its answers to these shapes.
 // This is a record of what was released: a new member is never added here. Later clients ignore unknown members and need no record.
 
-import { closed, either, oneOf, open, type Shape } from "./shape.ts";
+import { closed, either, oneOf, open, type Shape } from "../protocol/control/shape.ts";
 
 /** The first feature level whose clients state their level and ignore unknown members. */
 export const TOLERANT_LEVEL = 5;

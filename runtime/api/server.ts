@@ -3,20 +3,13 @@
 
 import { rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
-import { type ErrorCode, SystoleError } from "../host/errors.ts";
-import type { EventListener, EventLog } from "../host/event-log.ts";
-import { turns } from "../host/turns.ts";
 import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { didYouMean } from "../model/nearest.ts";
-import type { ClusterEvent } from "../services/messages.ts";
-import { type Access, type Caller, callerOf, OWNER, peerOn, ROLES, refuseUnlessAllowed } from "./access.ts";
-import { type CallRecord, objectOf, outcomeOf } from "./call-record.ts";
-import { ClientLevel, runsCommand } from "./client-level.ts";
-import { Crowd, type CrowdMember } from "./crowd.ts";
-import { LineReader, writeLine } from "./lines.ts";
-import { listenFor } from "./listen.ts";
-import { Readers, refuseManyValues } from "./readers.ts";
-import { checked, isMethod, parseRequest, type RequestLine } from "./request-line.ts";
+import type { EventListener, EventLog } from "../node/events/event-log.ts";
+import { type ErrorCode, SystoleError } from "../os/errors.ts";
+import { turns } from "../os/turns.ts";
+import { LineReader, writeLine } from "../protocol/control/lines.ts";
+import { checked, isMethod, parseRequest, type RequestLine } from "../protocol/control/request-line.ts";
 import {
   API,
   API_LIMITS,
@@ -27,7 +20,14 @@ import {
   type Hello,
   type Push,
   REFUSAL_ID,
-} from "./schema.ts";
+} from "../protocol/control/schema.ts";
+import type { ClusterEvent } from "../services/messages.ts";
+import { type Access, type Caller, callerOf, OWNER, peerOn, ROLES, refuseUnlessAllowed } from "./access.ts";
+import { type CallRecord, objectOf, outcomeOf } from "./call-record.ts";
+import { ClientLevel, runsCommand } from "./client-level.ts";
+import { Crowd, type CrowdMember } from "./client-slots.ts";
+import { listenFor } from "./listen.ts";
+import { Readers, refuseManyValues } from "./read-throttle.ts";
 
 /** Answered by the server itself: they are about the connection. */
 type OwnMethod = "subscribe" | "look-only";

@@ -1,14 +1,14 @@
 // Answers a resource agent that has called one of Pacemaker's tools, and does what the tool wants done before it has succeeded.
 
 import { randomUUID } from "node:crypto";
+import { recordedWho } from "../client/caller.ts";
 import { EXIT, type ToolWish } from "../compat/tools/tool.ts";
 import { answerTool } from "../compat/tools/tools.ts";
-import { epochMs } from "../host/clock.ts";
-import type { NodeConfig } from "../host/config.ts";
-import type { NodeHost } from "../host/node-host.ts";
-import { localZone } from "../host/time-zone.ts";
-import type { ApiParams, ApiResult } from "./schema.ts";
-import { recordedWho } from "./who.ts";
+import type { NodeConfig } from "../node/config/config.ts";
+import type { NodeHost } from "../node/node-host.ts";
+import { epochMs } from "../os/clock.ts";
+import { localZone } from "../os/time-zone.ts";
+import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 
 /** What the answers are made of. */
 interface ToolParts {

@@ -1,9 +1,9 @@
 // How commands reach the agent of a resource: what it offers, and one request to one of its instances.
 
-import type { ApiClient } from "../api/client.ts";
-import type { ApiParams, ApiResult } from "../api/schema.ts";
-import { SystoleError } from "../host/errors.ts";
-import { given } from "../kernel/members.ts";
+import type { ApiClient } from "../client/connection.ts";
+import { given } from "../kernel/objects.ts";
+import { SystoleError } from "../os/errors.ts";
+import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import type { CliIo } from "./io.ts";
 import { DESCRIBE_TIMEOUT_MS } from "./timeouts.ts";
 import { whoAsks } from "./who-asks.ts";

@@ -1,15 +1,15 @@
 // The agent that a word on the command line means: `nginx`, `ocf:heartbeat:IPaddr2`, `systemd:postfix`; and what it says of itself.
 
-import type { ApiClient } from "../api/client.ts";
-import { EXIT, SystoleError } from "../host/errors.ts";
+import type { ApiClient } from "../client/connection.ts";
 import type { Element } from "../kernel/cib/element.ts";
-import { given } from "../kernel/members.ts";
+import { given } from "../kernel/objects.ts";
 import { agentNamed, deviceNamed } from "../model/agent-names.ts";
 import type { CloneMeta } from "../model/clone-needs.ts";
 import { nearest } from "../model/nearest.ts";
 import { referenceOf } from "../model/plugin-kinds.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
-import { findPlugin, type Plugin } from "./commands/plugin-work.ts";
+import { EXIT, SystoleError } from "../os/errors.ts";
+import { findPlugin, type Plugin } from "./commands/plugin/handlers.ts";
 import { CliFailure, refused } from "./failure.ts";
 
 const OURS = "systole:";

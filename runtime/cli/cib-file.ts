@@ -4,10 +4,10 @@ import { foreignFile } from "../compat/foreign.ts";
 import { isTar } from "../compat/tar.ts";
 import { readText, TextError } from "../compat/text.ts";
 import { parseXml, XmlError } from "../compat/xml.ts";
-import { readFileBounded, TooLargeError } from "../host/bounded-read.ts";
-import { EXIT, errorText, systemCode } from "../host/errors.ts";
 import { type Element, element } from "../kernel/cib/element.ts";
 import { type Problem, problemText, validateCib } from "../model/validate.ts";
+import { readFileBounded, TooLargeError } from "../os/bounded-read.ts";
+import { EXIT, errorText, systemCode } from "../os/errors.ts";
 import { CliFailure } from "./failure.ts";
 import type { CliIo } from "./io.ts";
 
@@ -52,8 +52,8 @@ export async function readCibDocument(io: CliIo, file: string): Promise<CibDocum
 
 /** A report of `systole report` can be given wherever a CIB can. */
 async function cibInReport(tar: string, file: string): Promise<string> {
-  const { readTar } = await import("../host/plugins/package/tarball.ts");
-  const { PluginError } = await import("../host/plugins/plugin-error.ts");
+  const { readTar } = await import("../plugin-host/package/tarball.ts");
+  const { PluginError } = await import("../plugin-host/plugin-error.ts");
   try {
     const entry = readTar(Buffer.from(tar), file).find(({ path }) => /^[^/]+\/cib\.xml$/.test(path));
     if (entry?.bytes !== undefined) return decode(entry.bytes, file);

@@ -1,8 +1,8 @@
 // Before something that hurts: a person says yes, or types a name where it could be meant for another one.
 
-import type { ApiClient } from "../api/client.ts";
-import { EXIT } from "../host/errors.ts";
+import type { ApiClient } from "../client/connection.ts";
 import type { Element } from "../kernel/cib/element.ts";
+import { EXIT } from "../os/errors.ts";
 import { CliFailure, refused } from "./failure.ts";
 import type { CliIo } from "./io.ts";
 
@@ -20,10 +20,10 @@ export function askerFor(io: CliIo): (client: ApiClient, now: Element, next: Ele
   let agreed = "";
   return async (client, now, next) => {
     // The scheduler is large.
-    const { disturbances } = await import("./commands/cib-plan.ts");
+    const { disturbances } = await import("./commands/cib/plan.ts");
     const { actions, lines } = disturbances(now, next);
     if (actions.length === 0 || lines.join("\n") === agreed) return;
-    const { interruptionsOf, interruptionText } = await import("./commands/interruption.ts");
+    const { interruptionsOf, interruptionText } = await import("./commands/cib/downtime.ts");
     const interruptions = await interruptionsOf(client, actions);
     io.err(`${["This interrupts services:", ...lines, ...interruptions.map(interruptionText)].join("\n")}\n`);
     if (!(await askYes(io, "Go on?"))) throw refused("not-confirmed", "Nothing was changed.");

@@ -1,6 +1,6 @@
 // How commands fail: with a code, a sentence and an exit code. The table of exit codes that --help shows is made here.
 
-import { EXIT, type ExitCode, SystoleError } from "../host/errors.ts";
+import { EXIT, type ExitCode, SystoleError } from "../os/errors.ts";
 
 /** Monitoring systems expect 2 and 3 of a plugin (`systole status --check`). */
 type AnyExitCode = ExitCode | 2 | 3;

@@ -1,8 +1,8 @@
 // What a command has of the world: where it writes, what it may ask, which terminal it is on. Tests give their own.
 
 import { createInterface } from "node:readline/promises";
-import { readStreamBounded } from "../host/bounded-read.ts";
-import { EXIT, errorText } from "../host/errors.ts";
+import { readStreamBounded } from "../os/bounded-read.ts";
+import { EXIT, errorText } from "../os/errors.ts";
 import type { RenderOptions } from "./render/text.ts";
 
 /** The surroundings of one run of the program. */

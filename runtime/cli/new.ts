@@ -2,8 +2,8 @@
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { errorText, SystoleError } from "../host/errors.ts";
 import { PLUGIN_KINDS } from "../model/plugin-kinds.ts";
+import { errorText, SystoleError } from "../os/errors.ts";
 import { RELEASE_ROOT } from "./project/release.ts";
 import { linkPackages, writeSettings } from "./project/settings.ts";
 import { vendorRelease } from "./project/vendor.ts";

@@ -1,8 +1,8 @@
 // The options --op, --add-op and --remove-op.
 
 import type { Command } from "commander";
-import { EXIT } from "../host/errors.ts";
 import { type OperationSpec, readOperations } from "../model/edits/operation-words.ts";
+import { EXIT } from "../os/errors.ts";
 import { CliFailure } from "./failure.ts";
 
 export interface OperationFlags {

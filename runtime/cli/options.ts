@@ -1,7 +1,7 @@
 // What all commands have in common: --json, --socket, an example in the help.
 
 import { Command, type Help, Option } from "commander";
-import { DEFAULT_SOCKET } from "../host/paths.ts";
+import { DEFAULT_SOCKET } from "../os/paths.ts";
 import type { CliIo } from "./io.ts";
 
 /** The control socket that is meant: --socket, SYSTOLE_SOCKET, or the default. */

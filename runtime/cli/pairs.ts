@@ -1,8 +1,8 @@
 // NAME=VALUE and intervals on the command line. A value may hold anything, also further "=".
 
-import { EXIT } from "../host/errors.ts";
-import { parseIntervalMs } from "../model/duration.ts";
 import { INTERVAL } from "../model/validate/values.ts";
+import { parseIntervalMs } from "../model/values/duration.ts";
+import { EXIT } from "../os/errors.ts";
 import { CliFailure } from "./failure.ts";
 
 /** Collects an option that may be given several times. */

@@ -1,10 +1,10 @@
 // The same way to mean several resources in each command that can take several.
 
 import type { Command } from "commander";
-import type { ApiClient } from "../api/client.ts";
-import { EXIT } from "../host/errors.ts";
-import { given } from "../kernel/members.ts";
+import type { ApiClient } from "../client/connection.ts";
+import { given } from "../kernel/objects.ts";
 import { type Selection, selectResources, wholes } from "../model/edits/selection.ts";
+import { EXIT } from "../os/errors.ts";
 import { CliFailure, refused } from "./failure.ts";
 import { queryCib } from "./session.ts";
 

@@ -1,18 +1,18 @@
 // One command's conversation with a node: connect, ask, change, say what came of it.
 
 import { randomUUID } from "node:crypto";
-import { type ApiClient, connectApi } from "../api/client.ts";
-import type { ApiParams } from "../api/schema.ts";
-import { EXIT, SystoleError } from "../host/errors.ts";
-import { lastWords } from "../host/last-words.ts";
+import { type ApiClient, connectApi } from "../client/connection.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
-import { given } from "../kernel/members.ts";
 import type { ChangeOutcome, CibEdit, CibVersion } from "../kernel/messages.ts";
+import { given } from "../kernel/objects.ts";
 import type { EditResult } from "../model/edits/plan.ts";
 import { joinLines } from "../model/one-line.ts";
-import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../model/safety-state.ts";
-import { refuseIfVetoed, type VetoOptions, warnIfVetoed } from "./commands/veto.ts";
+import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../model/records/safety-state.ts";
+import { EXIT, SystoleError } from "../os/errors.ts";
+import { lastWords } from "../os/exit-reason.ts";
+import type { ApiParams } from "../protocol/control/schema.ts";
+import { refuseIfVetoed, type VetoOptions, warnIfVetoed } from "./commands/resource/veto.ts";
 import { askerFor } from "./confirm.ts";
 import { CliFailure, refused } from "./failure.ts";
 import type { CliIo } from "./io.ts";
@@ -274,9 +274,9 @@ export async function preview(
   await check?.(cib, edited.cib);
   await warnIfVetoed(io, options, client, cib, edited.cib);
   // The scheduler is large.
-  const { previewOf } = await import("./commands/cib-plan.ts");
+  const { previewOf } = await import("./commands/cib/plan.ts");
   const { lines, data } = previewOf(io, cib, edited.cib);
-  const { interruptionsOf, interruptionText } = await import("./commands/interruption.ts");
+  const { interruptionsOf, interruptionText } = await import("./commands/cib/downtime.ts");
   const interruptions = await interruptionsOf(client, data.actions);
   const shown = made.edits.length === 0 ? [made.summary] : [...lines, ...interruptions.map(interruptionText)];
   // The other notes report what was done.

@@ -1,7 +1,7 @@
 // The caller of a command, as the history and the events name it.
 
 import { hostname } from "node:os";
-import { thisUser } from "../api/who.ts";
+import { thisUser } from "../client/caller.ts";
 import type { CliIo } from "./io.ts";
 
 /** User and machine; behind sudo the one who called it. */

@@ -3,7 +3,7 @@
 // Source of the form: OCF Resource Agent API 1.0 and 1.1; fence-agents, FenceAgentAPI.md; and what installed agents print.
 
 import { SaxesParser } from "saxes";
-import { given } from "../kernel/members.ts";
+import { given } from "../kernel/objects.ts";
 
 /** One instance parameter. */
 export interface AgentParameter {

@@ -4,8 +4,8 @@ import type { Exclusive } from "../../sdk/mod.ts";
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration } from "./cib/configuration.ts";
 import { agentOf, type ConfiguredResource, primitivesOf, readResource } from "./cib/resources.ts";
-import { parseScore } from "./score.ts";
-import { parseBoolean } from "./text.ts";
+import { parseScore } from "./values/score.ts";
+import { parseBoolean } from "./values/text.ts";
 
 /** The meta attributes that a clone of an agent needs. */
 export type CloneMeta = Readonly<Record<string, string>>;

@@ -1,7 +1,7 @@
 // Constraints in words: the same that `systole constraint add` takes, as far as they go.
 
 import { childrenNamed, type Element } from "../kernel/cib/element.ts";
-import { conditionText } from "./rule-syntax.ts";
+import { conditionText } from "./values/rule-syntax.ts";
 
 /** The words between the names. */
 export const VERBS = [

@@ -3,7 +3,7 @@
 
 import { childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { oneLine } from "./one-line.ts";
-import type { Report } from "./resource-report.ts";
+import type { Report } from "./records/resource-report.ts";
 
 const MAX_REASON_CHARACTERS = 400;
 const FAILED = "Reload failed, and the service keeps running";

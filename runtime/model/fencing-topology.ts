@@ -2,8 +2,8 @@
 // Source of the rules: Pacemaker's fencer, which looks for the node's own name first and takes the first other topology that fits.
 
 import type { Element } from "../kernel/cib/element.ts";
-import { readPattern } from "./pattern.ts";
-import { sameText } from "./text.ts";
+import { readPattern } from "./values/pattern.ts";
+import { sameText } from "./values/text.ts";
 
 /** Attributes of a level that say whom it is for. */
 const TARGETS = ["target", "target-pattern", "target-attribute", "target-value"] as const;

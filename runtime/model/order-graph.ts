@@ -8,7 +8,7 @@ import { makeResolver } from "./cib/attribute-sets.ts";
 import type { Configuration } from "./cib/configuration.ts";
 import { type ConfiguredResource, isResource, readResource } from "./cib/resources.ts";
 import { eachInSteps, type Steps } from "./steps.ts";
-import { isTrue, parseBoolean } from "./text.ts";
+import { isTrue, parseBoolean } from "./values/text.ts";
 
 export interface Vertex {
   /** Such as `db` or `promote of db`. None for the end of a group, and for the junction between the sides of an order. */

@@ -2,7 +2,7 @@
 // colocation names them.
 
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
-import { REPORT_PREFIX } from "./resource-report.ts";
+import { REPORT_PREFIX } from "./records/resource-report.ts";
 
 const PREFIXES = [REPORT_PREFIX, "replication-"];
 

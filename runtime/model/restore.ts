@@ -7,8 +7,8 @@ import { makePatchset } from "../kernel/cib/patchset.ts";
 import { versionOf, withVersion } from "../kernel/cib/version.ts";
 import type { LogEntry, LogSnapshot } from "../kernel/messages.ts";
 import { isSameList, type NodeList } from "./node-list.ts";
-import { ROSTER_PROPERTY, rosterOf } from "./roster.ts";
-import { isEmptyCluster, keepSafetyState, type SafetyRecord, safetyRecords } from "./safety-state.ts";
+import { ROSTER_PROPERTY, rosterOf } from "./records/roster.ts";
+import { isEmptyCluster, keepSafetyState, type SafetyRecord, safetyRecords } from "./records/safety-state.ts";
 
 /**
  * `present` is the store that is replaced, if the node has a readable one. Where that is at least as new as the backup, its safety state stays.

@@ -2,17 +2,15 @@
 // on every node, in the terminal, in the API and in tests.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
-import { given } from "../kernel/members.ts";
 import type { Standing } from "../kernel/messages.ts";
+import { given } from "../kernel/objects.ts";
 import { configurationAt } from "./cib/configuration.ts";
 import { lastWritten, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { baseId } from "./cib/resources.ts";
 import { type CloneMeta, cloneMetaProblems } from "./clone-needs.ts";
-import type { ZoneOffset } from "./iso8601.ts";
 import { cycleWarnings } from "./order-cycles.ts";
-import { pendingRosterChanges } from "./roster.ts";
-import { INFINITY, parseScore } from "./score.ts";
+import { pendingRosterChanges } from "./records/roster.ts";
 import { Configured, type Connection, REMOTE_AGENT } from "./status/configured.ts";
 import { diskFreeBelowMiB } from "./status/disk.ts";
 import { historiesOf, type ResourceOnNode } from "./status/history.ts";
@@ -34,7 +32,9 @@ import type {
 import { withUnprobed } from "./status/unprobed.ts";
 import { saidInVain } from "./status/without-effect.ts";
 import { atOnce, eachInSteps, type Steps } from "./steps.ts";
-import { isTrue } from "./text.ts";
+import type { ZoneOffset } from "./values/iso8601.ts";
+import { INFINITY, parseScore } from "./values/score.ts";
+import { isTrue } from "./values/text.ts";
 
 /** What the CIB does not say. */
 export interface StatusExtras {

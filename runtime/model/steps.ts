@@ -1,4 +1,4 @@
-// Long work that says where it may be interrupted. A node does it in turns with its other work (host/turns.ts); everybody else does it at once.
+// Long work that says where it may be interrupted. A node does it in turns with its other work (os/turns.ts); everybody else does it at once.
 
 /** Yields wherever other work may come in between. */
 export type Steps<Result> = Generator<void, Result, void>;

@@ -1,14 +1,14 @@
 // What a CIB says of watchdogs: whether nodes are fenced by their own, after how long a lost one counts as off, and of which nodes that holds.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
-import { given } from "../kernel/members.ts";
 import type { CibEdit, CibPath } from "../kernel/messages.ts";
+import { given } from "../kernel/objects.ts";
 import { cachedPerConfiguration, configurationAt } from "./cib/configuration.ts";
 import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
 import { fenceDevicesOf, hasServicesIn, isDisabled, readParameters } from "./cib/resources.ts";
-import { nodeRecord, nodeRecordEdits, WATCHDOG_PROMISE } from "./node-records.ts";
-import { sameText } from "./text.ts";
+import { nodeRecord, nodeRecordEdits, WATCHDOG_PROMISE } from "./records/node-records.ts";
+import { sameText } from "./values/text.ts";
 
 /** The type of the fence device that stands for the watchdogs of all nodes. */
 export const WATCHDOG = "systole:watchdog";

@@ -12,14 +12,20 @@ import type { CibEdit, ConfigurationProblem } from "../kernel/messages.ts";
 import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
 import { lastWritten } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
-import { WATCHDOG_PROMISE } from "../model/node-records.ts";
-import { rosterOf } from "../model/roster.ts";
-import { keepSafetyState, PLUGIN_LOCK, recordName, type SafetyRecord, safetyChanges } from "../model/safety-state.ts";
-import { emptyLifeOf, holdOf } from "../model/standstill.ts";
+import { emptyLifeOf, holdOf } from "../model/records/cluster-stop.ts";
+import { WATCHDOG_PROMISE } from "../model/records/node-records.ts";
+import { rosterOf } from "../model/records/roster.ts";
+import {
+  keepSafetyState,
+  PLUGIN_LOCK,
+  recordName,
+  type SafetyRecord,
+  safetyChanges,
+} from "../model/records/safety-state.ts";
 import { OWN_REQUEST } from "../model/watchdog.ts";
 import { nodeState } from "./attributes/edits.ts";
-import { activeResources } from "./controller/history.ts";
-import { BOOT, type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/node-states.ts";
+import { activeResources } from "./controller/status/history.ts";
+import { BOOT, type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
 import { committedVoters } from "./controller/voters.ts";
 
 export interface GuardConfig extends Plantable {

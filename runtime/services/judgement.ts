@@ -1,8 +1,8 @@
 // What the kernel asks about a CIB: how votes are counted with it, and whether it may be used.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
-import { given } from "../kernel/members.ts";
 import type { ConfigurationProblem, Standing } from "../kernel/messages.ts";
+import { given } from "../kernel/objects.ts";
 import type { QuorumConfig, QuorumNode } from "../kernel/quorum/terms.ts";
 import { judgeQuorum, refuseImpossible, refuseLossy } from "../kernel/quorum/votes.ts";
 import { overCapacity } from "../model/capacity.ts";

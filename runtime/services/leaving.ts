@@ -5,12 +5,12 @@ import { earliest } from "../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
-import { endsWithAll } from "../model/standstill.ts";
+import { endsWithAll } from "../model/records/cluster-stop.ts";
 import { nodeState, transientAttribute } from "./attributes/edits.ts";
 import type { Scheduler } from "./controller/effects.ts";
-import { activeResources } from "./controller/history.ts";
-import { busyNodes, INCARNATION, isLeaving } from "./controller/node-states.ts";
-import { leavingWords } from "./controller/words.ts";
+import { leavingWords } from "./controller/messages.ts";
+import { activeResources } from "./controller/status/history.ts";
+import { busyNodes, INCARNATION, isLeaving } from "./controller/status/node-states.ts";
 import type { Parts } from "./parts.ts";
 import type { ScheduleOptions } from "./scheduler/result.ts";
 

@@ -4,7 +4,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import type { KernelConfig } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { Plantable } from "../kernel/planted-fault.ts";
-import type { ZoneOffset } from "../model/iso8601.ts";
+import type { ZoneOffset } from "../model/values/iso8601.ts";
 import type { Scheduler, WantedVoters } from "./controller/effects.ts";
 
 /** How a node is set up. */

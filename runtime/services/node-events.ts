@@ -1,8 +1,8 @@
 // What happens to a node and its view, in sentences for the log and for those who look on.
 
-import { given } from "../kernel/members.ts";
 import type { View } from "../kernel/membership/view.ts";
 import type { Standing } from "../kernel/messages.ts";
+import { given } from "../kernel/objects.ts";
 import { hasRunningMember } from "../kernel/quorum/effective.ts";
 import type { ClusterEvent } from "./messages.ts";
 import type { Cause } from "./transition.ts";

@@ -1,9 +1,9 @@
 // Requests of people and programs: forwarded to the coordinator, handed to the part that serves them there, and answered exactly once.
 
-import { given } from "../kernel/members.ts";
 import type { NodeId } from "../kernel/membership/view.ts";
+import { given } from "../kernel/objects.ts";
 import { unfitAttribute } from "./attributes/unfit.ts";
-import { refusedKeeping } from "./controller/kept-services.ts";
+import { refusedKeeping } from "./controller/maintenance/kept-services.ts";
 import type { Surroundings } from "./handover.ts";
 import type { CoordinatorRequest, RequestOutcome } from "./messages.ts";
 import type { NodeMachineConfig } from "./node-config.ts";

@@ -2,7 +2,7 @@
 
 import type { CloneInstance, Notification } from "../../sdk/mod.ts";
 import { baseId } from "../model/cib/resources.ts";
-import { compareText } from "../model/text.ts";
+import { compareText } from "../model/values/text.ts";
 import type { AgentCall } from "./calls.ts";
 
 function words(text = ""): string[] {

@@ -4,7 +4,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { type Configuration, configurationAt, nextRuleChange } from "../model/cib/configuration.ts";
 import { lastWritten, type Moment, momentAt } from "../model/cib/moment.ts";
-import type { ZoneOffset } from "../model/iso8601.ts";
+import type { ZoneOffset } from "../model/values/iso8601.ts";
 
 export class RuleClock {
   readonly #zone: ZoneOffset;

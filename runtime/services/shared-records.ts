@@ -9,7 +9,7 @@ import { versionOf } from "../kernel/cib/version.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { ChangeOutcome, ChangeRequest, CibVersion, Standing } from "../kernel/messages.ts";
 import { baseId } from "../model/cib/resources.ts";
-import { sharedRecord, sharedRecordEdit } from "../model/shared-record.ts";
+import { sharedRecord, sharedRecordEdit } from "../model/records/shared-record.ts";
 import type { RecordReplacement, RequestOutcome } from "./messages.ts";
 
 /** The SDK promises an answer within 5 s. */

@@ -8,7 +8,7 @@
 import { childNamed, type Element, element, withChildren } from "../kernel/cib/element.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import type { Scheduler } from "./controller/effects.ts";
-import { operationOf } from "./controller/operations.ts";
+import { operationOf } from "./controller/transition/operations.ts";
 import { namesOnlyCutting } from "./fencer/cutting.ts";
 import type { Departure } from "./leaving.ts";
 import type { NodeEffect, Operation } from "./messages.ts";

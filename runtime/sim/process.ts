@@ -4,11 +4,11 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { Driver } from "../kernel/driver.ts";
 import type { KernelInitial } from "../kernel/kernel.ts";
-import { given } from "../kernel/members.ts";
 import type { Datagram } from "../kernel/membership/datagram.ts";
 import type { BackendView } from "../kernel/membership/ring.ts";
 import type { Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { Standing } from "../kernel/messages.ts";
+import { given } from "../kernel/objects.ts";
 import { createPulse, type PulseEffect, type PulseInput } from "../kernel/pulse.ts";
 import { FEATURE_LEVEL } from "../kernel/release.ts";
 import { RunClock } from "../kernel/run-clock.ts";

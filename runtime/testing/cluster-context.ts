@@ -3,7 +3,7 @@
 import { AgentError } from "../../sdk/mod.ts";
 import { checkRecordValue } from "../../sdk/record.ts";
 import type { FakeContext } from "../../sdk/testing/mod.ts";
-import { sharedRecord } from "../model/shared-record.ts";
+import { sharedRecord } from "../model/records/shared-record.ts";
 import { clusterNodes, nodeAttribute, runningInstances } from "../model/status/instances.ts";
 import type { NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { NodeMachine } from "../services/node.ts";

@@ -1,7 +1,7 @@
 // What an operator asks of the agents in a story: actions, and the vetoes before a planned switchover.
 
 import type { Element } from "../kernel/cib/element.ts";
-import { given } from "../kernel/members.ts";
+import { given } from "../kernel/objects.ts";
 import type { AgentRequest, RequestOutcome } from "../services/messages.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
 import { type Promoted, switchoversOf } from "../services/switchovers.ts";

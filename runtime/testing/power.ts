@@ -1,6 +1,6 @@
 // What switches the nodes of a story off: a switch that works, or the author's fence device with the device that the author's world is.
 
-import { parseIntervalMs } from "../model/duration.ts";
+import { parseIntervalMs } from "../model/values/duration.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../services/calls.ts";
 import type { FenceDevice } from "../services/fencer/device.ts";
 import { targetName } from "../services/fencer/devices.ts";

@@ -1,7 +1,7 @@
 // The arbiter of a story: the author's plugin with one server at a third place. Every node reaches it, also one that is cut off from the others.
 
-import { given } from "../kernel/members.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../kernel/messages.ts";
+import { given } from "../kernel/objects.ts";
 import type { Surroundings } from "../sim/surroundings.ts";
 import type { ThirdVote } from "./story.ts";
 import type { VirtualCalls } from "./virtual-call.ts";

@@ -4,7 +4,7 @@ import { AgentError, isAgentError } from "../../sdk/mod.ts";
 import { readMonitorAnswer } from "../../sdk/monitor-answer.ts";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "../../sdk/testing/mod.ts";
 import { withFailedReload } from "../model/failed-reload.ts";
-import { reportAttribute, reportText } from "../model/resource-report.ts";
+import { reportAttribute, reportText } from "../model/records/resource-report.ts";
 import type { AgentCall, AgentOutcome, AgentVerb } from "../services/calls.ts";
 import { notificationOf } from "../services/notifications.ts";
 import type { ResourceState } from "../sim/observations.ts";

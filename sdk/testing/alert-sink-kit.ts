@@ -10,9 +10,9 @@ import type {
   ResourceAlert,
 } from "../alert.ts";
 import type { Plugin } from "../plugin.ts";
-import { Bench, type CallOptions } from "./conformance/bench.ts";
 import { checkDefinition } from "./conformance/definition.ts";
 import { Broken } from "./conformance/finding.ts";
+import { Bench, type CallOptions } from "./conformance/harness.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, judge } from "./conformance/report.ts";

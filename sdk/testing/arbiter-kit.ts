@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import type { ArbiterSpec, RegisterContent, RegisterReplacement } from "../arbiter.ts";
 import type { Plugin } from "../plugin.ts";
-import { Bench as CallBench, type CallOptions, type KitContext } from "./conformance/bench.ts";
 import { checkDefinition } from "./conformance/definition.ts";
+import { Bench as CallBench, type CallOptions, type KitContext } from "./conformance/harness.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, judge } from "./conformance/report.ts";

@@ -3,8 +3,8 @@
 import type { FenceDeviceSpec } from "../fence-device.ts";
 import type { Plugin } from "../plugin.ts";
 import { checkDefinition } from "./conformance/definition.ts";
-import { DeviceBench, type FenceDeviceSetup } from "./conformance/device-bench.ts";
-import { DEVICE_SCENARIOS, type Enter } from "./conformance/device-scenarios.ts";
+import { DeviceBench, type FenceDeviceSetup } from "./conformance/device/harness.ts";
+import { DEVICE_SCENARIOS, type Enter } from "./conformance/device/scenarios.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, judge } from "./conformance/report.ts";

@@ -2,10 +2,10 @@
 
 import type { Plugin } from "../plugin.ts";
 import type { AnyResourceAgentSpec, Notification } from "../resource-agent.ts";
-import { MIGRATION_SCENARIOS, PARAMETER_SCENARIOS, RELOAD_SCENARIOS } from "./conformance/agent-abilities.ts";
-import { AgentBench, type ResourceAgentSetup } from "./conformance/agent-bench.ts";
-import { ACTION_SCENARIOS, VETO_SCENARIOS } from "./conformance/agent-requests.ts";
-import { AGENT_SCENARIOS, PROMOTION_SCENARIOS, type Scenario, type Stage } from "./conformance/agent-scenarios.ts";
+import { MIGRATION_SCENARIOS, PARAMETER_SCENARIOS, RELOAD_SCENARIOS } from "./conformance/agent/abilities.ts";
+import { AgentBench, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
+import { ACTION_SCENARIOS, VETO_SCENARIOS } from "./conformance/agent/requests.ts";
+import { AGENT_SCENARIOS, PROMOTION_SCENARIOS, type Scenario, type Stage } from "./conformance/agent/scenarios.ts";
 import { checkDefinition, checkPromotion } from "./conformance/definition.ts";
 import type { Rule } from "./conformance/finding.ts";
 import { loadAsNode } from "./conformance/load.ts";

@@ -3,8 +3,8 @@
 
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
-import type { FromPulse, PulseStart, ToPulse } from "../../runtime/host/pulse-protocol.ts";
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
+import type { FromPulse, PulseStart, ToPulse } from "../../runtime/node/network/worker-protocol.ts";
 
 /** As it is built, so that nothing has to be translated first. */
 const PULSE = fileURLToPath(new URL("../../dist/pulse.mjs", import.meta.url));

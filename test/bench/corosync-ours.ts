@@ -1,6 +1,6 @@
 // What our client gets out of a corosync daemon: takes and prints the same as corosync-beside.c.
 
-import { openCorosync } from "../../runtime/host/corosync/client.ts";
+import { openCorosync } from "../../runtime/plugin-host/corosync/client.ts";
 
 const [seconds = 0, size = 0, window = 0, rounds = 0] = process.argv.slice(2).map(Number);
 const message = new Uint8Array(size);

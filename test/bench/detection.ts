@@ -7,7 +7,7 @@ import { availableParallelism } from "node:os";
 import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
-import { setScheduling } from "../../runtime/host/native.ts";
+import { setScheduling } from "../../runtime/os/native.ts";
 import { configuration, type Field } from "../process/field.ts";
 import { networksMissing } from "../process/networks.ts";
 import { busyLoops } from "../soak/chaos/faults.ts";

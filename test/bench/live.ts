@@ -3,9 +3,9 @@
 
 import { readFileSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
-import type { ApiClient } from "../../runtime/api/client.ts";
-import { readStatus } from "../../runtime/api/read-status.ts";
 import { change } from "../../runtime/cli/demo/operator.ts";
+import type { ApiClient } from "../../runtime/client/connection.ts";
+import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
 import { configuration, type Field, pairs } from "../process/field.ts";

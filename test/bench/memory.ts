@@ -5,7 +5,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { DemoCluster, POWER_MARKER } from "../../runtime/cli/demo/cluster.ts";
 import { configure, settledCoordinator, settledWeb } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
-import { findProcesses } from "../../runtime/host/processes/find.ts";
+import { findProcesses } from "../../runtime/os/processes/find.ts";
 import { PROGRAM } from "../process/field.ts";
 import { family, proportionalMebibytes } from "./processes.ts";
 

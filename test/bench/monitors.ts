@@ -9,10 +9,10 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { type ApiClient, connectApi } from "../../runtime/api/client.ts";
-import { readStatus } from "../../runtime/api/read-status.ts";
+import { type ApiClient, connectApi } from "../../runtime/client/connection.ts";
+import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
-import { createKeyFile } from "../../runtime/host/key.ts";
+import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { PROGRAM } from "../process/field.ts";
 import { median } from "./figures.ts";
 import { numberOption } from "./options.ts";

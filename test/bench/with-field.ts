@@ -1,7 +1,7 @@
 // A cluster of real nodes for the time of one measurement.
 
-import { type ApiClient, connectApi } from "../../runtime/api/client.ts";
-import { setScheduling } from "../../runtime/host/native.ts";
+import { type ApiClient, connectApi } from "../../runtime/client/connection.ts";
+import { setScheduling } from "../../runtime/os/native.ts";
 import { Field, type FieldNode, type FieldOptions, WAIT_MS } from "../process/field.ts";
 
 /** A node, and a connection to it. */

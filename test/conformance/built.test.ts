@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { API_VERSIONS } from "../../runtime/host/plugins/catalogue/api-version.ts";
-import { checkManifest } from "../../runtime/host/plugins/catalogue/manifest.ts";
-import { summarize } from "../../runtime/host/plugins/catalogue/summary.ts";
 import { KINDS, PLUGIN_KINDS } from "../../runtime/model/plugin-kinds.ts";
+import { API_VERSIONS } from "../../runtime/plugin-host/catalogue/api-version.ts";
+import { checkManifest } from "../../runtime/plugin-host/catalogue/manifest.ts";
+import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** TypeBox whole would be 170 kB; a plugin that grows beyond this has pulled something in. */

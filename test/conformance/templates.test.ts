@@ -9,8 +9,8 @@ import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { createProject, MINIMAL_TEMPLATE, PROJECT_KINDS, templatesOf } from "../../runtime/cli/new.ts";
 import { vendorRelease } from "../../runtime/cli/project/vendor.ts";
-import { createLoader } from "../../runtime/host/plugins/catalogue/loader.ts";
-import { describeInSandbox } from "../../runtime/host/plugins/sandbox/describe.ts";
+import { createLoader } from "../../runtime/plugin-host/catalogue/loader.ts";
+import { describeInSandbox } from "../../runtime/plugin-host/sandbox/describe.ts";
 
 const TEMPLATES = fileURLToPath(new URL("../../templates", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "systole-new-"));

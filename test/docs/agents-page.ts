@@ -3,11 +3,11 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { API_VERSIONS } from "../../runtime/host/plugins/catalogue/api-version.ts";
-import { checkManifest, type Manifest } from "../../runtime/host/plugins/catalogue/manifest.ts";
-import { describeParameters } from "../../runtime/host/plugins/catalogue/parameters.ts";
-import { summarize } from "../../runtime/host/plugins/catalogue/summary.ts";
 import { PLUGIN_KINDS } from "../../runtime/model/plugin-kinds.ts";
+import { API_VERSIONS } from "../../runtime/plugin-host/catalogue/api-version.ts";
+import { checkManifest, type Manifest } from "../../runtime/plugin-host/catalogue/manifest.ts";
+import { describeParameters } from "../../runtime/plugin-host/catalogue/parameters.ts";
+import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
 import { ROOT } from "./pages.ts";
 
 /** Where the written part of a page begins. */

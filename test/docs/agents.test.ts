@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseXml } from "../../runtime/compat/xml.ts";
-import { checkUse } from "../../runtime/host/plugins/catalogue/use-check.ts";
+import { checkUse } from "../../runtime/plugin-host/catalogue/use-check.ts";
 import { agentReference, BEGIN, readAgents } from "./agents-page.ts";
 import { ROOT, readPage } from "./pages.ts";
 

@@ -6,7 +6,7 @@ import { exitCodesText } from "../../runtime/cli/failure.ts";
 import type { CliIo } from "../../runtime/cli/io.ts";
 import { createProgram } from "../../runtime/cli/program.ts";
 import { simulateCommand } from "../../runtime/cli/simulate/command.ts";
-import { EXIT } from "../../runtime/host/errors.ts";
+import { EXIT } from "../../runtime/os/errors.ts";
 
 /** Told once for all commands. */
 const COMMON = ["--json", "--socket", "--reason", "--plan"];

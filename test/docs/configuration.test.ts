@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { TSchema } from "typebox";
 import * as Type from "typebox";
-import { parseConfig } from "../../runtime/host/config.ts";
-import { configSchema } from "../../runtime/host/config-schema.ts";
-import { NOBODY } from "../../runtime/host/plugins/sandbox/program.ts";
+import { parseConfig } from "../../runtime/node/config/config.ts";
+import { NOBODY } from "../../runtime/plugin-host/sandbox/program.ts";
+import { configSchema } from "../../runtime/protocol/config-schema.ts";
 import { readPage } from "./pages.ts";
 
 const page = readPage("docs/configuration.md");

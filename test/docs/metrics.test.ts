@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connectApi } from "../../runtime/api/client.ts";
 import { metricsText } from "../../runtime/api/metrics.ts";
+import { connectApi } from "../../runtime/client/connection.ts";
 import { FakeNode } from "../unit/cli/fake-node.ts";
 import { readPage } from "./pages.ts";
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type InstanceLimits, openLimits } from "../../runtime/host/plugins/capabilities/limits.ts";
+import { type InstanceLimits, openLimits } from "../../runtime/plugin-host/capabilities/limits.ts";
 import { PERMISSION_FLAGS, PERMISSION_KINDS } from "../../sdk/permissions.ts";
 import { readPage } from "./pages.ts";
 

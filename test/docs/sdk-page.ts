@@ -3,8 +3,8 @@
 import { builtinModules } from "node:module";
 import { basename, join } from "node:path";
 import { workingExports, workingZxExports } from "../../runtime/build-sandbox-surface.ts";
-import { INJECTED_GLOBALS, UNAVAILABLE_MODULES } from "../../runtime/host/plugins/package/standard-modules.ts";
-import { KEPT, WEB_GLOBALS } from "../../runtime/host/plugins/sandbox/guest/seal.ts";
+import { INJECTED_GLOBALS, UNAVAILABLE_MODULES } from "../../runtime/plugin-host/package/standard-modules.ts";
+import { KEPT, WEB_GLOBALS } from "../../runtime/plugin-host/sandbox/guest/lockdown.ts";
 import { ROOT } from "./pages.ts";
 import { type Exported, exportsOf } from "./sdk-declarations.ts";
 

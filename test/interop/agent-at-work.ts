@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createPluginHost } from "../../runtime/host/plugins/host.ts";
+import { createPluginHost } from "../../runtime/plugin-host/host.ts";
 import type { AgentOutcome, AgentVerb } from "../../runtime/services/calls.ts";
 
 /** Long enough for a busy machine. */

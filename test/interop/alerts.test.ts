@@ -17,7 +17,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exampleAlerts } from "systole/sdk/testing";
-import { createPluginHost } from "../../runtime/host/plugins/host.ts";
+import { createPluginHost } from "../../runtime/plugin-host/host.ts";
 
 const SAMPLE = "/usr/share/pacemaker/alerts/alert_file.sh.sample";
 const withoutSample = existsSync(SAMPLE) ? false : `${SAMPLE} is missing: install pacemaker`;

@@ -1,7 +1,7 @@
 // A program for tests: the client of the daemon beside which it was started, told by its parent what to do (corosync-daemons.ts).
 
 import type { CorosyncEvent, CorosyncGroup, CorosyncNode, CorosyncProcess } from "systole/sdk";
-import { openCorosync } from "../../runtime/host/corosync/client.ts";
+import { openCorosync } from "../../runtime/plugin-host/corosync/client.ts";
 
 /** From the parent. */
 export type ToClient =

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { conformTransport, findingsIn } from "systole/sdk/testing";
 import corosync from "../../plugins/comms/corosync/mod.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
-import { EXIT } from "../../runtime/host/errors.ts";
+import { EXIT } from "../../runtime/os/errors.ts";
 import { configuration, dummy, Field, type FieldNode } from "../process/field.ts";
 import { Client, RealDaemons } from "./corosync-daemons.ts";
 import { CorosyncLab, corosyncMissing } from "./corosync-lab.ts";

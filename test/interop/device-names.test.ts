@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
-import { createPluginHost } from "../../runtime/host/plugins/host.ts";
+import { createPluginHost } from "../../runtime/plugin-host/host.ts";
 import { FakeBmc } from "../../runtime/testing/devices/bmc.ts";
 import { FakePdu } from "../../runtime/testing/devices/pdu.ts";
 import { FakeRedfish } from "../../runtime/testing/devices/redfish.ts";

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
 import { test } from "node:test";
 import { parseXml } from "../../runtime/compat/xml.ts";
-import { describeFenceAgent } from "../../runtime/host/plugins/catalogue/describe-installed.ts";
-import { checkUse } from "../../runtime/host/plugins/catalogue/use-check.ts";
-import { InstalledFenceAgents } from "../../runtime/host/programs/fence-agents.ts";
+import { describeFenceAgent } from "../../runtime/plugin-host/catalogue/describe-installed.ts";
+import { checkUse } from "../../runtime/plugin-host/catalogue/use-check.ts";
+import { InstalledFenceAgents } from "../../runtime/plugin-host/classes/installed-fence-agents.ts";
 import { pairs } from "../process/field.ts";
 import { inOwnNetwork } from "./own-network.ts";
 

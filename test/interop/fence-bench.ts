@@ -8,7 +8,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { createPluginHost } from "../../runtime/host/plugins/host.ts";
+import { createPluginHost } from "../../runtime/plugin-host/host.ts";
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
 
 export const LAB = fileURLToPath(new URL("../../../shared/lab/", import.meta.url));

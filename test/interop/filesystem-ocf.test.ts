@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { reportAttribute } from "../../runtime/model/resource-report.ts";
+import { reportAttribute } from "../../runtime/model/records/resource-report.ts";
 import { AgentsAtWork, missing } from "./agent-at-work.ts";
 import { Scene } from "./filesystem-scene.ts";
 import { type Parameters, type Resource, SITUATIONS } from "./filesystem-situations.ts";

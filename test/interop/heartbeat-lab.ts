@@ -7,7 +7,7 @@ import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { createKeyFile } from "../../runtime/host/key.ts";
+import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { eventually } from "../eventually.ts";
 import { PROGRAM, WAIT_MS } from "../process/field.ts";
 import { enterMachine } from "./enter-machine.ts";

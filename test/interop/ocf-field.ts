@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { given } from "../../runtime/kernel/members.ts";
+import { given } from "../../runtime/kernel/objects.ts";
 import { configuration, Field, type FieldNode, pairs, processesOf } from "../process/field.ts";
 import { LINKS, networksMissing } from "../process/networks.ts";
 

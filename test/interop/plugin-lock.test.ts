@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
 import { applyEdits } from "../../runtime/kernel/cib/edits.ts";
 import { addPluginEdits, updatePluginEdits } from "../../runtime/model/edits/plugin.ts";
-import { readPluginLock } from "../../runtime/model/plugin-lock.ts";
+import { readPluginLock } from "../../runtime/model/records/plugin-lock.ts";
 
 const missing = ["crm_verify", "crm_simulate", "crm_attribute"].find(
   (tool) => spawnSync(tool, ["--version"]).status !== 0,

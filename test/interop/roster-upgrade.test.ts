@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { rosterOf } from "../../runtime/model/roster.ts";
+import { rosterOf } from "../../runtime/model/records/roster.ts";
 import { eventually } from "../eventually.ts";
 import { type FieldNode, PROGRAM } from "../process/field.ts";
 import { adding, does, namesIn, stop, threeOfFour } from "../process/three-of-four.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { test } from "node:test";
-import { FenceAgents } from "../../runtime/host/plugins/calls/fence-agents.ts";
+import { FenceAgents } from "../../runtime/plugin-host/classes/fence-agents.ts";
 
 const FOLDER = "/usr/sbin";
 const AGENTS = { fence_scsi: true, fence_mpath: true, fence_brocade: true, fence_sanbox2: true, fence_ipmilan: false };

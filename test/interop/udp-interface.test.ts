@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { grantedUdp } from "../../runtime/host/plugins/capabilities/udp.ts";
+import { grantedUdp } from "../../runtime/plugin-host/capabilities/network/udp.ts";
 import { eventually } from "../eventually.ts";
 
 const INSIDE = "SYSTOLE_TEST_OWN_NETWORK";

@@ -1,7 +1,7 @@
 // How a running cluster gets another backend: the steps of docs/backends.md, and what must be the same before and after them.
 
 import assert from "node:assert/strict";
-import { processFacts } from "../../runtime/host/processes/find.ts";
+import { processFacts } from "../../runtime/os/processes/find.ts";
 import { configuration, dummy, type Field, type FieldNode, processesOf } from "./field.ts";
 
 /** What a command has said that must succeed. */

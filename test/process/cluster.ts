@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
-import { type ApiClient, connectApi } from "../../runtime/api/client.ts";
-import type { StatusReport } from "../../runtime/api/schema.ts";
-import { createKeyFile } from "../../runtime/host/key.ts";
+import { type ApiClient, connectApi } from "../../runtime/client/connection.ts";
+import { createKeyFile } from "../../runtime/node/config/key.ts";
+import type { StatusReport } from "../../runtime/protocol/control/schema.ts";
 import { eventually } from "../eventually.ts";
 
 /** The command line, from source. */

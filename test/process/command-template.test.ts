@@ -16,7 +16,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { processFacts } from "../../runtime/host/processes/proc.ts";
+import { processFacts } from "../../runtime/os/processes/proc.ts";
 import { ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { PROGRAM } from "./field.ts";

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Element, element } from "../../runtime/kernel/cib/element.ts";
-import { activeResources } from "../../runtime/services/controller/history.ts";
+import { activeResources } from "../../runtime/services/controller/status/history.ts";
 import { configuration, dummy, Field, type FieldNode, pairs, processesOf } from "./field.ts";
 
 const DELAY = `<instance_attributes id="app-parameters">${pairs("app", { delay: "2s" })}</instance_attributes>`;

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { findProcesses } from "../../runtime/host/processes/find.ts";
+import { findProcesses } from "../../runtime/os/processes/find.ts";
 import { skipIfQuick } from "../runs.ts";
 
 const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "../../dist/systole.mjs");

@@ -5,7 +5,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { readPluginLock } from "../../runtime/model/plugin-lock.ts";
+import { readPluginLock } from "../../runtime/model/records/plugin-lock.ts";
 import { eventually } from "../eventually.ts";
 import { configuration, Field, type FieldNode } from "./field.ts";
 

@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readStatus } from "../../runtime/api/read-status.ts";
+import { readStatus } from "../../runtime/client/read-status.ts";
 import { eventually } from "../eventually.ts";
 import { Field, type FieldNode, PROGRAM } from "./field.ts";
 import { LINKS, networksMissing } from "./networks.ts";

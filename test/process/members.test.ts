@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { keyFingerprint, readKeyFile } from "../../runtime/host/key.ts";
+import { keyFingerprint, readKeyFile } from "../../runtime/node/config/key.ts";
 import { eventually } from "../eventually.ts";
 import type { Field, FieldNode } from "./field.ts";
 import { does, namesIn, threeOfFour } from "./three-of-four.ts";

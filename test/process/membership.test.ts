@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { StatusReport } from "../../runtime/api/schema.ts";
+import type { StatusReport } from "../../runtime/protocol/control/schema.ts";
 import { DEADLINE_MS, makeNodes, members, statusWhen } from "./cluster.ts";
 
 const DETECTION_MS = 1_000;
@@ -83,7 +83,7 @@ test("another key and another cluster on the port are told apart and named", {
   const nodes = await makeNodes(t, 3);
   const [one, two, three] = nodes;
   assert.ok(one && two && three);
-  const { createKeyFile } = await import("../../runtime/host/key.ts");
+  const { createKeyFile } = await import("../../runtime/node/config/key.ts");
   createKeyFile(`${two.directory}/other.key`);
   void one.start();
   void two.start({ keyFile: `${two.directory}/other.key` });

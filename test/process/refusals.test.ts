@@ -7,7 +7,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { createKeyFile } from "../../runtime/host/key.ts";
+import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { DEADLINE_MS, PROGRAM } from "./cluster.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-refusals-"));

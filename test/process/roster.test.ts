@@ -7,9 +7,9 @@ import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "n
 import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { EXIT } from "../../runtime/host/errors.ts";
-import { keyFingerprint, readKeyFile } from "../../runtime/host/key.ts";
-import { isUnderWay, keyStateOf, pendingRosterChanges, rosterOf } from "../../runtime/model/roster.ts";
+import { isUnderWay, keyStateOf, pendingRosterChanges, rosterOf } from "../../runtime/model/records/roster.ts";
+import { keyFingerprint, readKeyFile } from "../../runtime/node/config/key.ts";
+import { EXIT } from "../../runtime/os/errors.ts";
 import { eventually } from "../eventually.ts";
 import { type Field, type FieldNode, PROGRAM } from "./field.ts";
 import { adding, does, keyFileOf, namesIn, stop, threeOfFour } from "./three-of-four.ts";

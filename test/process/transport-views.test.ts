@@ -9,8 +9,8 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
-import type { FromPulse, PulseNode, PulseStart, ToPulse } from "../../runtime/host/pulse-protocol.ts";
 import type { View } from "../../runtime/kernel/membership/view.ts";
+import type { FromPulse, PulseNode, PulseStart, ToPulse } from "../../runtime/node/network/worker-protocol.ts";
 
 const PULSE = new URL("../../dist/pulse.mjs", import.meta.url);
 const TRANSPORT = fileURLToPath(new URL("../conformance/ring-transport.ts", import.meta.url));

@@ -7,7 +7,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readStatus } from "../../runtime/api/read-status.ts";
+import { readStatus } from "../../runtime/client/read-status.ts";
 import { configuration, dummy, Field, type FieldNode, PROGRAM } from "./field.ts";
 import { SteadyChanges } from "./steady-changes.ts";
 

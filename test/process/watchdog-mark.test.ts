@@ -20,7 +20,7 @@ const skip = missing && "missing: the right to make a PID namespace (root)";
 
 /** Starts so many times on one machine, arms the watchdog each time, and crashes. Answers "started" or the reason each time. */
 function boot(starts: number): string[] {
-  const module = fileURLToPath(new URL("../../runtime/host/watchdog-device.ts", import.meta.url));
+  const module = fileURLToPath(new URL("../../runtime/node/fencing/watchdog-device.ts", import.meta.url));
   const code = `import { armWatchdog, refuseBeforeReset } from ${JSON.stringify(module)};
     for (let start = 0; start < ${starts}; start += 1) {
       try {

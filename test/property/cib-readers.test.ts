@@ -3,15 +3,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { md5Hex } from "../../runtime/host/md5.ts";
 import { type Element, element } from "../../runtime/kernel/cib/element.ts";
 import type { Moment } from "../../runtime/model/cib/moment.ts";
 import { propertiesOf } from "../../runtime/model/cib/properties.ts";
 import { nodeAttribute } from "../../runtime/model/status/instances.ts";
 import type { ResourceStatus } from "../../runtime/model/status/schema.ts";
 import { clusterStatus } from "../../runtime/model/status.ts";
-import { isTrue } from "../../runtime/model/text.ts";
+import { isTrue } from "../../runtime/model/values/text.ts";
 import { watchdogUse } from "../../runtime/model/watchdog.ts";
+import { md5Hex } from "../../runtime/os/md5.ts";
 import { deviceOn, readDevices, readLevels } from "../../runtime/services/fencer/devices.ts";
 import { quorumUnder } from "../../runtime/services/judgement.ts";
 import { readCluster } from "../../runtime/services/scheduler/cluster.ts";

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { packMessage } from "../../plugins/comms/corosync/message.ts";
-import { createDatagramCodec } from "../../runtime/host/codec-datagram.ts";
-import { Seal } from "../../runtime/host/seal.ts";
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
+import { Seal } from "../../runtime/node/network/encryption.ts";
+import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
 import { Random } from "../../runtime/sim/random.ts";
 import { mutated } from "../conformance/mutated.ts";
 import { runs } from "../runs.ts";

@@ -9,7 +9,7 @@ import { CliFailure } from "../../runtime/cli/failure.ts";
 import { decodeFile, importText } from "../../runtime/cli/import/work.ts";
 import { foreignFile } from "../../runtime/compat/foreign.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
-import { parseConfig } from "../../runtime/host/config.ts";
+import { parseConfig } from "../../runtime/node/config/config.ts";
 import { TEST_MACHINE } from "../golden/import/machine.ts";
 import { runs } from "../runs.ts";
 

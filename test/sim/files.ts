@@ -2,7 +2,7 @@
 // power goes, of what was not synced each 512 bytes are there or not, as chance has it, and of the directory's unsynced changes the first
 // few. When only the process ends, everything that was written is there for the next one, synced or not.
 
-import { diskError, type StoreFile, type StoreFiles } from "../../runtime/host/store/files.ts";
+import { diskError, type StoreFile, type StoreFiles } from "../../runtime/node/store/files.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 
 /** The end of a file, for bit rot. */

@@ -3,7 +3,7 @@
 
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { given } from "../../runtime/kernel/members.ts";
+import { given } from "../../runtime/kernel/objects.ts";
 import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
 import { Coverage, describe } from "./coverage.ts";
 import { isPlanted, PLANTED } from "./planted.ts";

@@ -5,8 +5,8 @@
 // a process that stands still. Datagrams go over the same wires and heed no ring: a process may hear others before or after its engine
 // says that they are there. In some rings the engine calls no number of nodes a quorum for a while.
 
-import { given } from "../../runtime/kernel/members.ts";
 import type { BackendVotes, NodeId } from "../../runtime/kernel/membership/view.ts";
+import { given } from "../../runtime/kernel/objects.ts";
 import type { Process } from "../../runtime/sim/process.ts";
 import type { Random } from "../../runtime/sim/random.ts";
 import type { Computer } from "./computer.ts";

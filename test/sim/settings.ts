@@ -1,8 +1,8 @@
-// The files of one computer (its list of nodes and its keys) and what its process has made of them: what runtime/host/settings/ does for the
+// The files of one computer (its list of nodes and its keys) and what its process has made of them: what runtime/node/config/ does for the
 // roster. Files outlive everything. A process reads them at its start; an operator's edit counts from the next one.
 
-import { given } from "../../runtime/kernel/members.ts";
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
+import { given } from "../../runtime/kernel/objects.ts";
 import type { QuorumNode } from "../../runtime/kernel/quorum/terms.ts";
 import {
   entryOf,

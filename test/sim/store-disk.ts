@@ -1,12 +1,12 @@
 // A disk with the product's real store on simulated files: frames, checksums, rotation and recovery are those of production. The store
 // waits for promises; the world stands still until they are settled (see EventQueue.yield), so the history is the same each time.
 
-import { SystoleError } from "../../runtime/host/errors.ts";
-import { openStore, type Store } from "../../runtime/host/store.ts";
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { KernelInitial } from "../../runtime/kernel/kernel.ts";
 import type { StoreRecord } from "../../runtime/kernel/messages.ts";
 import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
+import { openStore, type Store } from "../../runtime/node/store/store.ts";
+import { SystoleError } from "../../runtime/os/errors.ts";
 import type { DiskDials } from "../../runtime/sim/dials.ts";
 import { type Disk, DiskTrouble, type PersistResult } from "../../runtime/sim/disk.ts";
 import type { EventQueue } from "../../runtime/sim/queue.ts";

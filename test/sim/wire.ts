@@ -1,10 +1,10 @@
 // With --codec everything between nodes goes through the product's own codecs, bytes and validation: several times as slow, and
 // the proof that what nodes really say to one another is what their schemas let in.
 
-import { createDatagramCodec } from "../../runtime/host/codec-datagram.ts";
-import { createMessageCodec, isHostMessage } from "../../runtime/host/codec-message.ts";
 import type { Datagram } from "../../runtime/kernel/membership/datagram.ts";
 import { FEATURE_LEVEL } from "../../runtime/kernel/release.ts";
+import { createDatagramCodec } from "../../runtime/protocol/codec-datagram.ts";
+import { createMessageCodec, isHostMessage } from "../../runtime/protocol/codec-message.ts";
 import type { Message } from "../../runtime/services/messages.ts";
 import type { Post } from "../../runtime/sim/mailbag.ts";
 

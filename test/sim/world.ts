@@ -6,7 +6,7 @@ import type { KernelInitial } from "../../runtime/kernel/kernel.ts";
 import type { Incarnation } from "../../runtime/kernel/membership/view.ts";
 import type { PlantedFault } from "../../runtime/kernel/planted-fault.ts";
 import { entryOf, votesOf } from "../../runtime/model/node-list.ts";
-import { type Roster, rosterOf } from "../../runtime/model/roster.ts";
+import { type Roster, rosterOf } from "../../runtime/model/records/roster.ts";
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
 import { committedVoters } from "../../runtime/services/controller/voters.ts";
 import { Mailbag, type Post } from "../../runtime/sim/mailbag.ts";

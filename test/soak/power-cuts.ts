@@ -10,17 +10,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { setTimeout as wait } from "node:timers/promises";
-import { type ApiClient, connectApi } from "../../runtime/api/client.ts";
-import { STORE_FOLDER } from "../../runtime/host/backup.ts";
-import { SystoleError } from "../../runtime/host/errors.ts";
-import { createKeyFile } from "../../runtime/host/key.ts";
-import { openStore } from "../../runtime/host/store.ts";
+import { type ApiClient, connectApi } from "../../runtime/client/connection.ts";
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import { foundingCib } from "../../runtime/kernel/cib/version.ts";
 import { createKernel, type Kernel } from "../../runtime/kernel/kernel.ts";
 import type { CibEdit, KernelInput } from "../../runtime/kernel/messages.ts";
-import { CUT_KINDS, type CutKind, MemoryDisk } from "../unit/host/memory-disk.ts";
+import { createKeyFile } from "../../runtime/node/config/key.ts";
+import { STORE_FOLDER } from "../../runtime/node/store/backup.ts";
+import { openStore } from "../../runtime/node/store/store.ts";
+import { SystoleError } from "../../runtime/os/errors.ts";
 import { seeded, sha256 } from "../unit/kernel/cluster.ts";
+import { CUT_KINDS, type CutKind, MemoryDisk } from "../unit/node/store/memory-disk.ts";
 
 /** A node that has not formed its cluster by then never will, however busy the machine. */
 const START_MS = 60_000;

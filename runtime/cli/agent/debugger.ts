@@ -1,6 +1,6 @@
 // What changes when the author of an agent looks at it in a debugger: the command says how to attach, and time stands still during calls.
 
-import { nowMs } from "../../host/clock.ts";
+import { nowMs } from "../../os/clock.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 import type { CliIo } from "../io.ts";
 

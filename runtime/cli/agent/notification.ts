@@ -1,6 +1,6 @@
 // What a notification tells an agent that runs alone: the event that was asked for, and who runs in the pretended cluster.
 
-import { SystoleError } from "../../host/errors.ts";
+import { SystoleError } from "../../os/errors.ts";
 import type { PretendedCluster } from "./pretended-cluster.ts";
 
 /** The meta attributes of a notification, under Pacemaker's names. */

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import Type, { type Static } from "typebox";
 import { Compile } from "typebox/compile";
 import type { RunningInstance } from "../../../sdk/mod.ts";
-import type { ClusterView } from "../../host/plugins/types.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import type { ClusterView } from "../../plugin-host/types.ts";
 
 const FILE = "node.json";
 

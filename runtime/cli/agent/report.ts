@@ -1,10 +1,10 @@
 // What the author of an agent reads of one operation: each call of the agent, in it each wish with its result, and the end.
 
 import { isDeepStrictEqual } from "node:util";
-import { type PluginWish, written } from "../../host/plugins/capabilities/wishes.ts";
-import type { PluginEvent, PluginLogLine } from "../../host/plugins/types.ts";
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
-import type { Report as MonitorReport } from "../../model/resource-report.ts";
+import type { Report as MonitorReport } from "../../model/records/resource-report.ts";
+import { type PluginWish, written } from "../../plugin-host/capabilities/call-trace.ts";
+import type { PluginEvent, PluginLogLine } from "../../plugin-host/types.ts";
 import type { AgentOutcome } from "../../services/calls.ts";
 import type { Ending } from "../../services/executor/ocf.ts";
 import { type CliIo, renderOptions } from "../io.ts";

@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
 import { family, nodeVerb, verb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
-import type { RestoreFlags } from "./backup-work.ts";
+import type { RestoreFlags } from "./backup/handlers.ts";
 
 /** node. */
 export function nodeCommand(io: CliIo): Command {
@@ -17,7 +17,7 @@ export function nodeCommand(io: CliIo): Command {
     .option("--audit <file>", "append every use of a permission by a plugin to this file, one JSON line each")
     .action(async (config: string, options: { check?: true; json?: true; audit?: string }) => {
       if (options.check) {
-        const { checkConfig } = await import("./node-check.ts");
+        const { checkConfig } = await import("./node/check.ts");
         await checkConfig(io, options, config);
         return;
       }
@@ -28,7 +28,7 @@ export function nodeCommand(io: CliIo): Command {
 
 /** backup, restore. */
 export function backupCommands(io: CliIo): Command[] {
-  const work = () => import("./backup-work.ts");
+  const work = () => import("./backup/handlers.ts");
   return [
     nodeVerb("backup", "back up the configuration and its history to a file", ["systole backup cluster.backup"])
       .argument("<file>", "where to write it; it has secrets, so only its owner may read it")
@@ -57,7 +57,7 @@ export function keyCommand(io: CliIo): Command {
     ])
       .argument("<file>", "where to write it; must not exist yet")
       .action(async (file: string, options: { json?: true }) => {
-        const { createKeyFile } = await import("../../host/key.ts");
+        const { createKeyFile } = await import("../../node/config/key.ts");
         const { fingerprint } = createKeyFile(file);
         if (options.json) io.out(`${JSON.stringify({ ok: true, file, fingerprint })}\n`);
         else
@@ -74,7 +74,7 @@ export function keyCommand(io: CliIo): Command {
         "use the new key that each node has in a file beside the present one, KEYFILE.next",
       )
       .action(async (options: SessionOptions & { fingerprint?: string }) =>
-        (await import("./member-work.ts")).changeKey(io, options),
+        (await import("./member/handlers.ts")).changeKey(io, options),
       ),
   ]);
 }

@@ -1,6 +1,6 @@
 // Names that only the cluster knows: resources, nodes, agents and their parameters. Without an answer there are none, and no complaint.
 
-import type { ApiClient } from "../../api/client.ts";
+import type { ApiClient } from "../../client/connection.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { VERBS } from "../../model/constraint-words.ts";
 import { OPERATION_NAMES } from "../../model/edits/operation-words.ts";

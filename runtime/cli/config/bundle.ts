@@ -5,10 +5,10 @@ import { existsSync, realpathSync } from "node:fs";
 import { SourceMap } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import type { PluginBuild } from "esbuild";
-import { errorText } from "../../host/errors.ts";
-import { moduleProblem } from "../../host/plugins/package/closed.ts";
-import { buildProblem, readOwnFile } from "../../host/plugins/package/own-file.ts";
-import { releaseModule } from "../../host/plugins/package/release-module.ts";
+import { errorText } from "../../os/errors.ts";
+import { moduleProblem } from "../../plugin-host/package/closed.ts";
+import { buildProblem, readOwnFile } from "../../plugin-host/package/own-file.ts";
+import { releaseModule } from "../../plugin-host/package/release-module.ts";
 
 const CONFIG = "systole/config";
 const READING = "systole/reading";

@@ -1,6 +1,6 @@
 // What the cluster knows of the agents and devices that a configuration uses.
 
-import type { ApiClient } from "../../api/client.ts";
+import type { ApiClient } from "../../client/connection.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { type AgentAttributes, agentNamed, deviceNamed, shortName } from "../../model/agent-names.ts";
 import type { Agents, KnownAgent } from "../../model/as-code/build.ts";

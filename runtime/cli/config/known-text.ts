@@ -1,7 +1,7 @@
 // What the editor is to know of agents, devices and options: TypeScript, written from what they say of themselves.
 
-import type { ParameterDescription } from "../../host/plugins/catalogue/description.ts";
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../../model/validate/options.ts";
+import type { ParameterDescription } from "../../plugin-host/catalogue/description.ts";
 
 /** An agent or a device, by the name that a file uses. */
 export interface NamedAgent {

@@ -1,10 +1,10 @@
 // Reads a configuration in TypeScript: bundled, run in the sandbox without any right, and checked. What is wrong is said with its place in the file.
 
 import { inflateSync } from "node:zlib";
-import { loadOnce } from "../../host/plugins/sandbox/load-once.ts";
-import { GuestFailure, GuestGone } from "../../host/plugins/sandbox/session.ts";
-import { isRecord } from "../../kernel/members.ts";
+import { isRecord } from "../../kernel/objects.ts";
 import { type ClusterDocument, FileFault, readDocument } from "../../model/as-code/document.ts";
+import { loadOnce } from "../../plugin-host/sandbox/load-once.ts";
+import { GuestFailure, GuestGone } from "../../plugin-host/sandbox/session.ts";
 import { type BundledConfiguration, bundleConfiguration, ConfigurationFault } from "./bundle.ts";
 
 /** More than a CIB may have. */

@@ -1,8 +1,8 @@
 // `config types`: all that an editor must know, in one file. It needs no package beside the configuration, and has the agents that this cluster has.
 
 import { existsSync, readFileSync } from "node:fs";
-import { releaseFile } from "../../host/plugins/package/release-file.ts";
 import { shortName } from "../../model/agent-names.ts";
+import { releaseFile } from "../../plugin-host/package/release-file.ts";
 import { findAgent } from "../agents.ts";
 import { refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";

@@ -1,8 +1,6 @@
 // What `config export, plan, apply` do.
 
-import type { ApiClient } from "../../api/client.ts";
-import { EXIT } from "../../host/errors.ts";
-import { redact } from "../../host/plugins/catalogue/redact.ts";
+import type { ApiClient } from "../../client/connection.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { formatVersion } from "../../kernel/cib/version.ts";
@@ -13,12 +11,14 @@ import { FileFault, type Part } from "../../model/as-code/document.ts";
 import { type LostSecret, withoutSecrets } from "../../model/as-code/kept-secrets.ts";
 import { fileText } from "../../model/as-code/text.ts";
 import { clusterProperties } from "../../model/edits/cluster.ts";
-import { keepSafetyState } from "../../model/safety-state.ts";
+import { keepSafetyState } from "../../model/records/safety-state.ts";
 import { type Problem, problemText, validateCib } from "../../model/validate.ts";
-import { interruptedBy, type Preview, previewOf } from "../commands/cib-plan.ts";
-import { refuseBlotted, refuseUnusable } from "../commands/cib-use.ts";
-import { interruptionsOf, interruptionText } from "../commands/interruption.ts";
-import { warnIfVetoed } from "../commands/veto.ts";
+import { EXIT } from "../../os/errors.ts";
+import { redact } from "../../plugin-host/catalogue/redact.ts";
+import { refuseBlotted, refuseUnusable } from "../commands/cib/agent-check.ts";
+import { interruptionsOf, interruptionText } from "../commands/cib/downtime.ts";
+import { interruptedBy, type Preview, previewOf } from "../commands/cib/plan.ts";
+import { warnIfVetoed } from "../commands/resource/veto.ts";
 import { askYes } from "../confirm.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";

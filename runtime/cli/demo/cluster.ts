@@ -19,10 +19,10 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
-import { SystoleError } from "../../host/errors.ts";
-import { createKeyFile } from "../../host/key.ts";
-import { findProcesses, signalProcess } from "../../host/processes/find.ts";
-import { given } from "../../kernel/members.ts";
+import { given } from "../../kernel/objects.ts";
+import { createKeyFile } from "../../node/config/key.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { findProcesses, signalProcess } from "../../os/processes/find.ts";
 import { type Patience, whenOver } from "./standstill.ts";
 
 /** Every process of a node carries this variable, with `DIRECTORY/NODE` as its value: what its power supply feeds. */

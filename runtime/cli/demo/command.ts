@@ -1,7 +1,7 @@
 // `systole demo`: three nodes on this machine, to look at and to break.
 
 import { Command, InvalidArgumentError, Option } from "commander";
-import { given } from "../../kernel/members.ts";
+import { given } from "../../kernel/objects.ts";
 
 const MIN_DETECTION_MS = 100;
 const MAX_DETECTION_MS = 60_000;

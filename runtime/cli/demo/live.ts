@@ -1,7 +1,7 @@
 // The demonstration for people: the cluster as it is now, and keys to break it. Without a terminal it prints what happens as lines.
 
-import { statusOfReport } from "../../api/status-of-report.ts";
-import { SystoleError } from "../../host/errors.ts";
+import { statusOfReport } from "../../client/status-of-report.ts";
+import { SystoleError } from "../../os/errors.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import { renderEvents, renderStatus } from "../render/status.ts";
 import type { RenderOptions } from "../render/text.ts";

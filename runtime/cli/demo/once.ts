@@ -3,7 +3,7 @@
 // The figures are taken from outside: the launcher tells the nodes nothing, failoverMs ends with an answer of a process that
 // started after the signal, and the other three are what the surviving nodes noted of themselves.
 
-import { SystoleError } from "../../host/errors.ts";
+import { SystoleError } from "../../os/errors.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import { DemoCluster, type DemoNode, type DemoOptions } from "./cluster.ts";
 import { configure, nodeNamed, placeWeb, settledCoordinator, settledWeb } from "./operator.ts";

@@ -2,14 +2,14 @@
 // outside whether everything runs.
 
 import { randomUUID } from "node:crypto";
-import type { ApiClient } from "../../api/client.ts";
-import { statusOfReport } from "../../api/status-of-report.ts";
+import type { ApiClient } from "../../client/connection.ts";
+import { statusOfReport } from "../../client/status-of-report.ts";
 import { parseXml } from "../../compat/xml.ts";
-import { SystoleError } from "../../host/errors.ts";
 import { coordinatorOf } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { clearEdits, moveEdits } from "../../model/edits/move.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
+import { SystoleError } from "../../os/errors.ts";
 import { type DemoCluster, type DemoNode, POWER_MARKER } from "./cluster.ts";
 import { type DemoSettings, demoConfiguration } from "./cluster-xml.ts";
 import type { NodeReport } from "./watch.ts";

@@ -1,9 +1,9 @@
 // Looks at the demonstration's cluster through the nodes' control sockets, as any operator's second terminal could. It goes
 // on with another node when the one it looked at dies.
 
-import { type ApiClient, connectApi } from "../../api/client.ts";
-import type { StatusReport } from "../../api/schema.ts";
-import { SystoleError } from "../../host/errors.ts";
+import { type ApiClient, connectApi } from "../../client/connection.ts";
+import { SystoleError } from "../../os/errors.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { DemoNode } from "./cluster.ts";
 import { type Patience, whenOver } from "./standstill.ts";

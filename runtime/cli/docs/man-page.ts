@@ -1,9 +1,9 @@
 // The page of a plugin for `man`, in the macros that every system has.
 // Source: man(7), groff_man(7).
 
-import { isFlag } from "../../host/plugins/capabilities/grants.ts";
-import type { PluginDescription } from "../../host/plugins/catalogue/description.ts";
-import { PERMISSION_MEANINGS } from "../commands/plugin-trust-text.ts";
+import { isFlag } from "../../plugin-host/capabilities/grants.ts";
+import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
+import { PERMISSION_MEANINGS } from "../commands/plugin/trust-text.ts";
 import { entry, section, text } from "./roff.ts";
 import { exampleUse } from "./use.ts";
 

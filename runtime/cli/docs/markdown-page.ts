@@ -1,8 +1,8 @@
 // The page of a plugin as Markdown.
 
-import { isFlag } from "../../host/plugins/capabilities/grants.ts";
-import type { PluginDescription } from "../../host/plugins/catalogue/description.ts";
-import { PERMISSION_MEANINGS } from "../commands/plugin-trust-text.ts";
+import { isFlag } from "../../plugin-host/capabilities/grants.ts";
+import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
+import { PERMISSION_MEANINGS } from "../commands/plugin/trust-text.ts";
 import { printable } from "../render/text.ts";
 import { exampleUse } from "./use.ts";
 

@@ -1,7 +1,7 @@
 // How a plugin stands in the configuration, as an example for its pages: with the parameters that it cannot do without.
 
 import { escapeXml } from "../../compat/xml.ts";
-import type { PluginDescription } from "../../host/plugins/catalogue/description.ts";
+import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
 
 /** `password` as the value that a reader has to replace: `PASSWORD`. */
 function placeholder(name: string): string {

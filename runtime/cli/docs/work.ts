@@ -2,9 +2,9 @@
 
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { EXIT, errorText, SystoleError } from "../../host/errors.ts";
-import type { PluginDescription } from "../../host/plugins/catalogue/description.ts";
-import { describeFile } from "../commands/plugin-file.ts";
+import { EXIT, errorText, SystoleError } from "../../os/errors.ts";
+import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
+import { describeFile } from "../commands/plugin/file.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { manPage, manPageName } from "./man-page.ts";

@@ -1,21 +1,23 @@
 // What `systole explain` does: reads the CIB, has it explained, prints that.
 
-import { statusOfReport } from "../../api/status-of-report.ts";
-import { EXIT } from "../../host/errors.ts";
-import { md5Hex } from "../../host/md5.ts";
-import { localZone } from "../../host/time-zone.ts";
+import { statusOfReport } from "../../client/status-of-report.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { makePatchset } from "../../kernel/cib/patchset.ts";
-import { given } from "../../kernel/members.ts";
 import type { Patchset } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
 import { findAnyNode } from "../../model/edits/plan.ts";
-import { parseInstant } from "../../model/iso8601.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
+import { parseInstant } from "../../model/values/iso8601.ts";
+import { EXIT } from "../../os/errors.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
 import { executionDate } from "../../services/scheduler/cluster.ts";
-import type { Effect } from "../../services/scheduler/explain/effects.ts";
 import type { NodeView } from "../../services/scheduler/explain/node-view.ts";
+import type { Effect } from "../../services/scheduler/explain/remedies/effects.ts";
+import type { ChangeReport, Planned } from "../../services/scheduler/explain/remedies/searches.ts";
+import type { SmallestChange } from "../../services/scheduler/explain/remedies/smallest-change.ts";
 import {
   type ExplainReport,
   explainReport,
@@ -23,8 +25,6 @@ import {
   type NodeReport,
   type ReportRequest,
 } from "../../services/scheduler/explain/report.ts";
-import type { ChangeReport, Planned } from "../../services/scheduler/explain/searches.ts";
-import type { SmallestChange } from "../../services/scheduler/explain/smallest-change.ts";
 import { type ReportLine, reportLines } from "../../services/scheduler/explain/words.ts";
 import type { ActionExplanation } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";

@@ -1,6 +1,6 @@
 // What a running cluster knows and its CIB does not: why there is no quorum, and how a fence goes.
 
-import { failedFences } from "../../api/status-of-report.ts";
+import { failedFences } from "../../client/status-of-report.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { quorumReason } from "../../model/status/words.ts";
 import type { ExplainReport } from "../../services/scheduler/explain/report.ts";

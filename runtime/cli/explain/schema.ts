@@ -2,9 +2,9 @@
 // runtime/services/scheduler/explain; codes stand in codes.ts.
 
 import Type, { type Static } from "typebox";
-import { editSchema, patchsetSchema } from "../../host/schema/kernel.ts";
-import type { Proven, Same } from "../../host/schema/proof.ts";
-import { EFFECTS } from "../../services/scheduler/explain/effects.ts";
+import { editSchema, patchsetSchema } from "../../protocol/peer/kernel.ts";
+import type { Proven, Same } from "../../protocol/peer/type-equality.ts";
+import { EFFECTS } from "../../services/scheduler/explain/remedies/effects.ts";
 import type { Reason } from "../../services/scheduler/result.ts";
 import type { ExplainData } from "./explain.ts";
 

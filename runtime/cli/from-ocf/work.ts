@@ -4,9 +4,9 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type AgentMetadata, readAgentMetadata } from "../../compat/agent-metadata.ts";
-import { withDeadline } from "../../host/deadline.ts";
-import { errorText, SystoleError } from "../../host/errors.ts";
-import { runCommand } from "../../host/programs/run.ts";
+import { withDeadline } from "../../os/deadline.ts";
+import { errorText, SystoleError } from "../../os/errors.ts";
+import { runCommand } from "../../os/programs/run.ts";
 import { createProject } from "../new.ts";
 import { agentText, type OcfOrigin, readmeText, testText } from "./texts.ts";
 

@@ -1,6 +1,6 @@
 // From a corosync.conf to the configuration of a node.
 
-import { given } from "../../kernel/members.ts";
+import { given } from "../../kernel/objects.ts";
 import { noFailoverText } from "../../model/two-nodes.ts";
 import { type CorosyncFacts, corosyncFacts, wholeNumber } from "./corosync-facts.ts";
 import { parseCorosyncFile } from "./corosync-file.ts";

@@ -1,6 +1,6 @@
 // What an import says of each line of a file, and the errors that stop it.
 
-import { EXIT } from "../../host/errors.ts";
+import { EXIT } from "../../os/errors.ts";
 import { CliFailure } from "../failure.ts";
 
 /** What became of a line. */

@@ -1,8 +1,8 @@
 // From a haresources to a CIB: each line is a group that prefers its node.
 
 import { formatXml } from "../../compat/xml.ts";
-import { SYSTEM_PATHS } from "../../host/plugins/calls/system-services.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
+import { SYSTEM_PATHS } from "../../plugin-host/classes/system-services.ts";
 import { type Answer, changed, type Finding, type Imported, taken, unneeded, unsupported } from "./findings.ts";
 import { type Service, serviceOf } from "./haresources-agents.ts";
 import { parseWordLines, type WordLine } from "./heartbeat-file.ts";

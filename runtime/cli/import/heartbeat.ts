@@ -1,6 +1,6 @@
 // From an ha.cf to the configuration of a node.
 
-import { given } from "../../kernel/members.ts";
+import { given } from "../../kernel/objects.ts";
 import { type Finding, type Imported, taken } from "./findings.ts";
 import { heartbeatTime, parseWordLines, type WordLine } from "./heartbeat-file.ts";
 import { AS_MEMBER, KEPT, missingLinks } from "./heartbeat-kept.ts";

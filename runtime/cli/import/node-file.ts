@@ -1,7 +1,7 @@
 // Writes the configuration file of a node, and checks it as the node will do.
 
-import { parseConfig } from "../../host/config.ts";
-import { SystoleError } from "../../host/errors.ts";
+import { parseConfig } from "../../node/config/config.ts";
+import { SystoleError } from "../../os/errors.ts";
 import type { Backend } from "./backends.ts";
 import type { Member } from "./members.ts";
 

@@ -1,7 +1,7 @@
 // The end of every import that makes a node's configuration: which node this is, the text, and what to do next.
 
 import { dirname, join } from "node:path";
-import { nodeFileText } from "../../host/settings/node-file.ts";
+import { nodeFileText } from "../../node/config/node-file.ts";
 import type { Finding, Imported } from "./findings.ts";
 import type { Machine } from "./machine.ts";
 import { type ImportWishes, type Member, ownName } from "./members.ts";

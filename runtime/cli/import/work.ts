@@ -3,7 +3,7 @@
 import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { TextDecoder } from "node:util";
 import { readText, TextError } from "../../compat/text.ts";
-import { EXIT, errorText, SystoleError } from "../../host/errors.ts";
+import { EXIT, errorText, SystoleError } from "../../os/errors.ts";
 import { readInput } from "../cib-file.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";

@@ -4,8 +4,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import Type, { type Static } from "typebox";
 import { Value } from "typebox/value";
-import { errorText, SystoleError } from "../../host/errors.ts";
-import { releaseFile } from "../../host/plugins/package/release-file.ts";
+import { errorText, SystoleError } from "../../os/errors.ts";
+import { releaseFile } from "../../plugin-host/package/release-file.ts";
 
 export const RELEASE_ROOT = dirname(releaseFile("package.json", "../package.json"));
 

@@ -4,8 +4,8 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { errorText, SystoleError } from "../../host/errors.ts";
 import { SYSTOLE_VERSION } from "../../kernel/release.ts";
+import { errorText, SystoleError } from "../../os/errors.ts";
 import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
 import { type TarFile, tarball } from "./tar.ts";
 

@@ -2,7 +2,7 @@
 
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { failedOperationTexts, failureText } from "../../model/status/words.ts";
-import type { OperationDetails, ResourceConfiguration, ResourceDetails } from "../commands/resource-details.ts";
+import type { OperationDetails, ResourceConfiguration, ResourceDetails } from "../commands/resource/details.ts";
 import { renderResources } from "./status.ts";
 import { columns, line, type RenderOptions, span, wrap } from "./text.ts";
 

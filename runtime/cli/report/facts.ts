@@ -1,12 +1,12 @@
 // What a report is made of, whether a node tells it or the disk of one that is down. Nothing in it has a secret.
 
-import type { StatusReport } from "../../api/schema.ts";
-import type { AccountFile } from "../../host/schema/account.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { PastChange } from "../../kernel/messages.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
+import type { AccountFile } from "../../protocol/peer/node-report.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
-import type { Located } from "../commands/doctor-work.ts";
+import type { Located } from "../commands/doctor/handlers.ts";
 import { describeChanges } from "../render/changes.ts";
 import type { RenderOptions } from "../render/text.ts";
 

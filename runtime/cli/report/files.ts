@@ -1,14 +1,14 @@
 // The files of a report, for people and for programs.
 
-import { statusOfReport } from "../../api/status-of-report.ts";
+import { statusOfReport } from "../../client/status-of-report.ts";
 import type { ArchivedFile } from "../../compat/tar.ts";
 import { formatXml } from "../../compat/xml.ts";
-import { atMoment } from "../../host/account.ts";
 import { SYSTOLE_VERSION } from "../../kernel/release.ts";
-import { formatInstant } from "../../model/iso8601.ts";
-import { changeLines } from "../commands/cib-history.ts";
-import { findingLines } from "../commands/doctor-work.ts";
-import { lineOf } from "../commands/events-work.ts";
+import { formatInstant } from "../../model/values/iso8601.ts";
+import { atMoment } from "../../node/diagnostics/node-report.ts";
+import { changeLines } from "../commands/cib/history.ts";
+import { findingLines } from "../commands/doctor/handlers.ts";
+import { lineOf } from "../commands/events/handlers.ts";
 import { renderStatus } from "../render/status.ts";
 import { PLAIN, type ReportFacts, type ReportTime } from "./facts.ts";
 

@@ -1,12 +1,12 @@
 // Asks a running node, which asks the others, for everything that a report has. The connection may only look, so no answer has a secret.
 
-import type { ApiClient } from "../../api/client.ts";
-import { SystoleError } from "../../host/errors.ts";
-import { MAX_EVENTS } from "../../host/schema/events.ts";
+import type { ApiClient } from "../../client/connection.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
-import { findingsOf } from "../commands/doctor-work.ts";
+import { findingsOf } from "../commands/doctor/handlers.ts";
 import { type ReportFacts, type ReportTime, toldChanges } from "./facts.ts";
 
 /** Nodes answer within 30 s, or not at all. */

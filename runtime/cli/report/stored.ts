@@ -2,24 +2,24 @@
 
 import { join } from "node:path";
 import { documentAt, historyOf } from "../../api/history.ts";
-import { accountOf } from "../../host/account.ts";
-import { STORE_FOLDER } from "../../host/backup.ts";
-import { loadConfig } from "../../host/config.ts";
-import { Discretion } from "../../host/discretion.ts";
-import { SystoleError } from "../../host/errors.ts";
-import { findEvents } from "../../host/event-history.ts";
-import { KnownSecrets } from "../../host/known-secrets.ts";
-import { bundledManifest } from "../../host/plugins/catalogue/bundled.ts";
-import { type AgentSources, secretNames, shownArbiter } from "../../host/plugins/catalogue/secret-names.ts";
-import { OcfAgents } from "../../host/programs/ocf-agents.ts";
-import { MAX_EVENTS } from "../../host/schema/events.ts";
-import { realFiles } from "../../host/store/files.ts";
-import { recover } from "../../host/store/recover.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
 import { snapshotOf } from "../../kernel/cib/log.ts";
 import { SYSTOLE_VERSION } from "../../kernel/release.ts";
-import { findingsWithoutNode } from "../commands/doctor-work.ts";
+import { loadConfig } from "../../node/config/config.ts";
+import { KnownSecrets } from "../../node/diagnostics/known-secrets.ts";
+import { accountOf } from "../../node/diagnostics/node-report.ts";
+import { Discretion } from "../../node/diagnostics/redactor.ts";
+import { findEvents } from "../../node/events/event-history.ts";
+import { STORE_FOLDER } from "../../node/store/backup.ts";
+import { realFiles } from "../../node/store/files.ts";
+import { recover } from "../../node/store/recover.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { bundledManifest } from "../../plugin-host/catalogue/bundled.ts";
+import { type AgentSources, secretNames, shownArbiter } from "../../plugin-host/catalogue/secret-names.ts";
+import { OcfAgents } from "../../plugin-host/classes/installed-ocf-agents.ts";
+import { MAX_EVENTS } from "../../protocol/peer/events.ts";
+import { findingsWithoutNode } from "../commands/doctor/handlers.ts";
 import { type ReportFacts, type ReportTime, toldChanges } from "./facts.ts";
 
 /** Of the package. The journal has the log of a node whose configuration names no file. */

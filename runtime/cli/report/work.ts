@@ -3,9 +3,9 @@
 import { writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
 import { packTar } from "../../compat/tar.ts";
-import { errorText, SystoleError, systemCode } from "../../host/errors.ts";
-import { isDown } from "../commands/doctor-work.ts";
-import { timeOf } from "../commands/events-work.ts";
+import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
+import { isDown } from "../commands/doctor/handlers.ts";
+import { timeOf } from "../commands/events/handlers.ts";
 import type { CliIo } from "../io.ts";
 import { type SessionOptions, tell, withClient } from "../session.ts";
 import { anonymous } from "./anonymous.ts";

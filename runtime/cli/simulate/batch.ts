@@ -2,19 +2,19 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { assignmentText } from "../../compat/simulate/assignment-text.ts";
+import { simulate, textOf } from "../../compat/simulate/report.ts";
 import { parseXml } from "../../compat/xml.ts";
-import { readFileBounded } from "../../host/bounded-read.ts";
-import { EXIT, type ExitCode, errorText } from "../../host/errors.ts";
-import { md5Hex } from "../../host/md5.ts";
-import { localZone } from "../../host/time-zone.ts";
-import { given, isRecord } from "../../kernel/members.ts";
+import { given, isRecord } from "../../kernel/objects.ts";
 import { didYouMean } from "../../model/nearest.ts";
+import { readFileBounded } from "../../os/bounded-read.ts";
+import { EXIT, type ExitCode, errorText } from "../../os/errors.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
 import type { AssignmentLine } from "../../services/scheduler/result.ts";
 import { MAX_CIB_FILE_BYTES } from "../cib-file.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
-import { assignmentText } from "./assignment-text.ts";
-import { simulate, textOf } from "./report.ts";
 
 /** One case of an index: what it is about, and arguments (`-t DATE` sets the date). */
 interface Case {

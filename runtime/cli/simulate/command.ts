@@ -2,12 +2,12 @@
 
 import { setFlagsFromString } from "node:v8";
 import { Command, Option } from "commander";
-import { EXIT } from "../../host/errors.ts";
-import { parseBoolean } from "../../model/text.ts";
+import { type OperationSpec, parseOperationSpec } from "../../compat/simulate/inject.ts";
+import { parseBoolean } from "../../model/values/text.ts";
+import { EXIT } from "../../os/errors.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { runBatchCommand } from "./batch.ts";
-import { type OperationSpec, parseOperationSpec } from "./inject.ts";
 import { runProfile } from "./profile.ts";
 import { runSimulation, type SimulateCommandOptions } from "./work.ts";
 

@@ -3,10 +3,10 @@
 // As with crm_simulate, a document that is not built like a CIB is not planned at all: there would be half a plan, for what was
 // left of it. A value that cannot be is told and planned with the default that counts instead.
 
-import { EXIT } from "../../host/errors.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { upgradeCib } from "../../model/upgrade.ts";
 import { type Problem as Fault, problemText, validateCib } from "../../model/validate.ts";
+import { EXIT } from "../../os/errors.ts";
 import type { Problem } from "../../services/scheduler/result.ts";
 import { CliFailure } from "../failure.ts";
 

@@ -5,18 +5,18 @@
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { EXIT, type ExitCode, errorText } from "../../host/errors.ts";
-import { md5Hex } from "../../host/md5.ts";
-import { localZone } from "../../host/time-zone.ts";
+import { assignmentText } from "../../compat/simulate/assignment-text.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { compareText } from "../../model/text.ts";
+import { compareText } from "../../model/values/text.ts";
+import { EXIT, type ExitCode, errorText } from "../../os/errors.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
 import { executionDate } from "../../services/scheduler/cluster.ts";
 import type { Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { readCibFile } from "../cib-file.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
-import { assignmentText } from "./assignment-text.ts";
 import { momentOf } from "./work.ts";
 
 /** What a profile needs. */

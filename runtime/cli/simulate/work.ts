@@ -1,21 +1,21 @@
 // What `systole simulate` does with one CIB: reads it, simulates, prints, and writes the files that were asked for.
 
 import { accessSync, constants, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { isScore } from "../../compat/simulate/assignment-text.ts";
+import { hasInjections, type Injections, type OperationSpec, unknownNodes } from "../../compat/simulate/inject.ts";
+import { type Simulation, simulate, textOf } from "../../compat/simulate/report.ts";
 import { formatXml } from "../../compat/xml.ts";
-import { EXIT, type ExitCode, errorText } from "../../host/errors.ts";
-import { md5Hex } from "../../host/md5.ts";
-import { localZone } from "../../host/time-zone.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { given } from "../../kernel/members.ts";
-import { parseInstant } from "../../model/iso8601.ts";
+import { given } from "../../kernel/objects.ts";
 import { didYouMean } from "../../model/nearest.ts";
+import { parseInstant } from "../../model/values/iso8601.ts";
+import { EXIT, type ExitCode, errorText } from "../../os/errors.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
 import { readCibDocument } from "../cib-file.ts";
 import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
-import { isScore } from "./assignment-text.ts";
-import { hasInjections, type Injections, type OperationSpec, unknownNodes } from "./inject.ts";
 import { inspectCib, problemLines } from "./inspect.ts";
-import { type Simulation, simulate, textOf } from "./report.ts";
 
 /** What the command was asked. */
 export interface SimulateCommandOptions {

@@ -1,9 +1,9 @@
 // The one loop of all commands that wait: polls the status, prints progress, and ends with the verdict.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ApiClient } from "../../api/client.ts";
-import { statusOfReport } from "../../api/status-of-report.ts";
-import { SystoleError } from "../../host/errors.ts";
+import type { ApiClient } from "../../client/connection.ts";
+import { statusOfReport } from "../../client/status-of-report.ts";
+import { SystoleError } from "../../os/errors.ts";
 import type { CliIo } from "../io.ts";
 import type { Change, SessionOptions } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";

@@ -2,7 +2,7 @@
 
 import { isRestartDue } from "../../model/edits/restart.ts";
 import type { Activity } from "../../model/status/schema.ts";
-import { isLeftOn, type LeftRunning } from "../commands/left-running.ts";
+import { isLeftOn, type LeftRunning } from "../commands/cluster/left-running.ts";
 import { reportOn } from "../explain/explain.ts";
 import { isRunning, type Snapshot } from "./snapshot.ts";
 

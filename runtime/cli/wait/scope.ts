@@ -1,8 +1,8 @@
 // The primitives that a command answers for. One that was failing before, and that the change does not affect, is none of them.
 
 import { baseId } from "../../model/cib/resources.ts";
-import { Related } from "../../services/controller/related.ts";
-import { hasNewParameters } from "../commands/deferred-restarts.ts";
+import { Related } from "../../services/controller/planning/related.ts";
+import { hasNewParameters } from "../commands/resource/deferred-restarts.ts";
 import { type Goal, namedBy } from "./goal.ts";
 import type { Snapshot } from "./snapshot.ts";
 

@@ -1,7 +1,5 @@
 // The cluster at one moment, as a waiting command sees it: what runs where, and what the scheduler would do next.
 
-import { md5Hex } from "../../host/md5.ts";
-import { localZone } from "../../host/time-zone.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
@@ -9,7 +7,9 @@ import { baseId, type ConfiguredResource, isResource, primitivesOf, readResource
 import { findResource } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/status/history.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
-import { byPrimitive, type PrimitivePlan, primitiveIds } from "../../services/scheduler/explain/goal.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { byPrimitive, type PrimitivePlan, primitiveIds } from "../../services/scheduler/explain/remedies/goal.ts";
 import type { InstanceExplanation, Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { stripInstance } from "../../services/scheduler/state/tree.ts";

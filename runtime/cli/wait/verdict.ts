@@ -1,14 +1,14 @@
 // The verdict of every command that waits. Snapshots of the cluster go in; it does no I/O and has no clock.
 
-import { failedFences } from "../../api/status-of-report.ts";
-import { EXIT } from "../../host/errors.ts";
-import { localZone } from "../../host/time-zone.ts";
+import { failedFences } from "../../client/status-of-report.ts";
 import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
 import { clusterStatus } from "../../model/status.ts";
+import { EXIT } from "../../os/errors.ts";
+import { localZone } from "../../os/time-zone.ts";
 import type { GraphAction } from "../../services/transition.ts";
-import { deferredRestarts } from "../commands/deferred-restarts.ts";
+import { deferredRestarts } from "../commands/resource/deferred-restarts.ts";
 import { whyLines } from "../explain/explain.ts";
 import { CliFailure } from "../failure.ts";
 import type { Change } from "../session.ts";

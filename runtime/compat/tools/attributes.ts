@@ -3,12 +3,12 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-import { markedEdits } from "../../model/agent-written.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { parseIntervalMs } from "../../model/duration.ts";
 import { clusterProperties, nodeAttributeEdits, nodePairs, propertyEdits } from "../../model/edits/cluster.ts";
 import { findNode, freshId } from "../../model/edits/plan.ts";
+import { markedEdits } from "../../model/records/agent-written.ts";
 import { CLUSTER_PROPERTIES } from "../../model/validate/options.ts";
+import { parseIntervalMs } from "../../model/values/duration.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 import { type GivenOptions, type OptionNames, readOptions } from "./command-words.ts";
 import { EXIT, fail, missing, say, type Tool, type ToolAnswer, type ToolFacts, type ToolQuestion } from "./tool.ts";

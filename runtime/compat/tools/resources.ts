@@ -1,10 +1,10 @@
 // crm_resource: parameters, meta attributes and utilization of a resource, where it runs, and bans.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { markedEdits } from "../../model/agent-written.ts";
 import { clearEdits, moveEdits } from "../../model/edits/move.ts";
 import { deleteOption, type OptionHome, readOption, setOption } from "../../model/edits/options.ts";
 import { type EditResult, findResource } from "../../model/edits/plan.ts";
+import { markedEdits } from "../../model/records/agent-written.ts";
 import type { Activity, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { type GivenOptions, type OptionNames, readOptions } from "./command-words.ts";

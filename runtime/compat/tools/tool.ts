@@ -3,7 +3,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import type { ZoneOffset } from "../../model/iso8601.ts";
+import type { ZoneOffset } from "../../model/values/iso8601.ts";
 
 /** A command line. */
 export interface ToolQuestion {

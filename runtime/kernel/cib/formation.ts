@@ -9,9 +9,9 @@
 // what is on a disk. What the coordinator does is in offering.ts; this file is what every member does, the coordinator too.
 
 import { assert } from "../assert.ts";
-import { given } from "../members.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage, Standing } from "../messages.ts";
+import { given } from "../objects.ts";
 import { faultPlanted } from "../planted-fault.ts";
 import { findMisfits, misfitElsewhereText, misfitText } from "../quorum/names.ts";
 import type { QuorumNode, QuorumVerdict } from "../quorum/terms.ts";

@@ -2,9 +2,9 @@
 // offers all of it to every member, and counts who has it. The members check what they are offered (formation.ts).
 
 import { assert } from "../assert.ts";
-import { given } from "../members.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage } from "../messages.ts";
+import { given } from "../objects.ts";
 import { faultPlanted, type Plantable } from "../planted-fault.ts";
 import type { QuorumConfig, QuorumVerdict } from "../quorum/terms.ts";
 import { Arbitration } from "./arbitration.ts";

@@ -8,7 +8,6 @@
 // request that changes nothing, or that was carried out before: what it relies on may itself still be on its way to the disks.
 
 import { earliest } from "../machine.ts";
-import { given } from "../members.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type {
   ArbiterCall,
@@ -21,6 +20,7 @@ import type {
   KernelMessage,
   LogEntry,
 } from "../messages.ts";
+import { given } from "../objects.ts";
 import { faultPlanted, type Plantable } from "../planted-fault.ts";
 import { withoutRecoveryAtStart } from "../quorum/recovery.ts";
 import { readableWords } from "./content.ts";

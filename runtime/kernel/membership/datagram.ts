@@ -1,5 +1,5 @@
 // What the pulses of the nodes say to one another, one datagram each. Loss, duplicates and any order are legal.
-// The host turns these into bytes and back (runtime/host/codec.ts), validates them there and seals them; a machine sees
+// The host turns these into bytes and back (runtime/protocol/codec.ts), validates them there and seals them; a machine sees
 // only datagrams that a configured peer made with the cluster's key.
 
 import type { RingWord } from "./ring.ts";

@@ -13,7 +13,7 @@
 // Where the transport agrees on views by itself, its word takes the place of the timeout (backend.ts).
 
 import { earliest, type Machine } from "../machine.ts";
-import { given } from "../members.ts";
+import { given } from "../objects.ts";
 import { Agreement } from "./agreement.ts";
 import { BackendDetector } from "./backend.ts";
 import type { Datagram, Heard, Heartbeat, Leave } from "./datagram.ts";

@@ -10,13 +10,13 @@ import {
   sameElement,
 } from "../../kernel/cib/element.ts";
 import { shortName } from "../agent-names.ts";
-import { referencedIds } from "../agent-written.ts";
 import { constraintText } from "../constraint-words.ts";
-import { parseIntervalMs } from "../duration.ts";
 import { adviceOf } from "../edits/advised-timeouts.ts";
 import { ALERT_KINDS, FAILURES_ONLY } from "../edits/alert.ts";
+import { referencedIds } from "../records/agent-written.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../validate/options.ts";
+import { parseIntervalMs } from "../values/duration.ts";
 import { type Agents, elementOf, type KnownAgent, sentenceElement, underOperationDefaults } from "./build.ts";
 import {
   type Alert,

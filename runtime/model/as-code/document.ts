@@ -3,7 +3,7 @@
 
 import Type, { type Static } from "typebox";
 import { Compile } from "typebox/schema";
-import { isRecord } from "../../kernel/members.ts";
+import { isRecord } from "../../kernel/objects.ts";
 import { ALERT_KINDS } from "../edits/alert.ts";
 import { didYouMean } from "../nearest.ts";
 

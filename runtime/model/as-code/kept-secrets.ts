@@ -3,10 +3,10 @@
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
-import { parseIntervalMs } from "../duration.ts";
 import { markedIn } from "../secret-marks.ts";
 import { isDistinctive, secretsInRecipient, soundsSecret } from "../secrets.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
+import { parseIntervalMs } from "../values/duration.ts";
 import { isMade } from "./settle.ts";
 import { isPlain, OPTION_SETS } from "./state.ts";
 

@@ -5,9 +5,9 @@
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { constraintText, isConstraint } from "../constraint-words.ts";
-import { parseIntervalMs } from "../duration.ts";
 import { adviceOf } from "../edits/advised-timeouts.ts";
 import { idMaker, resourcePlaces } from "../edits/plan.ts";
+import { parseIntervalMs } from "../values/duration.ts";
 import { applicable, isMove, isPlain, isWritable, OPTION_SETS, stateOf } from "./state.ts";
 
 /** Stands before an id that the program has made. No id that people choose can begin so. */

@@ -3,10 +3,10 @@
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import { childNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
-import { isAgentName, isAgentWritten, referencedIds } from "../agent-written.ts";
 import { KEPT } from "../edits/standstill.ts";
-import { safetyKindOf } from "../safety-state.ts";
-import { HOLD } from "../standstill.ts";
+import { isAgentName, isAgentWritten, referencedIds } from "../records/agent-written.ts";
+import { HOLD } from "../records/cluster-stop.ts";
+import { safetyKindOf } from "../records/safety-state.ts";
 
 /** Elements that hold nvpairs. */
 export const OPTION_SETS: ReadonlySet<string> = new Set([

@@ -2,8 +2,8 @@
 // Source of the order: Pacemaker Explained, "score" of meta_attributes and instance_attributes.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { type RuleInput, ruleHolds } from "../rule.ts";
-import { parseScore } from "../score.ts";
+import { type RuleInput, ruleHolds } from "../values/rule.ts";
+import { parseScore } from "../values/score.ts";
 
 /** Follows id-ref; undefined when the reference leads nowhere. */
 export type Resolver = RuleInput["resolve"];

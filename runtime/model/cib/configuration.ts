@@ -5,8 +5,8 @@
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
-import { dateHolds, type RuleInput } from "../rule.ts";
 import { upgradeCib } from "../upgrade.ts";
+import { dateHolds, type RuleInput } from "../values/rule.ts";
 import { makeResolver, type Resolver } from "./attribute-sets.ts";
 import type { Moment } from "./moment.ts";
 

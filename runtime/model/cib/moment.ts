@@ -1,8 +1,8 @@
 // The time at which date rules are evaluated.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { parseInstant, type ZoneOffset } from "../iso8601.ts";
-import type { RuleInput } from "../rule.ts";
+import { parseInstant, type ZoneOffset } from "../values/iso8601.ts";
+import type { RuleInput } from "../values/rule.ts";
 
 /** An instant, with the time zone of dates that name none. */
 export type Moment = Pick<RuleInput, "nowEpochSeconds" | "zoneMinutes">;

@@ -1,7 +1,7 @@
 // Node attributes: permanent ones from the configuration, transient ones from the status, and those that rules get built in.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { sameText } from "../text.ts";
+import { sameText } from "../values/text.ts";
 import { valuesOf } from "./attribute-sets.ts";
 import { type Configuration, configurationAt } from "./configuration.ts";
 import type { Moment } from "./moment.ts";

@@ -1,7 +1,7 @@
 // The parameters of a resource for display: those that always hold, apart from those that depend on the node or the time.
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
-import type { RuleInput } from "../rule.ts";
+import type { RuleInput } from "../values/rule.ts";
 import { valuesOf } from "./attribute-sets.ts";
 
 type Values = Readonly<Record<string, string>>;

@@ -2,10 +2,10 @@
 // Source of names and defaults: Pacemaker Explained, "Cluster Options"; names of before 3.0 are understood.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { parseIntervalMs, parseMilliseconds } from "../duration.ts";
-import type { RuleInput } from "../rule.ts";
-import { type HealthColors, INFINITY, leadingInteger, parseScore } from "../score.ts";
-import { parseBoolean } from "../text.ts";
+import { parseIntervalMs, parseMilliseconds } from "../values/duration.ts";
+import type { RuleInput } from "../values/rule.ts";
+import { type HealthColors, INFINITY, leadingInteger, parseScore } from "../values/score.ts";
+import { parseBoolean } from "../values/text.ts";
 import { valuesOf } from "./attribute-sets.ts";
 import { cachedPerConfiguration, configurationAt } from "./configuration.ts";
 import type { Moment } from "./moment.ts";

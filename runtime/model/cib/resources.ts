@@ -2,7 +2,7 @@
 
 import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { inheritedOperations } from "../operations.ts";
-import type { RuleInput } from "../rule.ts";
+import type { RuleInput } from "../values/rule.ts";
 import { hasRules, isDefault, type Resolver, readSets } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration, variableParts } from "./configuration.ts";
 

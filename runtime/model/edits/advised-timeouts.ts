@@ -8,7 +8,7 @@ import { childNamed, childrenNamed, type Element, withAttributes, withChildren }
 import type { CibEdit } from "../../kernel/messages.ts";
 import { makeResolver, type Resolver, valuesOf } from "../cib/attribute-sets.ts";
 import { momentAt } from "../cib/moment.ts";
-import { parseIntervalMs, parseMilliseconds } from "../duration.ts";
+import { parseIntervalMs, parseMilliseconds } from "../values/duration.ts";
 import { resourcePlaces, stepTo } from "./plan.ts";
 
 type Attributes = Readonly<Record<string, string>>;

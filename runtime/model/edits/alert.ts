@@ -3,7 +3,7 @@
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
 import { didYouMean } from "../nearest.ts";
-import { isTrue } from "../text.ts";
+import { isTrue } from "../values/text.ts";
 import { refusedId } from "./create.ts";
 import { metaHome } from "./meta.ts";
 import { readOption } from "./options.ts";

@@ -4,9 +4,9 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { propertyNames } from "../cib/properties.ts";
 import { didYouMean } from "../nearest.ts";
-import { isTrue } from "../text.ts";
 import { CLUSTER_PROPERTIES } from "../validate/options.ts";
 import { INTEGER } from "../validate/values.ts";
+import { isTrue } from "../values/text.ts";
 import {
   competingSets,
   deleteOption,

@@ -5,8 +5,8 @@ import { childNamed, type Element, element, withAttributes, withChildren } from 
 import type { CibPath } from "../../kernel/messages.ts";
 import { constraintText, VERBS, type Verb } from "../constraint-words.ts";
 import { didYouMean } from "../nearest.ts";
-import { conditionText } from "../rule-syntax.ts";
 import { ID, SCORE } from "../validate/values.ts";
+import { conditionText } from "../values/rule-syntax.ts";
 import { objectionTo, unknownNodeWarnings } from "./constraint-check.ts";
 import { ACTIONS, type Action, orderOf, phaseOf, type Step } from "./constraint-order.ts";
 import { locationByRule, locationWhere, USUAL_SCORE } from "./constraint-rule.ts";

@@ -2,7 +2,7 @@
 
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { constraintText } from "../constraint-words.ts";
-import { isTrue } from "../text.ts";
+import { isTrue } from "../values/text.ts";
 import type { Refused } from "./plan.ts";
 
 /** In the order in which a restart performs them. */

@@ -4,8 +4,8 @@
 //   web rule score=-INFINITY CONDITION          as pcs writes it; crmsh writes `-inf:` for the score
 
 import { type Element, element } from "../../kernel/cib/element.ts";
-import { type Condition, parseCondition } from "../rule-syntax.ts";
 import { SCORE } from "../validate/values.ts";
+import { type Condition, parseCondition } from "../values/rule-syntax.ts";
 import type { Refused } from "./plan.ts";
 
 /** The attributes of a <rule> that say what follows from it. */

@@ -3,10 +3,10 @@
 import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import type { CloneMeta } from "../clone-needs.ts";
-import { parseIntervalMs } from "../duration.ts";
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_META } from "../validate/options.ts";
 import { ID } from "../validate/values.ts";
+import { parseIntervalMs } from "../values/duration.ts";
 import { WATCHDOG } from "../watchdog.ts";
 import { advisedId, defaultTimeouts, shortDefaultNotes, underDefaults } from "./advised-timeouts.ts";
 import type { OperationSpec } from "./operation-words.ts";

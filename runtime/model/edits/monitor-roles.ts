@@ -1,7 +1,7 @@
 // Which monitors a resource needs when it becomes promotable, and when it is so no longer. One that is for another role never runs.
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
-import { parseIntervalMs } from "../duration.ts";
+import { parseIntervalMs } from "../values/duration.ts";
 import { adviceOf, advisedId } from "./advised-timeouts.ts";
 
 const isPromoted = ({ attributes }: Element): boolean => /^(promoted|master)$/i.test(attributes["role"] ?? "");

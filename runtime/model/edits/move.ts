@@ -8,7 +8,7 @@ import { lastWritten } from "../cib/moment.ts";
 import { permanentAttributes } from "../cib/node-attributes.ts";
 import type { ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
-import { isTrue } from "../text.ts";
+import { isTrue } from "../values/text.ts";
 import { type EditResult, findAnyNode, findResource, plan } from "./plan.ts";
 
 /** Where to, and for how long. */

@@ -1,9 +1,9 @@
 // Reads operations from a command line: `monitor interval=10s timeout=30s on-fail=restart`.
 
-import { parseIntervalMs, parseMilliseconds } from "../duration.ts";
 import { didYouMean } from "../nearest.ts";
 import { NOT_RECURRING } from "../operations.ts";
 import { COUNT, DURATION, INSTANT, oneOf, type ValueKind } from "../validate/values.ts";
+import { parseIntervalMs, parseMilliseconds } from "../values/duration.ts";
 import type { Refused } from "./plan.ts";
 
 /** An operation, and what is said about it. An empty value deletes the option. */

@@ -8,8 +8,8 @@ import {
   withAttributes,
   withChildren,
 } from "../../kernel/cib/element.ts";
-import { parseIntervalMs } from "../duration.ts";
 import { inheritedOperations } from "../operations.ts";
+import { parseIntervalMs } from "../values/duration.ts";
 import { adviceOf, advisedId, type DefaultTimeout, underDefaults } from "./advised-timeouts.ts";
 import { CHECK_LEVEL, OPERATION_OPTIONS, type OperationSpec } from "./operation-words.ts";
 import type { Refused } from "./plan.ts";

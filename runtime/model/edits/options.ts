@@ -6,7 +6,7 @@ import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { makeResolver, valuesOf } from "../cib/attribute-sets.ts";
 import { momentAt } from "../cib/moment.ts";
 import { didYouMean } from "../nearest.ts";
-import { HOLD } from "../standstill.ts";
+import { HOLD } from "../records/cluster-stop.ts";
 import type { ValueKind } from "../validate/values.ts";
 import { freshId, type Refused, stepTo } from "./plan.ts";
 

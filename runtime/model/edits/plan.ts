@@ -4,8 +4,8 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import type { CibEdit, CibPath, PathStep } from "../../kernel/messages.ts";
 import { baseId } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
-import { isTrue } from "../text.ts";
 import { RESOURCE_ELEMENTS } from "../validate/grammar.ts";
+import { isTrue } from "../values/text.ts";
 
 /** The edits of one verb. Without edits, everything is already as asked. */
 export interface EditPlan {

@@ -15,7 +15,7 @@ import {
   type PluginVersion,
   patternsOf,
   readPluginLock,
-} from "../plugin-lock.ts";
+} from "../records/plugin-lock.ts";
 import { deleteOption, type OptionHome, setOption } from "./options.ts";
 import { type EditPlan, type EditResult, plan, type Refused } from "./plan.ts";
 

@@ -1,7 +1,7 @@
 // `resource start` and `resource stop`, `manage` and `unmanage`: the meta attributes target-role and is-managed.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { isTrue } from "../text.ts";
+import { isTrue } from "../values/text.ts";
 import { defaultsHome, metaHome } from "./meta.ts";
 import { deleteOption, readOption, setOption } from "./options.ts";
 import { type EditResult, findResource, plan } from "./plan.ts";

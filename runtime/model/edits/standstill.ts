@@ -6,7 +6,7 @@
 
 import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-import { emptyLifeOf, HOLD, holdOf, NOTES, noteOf, propertySets } from "../standstill.ts";
+import { emptyLifeOf, HOLD, holdOf, NOTES, noteOf, propertySets } from "../records/cluster-stop.ts";
 import type { Activity, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import { type EditResult, plan, stepTo } from "./plan.ts";

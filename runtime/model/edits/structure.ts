@@ -3,7 +3,7 @@
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import type { CloneMeta } from "../clone-needs.ts";
-import { isTrue } from "../text.ts";
+import { isTrue } from "../values/text.ts";
 import { type GroupPlace, joinGroup, pairSet, refusedId } from "./create.ts";
 import { metaHome } from "./meta.ts";
 import { watchedPlainly, watchedPromoted } from "./monitor-roles.ts";

@@ -5,7 +5,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibPath } from "../../kernel/messages.ts";
 import { didYouMean } from "../nearest.ts";
-import { isTrue } from "../text.ts";
+import { isTrue } from "../values/text.ts";
 import { type EditResult, plan } from "./plan.ts";
 
 const TICKETS: CibPath = [{ name: "status" }, { name: "tickets" }];

@@ -6,7 +6,13 @@ import { diffElements } from "../../kernel/cib/diff.ts";
 import { type Element, sameElement, sameElements, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { formatPath, stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
-import { keepSafetyState, PLUGIN_LOCK, recordEdits, type SafetyRecord, safetyChanges } from "../safety-state.ts";
+import {
+  keepSafetyState,
+  PLUGIN_LOCK,
+  recordEdits,
+  type SafetyRecord,
+  safetyChanges,
+} from "../records/safety-state.ts";
 import { type EditResult, plan } from "./plan.ts";
 
 /** Overlaps that are told in one refusal. */

@@ -11,9 +11,9 @@ import {
   withChildren,
 } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { parseIntervalMs } from "../duration.ts";
 import { didYouMean } from "../nearest.ts";
-import { isTrue } from "../text.ts";
+import { parseIntervalMs } from "../values/duration.ts";
+import { isTrue } from "../values/text.ts";
 import { defaultTimeouts } from "./advised-timeouts.ts";
 import { metaEdits, metaHome } from "./meta.ts";
 import { changeOperations, type OperationChanges, operationText } from "./operations.ts";

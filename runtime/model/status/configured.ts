@@ -5,9 +5,9 @@ import { childNamed, childrenNamed, type Element, sameElements } from "../../ker
 import { valuesOf } from "../cib/attribute-sets.ts";
 import { type Configuration, variableParts } from "../cib/configuration.ts";
 import { agentOf, baseId, type ConfiguredResource, isResource, primitivesOf, readResource } from "../cib/resources.ts";
-import { parseIntervalMs } from "../duration.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
-import { parseBoolean } from "../text.ts";
+import { parseIntervalMs } from "../values/duration.ts";
+import { parseBoolean } from "../values/text.ts";
 import { type HistoryContext, type ResourceOnNode, readHistory } from "./history.ts";
 import { isPromotable, stoppedStatus } from "./resources.ts";
 import type { ResourceStatus } from "./schema.ts";

@@ -5,7 +5,7 @@
 // Source of the form: <lrm_rsc_op> of Pacemaker's status section (rc-code, op-status, transition-key, call-id, last-rc-change).
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { given } from "../../kernel/members.ts";
+import { given } from "../../kernel/objects.ts";
 import { ocfResultText } from "../cib/ocf-codes.ts";
 import { baseId } from "../cib/resources.ts";
 import type { Activity, FailedOperation } from "./schema.ts";

@@ -1,16 +1,16 @@
 // What people have switched on for a while and may have forgotten: moves, standby, maintenance. With the command that ends each.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { given } from "../../kernel/members.ts";
+import { given } from "../../kernel/objects.ts";
 import { readSets } from "../cib/attribute-sets.ts";
 import { cachedPerConfiguration, configurationAt } from "../cib/configuration.ts";
 import { momentAt } from "../cib/moment.ts";
 import { isResource } from "../cib/resources.ts";
 import { commandLine } from "../command-line.ts";
-import { parseInstant, type ZoneOffset } from "../iso8601.ts";
-import type { RuleInput } from "../rule.ts";
-import { HOLD, holdOf } from "../standstill.ts";
-import { isTrue, parseBoolean } from "../text.ts";
+import { HOLD, holdOf } from "../records/cluster-stop.ts";
+import { parseInstant, type ZoneOffset } from "../values/iso8601.ts";
+import type { RuleInput } from "../values/rule.ts";
+import { isTrue, parseBoolean } from "../values/text.ts";
 import type { LeftBehind } from "./schema.ts";
 
 /** One of them, before anybody has looked up since when it holds. */

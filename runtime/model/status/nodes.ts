@@ -5,7 +5,7 @@ import type { Standing } from "../../kernel/messages.ts";
 import type { Configuration } from "../cib/configuration.ts";
 import { nodeAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
-import { isTrue } from "../text.ts";
+import { isTrue } from "../values/text.ts";
 import type { NodeState, NodeStatus } from "./schema.ts";
 
 /** The attribute of <node_state> in which a node says which release it runs. */

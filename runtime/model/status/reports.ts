@@ -1,6 +1,6 @@
 // The reports of monitors (model/resource-report.ts) in the status: which of them count, and their text.
 
-import { readReport, reportAttribute } from "../resource-report.ts";
+import { readReport, reportAttribute } from "../records/resource-report.ts";
 import type { ResourceOnNode } from "./history.ts";
 import type { NodeFacts } from "./nodes.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";

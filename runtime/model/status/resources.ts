@@ -2,7 +2,7 @@
 
 import { agentOf, type ConfiguredResource, isDisabled } from "../cib/resources.ts";
 import { eachInSteps, type Steps } from "../steps.ts";
-import { parseBoolean } from "../text.ts";
+import { parseBoolean } from "../values/text.ts";
 import type { ResourceOnNode } from "./history.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 

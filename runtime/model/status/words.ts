@@ -2,9 +2,9 @@
 // colours is theirs to decide.
 
 import { commandLine } from "../command-line.ts";
-import { inWords } from "../duration.ts";
-import { formatInstant } from "../iso8601.ts";
-import { INFINITY } from "../score.ts";
+import { inWords } from "../values/duration.ts";
+import { formatInstant } from "../values/iso8601.ts";
+import { INFINITY } from "../values/score.ts";
 import { isDegraded } from "./reports.ts";
 import type {
   Activity,

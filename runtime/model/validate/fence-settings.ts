@@ -1,8 +1,8 @@
 // Settings of fence devices that say something else than they seem to: a node that nobody knows, an outlet of two nodes, a name with a slip in it.
 
-import { parseIsoDuration, parseMilliseconds } from "../duration.ts";
-import { readHostMap } from "../host-map.ts";
 import { didYouMean } from "../nearest.ts";
+import { parseIsoDuration, parseMilliseconds } from "../values/duration.ts";
+import { readHostMap } from "../values/host-map.ts";
 import { type Problems, shownValue } from "./problem.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 

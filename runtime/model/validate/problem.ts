@@ -1,6 +1,6 @@
 // What is wrong with a CIB, as data and in words: which element, where, because of what, and what to do.
 
-import { given } from "../../kernel/members.ts";
+import { given } from "../../kernel/objects.ts";
 import { CIB_LIMITS } from "./limits.ts";
 
 /** One fault. An `error` refuses the whole document; a `warning` is told and let through. */

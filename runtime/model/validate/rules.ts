@@ -2,9 +2,9 @@
 
 import { serviceNameProblem } from "../agent-names.ts";
 import { cycleWarning, orderCycles } from "../order-cycles.ts";
-import { parseRange } from "../rule.ts";
 import { atOnce } from "../steps.ts";
-import { isTrue } from "../text.ts";
+import { parseRange } from "../values/rule.ts";
+import { isTrue } from "../values/text.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import { CIB_LIMITS } from "./limits.ts";
 import type { Problems } from "./problem.ts";

@@ -1,10 +1,10 @@
 // What the value of an attribute may look like. One constant a kind; the grammar says which attribute is of which kind.
 // Source of the forms: the data types of Pacemaker's schemas 3.x and 4.0, and "Pacemaker Explained" for durations.
 
-import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../duration.ts";
-import { parseInstant } from "../iso8601.ts";
-import { parseRange } from "../rule.ts";
-import { parseBoolean } from "../text.ts";
+import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../values/duration.ts";
+import { parseInstant } from "../values/iso8601.ts";
+import { parseRange } from "../values/rule.ts";
+import { parseBoolean } from "../values/text.ts";
 
 /** A kind of value. `wanted` completes "… is not"; `accepts` decides. */
 export interface ValueKind {

@@ -2,9 +2,9 @@
 // plug, a constraint is about nothing. A change that brings such a thing is refused; in a CIB that has it already, `status` tells.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { formatInterval, parseIntervalMs } from "../duration.ts";
 import { inheritedOperations, NOT_RECURRING } from "../operations.ts";
-import { readPattern, readResourcePattern } from "../pattern.ts";
+import { formatInterval, parseIntervalMs } from "../values/duration.ts";
+import { readPattern, readResourcePattern } from "../values/pattern.ts";
 import { checkFenceSettings } from "./fence-settings.ts";
 import { type Problems, shownValue } from "./problem.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";

@@ -5,7 +5,7 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { nodeAttributes } from "../../model/cib/node-attributes.ts";
-import { compareText } from "../../model/text.ts";
+import { compareText } from "../../model/values/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 
 /** An attribute with its new value; null: it is not set any more. */

@@ -6,7 +6,7 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { REPORT_PREFIX, readReport } from "../../model/resource-report.ts";
+import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
 import { historiesOf, readHistory } from "../../model/status/history.ts";
 import { isReporting } from "../../model/status/reports.ts";
 import { nodeState } from "../attributes/edits.ts";

@@ -1,11 +1,11 @@
 // What an alert says, from what has happened: the facts that Pacemaker's alerts have, and a sentence.
 
 import type { AttributeAlert, FencingAlert, NodeAlert, ResourceAlert } from "../../../sdk/mod.ts";
-import { given } from "../../kernel/members.ts";
 import type { DepartureCause } from "../../kernel/membership/view.ts";
+import { given } from "../../kernel/objects.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { degradationText } from "../../model/status/reports.ts";
-import { resultWords } from "../controller/words.ts";
+import { resultWords } from "../controller/messages.ts";
 import { expectedRc, isFailure, isFoundActive } from "../executor/history.ts";
 import { OCF_NOT_RUNNING } from "../executor/ocf.ts";
 import type { FenceRecord } from "../fencer/terms.ts";

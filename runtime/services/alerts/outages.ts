@@ -9,11 +9,11 @@ import type { Standing } from "../../kernel/messages.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { propertiesIn } from "../../model/cib/properties.ts";
-import type { ZoneOffset } from "../../model/iso8601.ts";
 import { Configured } from "../../model/status/configured.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { statusSteps } from "../../model/status.ts";
 import type { Steps } from "../../model/steps.ts";
+import type { ZoneOffset } from "../../model/values/iso8601.ts";
 
 /** An idle cluster may still wait for a first ping result, or for replicas to elect a primary. */
 export const OUTAGE_DELAY_MS = 30_000;

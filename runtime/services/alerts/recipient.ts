@@ -6,7 +6,7 @@
 // A program (an alert agent of Pacemaker) is called once for each alert and hears of no count, as it is used to.
 
 import type { Alert, DroppedAlert } from "../../../sdk/mod.ts";
-import { given } from "../../kernel/members.ts";
+import { given } from "../../kernel/objects.ts";
 import type { AlertCall, AlertOutcome } from "../calls.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import { SINK_PREFIX, type Sink } from "./sinks.ts";

@@ -3,12 +3,12 @@
 
 import type { Alert } from "../../../sdk/mod.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { given } from "../../kernel/members.ts";
+import { given } from "../../kernel/objects.ts";
 import { readSets } from "../../model/cib/attribute-sets.ts";
-import { parseIntervalMs } from "../../model/duration.ts";
 import { FAILURES_ONLY } from "../../model/edits/alert.ts";
-import type { RuleInput } from "../../model/rule.ts";
-import { isTrue } from "../../model/text.ts";
+import { parseIntervalMs } from "../../model/values/duration.ts";
+import type { RuleInput } from "../../model/values/rule.ts";
+import { isTrue } from "../../model/values/text.ts";
 import type { AlertSink } from "../calls.ts";
 import { DEFAULT_TIMESTAMP_FORMAT } from "./timestamp.ts";
 

@@ -1,7 +1,7 @@
 // The time of an alert in the form that its `timestamp-format` asks for.
 // Source of the form: Pacemaker Explained, "Alert Meta-Attributes": what date(1) understands, and %N or %6N for a fraction of a second.
 
-import { calendarFields, type ZoneOffset, zoneMinutesAt } from "../../model/iso8601.ts";
+import { calendarFields, type ZoneOffset, zoneMinutesAt } from "../../model/values/iso8601.ts";
 
 /** When the CIB does not say (Pacemaker's default). */
 export const DEFAULT_TIMESTAMP_FORMAT = "%H:%M:%S.%6N";

@@ -10,7 +10,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../../kernel/messages.ts";
-import { compareText } from "../../model/text.ts";
+import { compareText } from "../../model/values/text.ts";
 import type { ServiceMessage } from "../messages.ts";
 import { attributeEdit, nodeState, transientAttribute } from "./edits.ts";
 

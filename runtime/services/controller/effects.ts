@@ -6,13 +6,13 @@ import type { ChangeRequest } from "../../kernel/messages.ts";
 import type { Plantable } from "../../kernel/planted-fault.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
-import type { ZoneOffset } from "../../model/iso8601.ts";
+import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { OperationDigest } from "../executor/history.ts";
 import type { FenceOrder, FenceRecord } from "../fencer/terms.ts";
 import type { ClusterEvent, DisturbingPlan, Plan, PlanWish, RequestOutcome, ServiceMessage } from "../messages.ts";
 import type { Schedule, ScheduleOptions } from "../scheduler/result.ts";
-import type { ConfiguredNode } from "./node-states.ts";
-import type { StatusWriter } from "./status-writer.ts";
+import type { ConfiguredNode } from "./status/node-states.ts";
+import type { StatusWriter } from "./status/status-writer.ts";
 
 /** The scheduler, as its caller provides it. */
 export type Scheduler = (cib: Element, options: ScheduleOptions) => Schedule & Plan;

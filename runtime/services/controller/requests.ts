@@ -3,14 +3,14 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { compareText } from "../../model/text.ts";
+import { compareText } from "../../model/values/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { RequestOutcome } from "../messages.ts";
 import type { Desk } from "./effects.ts";
-import { activeResources } from "./history.ts";
-import { probeAgainEdits } from "./kept-services.ts";
-import type { ConfiguredNode } from "./node-states.ts";
-import { clearFailureEdits, forgetResourceEdits } from "./results.ts";
+import { probeAgainEdits } from "./maintenance/kept-services.ts";
+import { activeResources } from "./status/history.ts";
+import type { ConfiguredNode } from "./status/node-states.ts";
+import { clearFailureEdits, forgetResourceEdits } from "./status/results.ts";
 
 export interface Cleanup {
   readonly resource?: string;

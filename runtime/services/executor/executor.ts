@@ -8,7 +8,7 @@ import { assert } from "../../kernel/assert.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import type { Machine } from "../../kernel/machine.ts";
 import { faultPlanted } from "../../kernel/planted-fault.ts";
-import { compareText } from "../../model/text.ts";
+import { compareText } from "../../model/values/text.ts";
 import type { AgentOutcome } from "../calls.ts";
 import { ownParameters } from "../fencer/devices.ts";
 import type { Operation, OperationResult } from "../messages.ts";

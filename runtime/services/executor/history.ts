@@ -3,7 +3,7 @@
 // Source of the form: the status section of Pacemaker 2.1.5, checked with crm_simulate.
 
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
-import { given } from "../../kernel/members.ts";
+import { given } from "../../kernel/objects.ts";
 import { isReload } from "../../model/failed-reload.ts";
 import type { ParameterNotes } from "../calls.ts";
 import type { Operation, OperationResult, OperationStatus } from "../messages.ts";

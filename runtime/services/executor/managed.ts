@@ -1,7 +1,7 @@
 // What the executor keeps of one resource on its node: what runs, what waits, what is watched, what is known.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { compareText } from "../../model/text.ts";
+import { compareText } from "../../model/values/text.ts";
 import type { ParameterNotes } from "../calls.ts";
 import type { Operation } from "../messages.ts";
 import type { Ending } from "./ocf.ts";

@@ -15,7 +15,7 @@ import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
 import { nodeState } from "../attributes/edits.ts";
-import { BOOT, INCARNATION } from "../controller/node-states.ts";
+import { BOOT, INCARNATION } from "../controller/status/node-states.ts";
 import { isPending, isRecurring, PENDING_CALL_ID } from "./history.ts";
 
 /** Whose word it is. */

@@ -1,8 +1,8 @@
 // One fence: what is being done to one victim, how far it is, and how it stands in the history.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { given } from "../../kernel/members.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
+import { given } from "../../kernel/objects.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import type { OffTiming } from "../calls.ts";
 import type { Cause } from "../transition.ts";

@@ -3,7 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { agentRefusal } from "../../model/fence-agents.ts";
-import { compareText } from "../../model/text.ts";
+import { compareText } from "../../model/values/text.ts";
 import { lettingIn } from "./cutting.ts";
 import { canFence, deviceOn, type FenceAction, type FenceDevice } from "./devices.ts";
 import { type Fence, waysFor } from "./fence.ts";

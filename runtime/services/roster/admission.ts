@@ -5,9 +5,9 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
 import { entryOf } from "../../model/node-list.ts";
-import { type Roster, rosterOf } from "../../model/roster.ts";
+import { type Roster, rosterOf } from "../../model/records/roster.ts";
 import { nodeState, nodeStatePath } from "../attributes/edits.ts";
-import { type ConfiguredNode, downEdits, missingNodes } from "../controller/node-states.ts";
+import { type ConfiguredNode, downEdits, missingNodes } from "../controller/status/node-states.ts";
 import { committedVoters } from "../controller/voters.ts";
 
 interface KnownNodes extends Plantable {

@@ -4,7 +4,7 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { type NodeList, nodeEntrySchema, nodeListSchema } from "../../model/node-list.ts";
-import { fingerprintSchema } from "../../model/roster.ts";
+import { fingerprintSchema } from "../../model/records/roster.ts";
 
 /** From this feature level on, a node follows the roster. */
 export const LEVEL_OF_ROSTER = 5;

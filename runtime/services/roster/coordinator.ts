@@ -11,9 +11,9 @@ import {
   keyStateEdit,
   type Roster,
   rosterEdit,
-} from "../../model/roster.ts";
+} from "../../model/records/roster.ts";
 import { nodeState, nodeStatePath } from "../attributes/edits.ts";
-import { DOWN } from "../controller/node-states.ts";
+import { DOWN } from "../controller/status/node-states.ts";
 import { LEVEL_OF_ROSTER, type NodeFiles, type Refusal, type RosterCommand } from "./contract.ts";
 import { beginKeyChange, dropKeyChange, keyChangeUnderWay, nextPhase } from "./key-changes.ts";
 import { addNode, type ClusterFacts, firstRoster, followFiles, removeNode } from "./node-changes.ts";

@@ -2,7 +2,7 @@
 // all times, whichever of them restart in between.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { isUnderWay, type KeyChange, type KeyState, type Roster } from "../../model/roster.ts";
+import { isUnderWay, type KeyChange, type KeyState, type Roster } from "../../model/records/roster.ts";
 import type { NodeFiles, Refusal, RosterCommand, RosterOrder } from "./contract.ts";
 
 /** A change is rolled back when the key has not reached all nodes by then: the node that had it is gone. */

@@ -16,10 +16,10 @@ import {
   type NodeList,
   votesOf,
 } from "../../model/node-list.ts";
-import { outdatedEntries, type Roster } from "../../model/roster.ts";
+import { outdatedEntries, type Roster } from "../../model/records/roster.ts";
 import { nodeState } from "../attributes/edits.ts";
-import { activeResources } from "../controller/history.ts";
-import { isDown } from "../controller/node-states.ts";
+import { activeResources } from "../controller/status/history.ts";
+import { isDown } from "../controller/status/node-states.ts";
 import { committedArbiter, committedVoters } from "../controller/voters.ts";
 import type { Refusal, RosterCommand } from "./contract.ts";
 

@@ -2,7 +2,7 @@
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { collide, entryOf, isSameEntry, mergeLists, type NodeList, votesOf } from "../../model/node-list.ts";
-import { outdatedEntries, type Roster } from "../../model/roster.ts";
+import { outdatedEntries, type Roster } from "../../model/records/roster.ts";
 import type { Announcement } from "./contract.ts";
 
 /** Removed nodes that are notified when they start again; each is a peer of the transport. */

@@ -8,7 +8,7 @@ import type { ChangeOutcome, ChangeRequest, Standing } from "../../kernel/messag
 import type { Plantable } from "../../kernel/planted-fault.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
-import { keyStateOf, type Roster, rosterOf } from "../../model/roster.ts";
+import { keyStateOf, type Roster, rosterOf } from "../../model/records/roster.ts";
 import type { ClusterEvent, RequestOutcome } from "../messages.ts";
 import {
   type Announcement,

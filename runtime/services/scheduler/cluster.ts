@@ -3,9 +3,9 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { makeResolver } from "../../model/cib/attribute-sets.ts";
 import { type Properties, readProperties } from "../../model/cib/properties.ts";
-import { leadingInteger } from "../../model/score.ts";
-import { isTrue } from "../../model/text.ts";
 import { upgradeCib } from "../../model/upgrade.ts";
+import { leadingInteger } from "../../model/values/score.ts";
+import { isTrue } from "../../model/values/text.ts";
 import { type RecordedCluster, Recorder } from "./explain/recorder.ts";
 import { unpackNodes, unpackRemoteNodes } from "./read/nodes.ts";
 import { unpackResources } from "./read/resources.ts";

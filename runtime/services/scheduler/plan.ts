@@ -1,9 +1,9 @@
 // The stages of a run, one after the other: preferences, places, actions, orders, graph.
 
 import { childNamed } from "../../kernel/cib/element.ts";
-import { given } from "../../kernel/members.ts";
-import { addScores, INFINITY, parseScore } from "../../model/score.ts";
-import { isTrue } from "../../model/text.ts";
+import { given } from "../../kernel/objects.ts";
+import { addScores, INFINITY, parseScore } from "../../model/values/score.ts";
+import { isTrue } from "../../model/values/text.ts";
 import { findActionsOn } from "./action/find-actions.ts";
 import { unpackColocation } from "./constraints/colocation.ts";
 import { applyLocations, newLocation, unpackLocation } from "./constraints/location.ts";

@@ -1,6 +1,6 @@
 // What goes into the scheduler and what comes out: the options of a run, the plan, and the reasons for it where they were asked for.
 
-import type { ZoneOffset } from "../../model/iso8601.ts";
+import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { Cause, TransitionGraph } from "../transition.ts";
 
 /** What the function needs from outside, because it may not look at a clock or hash by itself. */

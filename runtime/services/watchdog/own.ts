@@ -6,9 +6,9 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
-import { given } from "../../kernel/members.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, Standing } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
 import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
 import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import { rivalsOf } from "../../kernel/quorum/rivals.ts";

@@ -6,12 +6,12 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
-import { given } from "../../kernel/members.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { Standing } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
 import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
 import type { SlotOrder } from "../../kernel/watchdog/terms.ts";
-import { sameText } from "../../model/text.ts";
+import { sameText } from "../../model/values/text.ts";
 import { promiseOfNode, unarmedWords, type WatchdogPromise } from "../../model/watchdog.ts";
 import type { DeviceCall, DeviceOutcome } from "../calls.ts";
 

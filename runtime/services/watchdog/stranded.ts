@@ -12,8 +12,8 @@ import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { nodeState, transientAttribute } from "../attributes/edits.ts";
-import { isLeaving } from "../controller/node-states.ts";
-import { unmanagedServices } from "../controller/unmanaged.ts";
+import { unmanagedServices } from "../controller/maintenance/unmanaged.ts";
+import { isLeaving } from "../controller/status/node-states.ts";
 
 /** Follows from the committed CIB and the view alone, so the node that stops and the node that stays agree on it. */
 export function strandedNodes(

@@ -2,11 +2,11 @@
 
 import { readFileSync } from "node:fs";
 import type { DollarContext } from "../../standard/zx/command.ts";
-import { spellDeed } from "./deed.ts";
-import { turn, type Watch, WatchedCall } from "./deeds.ts";
+import { spellDeed } from "./capability-call.ts";
 import { Broken, type Work } from "./finding.ts";
-import { placeOfTrace, placeOfWork, spellPlace } from "./place.ts";
+import { turn, type Watch, WatchedCall } from "./recorded-context.ts";
 import { CALL_RULES } from "./rules.ts";
+import { placeOfTrace, placeOfWork, spellPlace } from "./source-location.ts";
 import { stillHere, threadClock, unwatch, watch } from "./watchdog.ts";
 
 /** A plugin that lets nothing else run for so long holds up all others in its process. */

@@ -2,8 +2,8 @@
 
 import { readAgentTraits } from "../../agent-traits.ts";
 import { API_VERSION, type Plugin } from "../../plugin.ts";
-import { type AnySpec, saidBy } from "./bench.ts";
 import { Broken, type Work } from "./finding.ts";
+import { type AnySpec, saidBy } from "./harness.ts";
 
 const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 const DURATION = /^\d+(\.\d+)?\s*(ms|s|sec|m|min|h)?$/;

@@ -4,7 +4,7 @@
 import type { FetchResult, RunResult } from "../../context.ts";
 import { AgentError } from "../../errors.ts";
 import type { ByteReader, ExitStatus, HttpResponse, Subprocess } from "../../streams.ts";
-import { channelOf, type Deed, isQuestion, optionOf, type Reply, wordsOf } from "./deed.ts";
+import { channelOf, type Deed, isQuestion, optionOf, type Reply, wordsOf } from "./capability-call.ts";
 
 /** What a scenario does to a reply. */
 export type Tampering =

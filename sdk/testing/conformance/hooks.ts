@@ -19,7 +19,7 @@ const STACK_FRAMES = 40;
 /** Marks a process that has the hooks, for every copy of the kit in it. */
 const REGISTERED = Symbol.for("systole.conformance.hooks");
 
-const HOOKS = import.meta.url.endsWith(".ts") ? "../../../runtime/host/plugins/kit/hooks.ts" : "./kit-hooks.mjs";
+const HOOKS = import.meta.url.endsWith(".ts") ? "../../../runtime/plugin-host/kit/hooks.ts" : "./kit-hooks.mjs";
 
 export function registerHooks(settings: HookSettings): void {
   process.setSourceMapsEnabled(true);

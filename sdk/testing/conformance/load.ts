@@ -3,12 +3,12 @@
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "../../plugin.ts";
-import { type AnySpec, saidBy } from "./bench.ts";
 import { Broken, type Work } from "./finding.ts";
+import { type AnySpec, saidBy } from "./harness.ts";
 import { BUNDLE_QUERY, requireHooks } from "./hooks.ts";
-import { loadedModules, scriptOf } from "./place.ts";
 import { isPluginFile, testBeside } from "./plugin-file.ts";
 import type { Check } from "./report.ts";
+import { loadedModules, scriptOf } from "./source-location.ts";
 
 type AnyPlugin = Plugin<string, AnySpec>;
 

@@ -1,7 +1,7 @@
 // Names derived from a given one: unrelated names as controls, and names that a sloppy comparison would confuse with it.
 
-import { type Deed, requestOf } from "./deed.ts";
-import type { FateOf } from "./deeds.ts";
+import { type Deed, requestOf } from "./capability-call.ts";
+import type { FateOf } from "./recorded-context.ts";
 
 function changedAt(text: string, at: number): string {
   const letter = text.charAt(at);

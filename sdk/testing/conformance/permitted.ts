@@ -14,7 +14,7 @@ import {
   programRequests,
 } from "../../grants/requests.ts";
 import { PERMISSION_FLAGS, type Permissions } from "../../permissions.ts";
-import type { Deed } from "./deed.ts";
+import type { Deed } from "./capability-call.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 

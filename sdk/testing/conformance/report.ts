@@ -3,8 +3,8 @@
 import { AssertionError } from "node:assert/strict";
 import { inspect } from "node:util";
 import { Broken, type Finding, NotChecked, type Rule, textOf, type Work } from "./finding.ts";
-import { placeOfTrace, placeOfWork, spellPlace } from "./place.ts";
 import { CALL_RULES } from "./rules.ts";
+import { placeOfTrace, placeOfWork, spellPlace } from "./source-location.ts";
 
 /** What became of one rule. */
 export type Verdict =

@@ -1,7 +1,7 @@
 // The timeouts that a plugin declares, and the check that a call keeps them on virtual time.
 
 import type { Ended } from "./caller.ts";
-import { spellDeed } from "./deed.ts";
+import { spellDeed } from "./capability-call.ts";
 import { Broken, type Work } from "./finding.ts";
 
 const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, m: 60_000, min: 60_000, h: 3_600_000 };

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createPluginHost } from "../../../runtime/host/plugins/host.ts";
-import type { PluginEvent, PluginHost, PluginLogLine, SandboxPolicy } from "../../../runtime/host/plugins/types.ts";
+import { createPluginHost } from "../../../runtime/plugin-host/host.ts";
+import type { PluginEvent, PluginHost, PluginLogLine, SandboxPolicy } from "../../../runtime/plugin-host/types.ts";
 import type { AgentOutcome } from "../../../runtime/services/calls.ts";
 import { eventually } from "../../eventually.ts";
 

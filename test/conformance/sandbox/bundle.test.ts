@@ -9,9 +9,9 @@ import { basename, join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
 import { build } from "esbuild";
-import { moduleProblem } from "../../../runtime/host/plugins/package/closed.ts";
-import { bundlePlugin } from "../../../runtime/host/plugins/package/configured.ts";
-import { PluginError } from "../../../runtime/host/plugins/plugin-error.ts";
+import { moduleProblem } from "../../../runtime/plugin-host/package/closed.ts";
+import { bundlePlugin } from "../../../runtime/plugin-host/package/configured.ts";
+import { PluginError } from "../../../runtime/plugin-host/plugin-error.ts";
 
 const PROOF = "the-proof-7f3a91";
 

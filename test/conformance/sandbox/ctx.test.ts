@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { findDeno } from "../../../runtime/host/plugins/sandbox/program.ts";
+import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
 import { Bench, saidIn } from "./bench.ts";
 import { CTX_ATTACKER, settingsOf } from "./ctx-attacker.ts";
 import { ctxCluster } from "./ctx-cluster.ts";

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { findDeno } from "../../../runtime/host/plugins/sandbox/program.ts";
+import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
 import { doors } from "./doors.ts";
 import { files } from "./files.ts";
 import { imports } from "./imports.ts";

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { after, before, describe, test } from "node:test";
-import { findDeno } from "../../../runtime/host/plugins/sandbox/program.ts";
+import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
 import { Bench, saidIn } from "./bench.ts";
 import { DEEDS, type Deed, hostileSource } from "./hostile-plugin.ts";
 import { askNaively } from "./naive-plugin-host.ts";

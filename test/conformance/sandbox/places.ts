@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { hostCrypto } from "../../../runtime/host/plugins/capabilities/ciphers.ts";
-import type { HostContext } from "../../../runtime/host/plugins/capabilities/context.ts";
-import { API_VERSIONS } from "../../../runtime/host/plugins/catalogue/api-version.ts";
-import { Lifetime } from "../../../runtime/host/plugins/lifetime.ts";
-import { GuestChild } from "../../../runtime/host/plugins/sandbox/child.ts";
-import { type GuestProgram, guestProgram, NOBODY } from "../../../runtime/host/plugins/sandbox/program.ts";
-import { GuestSession } from "../../../runtime/host/plugins/sandbox/session.ts";
 import { PLUGIN_KINDS } from "../../../runtime/model/plugin-kinds.ts";
+import type { HostContext } from "../../../runtime/plugin-host/capabilities/context.ts";
+import { hostCrypto } from "../../../runtime/plugin-host/capabilities/network/ciphers.ts";
+import { API_VERSIONS } from "../../../runtime/plugin-host/catalogue/api-version.ts";
+import { Lifetime } from "../../../runtime/plugin-host/lifetime.ts";
+import { GuestChild } from "../../../runtime/plugin-host/sandbox/child.ts";
+import { type GuestProgram, guestProgram, NOBODY } from "../../../runtime/plugin-host/sandbox/program.ts";
+import { GuestSession } from "../../../runtime/plugin-host/sandbox/session.ts";
 import { markOf, type Outcome, type Probe, pluginOf, programOf, type WorldFacts } from "./probe.ts";
 import type { World } from "./world.ts";
 

@@ -8,8 +8,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { findDeno } from "../../../runtime/host/plugins/sandbox/program.ts";
-import { openBundleStore } from "../../../runtime/host/plugins/trust/store.ts";
+import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
+import { openBundleStore } from "../../../runtime/plugin-host/trust/store.ts";
 import { Bench, saidIn } from "./bench.ts";
 
 const deno = findDeno();

@@ -8,9 +8,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { Lifetime } from "../../../runtime/host/plugins/lifetime.ts";
-import { findDeno } from "../../../runtime/host/plugins/sandbox/program.ts";
-import { Resident } from "../../../runtime/host/plugins/sandbox/resident.ts";
+import { Lifetime } from "../../../runtime/plugin-host/lifetime.ts";
+import { findDeno } from "../../../runtime/plugin-host/sandbox/program.ts";
+import { Resident } from "../../../runtime/plugin-host/sandbox/resident.ts";
 import { quietContext, sandboxProgram } from "./places.ts";
 
 const deno = findDeno();

@@ -23,7 +23,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { basename, join, posix } from "node:path";
 import { fileURLToPath } from "node:url";
-import { bootId, processFacts } from "../../../runtime/host/processes/find.ts";
+import { bootId, processFacts } from "../../../runtime/os/processes/find.ts";
 import { markOf, type Outcome, PLACES, type Place, QUIC_PROBES, type WorldFacts } from "./probe.ts";
 
 /** The variable of the host's environment that holds the proof. */

@@ -5,8 +5,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { knownText, type NamedAgent } from "../../../runtime/cli/config/known-text.ts";
-import { bundledFiles, bundledManifest } from "../../../runtime/host/plugins/catalogue/bundled.ts";
-import { describeParameters } from "../../../runtime/host/plugins/catalogue/parameters.ts";
+import { bundledFiles, bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
+import { describeParameters } from "../../../runtime/plugin-host/catalogue/parameters.ts";
 import { ROOT } from "../../docs/pages.ts";
 
 const FILE = join(ROOT, "runtime/config/known.ts");

@@ -6,7 +6,6 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { md5Hex } from "../../../runtime/host/md5.ts";
 import { diffElements } from "../../../runtime/kernel/cib/diff.ts";
 import { childNamed, type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { type Agents, configurationOf } from "../../../runtime/model/as-code/build.ts";
@@ -14,6 +13,7 @@ import { describeConfiguration } from "../../../runtime/model/as-code/describe.t
 import type { ClusterDocument } from "../../../runtime/model/as-code/document.ts";
 import { isMove } from "../../../runtime/model/as-code/state.ts";
 import { fileText } from "../../../runtime/model/as-code/text.ts";
+import { md5Hex } from "../../../runtime/os/md5.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { ROOT } from "../../docs/pages.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";

@@ -2,8 +2,8 @@
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { simulate, textOf } from "../../../runtime/cli/simulate/report.ts";
-import { md5Hex } from "../../../runtime/host/md5.ts";
+import { simulate, textOf } from "../../../runtime/compat/simulate/report.ts";
+import { md5Hex } from "../../../runtime/os/md5.ts";
 import { goldenTests } from "../text.ts";
 import { cibFromLines } from "./cib-text.ts";
 

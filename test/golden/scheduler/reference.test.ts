@@ -6,9 +6,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { dateOf, readIndex, scoresText } from "../../../runtime/cli/simulate/batch.ts";
-import { simulate, textOf } from "../../../runtime/cli/simulate/report.ts";
+import { simulate, textOf } from "../../../runtime/compat/simulate/report.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { md5Hex } from "../../../runtime/host/md5.ts";
+import { md5Hex } from "../../../runtime/os/md5.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 import { differences } from "./reference.ts";
 

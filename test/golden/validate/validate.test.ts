@@ -3,10 +3,10 @@
 import { join } from "node:path";
 import { type AgentMetadata, readAgentMetadata } from "../../../runtime/compat/agent-metadata.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { bundledManifest } from "../../../runtime/host/plugins/catalogue/bundled.ts";
-import { checkUse } from "../../../runtime/host/plugins/catalogue/use-check.ts";
-import type { OcfName } from "../../../runtime/host/programs/ocf-agents.ts";
 import { problemText, validateCib } from "../../../runtime/model/validate.ts";
+import { bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
+import { checkUse } from "../../../runtime/plugin-host/catalogue/use-check.ts";
+import type { OcfName } from "../../../runtime/plugin-host/classes/installed-ocf-agents.ts";
 import { goldenTests } from "../text.ts";
 
 goldenTests(join(import.meta.dirname, "problems.txt"), (input) => {

@@ -5,9 +5,9 @@ import { spawnSync } from "node:child_process";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { MAX_CIB_FILE_BYTES } from "../../../runtime/cli/cib-file.ts";
-import { readFileBounded, TooLargeError } from "../../../runtime/host/bounded-read.ts";
 import { MAX_CIB_BYTES } from "../../../runtime/kernel/cib/size.ts";
 import { CIB_LIMITS } from "../../../runtime/model/validate/limits.ts";
+import { readFileBounded, TooLargeError } from "../../../runtime/os/bounded-read.ts";
 import { PROGRAM, WAIT_MS } from "../field.ts";
 
 for (const line of ["cib verify /dev/zero", "cib verify -", "node /dev/zero --check"]) {

@@ -2,7 +2,7 @@
 
 import fc from "fast-check";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
-import { isRecord } from "../../../runtime/kernel/members.ts";
+import { isRecord } from "../../../runtime/kernel/objects.ts";
 
 /** Texts that are hard for file systems, regular expressions and objects with a prototype. */
 const UNITS = ["a", "a-", "pass", "../", "/", "-H", " ", "\u0000", "\ud800", "ü", "%", "*", "1", "x://", ":"];

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { connectApi } from "../../../runtime/api/client.ts";
+import { connectApi } from "../../../runtime/client/connection.ts";
 import { configuration, Field, pairs } from "../field.ts";
 
 /** It prints its own token and the one of its start before, and a secret that only its metadata declare. */

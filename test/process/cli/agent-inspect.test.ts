@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
-import { parseConfig } from "../../../runtime/host/config.ts";
-import { decodeMappings } from "../../../runtime/host/plugins/package/mappings.ts";
-import { findDeno, guestProgram, NOBODY } from "../../../runtime/host/plugins/sandbox/program.ts";
+import { parseConfig } from "../../../runtime/node/config/config.ts";
+import { decodeMappings } from "../../../runtime/plugin-host/package/mappings.ts";
+import { findDeno, guestProgram, NOBODY } from "../../../runtime/plugin-host/sandbox/program.ts";
 import { systole } from "../../unit/cli/fake-node.ts";
 import { Inspector } from "./inspector.ts";
 

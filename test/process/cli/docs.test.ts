@@ -9,11 +9,11 @@ import { after, test } from "node:test";
 import { exampleUse } from "../../../runtime/cli/docs/use.ts";
 import { pagesOf } from "../../../runtime/cli/docs/work.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { bundledFiles, bundledManifest } from "../../../runtime/host/plugins/catalogue/bundled.ts";
-import { describePlugin } from "../../../runtime/host/plugins/catalogue/describe.ts";
-import type { PluginDescription } from "../../../runtime/host/plugins/catalogue/description.ts";
 import { SANDBOXED_KINDS } from "../../../runtime/model/plugin-kinds.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";
+import { bundledFiles, bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
+import { describePlugin } from "../../../runtime/plugin-host/catalogue/describe.ts";
+import type { PluginDescription } from "../../../runtime/plugin-host/catalogue/description.ts";
 import { systole } from "../../unit/cli/fake-node.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-cli-docs-"));

@@ -8,7 +8,7 @@ import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
-import { createPluginHost } from "../../../runtime/host/plugins/host.ts";
+import { createPluginHost } from "../../../runtime/plugin-host/host.ts";
 import type { Permissions } from "../../../sdk/mod.ts";
 
 /** A directory that is removed after the tests of the file. */

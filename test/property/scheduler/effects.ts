@@ -1,9 +1,9 @@
 // What a plan does to the status when it runs in a real cluster, beyond the results of operations: nodes that leave, histories and
 // fail counts that are cleared, monitors that are cancelled, nodes that are let in again.
 
-import { runTransition } from "../../../runtime/cli/simulate/run-transition.ts";
-import { md5Hex } from "../../../runtime/host/md5.ts";
+import { runTransition } from "../../../runtime/compat/simulate/run-transition.ts";
 import { type Element, element, withAttributes, withChildren } from "../../../runtime/kernel/cib/element.ts";
+import { md5Hex } from "../../../runtime/os/md5.ts";
 import type { Schedule } from "../../../runtime/services/scheduler/result.ts";
 import { operationKey } from "../../../runtime/services/scheduler/state/operation-key.ts";
 import type { GraphAction, Synapse } from "../../../runtime/services/transition.ts";

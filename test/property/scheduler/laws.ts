@@ -1,7 +1,7 @@
 // What holds of every plan. Each law gives the sentences that say where it is broken; none when it holds.
 
-import { md5Hex } from "../../../runtime/host/md5.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
+import { md5Hex } from "../../../runtime/os/md5.ts";
 import type { Schedule } from "../../../runtime/services/scheduler/result.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import type { GraphAction, Synapse } from "../../../runtime/services/transition.ts";

@@ -6,8 +6,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { md5Hex } from "../../../runtime/host/md5.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
+import { md5Hex } from "../../../runtime/os/md5.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { runs } from "../../runs.ts";
 import { cibOf } from "./history.ts";

@@ -1,7 +1,7 @@
 // When changes of the nodes and the key are complete: every member's file has the roster's list, and all have one key.
 
 import { isSameList } from "../../../runtime/model/node-list.ts";
-import { pendingRosterChanges, rosterOf } from "../../../runtime/model/roster.ts";
+import { pendingRosterChanges, rosterOf } from "../../../runtime/model/records/roster.ts";
 import type { Facts } from "../observations.ts";
 
 /** Says what is missing; undefined when nothing is. */

@@ -1,8 +1,8 @@
 // `cluster stop` and `cluster start`, with all their options, and sometimes with the machines switched off in between.
 
 import { endNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
-import { holdOf } from "../../../runtime/model/standstill.ts";
-import { activeResources } from "../../../runtime/services/controller/history.ts";
+import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";
+import { activeResources } from "../../../runtime/services/controller/status/history.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import type { World } from "../world.ts";
 import { change, isPrimary, newestCib, type Script, startNodes, until } from "./script.ts";

@@ -1,7 +1,7 @@
 // Changes of the list of nodes, by command and by editing the files, and of the cluster key.
 
 import { mergeLists } from "../../../runtime/model/node-list.ts";
-import { isUnderWay, keyStateOf } from "../../../runtime/model/roster.ts";
+import { isUnderWay, keyStateOf } from "../../../runtime/model/records/roster.ts";
 import { committedVoters } from "../../../runtime/services/controller/voters.ts";
 import type { RosterCommand } from "../../../runtime/services/roster/contract.ts";
 import type { Random } from "../../../runtime/sim/random.ts";

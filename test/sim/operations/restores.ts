@@ -4,7 +4,7 @@ import { childNamed, type Element, withChildren } from "../../../runtime/kernel/
 import type { LogSnapshot } from "../../../runtime/kernel/messages.ts";
 import { plan } from "../../../runtime/model/edits/plan.ts";
 import { undoEdits } from "../../../runtime/model/edits/undo.ts";
-import { keepSafetyState } from "../../../runtime/model/safety-state.ts";
+import { keepSafetyState } from "../../../runtime/model/records/safety-state.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
 import { REGISTER_SET, readRegisters } from "../configuration.ts";
 import type { World } from "../world.ts";

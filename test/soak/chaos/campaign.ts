@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { setTimeout as wait } from "node:timers/promises";
 import type { NodeReport } from "../../../runtime/cli/demo/watch.ts";
-import { EXIT } from "../../../runtime/host/errors.ts";
+import { EXIT } from "../../../runtime/os/errors.ts";
 import { makeNetworks } from "../../process/networks.ts";
 import { settleInCapsule } from "./capsule.ts";
 import { Ledger, Writer } from "./changes.ts";

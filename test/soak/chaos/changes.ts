@@ -3,10 +3,10 @@
 // for it, or a later one. It reads on the node that has just acknowledged a change of its own, so there is no excuse for an old answer.
 
 import { setTimeout as wait } from "node:timers/promises";
-import { type ApiClient, connectApi } from "../../../runtime/api/client.ts";
-import { SystoleError } from "../../../runtime/host/errors.ts";
+import { type ApiClient, connectApi } from "../../../runtime/client/connection.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
+import { SystoleError } from "../../../runtime/os/errors.ts";
 import type { Machine } from "./machine.ts";
 
 const PAUSE_MS = 250;

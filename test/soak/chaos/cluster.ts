@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { connectApi } from "../../../runtime/api/client.ts";
 import { change } from "../../../runtime/cli/demo/operator.ts";
 import { ClusterWatch, type NodeReport } from "../../../runtime/cli/demo/watch.ts";
+import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { createKeyFile } from "../../../runtime/host/key.ts";
+import { createKeyFile } from "../../../runtime/node/config/key.ts";
 import { LINKS } from "../../process/networks.ts";
 import type { Machine } from "./machine.ts";
 

@@ -2,10 +2,10 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as wait } from "node:timers/promises";
-import { connectApi } from "../../../runtime/api/client.ts";
 import { change } from "../../../runtime/cli/demo/operator.ts";
-import { SystoleError } from "../../../runtime/host/errors.ts";
+import { connectApi } from "../../../runtime/client/connection.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
+import { SystoleError } from "../../../runtime/os/errors.ts";
 import { LINKS, type Loss, type Networks } from "../../process/networks.ts";
 import type { Machine } from "./machine.ts";
 import type { Fault, FaultKind } from "./plan.ts";

@@ -3,8 +3,8 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connectApi } from "../../../runtime/api/client.ts";
-import { statusOfReport } from "../../../runtime/api/status-of-report.ts";
+import { connectApi } from "../../../runtime/client/connection.ts";
+import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../runtime/model/status/schema.ts";
 import { PROGRAM } from "../../process/field.ts";
 import { execute, Guest, type Lab, until } from "./lab.ts";

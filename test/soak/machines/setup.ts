@@ -2,7 +2,7 @@
 
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { createKeyFile } from "../../../runtime/host/key.ts";
+import { createKeyFile } from "../../../runtime/node/config/key.ts";
 import type { Cluster } from "./cluster.ts";
 import { configuration, LEDGER_FILE, NFS_EXPORT, NODE_LIMITS, SERVICE_ADDRESS } from "./configuration.ts";
 import { execute, type Guest, type Lab, note, PROJECT } from "./lab.ts";

@@ -8,13 +8,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
-import { type ApiClient, connectApi } from "../../../runtime/api/client.ts";
 import { ClientLevel } from "../../../runtime/api/client-level.ts";
 import { RELEASED_ANSWERS, RELEASED_PUSHES } from "../../../runtime/api/released.ts";
-import { isMethod } from "../../../runtime/api/request-line.ts";
-import { API, type Push, pushSchema } from "../../../runtime/api/schema.ts";
-import { narrow, type Shape, shapeOf } from "../../../runtime/api/shape.ts";
+import { type ApiClient, connectApi } from "../../../runtime/client/connection.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
+import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
+import { API, type Push, pushSchema } from "../../../runtime/protocol/control/schema.ts";
+import { narrow, type Shape, shapeOf } from "../../../runtime/protocol/control/shape.ts";
 
 /** What a client of the released shape would miss or reject in an answer of the current one. */
 function breaks(released: Shape | undefined, current: Shape | undefined, path: string): string[] {

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
 import { openMetricsServer } from "../../../runtime/api/metrics-server.ts";
-import { Statistics } from "../../../runtime/host/statistics.ts";
+import { Statistics } from "../../../runtime/node/statistics.ts";
 
 async function freePort(): Promise<number> {
   const probe = createServer().listen(0, "127.0.0.1");

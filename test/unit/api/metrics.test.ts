@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { metricsText } from "../../../runtime/api/metrics.ts";
-import type { StatusReport } from "../../../runtime/api/schema.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { BUCKETS_MS, MAX_AGENTS, Statistics } from "../../../runtime/host/statistics.ts";
+import { BUCKETS_MS, MAX_AGENTS, Statistics } from "../../../runtime/node/statistics.ts";
+import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
 import type { FenceRecord } from "../../../runtime/services/fencer/terms.ts";
 
 const state = (id: number, rc: number): string =>

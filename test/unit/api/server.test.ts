@@ -8,11 +8,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import fc from "fast-check";
-import { connectApi } from "../../../runtime/api/client.ts";
-import { API_LIMITS, API_VERSION, type ApiResult, type Push } from "../../../runtime/api/schema.ts";
 import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
-import { type ErrorCode, SystoleError } from "../../../runtime/host/errors.ts";
-import { EventLog } from "../../../runtime/host/event-log.ts";
+import { connectApi } from "../../../runtime/client/connection.ts";
+import { EventLog } from "../../../runtime/node/events/event-log.ts";
+import { type ErrorCode, SystoleError } from "../../../runtime/os/errors.ts";
+import { API_LIMITS, API_VERSION, type ApiResult, type Push } from "../../../runtime/protocol/control/schema.ts";
 import type { ClusterEvent } from "../../../runtime/services/messages.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-api-"));

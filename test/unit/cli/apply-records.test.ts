@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { sharedRecord } from "../../../runtime/model/shared-record.ts";
+import { sharedRecord } from "../../../runtime/model/records/shared-record.ts";
 import { FakeNode } from "./fake-node.ts";
 
 test("cib apply takes a file from before a change of a shared record, but not from before anybody else's change", async (t) => {

@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
-import { bundledManifest } from "../../../runtime/host/plugins/catalogue/bundled.ts";
-import { checkUse, type Lookup } from "../../../runtime/host/plugins/catalogue/use-check.ts";
 import { childNamed, element, sameElement } from "../../../runtime/kernel/cib/element.ts";
 import { type Agents, configurationOf } from "../../../runtime/model/as-code/build.ts";
 import { describeConfiguration } from "../../../runtime/model/as-code/describe.ts";
 import type { Part } from "../../../runtime/model/as-code/document.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
+import { bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
+import { checkUse, type Lookup } from "../../../runtime/plugin-host/catalogue/use-check.ts";
 import { FakeNode } from "./fake-node.ts";
 
 const NOTIFY = { notify: "true" };

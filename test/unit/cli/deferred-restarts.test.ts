@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withFailedReload } from "../../../runtime/model/failed-reload.ts";
-import { REPORT_PREFIX, reportText } from "../../../runtime/model/resource-report.ts";
+import { REPORT_PREFIX, reportText } from "../../../runtime/model/records/resource-report.ts";
 import { FaultyCluster, SETTLE_MS, serve } from "./simulated-node.ts";
 
 const service = (id: string) => `<primitive id="${id}" class="ocf" provider="systole" type="dummy"/>`;

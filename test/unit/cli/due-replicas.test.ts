@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dueReplicas } from "../../../runtime/cli/commands/due-replicas.ts";
+import { dueReplicas } from "../../../runtime/cli/commands/status/due-replicas.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { md5Hex } from "../../../runtime/host/md5.ts";
-import { reportAttribute, reportText } from "../../../runtime/model/resource-report.ts";
+import { reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
 import { findingsOf } from "../../../runtime/model/status/check.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
+import { md5Hex } from "../../../runtime/os/md5.ts";
 import { digestText } from "../../../runtime/services/scheduler/action/digests.ts";
 
 const AGENT = 'class="ocf" provider="systole" type="stateful"';

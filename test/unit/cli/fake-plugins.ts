@@ -1,23 +1,23 @@
 // What a node for tests answers about plugins: bundles are evaluated in this process, without a sandbox; they are the tests' own.
 
-import type { ApiParams, ApiResult } from "../../../runtime/api/schema.ts";
-import { errorText, SystoleError } from "../../../runtime/host/errors.ts";
-import { API_VERSIONS } from "../../../runtime/host/plugins/catalogue/api-version.ts";
-import { describePlugin } from "../../../runtime/host/plugins/catalogue/describe.ts";
-import { checkManifest } from "../../../runtime/host/plugins/catalogue/manifest.ts";
-import { summarize } from "../../../runtime/host/plugins/catalogue/summary.ts";
-import { digestOf } from "../../../runtime/host/plugins/package/bundler.ts";
-import { refuseOpenBundle } from "../../../runtime/host/plugins/package/closed.ts";
-import { PluginError } from "../../../runtime/host/plugins/plugin-error.ts";
+import type { Element } from "../../../runtime/kernel/cib/element.ts";
+import { PLUGIN_KINDS } from "../../../runtime/model/plugin-kinds.ts";
+import { readPluginLock } from "../../../runtime/model/records/plugin-lock.ts";
+import { errorText, SystoleError } from "../../../runtime/os/errors.ts";
+import { API_VERSIONS } from "../../../runtime/plugin-host/catalogue/api-version.ts";
+import { describePlugin } from "../../../runtime/plugin-host/catalogue/describe.ts";
+import { checkManifest } from "../../../runtime/plugin-host/catalogue/manifest.ts";
+import { summarize } from "../../../runtime/plugin-host/catalogue/summary.ts";
+import { digestOf } from "../../../runtime/plugin-host/package/bundler.ts";
+import { refuseOpenBundle } from "../../../runtime/plugin-host/package/closed.ts";
+import { PluginError } from "../../../runtime/plugin-host/plugin-error.ts";
 import {
   judgeSignatures,
   type SignaturePolicy,
   signersOf,
   type TrustedKey,
-} from "../../../runtime/host/plugins/trust/signature.ts";
-import type { Element } from "../../../runtime/kernel/cib/element.ts";
-import { PLUGIN_KINDS } from "../../../runtime/model/plugin-kinds.ts";
-import { readPluginLock } from "../../../runtime/model/plugin-lock.ts";
+} from "../../../runtime/plugin-host/trust/signature.ts";
+import type { ApiParams, ApiResult } from "../../../runtime/protocol/control/schema.ts";
 
 /** The part of a node that has to do with trust in plugins. */
 export class FakePlugins {

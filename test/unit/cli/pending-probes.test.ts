@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planAfter, scheduleNow } from "../../../runtime/cli/commands/cib-plan.ts";
+import { planAfter, scheduleNow } from "../../../runtime/cli/commands/cib/plan.ts";
 import { childNamed } from "../../../runtime/kernel/cib/element.ts";
 import { Cluster } from "../services/cluster.ts";
 

@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { readTrustedKey } from "../../../runtime/host/plugins/trust/signature.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
-import { type LockedPlugin, readPluginLock } from "../../../runtime/model/plugin-lock.ts";
+import { type LockedPlugin, readPluginLock } from "../../../runtime/model/records/plugin-lock.ts";
+import { readTrustedKey } from "../../../runtime/plugin-host/trust/signature.ts";
 import { FakeNode } from "./fake-node.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-cli-plugins-"));

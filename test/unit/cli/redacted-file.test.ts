@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { refuseBlotted } from "../../../runtime/cli/commands/cib-use.ts";
+import { refuseBlotted } from "../../../runtime/cli/commands/cib/agent-check.ts";
 
 const applying = (value: string) => () =>
   refuseBlotted([{ operation: "modify", path: [], set: { value }, unset: [] }], "shop.xml");

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { connectApi } from "../../../runtime/api/client.ts";
 import { metricsText } from "../../../runtime/api/metrics.ts";
+import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { readReport, reportAttribute, reportText } from "../../../runtime/model/resource-report.ts";
-import { RECORD_PREFIX } from "../../../runtime/model/safety-state.ts";
+import { readReport, reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
+import { RECORD_PREFIX } from "../../../runtime/model/records/safety-state.ts";
 import { instanceText } from "../../../runtime/model/status/reports.ts";
 import type { ClusterStatus } from "../../../runtime/model/status/schema.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { Compile } from "typebox/schema";
 import { formatXml, parseXml } from "../../../runtime/compat/xml.ts";
-import { leaveLastWords } from "../../../runtime/host/last-words.ts";
 import { ClusterStatusSchema } from "../../../runtime/model/status/schema.ts";
+import { leaveLastWords } from "../../../runtime/os/exit-reason.ts";
 import { FakeNode, NOON_EPOCH_MS } from "./fake-node.ts";
 
 let node: FakeNode;

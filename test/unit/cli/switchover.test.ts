@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { ApiParams, ApiResult } from "../../../runtime/api/schema.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { SystoleError } from "../../../runtime/host/errors.ts";
+import { SystoleError } from "../../../runtime/os/errors.ts";
+import type { ApiParams, ApiResult } from "../../../runtime/protocol/control/schema.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 
 const AGENT = 'class="ocf" provider="systole" type="pair"';

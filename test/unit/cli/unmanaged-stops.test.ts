@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { connectApi } from "../../../runtime/api/client.ts";
 import { metricsText } from "../../../runtime/api/metrics.ts";
+import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { holdEdits } from "../../../runtime/model/edits/standstill.ts";
-import { holdOf } from "../../../runtime/model/standstill.ts";
+import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 
 const AGENT = 'class="ocf" provider="systole" type="dummy"';

@@ -6,9 +6,9 @@ import { childNamed, sameElement } from "../../../runtime/kernel/cib/element.ts"
 import { documentAfter } from "../../../runtime/kernel/cib/history.ts";
 import { compareLogs } from "../../../runtime/kernel/cib/log.ts";
 import type { LogSnapshot } from "../../../runtime/kernel/messages.ts";
+import { rosterEdit, rosterOf } from "../../../runtime/model/records/roster.ts";
+import { safetyRecords } from "../../../runtime/model/records/safety-state.ts";
 import { restoredSnapshot } from "../../../runtime/model/restore.ts";
-import { rosterEdit, rosterOf } from "../../../runtime/model/roster.ts";
-import { safetyRecords } from "../../../runtime/model/safety-state.ts";
 
 const LOCK = "systole-plugin-resource-agent-mine";
 

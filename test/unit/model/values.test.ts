@@ -1,11 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
-import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../../../runtime/model/duration.ts";
-import { addDuration, formatInstant, parseInstant, parseZonedInstant } from "../../../runtime/model/iso8601.ts";
-import { ruleHolds } from "../../../runtime/model/rule.ts";
-import { addScores, formatScore, INFINITY, parseScore } from "../../../runtime/model/score.ts";
-import { compareNames, compareText, compareVersions, isTrue, parseBoolean } from "../../../runtime/model/text.ts";
+import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../../../runtime/model/values/duration.ts";
+import { addDuration, formatInstant, parseInstant, parseZonedInstant } from "../../../runtime/model/values/iso8601.ts";
+import { ruleHolds } from "../../../runtime/model/values/rule.ts";
+import { addScores, formatScore, INFINITY, parseScore } from "../../../runtime/model/values/score.ts";
+import {
+  compareNames,
+  compareText,
+  compareVersions,
+  isTrue,
+  parseBoolean,
+} from "../../../runtime/model/values/text.ts";
 
 test("scores are numbers with two ends", () => {
   assert.equal(parseScore("100"), 100);

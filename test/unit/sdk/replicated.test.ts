@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineResourceAgent, type ResourceReport, type ResourceState, Type } from "systole/sdk";
 import { createFakeWorld, type FakeRecord } from "systole/sdk/testing";
-import type { Proven, Same } from "../../../runtime/host/schema/proof.ts";
+import type { Proven, Same } from "../../../runtime/protocol/peer/type-equality.ts";
 
 const common = { name: "a", summary: "An agent", parameters: Type.Object({}), async start() {}, async stop() {} };
 const plain = defineResourceAgent({

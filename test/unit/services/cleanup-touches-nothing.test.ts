@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { given } from "../../../runtime/kernel/members.ts";
-import { KEPT_SERVICES, nodeRecord } from "../../../runtime/model/node-records.ts";
+import { given } from "../../../runtime/kernel/objects.ts";
+import { KEPT_SERVICES, nodeRecord } from "../../../runtime/model/records/node-records.ts";
 import { Cluster } from "./cluster.ts";
 
 const NODES = ["n1", "n2", "n3"];

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { given } from "../../../runtime/kernel/members.ts";
+import { given } from "../../../runtime/kernel/objects.ts";
 import { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3000;

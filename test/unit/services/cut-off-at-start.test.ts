@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
-import { CUT_OFF, LAST_BOOT, nodeRecord } from "../../../runtime/model/node-records.ts";
+import { CUT_OFF, LAST_BOOT, nodeRecord } from "../../../runtime/model/records/node-records.ts";
 import { Cluster } from "./cluster.ts";
 
 const ALL = [1, 2, 3];

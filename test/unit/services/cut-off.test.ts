@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { CUT_OFF, nodeRecord } from "../../../runtime/model/node-records.ts";
+import { CUT_OFF, nodeRecord } from "../../../runtime/model/records/node-records.ts";
 import { Cluster, HEARD_MS } from "./cluster.ts";
 
 const SETTLE_MS = 3_000;

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatInstant } from "../../../runtime/model/iso8601.ts";
+import { formatInstant } from "../../../runtime/model/values/iso8601.ts";
 import { Cluster, EPOCH_MS } from "./cluster.ts";
 
 const END_MS = 60_000;

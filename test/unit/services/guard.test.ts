@@ -10,9 +10,9 @@ import { nodeAttributeEdits, propertyEdits } from "../../../runtime/model/edits/
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
 import { endNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
 import { undoEdits } from "../../../runtime/model/edits/undo.ts";
-import { SAFETY_STATE, safetyRecords } from "../../../runtime/model/safety-state.ts";
+import { SAFETY_STATE, safetyRecords } from "../../../runtime/model/records/safety-state.ts";
 import { nodeStatePath } from "../../../runtime/services/attributes/edits.ts";
-import { DOWN } from "../../../runtime/services/controller/node-states.ts";
+import { DOWN } from "../../../runtime/services/controller/status/node-states.ts";
 import { guardChange } from "../../../runtime/services/guard.ts";
 import { Cluster } from "./cluster.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/compat/xml.ts";
-import { parseConfig } from "../../../runtime/host/config.ts";
+import { parseConfig } from "../../../runtime/node/config/config.ts";
 import { createJudge, quorumUnder } from "../../../runtime/services/judgement.ts";
 
 function config(quorum: object = {}) {

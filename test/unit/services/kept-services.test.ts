@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
-import { KEPT_SERVICES, nodeRecord } from "../../../runtime/model/node-records.ts";
+import { KEPT_SERVICES, nodeRecord } from "../../../runtime/model/records/node-records.ts";
 import { Cluster } from "./cluster.ts";
 
 const ALL: readonly NodeId[] = [1, 2, 3];

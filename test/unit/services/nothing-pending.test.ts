@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId } from "../../../runtime/kernel/membership/view.ts";
-import { activeResources } from "../../../runtime/services/controller/history.ts";
+import { activeResources } from "../../../runtime/services/controller/status/history.ts";
 import { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3000;

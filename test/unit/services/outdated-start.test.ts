@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { md5Hex } from "../../../runtime/host/md5.ts";
+import { md5Hex } from "../../../runtime/os/md5.ts";
 import { recordResult } from "../../../runtime/services/executor/history.ts";
 
 const digest = ({ parameters }) => md5Hex(JSON.stringify(parameters));

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { keptStateOf } from "../../../runtime/model/kept-state.ts";
+import { keptStateOf } from "../../../runtime/model/records/kept-state.ts";
 import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
 import { Cluster } from "./cluster.ts";
 

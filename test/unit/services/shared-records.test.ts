@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { childNamed } from "../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import { undoEdits } from "../../../runtime/model/edits/undo.ts";
-import { sharedRecord } from "../../../runtime/model/shared-record.ts";
+import { sharedRecord } from "../../../runtime/model/records/shared-record.ts";
 import { RECORD_DIFFERS, REPLACE_TIMEOUT_MS } from "../../../runtime/services/shared-records.ts";
 import { Cluster } from "./cluster.ts";
 

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
 import type { EditResult } from "../../../runtime/model/edits/plan.ts";
 import { endNodesEdits, holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
-import { holdOf } from "../../../runtime/model/standstill.ts";
+import { holdOf } from "../../../runtime/model/records/cluster-stop.ts";
 import { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3000;

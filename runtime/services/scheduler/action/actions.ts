@@ -3,7 +3,7 @@
 // Fencing lives here too, because an action that cannot run may need it, and fencing is itself an action.
 
 import type { NoQuorumPolicy } from "../../../model/cib/properties.ts";
-import { KEPT_STATE } from "../../../model/node-records.ts";
+import { KEPT_STATE } from "../../../model/records/node-records.ts";
 import { has } from "../state/node-table.ts";
 import {
   type Action,

@@ -3,7 +3,7 @@
 
 import { readSets } from "../../../model/cib/attribute-sets.ts";
 import { BLOT } from "../../../model/secrets.ts";
-import { compareText, compareVersions } from "../../../model/text.ts";
+import { compareText, compareVersions } from "../../../model/values/text.ts";
 import { parametersOf, ruleInput } from "../state/attributes.ts";
 import type { Cluster, HistoryOperation, Node, OperationConfig, OperationDigests, Resource } from "../state/state.ts";
 import { currentNode, nodeAttribute, outermost } from "../state/tree.ts";

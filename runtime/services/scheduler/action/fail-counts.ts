@@ -2,9 +2,9 @@
 // Source of the form: transient_attributes in the status section of any CIB.
 
 import { childrenNamed, type Element } from "../../../kernel/cib/element.ts";
-import { millisecondsToSeconds, parseIntervalMs } from "../../../model/duration.ts";
-import { addScores, leadingInteger, parseScore } from "../../../model/score.ts";
-import { sameText } from "../../../model/text.ts";
+import { millisecondsToSeconds, parseIntervalMs } from "../../../model/values/duration.ts";
+import { addScores, leadingInteger, parseScore } from "../../../model/values/score.ts";
+import { sameText } from "../../../model/values/text.ts";
 import type { Cluster, FailureCount, HistoryOperation, Node, Resource } from "../state/state.ts";
 import { isBundled, stripInstance } from "../state/tree.ts";
 

@@ -1,6 +1,6 @@
 // What a fencing says besides whom it is about: the parameters that devices unfence with, and how long the better side waits.
 
-import { millisecondsToSeconds } from "../../../model/duration.ts";
+import { millisecondsToSeconds } from "../../../model/values/duration.ts";
 import type { Cluster, Node, Resource } from "../state/state.ts";
 import { compareFencingDigest } from "./digests.ts";
 

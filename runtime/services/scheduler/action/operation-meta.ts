@@ -2,9 +2,9 @@
 // Source of names and defaults: Pacemaker Explained, "Resource Operations".
 
 import { readSets } from "../../../model/cib/attribute-sets.ts";
-import { millisecondsToSeconds, parseMilliseconds } from "../../../model/duration.ts";
-import { parseInstant } from "../../../model/iso8601.ts";
-import type { RuleInput } from "../../../model/rule.ts";
+import { millisecondsToSeconds, parseMilliseconds } from "../../../model/values/duration.ts";
+import { parseInstant } from "../../../model/values/iso8601.ts";
+import type { RuleInput } from "../../../model/values/rule.ts";
 import { parametersOf, ruleInput } from "../state/attributes.ts";
 import {
   type ActionKind,

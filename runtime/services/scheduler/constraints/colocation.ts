@@ -1,8 +1,8 @@
 // Colocation constraints: where one resource (the dependent) is, looked at from where another (the primary) is.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { INFINITY, parseScore } from "../../../model/score.ts";
-import { compareText, parseBoolean } from "../../../model/text.ts";
+import { INFINITY, parseScore } from "../../../model/values/score.ts";
+import { compareText, parseBoolean } from "../../../model/values/text.ts";
 import { constraintRole } from "../state/roles.ts";
 import { type Cluster, type Colocation, Order, type Resource, Role } from "../state/state.ts";
 import { isClone } from "../state/tree.ts";

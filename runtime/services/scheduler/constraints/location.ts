@@ -1,10 +1,10 @@
 // Location constraints: how much a resource wants a node, by name or by a rule about the node's attributes.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { readResourcePattern } from "../../../model/pattern.ts";
-import { type RuleInput, replaceMatches, ruleHolds } from "../../../model/rule.ts";
-import { addScores, parseScore } from "../../../model/score.ts";
-import { sameText } from "../../../model/text.ts";
+import { readResourcePattern } from "../../../model/values/pattern.ts";
+import { type RuleInput, replaceMatches, ruleHolds } from "../../../model/values/rule.ts";
+import { addScores, parseScore } from "../../../model/values/score.ts";
+import { sameText } from "../../../model/values/text.ts";
 import { parametersOf, ruleInput } from "../state/attributes.ts";
 import { has, insert } from "../state/node-table.ts";
 import { parseRole } from "../state/roles.ts";

@@ -1,8 +1,8 @@
 // Order constraints: what happens to one resource before something happens to another.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { parseScore } from "../../../model/score.ts";
-import { isTrue, parseBoolean } from "../../../model/text.ts";
+import { parseScore } from "../../../model/values/score.ts";
+import { isTrue, parseBoolean } from "../../../model/values/text.ts";
 import { pseudoAction } from "../action/actions.ts";
 import { integerAtLeast } from "../state/attributes.ts";
 import { type Cluster, Order, type Resource } from "../state/state.ts";

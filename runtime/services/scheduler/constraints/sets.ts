@@ -1,7 +1,7 @@
 // Sets in constraints, and names in constraints that stand for several resources (tags and templates).
 
 import { type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
-import { given } from "../../../kernel/members.ts";
+import { given } from "../../../kernel/objects.ts";
 import type { Cluster, Resource } from "../state/state.ts";
 import { findResource, topResource } from "../state/tree.ts";
 

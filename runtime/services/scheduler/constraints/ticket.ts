@@ -1,7 +1,7 @@
 // Ticket constraints: a resource may run only while its site holds a ticket.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { INFINITY } from "../../../model/score.ts";
+import { INFINITY } from "../../../model/values/score.ts";
 import { fenceNode } from "../action/actions.ts";
 import { addLocationEverywhere } from "../state/location-scores.ts";
 import { constraintRole } from "../state/roles.ts";

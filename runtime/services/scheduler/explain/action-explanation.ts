@@ -1,14 +1,14 @@
 // What is to be done with a resource, what would be to be done and cannot be, and what each of these waits for.
 
-import { given } from "../../../kernel/members.ts";
+import { given } from "../../../kernel/objects.ts";
 import { actionUuid, hasFlag } from "../action/action.ts";
 import { newestAction } from "../action/find-actions.ts";
 import type { ActionExplanation, Reason, WaitExplanation } from "../result.ts";
 import { type Action, type Cluster, Flag, type Node, type Resource, Role, Variant } from "../state/state.ts";
 import { contains, isPrimitive, topResource } from "../state/tree.ts";
-import { actionCause } from "./action-cause.ts";
 import { plainTask } from "./action-notes.ts";
-import { fencingImpossible, impossibleWhy } from "./dependency.ts";
+import { actionCause } from "./causes/action-cause.ts";
+import { fencingImpossible, impossibleWhy } from "./causes/dependency.ts";
 import type { Recorder } from "./recorder.ts";
 
 /** More than these are not listed for one action. */

@@ -2,7 +2,7 @@
 // order comes from, and what followed from what. Afterwards the way from an action to its first cause can be walked.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { given } from "../../../kernel/members.ts";
+import { given } from "../../../kernel/objects.ts";
 import { hasFlag } from "../action/action.ts";
 import { type Action, type ActionRecorder, Flag, type Ordering, type Resource, Variant } from "../state/state.ts";
 import { contains } from "../state/tree.ts";

@@ -7,10 +7,10 @@ import { maintenanceEdits } from "../../../model/edits/cluster.ts";
 import { metaHome } from "../../../model/edits/meta.ts";
 import { deleteOption, readOption } from "../../../model/edits/options.ts";
 import { resourcePlaces } from "../../../model/edits/plan.ts";
-import { isTrue } from "../../../model/text.ts";
+import { isTrue } from "../../../model/values/text.ts";
 import type { Schedule } from "../result.ts";
-import { type Effect, effectsOf } from "./effects.ts";
-import type { Planner } from "./trials.ts";
+import { type Effect, effectsOf } from "./remedies/effects.ts";
+import type { Planner } from "./remedies/trials.ts";
 
 /** What ends every maintenance: of the cluster, of nodes and of resources. */
 function endingEdits(cib: Element): CibEdit[] {

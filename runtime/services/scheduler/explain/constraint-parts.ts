@@ -1,7 +1,7 @@
 // Rules and sets: which constraint each belongs to, and when the dates of a rule change what it says.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
-import { ruleHolds } from "../../../model/rule.ts";
+import { ruleHolds } from "../../../model/values/rule.ts";
 import { ruleInput } from "../state/attributes.ts";
 import type { Cluster, PartOfConstraint } from "../state/state.ts";
 

@@ -1,8 +1,8 @@
 // Brings what was noted while deciding into one picture: for each resource instance what speaks for its place, and for each other
 // node what spoke against that.
 
-import { given } from "../../../kernel/members.ts";
-import { addScores, formatScore, INFINITY } from "../../../model/score.ts";
+import { given } from "../../../kernel/objects.ts";
+import { addScores, formatScore, INFINITY } from "../../../model/values/score.ts";
 import { hasFlag } from "../action/action.ts";
 import type { ClusterExplanation, InstanceExplanation, NodeExplanation, Reason } from "../result.ts";
 import { nodeUsable } from "../state/node-table.ts";
@@ -10,7 +10,7 @@ import { roleText } from "../state/roles.ts";
 import { type Cluster, Flag, type Node, type Resource, Role } from "../state/state.ts";
 import { isClone, stripInstance, topResource } from "../state/tree.ts";
 import { explainActions, explainNodeActions } from "./action-explanation.ts";
-import { contributionsOn, scoreFor, unmanagedWhy, whyNotOn, whyNowhere } from "./nowhere.ts";
+import { contributionsOn, scoreFor, unmanagedWhy, whyNotOn, whyNowhere } from "./causes/nowhere.ts";
 import { nodeReason } from "./reason.ts";
 import type { Contribution, Recorder } from "./recorder.ts";
 

@@ -1,7 +1,7 @@
 // A node by itself: what it runs, what comes and goes, what it could run, and what it cannot.
 
-import { formatScore } from "../../../model/score.ts";
-import { sameText } from "../../../model/text.ts";
+import { formatScore } from "../../../model/values/score.ts";
+import { sameText } from "../../../model/values/text.ts";
 import type { InstanceExplanation } from "../result.ts";
 
 /** What a node is for the resources. Ids of instances. */

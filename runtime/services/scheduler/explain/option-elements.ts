@@ -2,7 +2,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { propertyNames } from "../../../model/cib/properties.ts";
-import { sameText } from "../../../model/text.ts";
+import { sameText } from "../../../model/values/text.ts";
 import type { Cluster, Node, Resource } from "../state/state.ts";
 import { layers } from "./action-notes.ts";
 

@@ -1,12 +1,12 @@
 // Reasons: why a score is what it is, why an action is in the plan. Data for programs, and a clause for people that reads well
 // behind "because", where "it" is the resource that the reason is about.
 
-import { given } from "../../../kernel/members.ts";
+import { given } from "../../../kernel/objects.ts";
 import { ocfResultText } from "../../../model/cib/ocf-codes.ts";
-import { inWords, millisecondsToSeconds } from "../../../model/duration.ts";
 import { oneLine } from "../../../model/one-line.ts";
-import { formatScore, INFINITY } from "../../../model/score.ts";
-import { compareNames, sameText } from "../../../model/text.ts";
+import { inWords, millisecondsToSeconds } from "../../../model/values/duration.ts";
+import { formatScore, INFINITY } from "../../../model/values/score.ts";
+import { compareNames, sameText } from "../../../model/values/text.ts";
 import { failureCount } from "../action/fail-counts.ts";
 import type { Reason } from "../result.ts";
 import { scoreOf } from "../state/node-table.ts";

@@ -3,9 +3,9 @@
 // Scores are noted as differences: whoever changes a table of scores says afterwards why, and what differs from the table as it
 // was known before is put down to that reason. So the noted contributions always add up to the score that decided.
 
-import { given } from "../../../kernel/members.ts";
-import { inWords } from "../../../model/duration.ts";
-import { INFINITY } from "../../../model/score.ts";
+import { given } from "../../../kernel/objects.ts";
+import { inWords } from "../../../model/values/duration.ts";
+import { INFINITY } from "../../../model/values/score.ts";
 import type { TransitionGraph } from "../../transition.ts";
 import { compareCapacities, releaseCapacity } from "../places/utilization.ts";
 import type { Reason } from "../result.ts";
@@ -25,10 +25,10 @@ import {
 } from "../state/state.ts";
 import { currentNode, findNode, isClone, outermost, topResource } from "../state/tree.ts";
 import { ActionNotes, layers } from "./action-notes.ts";
+import { capacityReason, kindReason } from "./causes/kind-cause.ts";
+import { promotionReason, promotionScoreReason } from "./causes/promotion-cause.ts";
 import { partsOfConstraints } from "./constraint-parts.ts";
-import { capacityReason, kindReason } from "./kind-cause.ts";
 import { idText, metaElement } from "./option-elements.ts";
-import { promotionReason, promotionScoreReason } from "./promotion-cause.ts";
 import {
   besideReason,
   dependentReason,

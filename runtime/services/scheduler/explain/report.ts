@@ -2,15 +2,15 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { findResource } from "../../../model/edits/plan.ts";
-import { sameText } from "../../../model/text.ts";
+import { sameText } from "../../../model/values/text.ts";
 import type { ActionExplanation, InstanceExplanation, NodeExplanation, Reason } from "../result.ts";
 import { stripInstance } from "../state/tree.ts";
 import { afterMaintenance } from "./after-maintenance.ts";
-import type { Effect } from "./effects.ts";
-import { type Goal, isPromotable } from "./goal.ts";
 import { type NodeView, nodeView } from "./node-view.ts";
-import { firstMissing, MAX_NODES, remedyFor } from "./remedy.ts";
-import { type ChangeReport, type Planned, Searches } from "./searches.ts";
+import type { Effect } from "./remedies/effects.ts";
+import { type Goal, isPromotable } from "./remedies/goal.ts";
+import { firstMissing, MAX_NODES, remedyFor } from "./remedies/remedy.ts";
+import { type ChangeReport, type Planned, Searches } from "./remedies/searches.ts";
 
 /** What is to be explained; everything when nothing is named. */
 export interface ReportRequest extends Planned {

@@ -1,15 +1,15 @@
 // The report of `systole explain` in words.
 
-import { given } from "../../../kernel/members.ts";
+import { given } from "../../../kernel/objects.ts";
 import type { ActionExplanation, InstanceExplanation, Reason } from "../result.ts";
 import { stripInstance } from "../state/tree.ts";
 import { actionText, waitsText } from "./action-words.ts";
 import { type AlikeNodes, explainedNodes, mergedReasons } from "./alike.ts";
-import { effectsText } from "./effects.ts";
 import { nodeViewTexts } from "./node-view.ts";
-import { OBSTACLES } from "./obstacles.ts";
+import { effectsText } from "./remedies/effects.ts";
+import { OBSTACLES } from "./remedies/obstacles.ts";
+import type { SmallestChange } from "./remedies/smallest-change.ts";
 import { type ExplainReport, followReason, type InstanceReport, type NodeReport } from "./report.ts";
-import type { SmallestChange } from "./smallest-change.ts";
 
 /** Causes of causes are followed so far. */
 const MAX_DEPTH = 9;

@@ -3,7 +3,7 @@
 // taken out, so that a plan can always be carried out to its end, and it is said why.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
-import { given } from "../../../kernel/members.ts";
+import { given } from "../../../kernel/objects.ts";
 import type { Synapse } from "../../transition.ts";
 import { actionUuid } from "../action/action.ts";
 import type { Cluster } from "../state/state.ts";

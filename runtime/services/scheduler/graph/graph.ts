@@ -1,15 +1,15 @@
 // Stage: the plan as a graph of actions, in the terms of the controller.
 
-import { given } from "../../../kernel/members.ts";
-import { parseIntervalMs } from "../../../model/duration.ts";
-import { INFINITY, leadingInteger } from "../../../model/score.ts";
+import { given } from "../../../kernel/objects.ts";
+import { parseIntervalMs } from "../../../model/values/duration.ts";
+import { INFINITY, leadingInteger } from "../../../model/values/score.ts";
 import type { GraphAction, GraphPrimitive, Synapse, TransitionGraph } from "../../transition.ts";
 import { actionMeta, hasFlag, isShared, setFlag } from "../action/action.ts";
 import { pseudoAction } from "../action/actions.ts";
 import { bundleHostName, metaName } from "../action/digests.ts";
 import { priorityDecides } from "../action/fencing-details.ts";
-import { actionCause } from "../explain/action-cause.ts";
-import { fencingReason } from "../explain/fencing-cause.ts";
+import { actionCause } from "../explain/causes/action-cause.ts";
+import { fencingReason } from "../explain/causes/fencing-cause.ts";
 import type { RecordedCluster } from "../explain/recorder.ts";
 import { createNotifications } from "../operations/notify.ts";
 import { routerFor } from "../operations/remote-orders.ts";

@@ -1,6 +1,6 @@
 // The plan as people read it: one line for each resource that changes, and for each node that is fenced or leaves.
 
-import { given } from "../../../kernel/members.ts";
+import { given } from "../../../kernel/objects.ts";
 import { actionMeta, hasFlag } from "../action/action.ts";
 import { findAction } from "../action/find-actions.ts";
 import type { PlannedAction } from "../result.ts";

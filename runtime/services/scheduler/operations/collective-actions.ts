@@ -1,6 +1,6 @@
 // Stage: actions of groups, clones and bundles: points that others are ordered around, and what these come to.
 
-import { isTrue } from "../../../model/text.ts";
+import { isTrue } from "../../../model/values/text.ts";
 import { clearFlag, hasFlag, setFlag } from "../action/action.ts";
 import { resourcePseudoAction, simpleAction } from "../action/actions.ts";
 import { newestAction } from "../action/find-actions.ts";

@@ -1,7 +1,7 @@
 // Stage: what changed in the configuration since operations ran: agents, parameters, operations that are no longer wanted.
 
-import { formatInterval } from "../../../model/duration.ts";
 import { BLOT } from "../../../model/secrets.ts";
+import { formatInterval } from "../../../model/values/duration.ts";
 import { setReason } from "../action/action.ts";
 import { clearFailures, resourceAction, simpleAction, triggerUnfencing } from "../action/actions.ts";
 import { compareDigests, isWithoutSecrets, needsRemoteName, restartDigestOf } from "../action/digests.ts";

@@ -1,6 +1,6 @@
 // Stage: orders that nobody writes down: stop before start, members of a group one by one, a clone around its instances.
 
-import { INFINITY } from "../../../model/score.ts";
+import { INFINITY } from "../../../model/values/score.ts";
 import { newColocation } from "../constraints/colocation.ts";
 import { newOrdering, orderOperations, orderStarts, orderStops } from "../constraints/orderings.ts";
 import { compareNumbers } from "../places/instances.ts";

@@ -1,7 +1,7 @@
 // Stage: notifications: instances of a clone are told before and after others of it change.
 // Source of names and keys: Pacemaker Administration, "notify"; transition graphs of clones with notify="true".
 
-import { compareText } from "../../../model/text.ts";
+import { compareText } from "../../../model/values/text.ts";
 import { actionMeta, clearFlag, hasFlag, setActionMeta, setFlag } from "../action/action.ts";
 import { resourceAction } from "../action/actions.ts";
 import { newestAction } from "../action/find-actions.ts";

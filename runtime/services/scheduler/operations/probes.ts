@@ -1,6 +1,6 @@
 // Stage: finding out what runs where nobody has looked yet, before anything is started.
 
-import { isTrue } from "../../../model/text.ts";
+import { isTrue } from "../../../model/values/text.ts";
 import { actionMeta, clearFlag, expectResult, hasFlag } from "../action/action.ts";
 import { fenceNode, simpleAction } from "../action/actions.ts";
 import { actionsWithKey, findActions } from "../action/find-actions.ts";

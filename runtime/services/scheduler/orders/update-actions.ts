@@ -3,7 +3,7 @@
 // Done by passing news along the orders until there is none, because what is decided late can change what was decided early.
 
 import { assert } from "../../../kernel/assert.ts";
-import { INFINITY } from "../../../model/score.ts";
+import { INFINITY } from "../../../model/values/score.ts";
 import { actionUuid, clearFlag, hasFlag, setFlag, setReason } from "../action/action.ts";
 import { newestAction } from "../action/find-actions.ts";
 import { orderActions } from "../action/relations.ts";

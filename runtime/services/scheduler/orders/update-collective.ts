@@ -1,6 +1,6 @@
 // What an order does to a group, clone or bundle: to the point that stands for it, and to each of its parts.
 
-import { isTrue } from "../../../model/text.ts";
+import { isTrue } from "../../../model/values/text.ts";
 import { newestAction } from "../action/find-actions.ts";
 import { orderActions } from "../action/relations.ts";
 import { originalTask } from "../operations/collective-actions.ts";

@@ -1,6 +1,6 @@
 // Stage: placing a bundle: containers like instances of a clone, each with its address and connection, then what runs inside.
 
-import { addScores, INFINITY } from "../../../model/score.ts";
+import { addScores, INFINITY } from "../../../model/values/score.ts";
 import { addAll, addThisWith, addWithThis, newColocation } from "../constraints/colocation.ts";
 import { applyLocation } from "../constraints/location.ts";
 import { mergeSort } from "../state/merge-sort.ts";

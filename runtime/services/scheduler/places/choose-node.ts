@@ -1,7 +1,7 @@
 // Which node comes first: the order of nodes for placing one resource, and the act of assigning.
 
-import { INFINITY } from "../../../model/score.ts";
-import { compareText } from "../../../model/text.ts";
+import { INFINITY } from "../../../model/values/score.ts";
+import { compareText } from "../../../model/values/text.ts";
 import { actionMeta, clearFlag } from "../action/action.ts";
 import { ABSENT, nodeUsable, scoreOf, usableIn } from "../state/node-table.ts";
 import { type Cluster, Flag, type Node, type NodeTable, type Resource, Role } from "../state/state.ts";

@@ -1,7 +1,7 @@
 // Stage: placing a clone, and what is placed with it.
 
-import { addScores, INFINITY } from "../../../model/score.ts";
-import { isTrue } from "../../../model/text.ts";
+import { addScores, INFINITY } from "../../../model/values/score.ts";
+import { isTrue } from "../../../model/values/text.ts";
 import { addAll, addThisWith, addWithThis } from "../constraints/colocation.ts";
 import { applyLocation } from "../constraints/location.ts";
 import { mergeSort } from "../state/merge-sort.ts";

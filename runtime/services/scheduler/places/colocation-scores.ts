@@ -1,7 +1,7 @@
 // What colocations do to scores: a resource looks at where others are, or would like to be.
 
-import { addScores, INFINITY } from "../../../model/score.ts";
-import { sameText } from "../../../model/text.ts";
+import { addScores, INFINITY } from "../../../model/values/score.ts";
+import { sameText } from "../../../model/values/text.ts";
 import { hasInfluence } from "../constraints/colocation.ts";
 import { ABSENT, anyUsable, copyTable, nodeUsable } from "../state/node-table.ts";
 import {

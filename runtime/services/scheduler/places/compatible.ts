@@ -1,6 +1,6 @@
 // Interleaving: which instance of one clone goes with which of another.
 
-import { sameText } from "../../../model/text.ts";
+import { sameText } from "../../../model/values/text.ts";
 import { type Cluster, type Node, type Resource, Role } from "../state/state.ts";
 import { anyIn, isBundleNode, launcherOf, onlyNode } from "../state/tree.ts";
 import { sortNodes } from "./choose-node.ts";

@@ -1,6 +1,6 @@
 // Stage: placing a group: its members one after the other, each with the one before it.
 
-import { addScores, INFINITY } from "../../../model/score.ts";
+import { addScores, INFINITY } from "../../../model/values/score.ts";
 import { addAll, addThisWith, addWithThis } from "../constraints/colocation.ts";
 import { applyLocation } from "../constraints/location.ts";
 import type { Cluster, Colocation, Location, Node, NodeTable, Resource, ScoreOptions } from "../state/state.ts";

@@ -1,6 +1,6 @@
 // Stage: placing the instances of a clone (or the replicas of a bundle): which instance is served first, how many go where.
 
-import { INFINITY } from "../../../model/score.ts";
+import { INFINITY } from "../../../model/values/score.ts";
 import { hasInfluence } from "../constraints/colocation.ts";
 import { banEverywhere } from "../state/location-scores.ts";
 import { ABSENT, copyTable, emptyTable, has, insert, nodeUsable, scoreOf, usableIn } from "../state/node-table.ts";

@@ -1,6 +1,6 @@
 // Stage: placing a single resource: colocations first, then the best node that is left.
 
-import { INFINITY } from "../../../model/score.ts";
+import { INFINITY } from "../../../model/values/score.ts";
 import { banEverywhere } from "../state/location-scores.ts";
 import { anyUsable, copyTable } from "../state/node-table.ts";
 import { type Cluster, type Colocation, type Node, type Resource, Role } from "../state/state.ts";

@@ -1,7 +1,7 @@
 // Stage: which instances of a promotable clone are promoted.
 
-import { addScores, INFINITY, parseScore } from "../../../model/score.ts";
-import { sameText } from "../../../model/text.ts";
+import { addScores, INFINITY, parseScore } from "../../../model/values/score.ts";
+import { sameText } from "../../../model/values/text.ts";
 import { hasInfluence } from "../constraints/colocation.ts";
 import { requirePromotionTickets } from "../constraints/ticket.ts";
 import { partOfInstance } from "../state/instance-parts.ts";

@@ -1,6 +1,6 @@
 // The table of scores and that of capacities, for those who ask for them.
 
-import { compareNames } from "../../../model/text.ts";
+import { compareNames } from "../../../model/values/text.ts";
 import type { ScoreLine } from "../result.ts";
 import { ABSENT } from "../state/node-table.ts";
 import type { Cluster, Node, Resource } from "../state/state.ts";

@@ -1,7 +1,7 @@
 // Shutdown locks: what ran on a node that was shut down cleanly waits for it, for as long as shutdown-lock-limit allows.
 
-import { millisecondsToSeconds } from "../../../model/duration.ts";
-import { INFINITY, leadingInteger } from "../../../model/score.ts";
+import { millisecondsToSeconds } from "../../../model/values/duration.ts";
+import { INFINITY, leadingInteger } from "../../../model/values/score.ts";
 import { clearHistory } from "../action/actions.ts";
 import { recheckBy } from "../state/attributes.ts";
 import { addLocation } from "../state/location-scores.ts";

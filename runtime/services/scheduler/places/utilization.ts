@@ -1,6 +1,6 @@
 // Utilization: what resources use up of what nodes have (placement-strategy other than "default").
 
-import { INFINITY, leadingInteger } from "../../../model/score.ts";
+import { INFINITY, leadingInteger } from "../../../model/values/score.ts";
 import { clearFlag } from "../action/action.ts";
 import { pseudoAction } from "../action/actions.ts";
 import { newOrdering } from "../constraints/orderings.ts";

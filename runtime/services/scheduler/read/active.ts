@@ -1,6 +1,6 @@
 // Noting that a resource runs on a node, and what follows when it should not run there, or runs on several.
 
-import { INFINITY } from "../../../model/score.ts";
+import { INFINITY } from "../../../model/values/score.ts";
 import { addLocation, replaceWithBan } from "../state/location-scores.ts";
 import { type Cluster, type Node, type Resource, Role, Variant } from "../state/state.ts";
 import { isBundle, isGroup } from "../state/tree.ts";

@@ -3,8 +3,8 @@
 // Source of the parts and their parameters: Pacemaker Explained, "Bundles", and transition graphs of clusters with bundles.
 
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
-import { INFINITY } from "../../../model/score.ts";
-import { parseBoolean } from "../../../model/text.ts";
+import { INFINITY } from "../../../model/values/score.ts";
+import { parseBoolean } from "../../../model/values/text.ts";
 import { integerAtLeast } from "../state/attributes.ts";
 import { add, emptyTable, has, insert } from "../state/node-table.ts";
 import { type Cluster, type Node, ProbeMode, type Replica, type Resource } from "../state/state.ts";

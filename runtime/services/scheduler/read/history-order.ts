@@ -2,9 +2,9 @@
 // Source of the rules: call-id counts up on one node's executor; across nodes and restarts only times and transitions help.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { parseIntervalMs } from "../../../model/duration.ts";
-import { leadingInteger } from "../../../model/score.ts";
-import { sameText } from "../../../model/text.ts";
+import { parseIntervalMs } from "../../../model/values/duration.ts";
+import { leadingInteger } from "../../../model/values/score.ts";
+import { sameText } from "../../../model/values/text.ts";
 import { mergeSort } from "../state/merge-sort.ts";
 import { parseTransitionMagic } from "../state/operation-key.ts";
 import type { HistoryOperation, HistoryResource } from "../state/state.ts";

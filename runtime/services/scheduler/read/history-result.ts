@@ -1,8 +1,8 @@
 // What one recorded operation says: it was wanted and went well, it failed, it is still going on, or it is too old to matter.
 // Source of the codes: OCF result codes (rc-code) and Pacemaker's execution status (op-status).
 
-import { millisecondsToSeconds } from "../../../model/duration.ts";
-import { INFINITY } from "../../../model/score.ts";
+import { millisecondsToSeconds } from "../../../model/values/duration.ts";
+import { INFINITY } from "../../../model/values/score.ts";
 import { canFence, clearFailures, fenceAction, remoteNodeOf, simpleAction } from "../action/actions.ts";
 import { compareDigests, needsRemoteName } from "../action/digests.ts";
 import { failureCount } from "../action/fail-counts.ts";

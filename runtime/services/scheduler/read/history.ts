@@ -1,8 +1,8 @@
 // Stage: what the history of a node says of each resource: where it is, in what role, and what has to follow from failures.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
-import { millisecondsToSeconds } from "../../../model/duration.ts";
-import { INFINITY, leadingInteger } from "../../../model/score.ts";
+import { millisecondsToSeconds } from "../../../model/values/duration.ts";
+import { INFINITY, leadingInteger } from "../../../model/values/score.ts";
 import { setFlag } from "../action/action.ts";
 import { clearHistory, fenceNode, remoteNodeOf, resourceAction, simpleAction } from "../action/actions.ts";
 import { findActions } from "../action/find-actions.ts";

@@ -1,7 +1,7 @@
 // What is left of a live migration: it may have ended well, stopped half-way, or failed on either side.
 
 import { childNamed, childrenNamed } from "../../../kernel/cib/element.ts";
-import { sameText } from "../../../model/text.ts";
+import { sameText } from "../../../model/values/text.ts";
 import { historyOf } from "../action/fail-counts.ts";
 import { parseTransitionKey } from "../state/operation-key.ts";
 import { type Cluster, type HistoryOperation, type Node, type Resource, Role } from "../state/state.ts";

@@ -1,9 +1,9 @@
 // A resource before anything is known of it but its element.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
-import { parseIntervalMs } from "../../../model/duration.ts";
-import { INFINITY } from "../../../model/score.ts";
-import { parseBoolean } from "../../../model/text.ts";
+import { parseIntervalMs } from "../../../model/values/duration.ts";
+import { INFINITY } from "../../../model/values/score.ts";
+import { parseBoolean } from "../../../model/values/text.ts";
 import type { Cause, GraphPrimitive } from "../../transition.ts";
 import { emptyTable } from "../state/node-table.ts";
 import {

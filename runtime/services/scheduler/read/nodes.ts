@@ -2,8 +2,8 @@
 
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import { readSets } from "../../../model/cib/attribute-sets.ts";
-import { parseScore } from "../../../model/score.ts";
-import { compareNames, isTrue } from "../../../model/text.ts";
+import { parseScore } from "../../../model/values/score.ts";
+import { compareNames, isTrue } from "../../../model/values/text.ts";
 import { ruleInput } from "../state/attributes.ts";
 import { type Cluster, type Node, ProbeMode } from "../state/state.ts";
 import { findNode, nodeAttribute } from "../state/tree.ts";

@@ -3,9 +3,9 @@
 import { type Element, element, withAttributes } from "../../../kernel/cib/element.ts";
 import { readSets } from "../../../model/cib/attribute-sets.ts";
 import { readMeta } from "../../../model/cib/resources.ts";
-import { parseIntervalMs } from "../../../model/duration.ts";
-import { INFINITY, parseScore } from "../../../model/score.ts";
-import { isTrue, parseBoolean } from "../../../model/text.ts";
+import { parseIntervalMs } from "../../../model/values/duration.ts";
+import { INFINITY, parseScore } from "../../../model/values/score.ts";
+import { isTrue, parseBoolean } from "../../../model/values/text.ts";
 import { integerAtLeast, parametersOf, ruleInput } from "../state/attributes.ts";
 import { addDefaultScores, banEverywhere } from "../state/location-scores.ts";
 import { withOwnReferences } from "../state/own-references.ts";

@@ -1,10 +1,10 @@
 // Stage: the status section: who is up, who must be fenced, which tickets are granted; then, node by node, what runs there.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
-import { millisecondsToSeconds } from "../../../model/duration.ts";
-import { KEPT_STATE } from "../../../model/node-records.ts";
-import { INFINITY, leadingInteger } from "../../../model/score.ts";
-import { isTrue, parseBoolean, sameText } from "../../../model/text.ts";
+import { KEPT_STATE } from "../../../model/records/node-records.ts";
+import { millisecondsToSeconds } from "../../../model/values/duration.ts";
+import { INFINITY, leadingInteger } from "../../../model/values/score.ts";
+import { isTrue, parseBoolean, sameText } from "../../../model/values/text.ts";
 import { fenceNode, simpleAction } from "../action/actions.ts";
 import { recheckBy } from "../state/attributes.ts";
 import { type Cluster, type Node, type Resource, Role } from "../state/state.ts";

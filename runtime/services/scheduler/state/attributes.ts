@@ -1,8 +1,8 @@
 // Attribute sets within a run of the scheduler: the input of their rules, and the parameters of a resource on a node.
 
 import { hasParameterRules, readParameters } from "../../../model/cib/resources.ts";
-import type { RuleInput } from "../../../model/rule.ts";
-import { leadingInteger } from "../../../model/score.ts";
+import type { RuleInput } from "../../../model/values/rule.ts";
+import { leadingInteger } from "../../../model/values/score.ts";
 import type { Cluster, Node, Resource } from "./state.ts";
 
 /** Rule input with the time filled in; the caller adds what else the rule may look at. */

@@ -1,6 +1,6 @@
 // Adding to the scores of a resource and of everything in it.
 
-import { INFINITY } from "../../../model/score.ts";
+import { INFINITY } from "../../../model/values/score.ts";
 import { add, fullTable } from "./node-table.ts";
 import { type Cluster, type Node, ProbeMode, type Resource } from "./state.ts";
 

@@ -1,6 +1,6 @@
 // Tables of scores by node: which nodes a resource may use, how much it wants each, and what is already there.
 
-import { addScores } from "../../../model/score.ts";
+import { addScores } from "../../../model/values/score.ts";
 import type { Cluster, Node, NodeTable } from "./state.ts";
 
 /** In place of a score: the node is not in the table. Below every score there is. */

@@ -1,7 +1,7 @@
 // Warnings about attribute sets that a resource borrows from outside of itself by id-ref: they are ignored.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { given } from "../../../kernel/members.ts";
+import { given } from "../../../kernel/objects.ts";
 import { withoutForeignSets } from "../../../model/cib/resources.ts";
 import type { Cluster } from "./state.ts";
 

@@ -8,7 +8,7 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
-import type { ZoneOffset } from "../../../model/iso8601.ts";
+import type { ZoneOffset } from "../../../model/values/iso8601.ts";
 import type { AssignmentLine, PlannedAction, Problem, Reason } from "../result.ts";
 import type { GroupData, OperationConfig, PartOfConstraint, Ticket, TicketConstraint } from "./configured.ts";
 import type {

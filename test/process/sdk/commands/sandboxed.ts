@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
-import { sourceOfPlugin } from "../../../../runtime/cli/commands/plugin-file.ts";
-import type { PluginWish } from "../../../../runtime/host/plugins/capabilities/wishes.ts";
-import { openLoneAgent } from "../../../../runtime/host/plugins/lone-agent.ts";
+import { sourceOfPlugin } from "../../../../runtime/cli/commands/plugin/file.ts";
+import type { PluginWish } from "../../../../runtime/plugin-host/capabilities/call-trace.ts";
+import { openLoneAgent } from "../../../../runtime/plugin-host/standalone-agent.ts";
 
 const TIMEOUT_MS = 60_000;
 

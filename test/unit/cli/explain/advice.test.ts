@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import fc from "fast-check";
-import { md5Hex } from "../../../../runtime/host/md5.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
-import { effectsOf } from "../../../../runtime/services/scheduler/explain/effects.ts";
-import { type Goal, isReached, primitiveIds } from "../../../../runtime/services/scheduler/explain/goal.ts";
-import { neighboursOf } from "../../../../runtime/services/scheduler/explain/neighbours.ts";
-import { smallestChange } from "../../../../runtime/services/scheduler/explain/smallest-change.ts";
-import type { Planner } from "../../../../runtime/services/scheduler/explain/trials.ts";
+import { md5Hex } from "../../../../runtime/os/md5.ts";
+import { effectsOf } from "../../../../runtime/services/scheduler/explain/remedies/effects.ts";
+import { type Goal, isReached, primitiveIds } from "../../../../runtime/services/scheduler/explain/remedies/goal.ts";
+import { neighboursOf } from "../../../../runtime/services/scheduler/explain/remedies/neighbours.ts";
+import { smallestChange } from "../../../../runtime/services/scheduler/explain/remedies/smallest-change.ts";
+import type { Planner } from "../../../../runtime/services/scheduler/explain/remedies/trials.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
 import { runs } from "../../../runs.ts";
 import {

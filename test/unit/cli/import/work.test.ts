@@ -5,7 +5,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { loadConfig } from "../../../../runtime/host/config.ts";
+import { loadConfig } from "../../../../runtime/node/config/config.ts";
 import { FakeNode } from "../fake-node.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-import-"));

@@ -5,7 +5,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { formatXml, parseXml } from "../../../../runtime/compat/xml.ts";
-import { createMessageCodec } from "../../../../runtime/host/codec-message.ts";
 import { statusForAll } from "../../../../runtime/kernel/cib/choice.ts";
 import { createDigest } from "../../../../runtime/kernel/cib/digest.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
@@ -13,6 +12,7 @@ import { type Element, element } from "../../../../runtime/kernel/cib/element.ts
 import { elementAt } from "../../../../runtime/kernel/cib/version.ts";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
 import type { CibEdit, KernelMessage } from "../../../../runtime/kernel/messages.ts";
+import { createMessageCodec } from "../../../../runtime/protocol/codec-message.ts";
 import { attributeEdit } from "../../../../runtime/services/attributes/edits.ts";
 import { Cluster, nodeState, property, sha256 } from "../cluster.ts";
 

@@ -7,7 +7,7 @@ import { applyPatchset, makePatchset } from "../../../../runtime/kernel/cib/patc
 import { MANY_CHILDREN, placeOf, withPlaces } from "../../../../runtime/kernel/cib/places.ts";
 import { stepOf } from "../../../../runtime/kernel/cib/version.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
-import { unexpectedChange } from "../../../../runtime/services/controller/unexpected.ts";
+import { unexpectedChange } from "../../../../runtime/services/controller/planning/unexpected-changes.ts";
 
 const IDS = [undefined, "0", "1", "40", "x", "y", "z"];
 const STATUS = [{ name: "status" }];

@@ -4,13 +4,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
-import { md5Hex } from "../../../../runtime/host/md5.ts";
 import { type Element, withAttributes } from "../../../../runtime/kernel/cib/element.ts";
 import { formatLastWritten } from "../../../../runtime/kernel/cib/version.ts";
 import { lastWritten } from "../../../../runtime/model/cib/moment.ts";
 import { maintenanceEdits, propertyEdits } from "../../../../runtime/model/edits/cluster.ts";
 import type { EditResult } from "../../../../runtime/model/edits/plan.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
+import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { readDevices } from "../../../../runtime/services/fencer/devices.ts";
 import { quorumUnder } from "../../../../runtime/services/judgement.ts";
 import { readCluster } from "../../../../runtime/services/scheduler/cluster.ts";

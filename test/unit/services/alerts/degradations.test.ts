@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Report, reportAttribute, reportText } from "../../../../runtime/model/resource-report.ts";
+import { type Report, reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
 import { RECOVERY_DELAY_MS } from "../../../../runtime/services/alerts/degradations.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
 import { Cluster } from "../cluster.ts";

@@ -8,8 +8,8 @@ import {
   CHANGES_PAUSE_MS,
   MAX_CHANGES_PAUSE_MS,
   PLAN_TIME_PARTS,
-} from "../../../../runtime/services/controller/plan-pace.ts";
-import { MAX_FOLLOW_UP_PLANS } from "../../../../runtime/services/controller/planning.ts";
+} from "../../../../runtime/services/controller/planning/plan-throttle.ts";
+import { MAX_FOLLOW_UP_PLANS } from "../../../../runtime/services/controller/planning/planning.ts";
 import { Bench, fence, resource, started } from "./bench.ts";
 
 test("plans are made without reasons and scores, which cost time; who asks why has one made with them", () => {

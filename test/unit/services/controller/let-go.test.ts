@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { nodeState } from "../../../../runtime/services/attributes/edits.ts";
-import { clusterAction } from "../../../../runtime/services/controller/cluster-actions.ts";
-import { INCARNATION, isLeaving } from "../../../../runtime/services/controller/node-states.ts";
-import { StatusWriter } from "../../../../runtime/services/controller/status-writer.ts";
+import { INCARNATION, isLeaving } from "../../../../runtime/services/controller/status/node-states.ts";
+import { StatusWriter } from "../../../../runtime/services/controller/status/status-writer.ts";
+import { clusterAction } from "../../../../runtime/services/controller/transition/cluster-actions.ts";
 
 function cibWith(incarnation: number) {
   const state = element("node_state", { id: "1", in_ccm: "true", expected: "member", [INCARNATION]: `${incarnation}` });

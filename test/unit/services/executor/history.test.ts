@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { md5Hex } from "../../../../runtime/host/md5.ts";
 import { childNamed } from "../../../../runtime/kernel/cib/element.ts";
+import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { isFailure, recordResult, withNotes } from "../../../../runtime/services/executor/history.ts";
 import type { Operation, OperationResult } from "../../../../runtime/services/messages.ts";
 import { digestText, filterForDigest } from "../../../../runtime/services/scheduler/action/digests.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Element, element } from "../../../../runtime/kernel/cib/element.ts";
-import { INCARNATION } from "../../../../runtime/services/controller/node-states.ts";
+import { INCARNATION } from "../../../../runtime/services/controller/status/node-states.ts";
 import { withOwnWord } from "../../../../runtime/services/executor/own-word.ts";
 
 function entry(id: string, callId: number): Element {

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { deferringStartup } from "../../../../runtime/host/plugins/calls/startup.ts";
-import { Lifetime } from "../../../../runtime/host/plugins/lifetime.ts";
+import { deferringStartup } from "../../../../runtime/plugin-host/calls/startup.ts";
+import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
 import { agentCall, MAX_STARTUP_MS, Run } from "../../../../runtime/services/executor/run.ts";
 
 const TIMEOUT_MS = 5_000;

@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { childNamed } from "../../../../runtime/kernel/cib/element.ts";
 import { foundingCib } from "../../../../runtime/kernel/cib/version.ts";
-import { rosterEdit } from "../../../../runtime/model/roster.ts";
-import { missingNodes } from "../../../../runtime/services/controller/node-states.ts";
+import { rosterEdit } from "../../../../runtime/model/records/roster.ts";
+import { missingNodes } from "../../../../runtime/services/controller/status/node-states.ts";
 import { guardChange } from "../../../../runtime/services/guard.ts";
 
 const list = (...ids: number[]) =>

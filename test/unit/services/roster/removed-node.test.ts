@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { undecided } from "../../../../runtime/kernel/cib/formation.ts";
 import { foundingCib } from "../../../../runtime/kernel/cib/version.ts";
-import { type Roster, rosterEdit } from "../../../../runtime/model/roster.ts";
+import { type Roster, rosterEdit } from "../../../../runtime/model/records/roster.ts";
 import type { RosterReport } from "../../../../runtime/services/roster/contract.ts";
 import { RosterService } from "../../../../runtime/services/roster/roster.ts";
 

@@ -6,8 +6,8 @@ import { readFileSync } from "node:fs";
 import type { CorosyncEvent, TransportConnection, TransportView } from "systole/sdk";
 import { createFakeWorld } from "systole/sdk/testing";
 import corosync from "../../../../../plugins/comms/corosync/mod.ts";
-import { readVotes } from "../../../../../runtime/host/corosync/client.ts";
-import { RingOrder } from "../../../../../runtime/host/corosync/ring-order.ts";
+import { readVotes } from "../../../../../runtime/plugin-host/corosync/client.ts";
+import { RingOrder } from "../../../../../runtime/plugin-host/corosync/ring-order.ts";
 
 /** One call. */
 export type Heard =

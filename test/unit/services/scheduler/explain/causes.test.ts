@@ -5,9 +5,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { formatXml, parseXml } from "../../../../../runtime/compat/xml.ts";
-import { md5Hex } from "../../../../../runtime/host/md5.ts";
+import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { readCluster } from "../../../../../runtime/services/scheduler/cluster.ts";
-import { fencingReason } from "../../../../../runtime/services/scheduler/explain/fencing-cause.ts";
+import { fencingReason } from "../../../../../runtime/services/scheduler/explain/causes/fencing-cause.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../../runtime/compat/xml.ts";
-import { md5Hex } from "../../../../../runtime/host/md5.ts";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
+import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { disturbances } from "../../../../../runtime/services/scheduler/explain/disturbances.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 

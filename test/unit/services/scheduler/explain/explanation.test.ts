@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { md5Hex } from "../../../../../runtime/host/md5.ts";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
+import { md5Hex } from "../../../../../runtime/os/md5.ts";
+import type { PlanWish } from "../../../../../runtime/services/scheduler/explain/remedies/trials.ts";
 import { explainReport } from "../../../../../runtime/services/scheduler/explain/report.ts";
-import type { PlanWish } from "../../../../../runtime/services/scheduler/explain/trials.ts";
 import { schedule } from "../../../../../runtime/services/scheduler/schedule.ts";
 import { cibFromLines } from "../../../../golden/scheduler/cib-text.ts";
 import { runs } from "../../../../runs.ts";

@@ -8,10 +8,10 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { readIndex } from "../../../../../runtime/cli/simulate/batch.ts";
 import { parseXml } from "../../../../../runtime/compat/xml.ts";
-import { md5Hex } from "../../../../../runtime/host/md5.ts";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
+import { md5Hex } from "../../../../../runtime/os/md5.ts";
 import { executionDate } from "../../../../../runtime/services/scheduler/cluster.ts";
-import { referencedIds } from "../../../../../runtime/services/scheduler/explain/neighbours.ts";
+import { referencedIds } from "../../../../../runtime/services/scheduler/explain/remedies/neighbours.ts";
 import type {
   ActionExplanation,
   InstanceExplanation,

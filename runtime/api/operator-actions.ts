@@ -1,0 +1,54 @@
+// What people do to the cluster through a node. Each deed is done in the name of its author, and told to whoever looks on.
+
+import { recordedWho } from "../client/caller.ts";
+import type { NodeHost } from "../node/node-host.ts";
+import type { ApiParams } from "../protocol/control/schema.ts";
+import type { ClusterEvent } from "../services/messages.ts";
+import type { ApiHandlers } from "./server.ts";
+
+/** `node`: its name; `refuseWhenStopping` throws when the node takes nothing new. */
+export function whatPeopleDo(host: NodeHost, node: string, refuseWhenStopping: () => void) {
+  return {
+    "cib-change": async ({ change }, { user }) => {
+      refuseWhenStopping();
+      const who = recordedWho(change.who, user);
+      const outcome = await host.change({ ...change, who });
+      if (outcome.outcome === "done") host.tell(personEvent(`${who} has changed the configuration: ${change.why}`));
+      return outcome;
+    },
+    request: async ({ request }, { user }) => {
+      refuseWhenStopping();
+      const who = recordedWho(request.who, user);
+      host.tell(personEvent(`${who} asks for ${requestText(request)}`));
+      return await host.request({ ...request, who });
+    },
+    "start-override": ({ who }, { user }) => {
+      host.startOverride(recordedWho(who, user));
+      return { accepted: true };
+    },
+    shutdown: ({ who }, { user }) => {
+      host.tell(personEvent(`${recordedWho(who, user)} stops ${node}`));
+      // A node with nothing to wait for ends at once: the answer goes first.
+      setImmediate(() => host.shutdown());
+      return { accepted: true };
+    },
+  } satisfies Partial<ApiHandlers>;
+}
+
+/** Somebody has done something. */
+export function personEvent(text: string): Omit<ClusterEvent, "epochMs"> {
+  return { kind: "person", code: "person", text, severity: "info" };
+}
+
+function requestText(request: ApiParams<"request">["request"]): string {
+  switch (request.request) {
+    case "fence":
+      return `fencing of ${request.node} (${request.action})`;
+    case "fence-confirm":
+      return `${request.node} to count as off`;
+    case "cleanup":
+      return `a cleanup of ${request.resource ?? "all resources"}`;
+    case "attribute":
+      return `another value of the attribute ${request.name} of ${request.node}`;
+  }
+}

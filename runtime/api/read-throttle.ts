@@ -1,0 +1,91 @@
+// Throttles the work for read-only callers, all of them together, so that they can neither stall a node nor use up its memory.
+
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { SystoleError } from "../os/errors.ts";
+import { turns } from "../os/turns.ts";
+import { API_LIMITS, type ApiMethod } from "../protocol/control/schema.ts";
+
+/** By method, so that requests that wait for a device or a peer do not hold up `status`. */
+const RUNNING_PER_METHOD = 2;
+/** Requests below this size are bounded well enough by their number. */
+const SMALL_REQUEST_BYTES = 4 * 1024;
+/** The requests of clients that have gone wait for their turn, too. */
+const MAX_HELD = API_LIMITS.clients * (API_LIMITS.requestsInFlight + 1);
+/** A shorter step is followed by the next turn of the event loop, without a pause. */
+const SHORT_STEP_MS = 5;
+const LONGEST_PAUSE_MS = 1_000;
+
+export class Readers {
+  readonly #steps = turns(1);
+  readonly #methods = new Map<ApiMethod, ReturnType<typeof turns>>();
+  #heldBytes = 0;
+  #held = 0;
+
+  /** Runs one synchronous step in a turn of its own. A long step is followed by an equally long pause. */
+  step<Result>(work: () => Result | Promise<Result>): Promise<Result> {
+    return new Promise((resolve) => {
+      void this.#steps(async () => {
+        const beganMs = performance.now();
+        resolve((async () => work())());
+        await nextTurn();
+        const tookMs = performance.now() - beganMs;
+        if (tookMs > SHORT_STEP_MS) await sleep(Math.min(tookMs, LONGEST_PAUSE_MS));
+      });
+    });
+  }
+
+  /** Starts a handler when few enough of its method are running. */
+  run<Result>(method: ApiMethod, handler: () => Result | Promise<Result>): Promise<Result> {
+    const inTurn = this.#methods.get(method) ?? turns(RUNNING_PER_METHOD);
+    this.#methods.set(method, inTurn);
+    return inTurn(() => this.step(handler));
+  }
+
+  /**
+   * Accounts for a request until the returned function is called.
+   * @throws SystoleError `too-many-requests`
+   */
+  hold(line: string): () => void {
+    const bytes = line.length > SMALL_REQUEST_BYTES ? line.length : 0;
+    if (this.#held >= MAX_HELD || this.#heldBytes + bytes > API_LIMITS.requestBytes) {
+      const text = "Too many requests of read-only users are waiting. Nothing was done; try again.";
+      throw new SystoleError("too-many-requests", text);
+    }
+    this.#held += 1;
+    this.#heldBytes += bytes;
+    return () => {
+      this.#held -= 1;
+      this.#heldBytes -= bytes;
+    };
+  }
+}
+
+/** A member with a new name costs many times what another value does. A configuration has a few hundred names. */
+const MAX_NAMES = 10_000;
+
+/**
+ * Parsing cannot be interrupted, and its time and memory follow the number of values and names, not the number of bytes.
+ * @throws SystoleError `request-too-large`
+ */
+export function refuseManyValues(line: string): void {
+  if (line.length <= MAX_NAMES) return;
+  const names = new Set<string>();
+  let values = 0;
+  let [stringStart, stringEnd] = [0, 0];
+  for (let at = 0; at < line.length; at += 1) {
+    const character = line[at];
+    if (character === '"') {
+      stringStart = at;
+      for (at += 1; at < line.length && line[at] !== '"'; at += 1) if (line[at] === "\\") at += 1;
+      stringEnd = at;
+    } else if (character === ":") {
+      names.add(line.slice(stringStart, stringEnd));
+      stringStart = stringEnd;
+    } else if (character === "," || character === "[" || character === "{") values += 1;
+    if (values > API_LIMITS.readerValues || names.size > MAX_NAMES) {
+      const text =
+        "This request has more values than a read-only user may send, so nothing was done. Run the command as root.";
+      throw new SystoleError("request-too-large", text);
+    }
+  }
+}

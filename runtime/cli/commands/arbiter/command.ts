@@ -1,0 +1,22 @@
+// `systole arbiter`: a third place to ask, for clusters that can be cut into halves.
+
+import type { Command } from "commander";
+import type { CliIo } from "../../io.ts";
+import { verb } from "../../options.ts";
+import type { ArbiterFlags } from "./handlers.ts";
+
+/** The command. */
+export function arbiterCommand(io: CliIo): Command {
+  return verb("arbiter", "run an arbiter, which gives the deciding vote to clusters with an even number of nodes", [
+    "systole arbiter --listen 192.0.2.9:7800 --dir /var/lib/systole-arbiter",
+  ])
+    .requiredOption("--listen <address:port>", "where to listen")
+    .requiredOption("--dir <path>", "folder for the registers; it must survive a power loss")
+    .option("--token-file <file>", "file with the token that nodes must send; by default a new one in the folder")
+    .option("--cert <file>", "certificate in PEM, for HTTPS")
+    .option("--key <file>", "its key in PEM")
+    .action(async (options: ArbiterFlags) => {
+      const { runArbiter } = await import("./handlers.ts");
+      io.exit(await runArbiter(io, options));
+    });
+}

@@ -1,0 +1,57 @@
+// How long people will miss a service: as long as its last stops and starts took. Where nothing is recorded, nothing is said.
+
+import type { ApiClient } from "../../../client/connection.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import type { PlannedAction } from "../../../services/scheduler/result.ts";
+
+/** How far back the history is asked. */
+const SINCE_MS = 90 * 86_400_000;
+/** Of the last ones, the one in the middle counts. */
+const LAST = 5;
+const EVENTS = 500;
+/** The node waits for the events of the others no longer than half of this. */
+const TIMEOUT_MS = 15_000;
+/** What stops a service and starts it again. */
+const INTERRUPTING: ReadonlySet<string> = new Set(["Move", "Restart", "Recover"]);
+
+/** A service that is away for a while. */
+export interface Interruption {
+  readonly resource: string;
+  readonly durationMs: number;
+  /** How many stops and starts the figure comes from. */
+  readonly stops: number;
+  readonly starts: number;
+}
+
+/** Of what a plan interrupts, for how long. */
+export async function interruptionsOf(
+  client: ApiClient,
+  actions: readonly PlannedAction[],
+): Promise<readonly Interruption[]> {
+  const ids = [...new Set(actions.filter(({ verb }) => INTERRUPTING.has(verb)).map(({ subject }) => baseId(subject)))];
+  if (ids.length === 0) return [];
+  const now = Date.now();
+  const question = { sinceEpochMs: now - SINCE_MS, untilEpochMs: now, resources: ids, limit: EVENTS };
+  const { events } = await client.call("events", question, { timeoutMs: TIMEOUT_MS });
+  return ids.flatMap((resource): Interruption[] => {
+    const last = (code: string): number[] =>
+      events
+        .filter((event) => event.code === code && baseId(event.resource ?? "") === resource)
+        .flatMap(({ durationMs }) => durationMs ?? [])
+        .slice(-LAST);
+    const [stops, starts] = [last("stop-done"), last("start-done")];
+    const [stop, start] = [middle(stops), middle(starts)];
+    if (stop === undefined || start === undefined) return [];
+    return [{ resource, durationMs: Math.round(stop + start), stops: stops.length, starts: starts.length }];
+  });
+}
+
+function middle(values: readonly number[]): number | undefined {
+  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)];
+}
+
+/** "web: about 3 s of downtime (estimate)." */
+export function interruptionText({ resource, durationMs }: Interruption): string {
+  const time = durationMs < 1000 ? "less than 1 s" : `about ${Math.round(durationMs / 1000)} s`;
+  return `${resource}: ${time} of downtime (estimate).`;
+}

@@ -1,0 +1,82 @@
+// The checks that only `systole cib verify` makes: programs that a CIB names and this machine lacks, and what quorum means for the file.
+
+import { existsSync } from "node:fs";
+import { join, normalize } from "node:path";
+import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { serviceNameProblem } from "../../../model/agent-names.ts";
+import { agentRefusal } from "../../../model/fence-agents.ts";
+import { isFenceAgent, KINDS } from "../../../model/plugin-kinds.ts";
+import { quorumProblemsOfFile } from "../../../model/two-nodes.ts";
+import { type Problem, Problems } from "../../../model/validate/problem.ts";
+import { foundNamed, surveyConfiguration } from "../../../model/validate/structure.ts";
+import { ALERT_FOLDERS } from "../../../node/config/config.ts";
+import { FENCE_FOLDERS } from "../../../os/paths.ts";
+import { needsPacemaker } from "../../../plugin-host/catalogue/replacements.ts";
+import { SYSTEM_PATHS } from "../../../plugin-host/classes/system-services.ts";
+import { votersText } from "../../../services/controller/voters.ts";
+
+type Exists = (path: string) => boolean;
+
+/** Source: systemd.unit(5), "Unit File Load Path". */
+const UNIT_FOLDERS = [
+  ...["/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"].map((root) => `${root}/systemd/system`),
+  ...["transient", "generator.early", "generator", "generator.late"].map((name) => `/run/systemd/${name}`),
+];
+const UNIT_TYPE = /\.(service|socket|target|mount|automount|swap|path|timer|slice|scope|device)$/;
+
+function hasUnit(name: string, exists: Exists): boolean {
+  const unit = UNIT_TYPE.test(name) ? name : `${name}.service`;
+  const template = unit.replace(/@.*(\.\w+)$/, "@$1");
+  return UNIT_FOLDERS.some((folder) => exists(join(folder, unit)) || exists(join(folder, template)));
+}
+
+function missingService(agentClass: string, type: string, exists: Exists): string | undefined {
+  const hasSystemd = exists(SYSTEM_PATHS.systemdMark);
+  const script = join(SYSTEM_PATHS.initScripts, type);
+  if (agentClass === "systemd" || (agentClass === "service" && hasSystemd)) {
+    // Without systemd, this machine is not one of the nodes.
+    if (!hasSystemd || hasUnit(type, exists)) return undefined;
+    return `systemd:${type} cannot run here: this machine has no such unit. Install it on each node.`;
+  }
+  if (exists(script)) return undefined;
+  const remedy = hasUnit(type, exists) ? `Use systemd:${type}, which it has.` : "Install it on each node.";
+  return `${agentClass}:${type} cannot run here: this machine has no ${script}. ${remedy}`;
+}
+
+function missingProgram(attributes: Element["attributes"], exists: Exists): string | undefined {
+  const { class: agentClass = "", type = "" } = attributes;
+  // Those have a problem of their own.
+  if ((serviceNameProblem(attributes) ?? needsPacemaker(attributes) ?? agentRefusal(type)) !== undefined)
+    return undefined;
+  if (["lsb", "systemd", "service"].includes(agentClass)) return missingService(agentClass, type, exists);
+  if (agentClass !== "stonith" || !isFenceAgent(type) || FENCE_FOLDERS.some((folder) => exists(join(folder, type))))
+    return undefined;
+  return `The fence agent ${type} cannot run here: it is not in ${FENCE_FOLDERS.join(", ")}. Install it on each node.`;
+}
+
+function unusableAlert(alert: Element, exists: Exists): string | undefined {
+  const { path = "" } = alert.attributes;
+  if (path === "" || KINDS.alert.usedBy(alert) !== undefined) return undefined;
+  if (!ALERT_FOLDERS.some((folder) => normalize(path).startsWith(`${folder}/`)))
+    return `The alert program ${path} runs only if "alertFolders" in each node's configuration has its directory. The default is ${ALERT_FOLDERS.join(", ")}.`;
+  return exists(path)
+    ? undefined
+    : `The alert program ${path} cannot run here: this machine does not have it. Install it on each node.`;
+}
+
+/** All are warnings: the nodes may have what this machine lacks, and their quorum settings are not in the CIB. */
+export function environmentProblems(cib: Element, exists: Exists = existsSync): Problem[] {
+  const configuration = childNamed(cib, "configuration");
+  if (configuration === undefined) return [];
+  const survey = surveyConfiguration(
+    configuration,
+    { parent: undefined, name: "cib", id: undefined },
+    new Problems("errors"),
+  );
+  const problems = new Problems();
+  for (const { element, place } of foundNamed(survey, "primitive", "template", "alert")) {
+    const text = element.name === "alert" ? unusableAlert(element, exists) : missingProgram(element.attributes, exists);
+    if (text !== undefined) problems.add("warning", "program-missing", place, text);
+  }
+  return [...quorumProblemsOfFile(configuration, votersText(cib) !== undefined), ...problems.list()];
+}

@@ -1,0 +1,37 @@
+// `systole cluster …`: what concerns all nodes at once.
+
+import type { Command } from "commander";
+import type { CliIo } from "../../io.ts";
+import { family, planVerb, previewVerb } from "../../options.ts";
+import type { StartFlags, StopFlags } from "./handlers.ts";
+import { setupVerbs } from "./setup-command.ts";
+
+/** The commands. */
+export function clusterCommand(io: CliIo): Command {
+  return family("cluster", "set up a cluster, stop and start everything", [
+    ...setupVerbs(io),
+    stopVerb(io),
+    startVerb(io),
+  ]);
+}
+
+function stopVerb(io: CliIo): Command {
+  return previewVerb("stop", "stop all services in their order, then all nodes; no service moves", [
+    "systole cluster stop",
+    "systole cluster stop --keep-nodes",
+  ])
+    .option("--keep-nodes", "stop only the services; the nodes run on")
+    .option("--start-again", "the services start by themselves when all nodes are back")
+    .option("--force", "also when a service is not managed, and so runs on")
+    .action(async (options: StopFlags) => (await import("./handlers.ts")).stopCluster(io, options));
+}
+
+function startVerb(io: CliIo): Command {
+  return planVerb("start", "start all services where they were before the cluster was stopped", [
+    "systole cluster start",
+    "systole cluster start --without n3",
+  ])
+    .option("--without <node,...>", "do not wait for these nodes: their services start elsewhere")
+    .option("--no-wait", "return at once instead of when all services run")
+    .action(async (options: StartFlags) => (await import("./handlers.ts")).startCluster(io, options));
+}

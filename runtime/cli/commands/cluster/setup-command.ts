@@ -1,0 +1,52 @@
+// `systole cluster init`, `join` and `invite`: from machines without any file to a running cluster.
+
+import type { Command } from "commander";
+import { DEFAULT_FOLDER } from "../../../os/paths.ts";
+import type { CliIo } from "../../io.ts";
+import { nodeVerb, verb } from "../../options.ts";
+import { collect } from "../../pairs.ts";
+import type { SessionOptions } from "../../session.ts";
+import type { InitFlags, JoinFlags } from "./setup.ts";
+
+/** How long a token counts, if nobody says it. */
+const TOKEN_TIME = "1h";
+
+function machineOptions(command: Command): Command {
+  return command
+    .option("--node <name>", "the name of this machine in the cluster; its host name if you do not say it")
+    .option("--address <address>", "an address of this machine, one for each network between the nodes", collect)
+    .option("--dir <folder>", "where to write the files", DEFAULT_FOLDER)
+    .option("--set <key=value>", "a key of the node's configuration file, such as persistTimeoutMs=10000", collect)
+    .option("--no-start", "only write the files");
+}
+
+/** The commands. */
+export function setupVerbs(io: CliIo): readonly Command[] {
+  const work = () => import("./setup.ts");
+  return [
+    machineOptions(
+      verb("init", "begin a new cluster on this machine, and show how others join it", [
+        "systole cluster init shop",
+        "systole cluster init shop --address 192.0.2.1 --address 198.51.100.1",
+        "systole cluster init shop --two-node --detection-timeout 3s",
+      ])
+        .argument("<cluster>", "a name for the cluster")
+        .option("--two-node", "for exactly two nodes: one continues alone after it has fenced the other")
+        .option("--arbiter <url>", "the register of the arbiter that breaks a tie; instead of --two-node")
+        .option("--arbiter-token-file <file>", "the file with the arbiter's token")
+        .option("--arbiter-fingerprint <sha256>", "the fingerprint of the arbiter's certificate")
+        .option("--detection-timeout <duration>", "a node that is silent for this long has failed; 1s by default"),
+    ).action(async (cluster: string, options: InitFlags) => (await work()).initCluster(io, options, cluster)),
+    machineOptions(
+      verb("join", "add this machine to a cluster: it gets the key and the configuration, and starts", [
+        "systole cluster join TOKEN",
+        "systole cluster join --token-file token.txt",
+      ])
+        .argument("[token]", `what "systole cluster init" or "systole cluster invite" showed; "-" reads it from stdin`)
+        .option("--token-file <file>", "read the token from this file, so that it is not in the list of processes"),
+    ).action(async (token: string | undefined, options: JoinFlags) => (await work()).joinCluster(io, options, token)),
+    nodeVerb("invite", "make a token with which further machines can join", ["systole cluster invite --for 10min"])
+      .option("--for <duration>", "how long it counts", TOKEN_TIME)
+      .action(async (options: SessionOptions & { for: string }) => (await work()).invite(io, options)),
+  ];
+}

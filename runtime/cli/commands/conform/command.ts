@@ -1,0 +1,21 @@
+// `systole conform FILE`: whether a plugin keeps the rules of its kind.
+
+import type { Command } from "commander";
+import type { CliIo } from "../../io.ts";
+import { verb } from "../../options.ts";
+
+/** The command. */
+export function conformCommand(io: CliIo): Command {
+  return verb("conform", "check whether a plugin keeps the rules, without a cluster", [
+    "systole conform my-agent/my-agent.ts",
+  ])
+    .argument(
+      "<file>",
+      "the file of the plugin, or its folder; parameters and world come from the test beside it (my-agent.test.ts)",
+    )
+    .option("--full-trust", "check a plugin that asks for full trust; its code runs with your rights")
+    .action(async (file: string, options: { json?: true; fullTrust?: true }) => {
+      const { conform } = await import("./handlers.ts");
+      await conform(io, options, file);
+    });
+}

@@ -1,0 +1,119 @@
+// What `systole conform` does: it has a process of its own load the file, so that a plugin that never lets go can be ended, and shows the reports.
+
+import { fork } from "node:child_process";
+import { statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import Type, { type Static } from "typebox";
+import { Value } from "typebox/value";
+import { type Finding, textOf } from "../../../../sdk/testing/conformance/finding.ts";
+import { EXIT, SystoleError } from "../../../os/errors.ts";
+import { releaseFile } from "../../../plugin-host/package/release-file.ts";
+import { openPackage } from "../../../plugin-host/package/source.ts";
+import { CliFailure } from "../../failure.ts";
+import type { CliIo } from "../../io.ts";
+import { orPluginFailure, type TrustFlags } from "../plugin/file.ts";
+
+const Rule = { rule: Type.String() };
+const Verdict = Type.Union([
+  Type.Object({ ...Rule, is: Type.Literal("kept") }),
+  Type.Object({ ...Rule, is: Type.Literal("unchecked"), because: Type.String() }),
+  Type.Object({
+    ...Rule,
+    is: Type.Literal("broken"),
+    finding: Type.Object({
+      ...{ ...Rule, law: Type.String(), why: Type.String(), seen: Type.String() },
+      at: Type.Optional(Type.String()),
+    }),
+  }),
+]);
+const Report = Type.Object({
+  plugin: Type.String(),
+  verdicts: Type.Array(Verdict),
+  advice: Type.Optional(Type.Array(Type.String())),
+});
+const Answer = Type.Union([
+  Type.Object({ reports: Type.Array(Report), note: Type.Optional(Type.String()) }),
+  Type.Object({ problem: Type.String() }),
+]);
+
+type Report = Static<typeof Report>;
+type Answer = Static<typeof Answer>;
+
+/** Checks one file and shows what came of it. The exit code is 1 when a rule is broken. */
+export async function conform(
+  io: CliIo,
+  { json, fullTrust }: { readonly json?: true } & TrustFlags,
+  file: string,
+): Promise<void> {
+  const path = await entryOf(resolve(file));
+  if (!fullTrust && (await orPluginFailure(openPackage(path, "/"))).asksFullTrust === true) {
+    const text = `Plugin ${file} asks for full trust, so the kit cannot keep it from running real commands. It was not checked. With --full-trust it runs here with your rights.`;
+    throw new CliFailure("plugin-trust", EXIT.data, text);
+  }
+  const answer = await ask(path);
+  if ("problem" in answer) throw new SystoleError("plugin-invalid", answer.problem);
+  const isGood = answer.reports.every(({ verdicts }) => verdicts.every(({ is }) => is === "kept"));
+  if (json) io.out(`${JSON.stringify({ ok: isGood, reports: answer.reports })}\n`);
+  else {
+    const note = isGood || answer.note === undefined ? [] : [answer.note];
+    const advice = answer.reports.flatMap((report) => report.advice ?? []).map((text) => `Advice: ${text}`);
+    io.out(`${[...answer.reports.map(reportText), ...new Set(advice), ...note].join("\n\n")}\n`);
+  }
+  if (!isGood) process.exitCode = EXIT.failed;
+}
+
+/** The file itself, or that of a project folder. */
+async function entryOf(path: string): Promise<string> {
+  const facts = statSync(path, { throwIfNoEntry: false });
+  if (facts === undefined) throw new SystoleError("not-found", `There is no file ${path}.`);
+  if (!facts.isDirectory()) return path;
+  const { folder, entry } = await orPluginFailure(openPackage(path, "/"));
+  return join(folder, entry);
+}
+
+/** Loads it in a process of its own, as its tests would be. */
+async function ask(path: string): Promise<Answer> {
+  const program = releaseFile("sdk/testing/conformance/program.ts", "conform.mjs");
+  const home = pathToFileURL(releaseFile("package.json", "../package.json")).href;
+  const loader = pathToFileURL(createRequire(home).resolve("tsx")).href;
+  const child = fork(program, [path, home], {
+    // Of the tests in the file, none is marked with `only`.
+    execArgv: ["--import", loader, "--test-only"],
+    stdio: ["ignore", "ignore", "pipe", "ipc"],
+  });
+  let said = "";
+  child.stderr?.setEncoding("utf8").on("data", (text: string) => {
+    said += text;
+  });
+  let answer: unknown;
+  child.once("message", (message) => {
+    answer = message;
+  });
+  await new Promise((done) => child.once("close", done));
+  if (Value.Check(Answer, answer)) return answer;
+  const endless = findingIn(said);
+  if (endless !== undefined)
+    return { reports: [{ plugin: path, verdicts: [{ rule: endless.rule, is: "broken", finding: endless }] }] };
+  return { problem: said.trim() === "" ? `${path} ended before its rules were checked.` : said.trim() };
+}
+
+/** Of a plugin that never let go, this is all that could be said: sdk/testing/conformance/watchdog.ts. */
+function findingIn(said: string): Finding | undefined {
+  const [, rule, law, seen, at, why] =
+    /^(\S+): (.+)\n {2}seen: (.+)\n(?: {2}at: {3}(.+)\n)? {2}why: {2}(.+)$/m.exec(said) ?? [];
+  if (rule === undefined || law === undefined || seen === undefined || why === undefined) return undefined;
+  return { rule, law, seen, why, ...(at === undefined ? {} : { at }) };
+}
+
+function reportText({ plugin, verdicts }: Report): string {
+  const findings = verdicts.flatMap((verdict) => (verdict.is === "broken" ? [verdict.finding] : []));
+  const kept = verdicts.filter(({ is }) => is === "kept").length;
+  if (kept === verdicts.length) return `${plugin} keeps all ${kept} rules.`;
+  const unchecked = verdicts.filter(({ is }) => is === "unchecked").map(({ rule }) => rule);
+  const rest = unchecked.length === 0 ? [] : [`Not checked until then: ${unchecked.join(", ")}.`];
+  return [`${plugin} breaks ${findings.length} of ${verdicts.length} rules.`, ...findings.map(textOf), ...rest].join(
+    "\n\n",
+  );
+}

@@ -1,0 +1,36 @@
+// `systole constraint …`: where resources run, together and in which order, in words.
+
+import type { Command } from "commander";
+import { FORMS } from "../../../model/constraint-forms.ts";
+import type { CliIo } from "../../io.ts";
+import { family, nodeVerb, waitVerb } from "../../options.ts";
+import type { ChangeOptions, SessionOptions } from "../../session.ts";
+import type { AddFlags } from "./handlers.ts";
+
+/** The commands. */
+export function constraintCommand(io: CliIo): Command {
+  const work = () => import("./handlers.ts");
+  const forms = FORMS.map(([form]) => `systole constraint add ${form}`);
+  return family("constraint", "constraints: where resources run, together and in which order", [
+    nodeVerb("list", "show all constraints in words, with their ids", [
+      "systole constraint list",
+      "systole constraint list web",
+    ])
+      .argument("[resource]", "only those that name this resource")
+      .action(async (id: string | undefined, options: SessionOptions) =>
+        (await work()).listConstraints(io, options, id),
+      ),
+    waitVerb("add", "say where resources run, together, or in which order", forms)
+      .argument("<words...>", "a sentence, as in the examples")
+      .option("--id <id>", "its id; without it, one is made of the words")
+      .action(async (words: readonly string[], options: AddFlags) => (await work()).addWords(io, options, words)),
+    waitVerb("remove", "remove a constraint", [
+      "systole constraint remove web-with-database",
+      "systole constraint remove web with database",
+    ])
+      .argument("<id...>", "its id, or its words")
+      .action(async (words: readonly string[], options: ChangeOptions) =>
+        (await work()).dropConstraint(io, options, words),
+      ),
+  ]);
+}

@@ -1,0 +1,22 @@
+// `systole events`: what happened, and why.
+
+import type { Command } from "commander";
+import type { CliIo } from "../../io.ts";
+import { nodeVerb } from "../../options.ts";
+import type { EventOptions } from "./handlers.ts";
+
+/** The command. */
+export function eventsCommand(io: CliIo): Command {
+  return nodeVerb("events", "show what happened on all nodes, and why", [
+    "systole events --resource web --since 12h",
+    "systole events --text fenced --since 48h",
+    "systole events --since 2026-12-19T22:00 --until 2026-12-20T06:00",
+  ])
+    .option("--resource <id>", "only events of this resource and of its members")
+    .option("--node <name>", "only events of this node")
+    .option("--text <words>", "only events with these words")
+    .option("--since <time>", "from this time on: a date, or how long ago", "24h")
+    .option("--until <time>", "only until then")
+    .option("--limit <number>", "how many, counted from the last", "100")
+    .action(async (options: EventOptions) => (await import("./handlers.ts")).showEvents(io, options));
+}

@@ -1,0 +1,41 @@
+// `systole export …`: what of Systole can be used elsewhere.
+
+import { type Command, Option } from "commander";
+import type { CliIo } from "../../io.ts";
+import { family, verb } from "../../options.ts";
+import type { ExportFenceFlags } from "./fence.ts";
+import type { ExportFlags } from "./file.ts";
+
+/** The manual pages are made on another machine, so they describe the default instead of showing it. */
+const nodeOption = (): Option =>
+  new Option("--node <path>", "the Node.js that starts it").default(process.execPath, "the one that runs this command");
+
+/** The commands. */
+export function exportCommand(io: CliIo): Command {
+  return family("export", "write parts of Systole for use elsewhere", [
+    verb("fence", "write a fence device as a fence agent for Pacemaker: one file, which needs only Node.js", [
+      "systole export fence ipmi /usr/local/sbin",
+      "systole export fence ipmi /usr/local/sbin --as fence_ipmilan",
+      "systole export fence ./my-switch /usr/local/sbin",
+    ])
+      .argument("<device>", "a fence device of the release, or a file or folder with one of yours")
+      .argument("<folder>", "where to write it")
+      .option("--as <name>", "its name; with that of a known agent, it takes the options of that agent")
+      .addOption(nodeOption())
+      .option("--overwrite", "also when there is such a file already")
+      .action(async (device: string, folder: string, options: ExportFenceFlags) =>
+        (await import("./fence.ts")).exportFence(io, options, device, folder),
+      ),
+    verb("ocf", "write a resource agent as an OCF agent for Pacemaker: one file, which needs only Node.js", [
+      "systole export ocf process /usr/lib/ocf/resource.d/systole",
+      "systole export ocf ./my-agent /usr/lib/ocf/resource.d/my-company",
+    ])
+      .argument("<agent>", "an agent of the release, or a file or folder with one of yours")
+      .argument("<folder>", "where to write it; its name is that of the agent")
+      .addOption(nodeOption())
+      .option("--overwrite", "also when there is such a file already")
+      .action(async (agent: string, folder: string, options: ExportFlags) =>
+        (await import("./ocf.ts")).exportOcf(io, options, agent, folder),
+      ),
+  ]);
+}

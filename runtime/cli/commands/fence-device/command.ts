@@ -1,0 +1,89 @@
+// `systole fence-device …` and `systole fence level …`: what switches nodes off, and in which order it is tried.
+
+import type { Command } from "commander";
+import type { CliIo } from "../../io.ts";
+import { withOperationChanges, withOperations } from "../../operation-flags.ts";
+import { family, nodeVerb, planVerb } from "../../options.ts";
+import { collect } from "../../pairs.ts";
+import type { ChangeOptions, SessionOptions } from "../../session.ts";
+import type { CreateFlags, DeleteFlags } from "../resource/create.ts";
+import type { UpdateFlags } from "../resource/update.ts";
+
+const PARAM = "a parameter of the device; may be given several times";
+
+/** fence-device show, create, update, delete. */
+export function deviceCommand(io: CliIo): Command {
+  const show = nodeVerb("show", "show the configuration, levels, state and failures of fence devices", [
+    "systole fence-device show",
+  ])
+    .argument("[device]", "its id; without it, all are shown")
+    .action(async (id: string | undefined, options: SessionOptions) =>
+      (await import("../resource/show.ts")).showResources(io, options, id, "devices"),
+    );
+  const create = planVerb("create", "add a fence device", [
+    'systole fence-device create pdu1 pdu --param address=192.0.2.20 --param community=secret:file:/etc/systole/pdu --param "pcmk_host_map=n1:1;n2:2"',
+  ])
+    .argument("<device>", "its id, a name of your choice")
+    .argument("<type>", "what it is: redfish, ipmi, pdu, http, libvirt, watchdog, fence_NAME")
+    .option("--param <name=value>", PARAM, collect)
+    .option("--meta <name=value>", "a meta attribute; may be given several times", collect)
+    .option("--monitor <interval>", "how often to look whether it answers; 5min if you do not say it")
+    .option("--no-monitor", "never look: nobody notices when it fails")
+    .option("--disabled", "do not use it yet")
+    .option("--force", "also when the device is missing or refuses a parameter")
+    .option("--no-wait", "return at once instead of when it answers")
+    .action(async (id: string, type: string, options: CreateFlags) =>
+      (await import("../resource/create.ts")).createDevice(io, options, id, type),
+    );
+  const update = planVerb("update", "change parameters, operations or settings of a fence device", [
+    "systole fence-device update pdu1 --param address=192.0.2.21",
+  ])
+    .argument("<device>", "its id")
+    .option("--param <name=value>", `${PARAM}; without a value it is deleted`, collect)
+    .option("--meta <name=value>", "a meta attribute; without a value it is deleted", collect)
+    .option("--monitor <interval>", "how often to look whether it answers")
+    .option("--no-monitor", "never look: nobody notices when it fails")
+    .option("--force", "also an unknown name")
+    .action(async (id: string, options: UpdateFlags) => (await import("./handlers.ts")).updateDevice(io, options, id));
+  const remove = planVerb("delete", "take a fence device out of the configuration", [
+    "systole fence-device delete pdu1",
+  ])
+    .argument("<device>", "its id")
+    .option("--force", "also when a level uses it, or it is the last one")
+    .option("--no-wait", "delete it at once; the cluster stops it afterwards")
+    .action(async (id: string, options: DeleteFlags) => (await import("./handlers.ts")).deleteDevice(io, options, id));
+  return family("fence-device", "show, add, change and delete fence devices, which switch nodes off", [
+    show,
+    withOperations(create),
+    withOperationChanges(update),
+    remove,
+  ]);
+}
+
+/** fence level add, remove, list. */
+export function levelCommand(io: CliIo): Command {
+  const work = () => import("./handlers.ts");
+  return family("level", "the order in which the fence devices of a node are tried", [
+    nodeVerb("list", "show which devices are tried first for each node", ["systole fence level list"]).action(
+      async (_options: SessionOptions, command: Command) =>
+        (await work()).listLevels(io, command.optsWithGlobals<SessionOptions>()),
+    ),
+    planVerb("add", "have devices tried for a node, on a level: level 1 comes first", [
+      "systole fence level add n1 1 bmc",
+      "systole fence level add n1 2 rack1 rack2",
+    ])
+      .argument("<node>", "its name")
+      .argument("<level>", "a number from 1 on")
+      .argument("<device...>", "the ids of the devices; all of them must switch the node off")
+      .action(
+        async (node: string, level: string, devices: readonly string[], _options: ChangeOptions, command: Command) =>
+          (await work()).addLevel(io, command.optsWithGlobals<ChangeOptions>(), node, level, devices),
+      ),
+    planVerb("remove", "remove a level of a node", ["systole fence level remove n1 2"])
+      .argument("<node>", "its name")
+      .argument("<level>", "its number")
+      .action(async (node: string, level: string, _options: ChangeOptions, command: Command) =>
+        (await work()).removeLevel(io, command.optsWithGlobals<ChangeOptions>(), node, level),
+      ),
+  ]);
+}

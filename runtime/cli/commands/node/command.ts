@@ -1,0 +1,124 @@
+// Commands about nodes and the whole cluster: standby, online, maintenance, attributes, properties, defaults, constraints, fencing,
+// stopping.
+
+import { type Command, Option } from "commander";
+import type { CliIo } from "../../io.ts";
+import { family, forceSwitchover, nodeVerb, planVerb, waitVerb } from "../../options.ts";
+import type { SessionOptions } from "../../session.ts";
+import { levelCommand } from "../fence-device/command.ts";
+
+import type { StopNodeFlags } from "./handlers.ts";
+
+const work = () => import("./handlers.ts");
+
+/** standby, online, maintenance, stop. */
+export function nodeCommands(io: CliIo): Command[] {
+  return [
+    waitVerb("standby", "move everything off a node and keep it empty", ["systole standby node2"])
+      .argument("[node]", "name of the node; by default the one that answers")
+      .action(async (node: string | undefined, options: SessionOptions) => (await work()).standby(io, options, node)),
+    waitVerb("online", "let a node run resources again", ["systole online node2"])
+      .argument("[node]", "name of the node; by default the one that answers")
+      .action(async (node: string | undefined, options: SessionOptions) => (await work()).online(io, options, node)),
+    waitVerb("maintenance", "neither start, stop nor monitor resources, on a node or everywhere", [
+      "systole maintenance on",
+      "systole maintenance off --node node2",
+    ])
+      .argument("<on|off>", "what shall hold")
+      .option("--node <node>", "only this node; without it, the whole cluster")
+      .action(async (state: string, options: SessionOptions & { node?: string }) =>
+        (await work()).maintenance(io, options, state),
+      ),
+    nodeVerb("stop", "stop the node that answers: its resources move away, then its process ends", [
+      "systole stop",
+      "systole stop --keep-services",
+    ])
+      .option("--keep-services", "the services run on, and nobody manages them until the node is back")
+      .addOption(forceSwitchover().hideHelp())
+      .option("--no-wait", "return at once instead of when the process has ended")
+      .addOption(
+        new Option(
+          "--force",
+          "ignore the promoted instance's veto and, with --keep-services, a loss of quorum",
+        ).implies({ forceSwitchover: true }),
+      )
+      .setOptionValue("forceFlag", "--force")
+      .action(async (options: StopNodeFlags) => (await work()).stopNode(io, options)),
+  ];
+}
+
+interface AttributeFlags extends SessionOptions {
+  readonly utilization?: true;
+  readonly transient?: true;
+  readonly dampening?: string;
+}
+
+/** attribute get, set, delete. */
+export function attributeCommand(io: CliIo): Command {
+  const transient = (): Option =>
+    new Option("--transient", "a transient attribute, which is deleted when the node leaves");
+  const dampening = (): Option =>
+    new Option(
+      "--dampening <duration>",
+      "with --transient: wait this long, so that changes of several nodes count at once",
+    );
+  const utilization = (): Option => new Option("--utilization", "a capacity of the node instead of an attribute");
+  return family("attribute", "attributes of nodes, which rules and constraints may ask about", [
+    nodeVerb("get", "show the attributes of a node", [
+      "systole attribute get node1",
+      "systole attribute get node1 rack",
+    ])
+      .argument("<node>", "its name")
+      .argument("[name]", "only this one; its value alone is printed")
+      .addOption(utilization())
+      .action(async (node: string, name: string | undefined, options: AttributeFlags) =>
+        (await work()).getAttributes(io, options, node, name),
+      ),
+    planVerb("set", "set an attribute of a node", [
+      "systole attribute set node1 rack r7",
+      "systole attribute set node1 memory 64000 --utilization",
+    ])
+      .argument("<node>", "its name")
+      .argument("<name>", "its name")
+      .argument("<value>", "the new value")
+      .addOption(transient())
+      .addOption(dampening())
+      .addOption(utilization())
+      .action(async (node: string, name: string, value: string, options: AttributeFlags) =>
+        (await work()).setAttribute(io, options, node, name, value),
+      ),
+    planVerb("delete", "delete an attribute of a node", ["systole attribute delete node1 rack"])
+      .argument("<node>", "its name")
+      .argument("<name>", "its name")
+      .addOption(transient())
+      .addOption(dampening())
+      .addOption(utilization())
+      .action(async (node: string, name: string, options: AttributeFlags) =>
+        (await work()).setAttribute(io, options, node, name, undefined),
+      ),
+  ]);
+}
+
+/** fence, and fence confirm. */
+export function fenceCommand(io: CliIo): Command {
+  const confirm = nodeVerb("confirm", "confirm that you have seen a node without power, when no fence device can", [
+    "systole fence confirm node3",
+  ])
+    .argument("<node>", "its name")
+    .option("--yes", "do not ask")
+    .action(async (node: string, _options: object, command: Command) =>
+      (await work()).confirmFence(io, command.optsWithGlobals<SessionOptions & { yes?: true }>(), node),
+    );
+  return nodeVerb("fence", "fence a node: switch its power off through its fence devices", [
+    "systole fence node3",
+    "systole fence node3 --action reboot --yes",
+  ])
+    .argument("<node>", "its name")
+    .addOption(new Option("--action <action>", "what to do").choices(["off", "reboot", "on"]).default("off"))
+    .option("--yes", "do not ask")
+    .action(async (node: string, options: SessionOptions & { action: "off" | "reboot" | "on"; yes?: true }) =>
+      (await work()).fence(io, options, node),
+    )
+    .addCommand(confirm)
+    .addCommand(levelCommand(io));
+}

@@ -1,0 +1,65 @@
+// What `stop --keep-services` does to the other nodes, when they have no quorum without this one.
+
+import type { ApiClient } from "../../../client/connection.ts";
+import { editNodeState, withTransientAttribute } from "../../../compat/simulate/status-edit.ts";
+import { childNamed, type Element, withAttributes } from "../../../kernel/cib/element.ts";
+import { EXIT } from "../../../os/errors.ts";
+import type { StatusReport } from "../../../protocol/control/schema.ts";
+import { CliFailure } from "../../failure.ts";
+import type { CliIo } from "../../io.ts";
+import { QUERY_TIMEOUT_MS } from "../../timeouts.ts";
+
+/**
+ * Warns if the other nodes lose quorum.
+ * @throws CliFailure `quorum-loss` if that is certain and interrupts their services, unless `isForced`
+ */
+export async function checkQuorumLoss(io: CliIo, client: ApiClient, isForced: boolean): Promise<void> {
+  // A node that cannot even report its status must still be stoppable.
+  const report = await client.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS }).catch(() => undefined);
+  if (report?.standing?.quorate !== true) return;
+  const { node, nodes, standing, cib } = report;
+  const others = nodes.filter(({ id }) => id !== node.id && standing.view.members.some((member) => member.id === id));
+  const votes = standing.votes - votesOf(nodes.filter(({ id }) => id === node.id));
+  if (others.length === 0 || votes * 2 > standing.expectedVotes) return;
+  // The report has neither the quorum settings nor the votes of a quorum device, which are among the expected ones.
+  const deviceVotes = Math.max(0, standing.expectedVotes - votesOf(nodes));
+  const isCertain = votes === 0 || (votes + deviceVotes) * 2 < standing.expectedVotes;
+  if (!isCertain && (await decidesTie(client, report))) return;
+
+  const who = others.map(({ name }) => name).join(", ");
+  const condition = isCertain ? "" : ", unless autoTieBreaker or a quorum device keeps it";
+  const loss = `Without ${node.name}, quorum is lost on ${who} (${votes} of ${standing.expectedVotes} votes)${condition}.`;
+  const lines = await interruptions(cib, node.name);
+  if (lines.length === 0) return io.err(`Warning: ${loss} Nothing is started or recovered until it is back.\n`);
+  const text = `${loss} Services there then stop (no-quorum-policy):`;
+  if (isForced || !isCertain) return io.err(`Warning: ${[text, ...lines].join("\n")}\n`);
+  const absent = votesOf(nodes) > standing.votes ? "Start the missing nodes first, or run" : "First run";
+  const remedy = `${absent} "systole maintenance on" to keep all services running. --force stops ${node.name} anyway.`;
+  throw new CliFailure("quorum-loss", EXIT.failed, `Not stopped. ${text}`, [
+    ...lines.map((line) => line.trim()),
+    remedy,
+  ]);
+}
+
+function votesOf(nodes: StatusReport["nodes"]): number {
+  return nodes.reduce((sum, { votes }) => sum + votes, 0);
+}
+
+/** Whether an arbiter, or the settings of a two-node cluster, give quorum to half of the votes. */
+async function decidesTie(client: ApiClient, { arbiter, nodes, cib }: StatusReport): Promise<boolean> {
+  if (arbiter?.votes) return true;
+  const configuration = childNamed(cib, "configuration");
+  if (nodes.length !== 2 || configuration === undefined) return false;
+  const checked = await client
+    .call("cib-check", { configuration }, { timeoutMs: QUERY_TIMEOUT_MS })
+    .catch(() => undefined);
+  return !checked?.problems.some(({ code }) => code === "two-nodes");
+}
+
+/** What the scheduler would stop, demote or fence without quorum, one line each. */
+async function interruptions(cib: Element, node: string): Promise<readonly string[]> {
+  // The scheduler is large.
+  const { disturbances } = await import("../cib/plan.ts");
+  const kept = editNodeState(cib, node, (state) => withTransientAttribute(state, "maintenance", "true"));
+  return disturbances(kept, withAttributes(kept, { "have-quorum": "0" })).lines;
+}

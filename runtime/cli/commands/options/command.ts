@@ -1,0 +1,79 @@
+// `systole property …` and `systole defaults …`: options of the cluster, and what holds for all resources and operations.
+
+import type { Command } from "commander";
+import type { CliIo } from "../../io.ts";
+import { family, nodeVerb, waitVerb } from "../../options.ts";
+import type { SessionOptions } from "../../session.ts";
+import type { DefaultFlags, OptionFlags } from "./handlers.ts";
+
+const work = () => import("./handlers.ts");
+const ONE = "only this one; its value alone is printed";
+const ANY_NAME = "also an unknown name";
+
+/** property list, get, set, delete. */
+export function propertyCommand(io: CliIo): Command {
+  return family("property", "properties of the whole cluster", [
+    nodeVerb("list", "show all properties: what they mean, what they can be, and what holds now", [
+      "systole property list",
+      "systole property list no-quorum-policy",
+    ])
+      .argument("[name]", "only this one")
+      .action(async (name: string | undefined, options: SessionOptions) =>
+        (await work()).listProperties(io, options, name),
+      ),
+    nodeVerb("get", "show the properties that are set", [
+      "systole property get",
+      "systole property get stonith-enabled",
+    ])
+      .argument("[name]", ONE)
+      .action(async (name: string | undefined, options: SessionOptions) =>
+        (await work()).getProperties(io, options, name),
+      ),
+    waitVerb("set", "set a property", ["systole property set no-quorum-policy stop"])
+      .argument("<name>", "its name")
+      .argument("<value>", "the new value")
+      .option("--force", ANY_NAME)
+      .action(async (name: string, value: string, options: OptionFlags) =>
+        (await work()).setProperty(io, options, name, value),
+      ),
+    waitVerb("delete", "delete a property, so that its default holds", ["systole property delete batch-limit"])
+      .argument("<name>", "its name")
+      .action(async (name: string, options: OptionFlags) => (await work()).setProperty(io, options, name, undefined)),
+  ]);
+}
+
+/** defaults list, get, set, delete. */
+export function defaultsCommand(io: CliIo): Command {
+  const withOperations = (verb: Command): Command =>
+    verb.option("--operations", "defaults of operations (start, stop, monitor) instead of resources");
+  return family("defaults", "default meta attributes of all resources, and of all operations", [
+    withOperations(
+      nodeVerb("list", "show all meta attributes: what they mean, what they can be, and what holds now", [
+        "systole defaults list",
+        "systole defaults list --operations",
+      ]),
+    )
+      .argument("[name]", "only this one")
+      .action(async (name: string | undefined, options: DefaultFlags) =>
+        (await work()).listDefaults(io, options, name),
+      ),
+    withOperations(nodeVerb("get", "show the defaults that are set", ["systole defaults get"]))
+      .argument("[name]", ONE)
+      .action(async (name: string | undefined, options: DefaultFlags) => (await work()).getDefaults(io, options, name)),
+    withOperations(
+      waitVerb("set", "set a default", [
+        "systole defaults set resource-stickiness 100",
+        "systole defaults set timeout 60s --operations",
+      ]),
+    )
+      .argument("<name>", "its name")
+      .argument("<value>", "the new value")
+      .option("--force", ANY_NAME)
+      .action(async (name: string, value: string, options: DefaultFlags) =>
+        (await work()).setDefault(io, options, name, value),
+      ),
+    withOperations(waitVerb("delete", "delete a default", ["systole defaults delete resource-stickiness"]))
+      .argument("<name>", "its name")
+      .action(async (name: string, options: DefaultFlags) => (await work()).setDefault(io, options, name, undefined)),
+  ]);
+}

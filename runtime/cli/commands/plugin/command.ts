@@ -1,0 +1,166 @@
+// `systole plugin …`: which plugins a node has, what one takes and may do, and which ones the cluster agrees on.
+
+import type { Command } from "commander";
+import { PLUGIN_KINDS } from "../../../model/plugin-kinds.ts";
+import { type CliIo, renderOptions } from "../../io.ts";
+import { changeVerb, family, nodeVerb, verb } from "../../options.ts";
+import type { ChangeOptions, SessionOptions } from "../../session.ts";
+import { permissionsCommand } from "./permissions.ts";
+import type { AddFlags, ApproveFlags, RollbackFlags, SignFlags, UpdateFlags } from "./trust.ts";
+
+const PACKAGE = "a file, a folder, a tarball (.tgz) or the name of an npm package";
+const NAME = "as the list has it";
+const KIND = `where several plugins have the name: ${PLUGIN_KINDS.join(", ")}`;
+const OLDER_NODES = "also when it may use what nodes of an older release lack; they may be fenced for it";
+const BUNDLED = "the package is a bundle already (systole plugin bundle): take its bytes as they are";
+
+const list = (value: string, before: readonly string[] = []): readonly string[] => [...before, value];
+
+/** The commands. */
+export function pluginCommand(io: CliIo): Command {
+  return family("plugin", "install, update and check plugins", [
+    listCommand(io),
+    describeCommand(io),
+    ...changingCommands(io),
+    approveCommand(io),
+    ...reviewingCommands(io),
+    permissionsCommand(io),
+    ...authorCommands(io),
+  ]);
+}
+
+function listCommand(io: CliIo): Command {
+  return nodeVerb("list", "list the plugins of the node that answers", ["systole plugin list"]).action(
+    async (options: SessionOptions) => {
+      const { withClient } = await import("../../session.ts");
+      const { listPlugins, listText } = await import("./handlers.ts");
+      const plugins = await withClient(io, options, listPlugins);
+      io.out(`${options.json ? JSON.stringify(plugins) : listText(plugins, renderOptions(io)).join("\n")}\n`);
+    },
+  );
+}
+
+function describeCommand(io: CliIo): Command {
+  return nodeVerb("describe", "show the parameters, permissions and timeouts of a plugin", [
+    "systole plugin describe ip-address",
+    "systole plugin describe dummy --kind fence-device",
+    "systole plugin describe ./my-agent",
+    "systole plugin describe ocf:heartbeat:IPaddr2",
+  ])
+    .argument("<name>", "as the list has it, or as the CIB names it; or a file or folder, which needs no node")
+    .option("--kind <kind>", KIND)
+    .option("--full-trust", "load a file or folder that asks for full trust; its code runs with your rights")
+    .action(async (name: string, options: SessionOptions & { kind?: string; fullTrust?: true }) => {
+      const { describeText, findPlugin } = await import("./handlers.ts");
+      const { describeFile, isPluginPath } = await import("./file.ts");
+      if (isPluginPath(name)) {
+        const described = await describeFile(name, options);
+        if (options.json) io.out(`${JSON.stringify({ ...described, origin: "file" })}\n`);
+        else io.out(`${describeText(described, renderOptions(io), name).join("\n")}\n`);
+        return;
+      }
+      const { withClient } = await import("../../session.ts");
+      const found = await withClient(io, options, (client) => findPlugin(client, name, options.kind));
+      if (options.json) io.out(`${JSON.stringify(found)}\n`);
+      else io.out(`${describeText(found, renderOptions(io)).join("\n")}\n`);
+    });
+}
+
+/** Those that change what the cluster agrees on. */
+function changingCommands(io: CliIo): Command[] {
+  const work = () => import("./trust.ts");
+  const withPackage = (command: Command): Command =>
+    command
+      .argument("<package>", PACKAGE)
+      .option("--yes", "approve all permissions that it asks for")
+      .option("--signature <file>", "a detached signature (systole plugin sign); may be given several times", list)
+      .option("--bundled", BUNDLED)
+      .option("--allow-older-nodes", OLDER_NODES);
+  return [
+    withPackage(
+      changeVerb("add", "add a plugin to the cluster; on further nodes: copy it there", [
+        "systole plugin add ./my-agent",
+        "systole plugin add my-agent-1.2.0.tgz --yes",
+      ]),
+    )
+      .option("--pending", "add it without approval; it runs when somebody has approved of it")
+      .action(async (spec: string, options: AddFlags) => (await work()).addPlugin(io, options, spec)),
+    withPackage(
+      changeVerb("update", "update a plugin; no resource is stopped for it", [
+        "systole plugin update ./my-agent",
+        "systole plugin update ./my-agent --canary --for 60s",
+      ]),
+    )
+      .option("--force", "also when the new version fails the test; a node whose stop then fails is fenced")
+      .option("--canary", "first run the new version beside the present one on this node, and compare")
+      .option("--for <duration>", "how long to watch", "30s")
+      .action(async (spec: string, options: UpdateFlags) => (await work()).updatePlugin(io, options, spec)),
+    changeVerb("rollback", "go back to the version before the last update", ["systole plugin rollback my-agent"])
+      .argument("<name>", NAME)
+      .option("--kind <kind>", KIND)
+      .option("--force", "without testing that it accepts the parameters; a node whose stop then fails is fenced")
+      .action(async (name: string, options: RollbackFlags) => (await work()).rollbackPlugin(io, options, name)),
+    changeVerb("remove", "remove a plugin from the cluster", ["systole plugin remove my-agent"])
+      .argument("<name>", NAME)
+      .option("--kind <kind>", KIND)
+      .action(async (name: string, options: ChangeOptions & { kind?: string }) =>
+        (await work()).removePlugin(io, options, name),
+      ),
+  ];
+}
+
+function approveCommand(io: CliIo): Command {
+  return changeVerb("approve", "grant a plugin its permissions, or fewer; install a drop-in", [
+    "systole plugin approve my-agent",
+    "systole plugin approve my-agent --without net",
+    `systole plugin approve my-agent --without "read:/etc/*"`,
+    "systole plugin approve my-agent --update",
+  ])
+    .argument("<name>", NAME)
+    .option("--kind <kind>", KIND)
+    .option("--without <permission>", "all of a kind (net), or one pattern (KIND:PATTERN); several times", list)
+    .option("--update", "take this node's drop-in, also when the cluster has another version")
+    .option("--allow-older-nodes", OLDER_NODES)
+    .option("--yes", "without being asked")
+    .action(async (name: string, options: ApproveFlags) =>
+      (await import("./trust.ts")).approvePlugin(io, options, name),
+    );
+}
+
+/** Those that look. */
+function reviewingCommands(io: CliIo): Command[] {
+  const work = () => import("./trust.ts");
+  return [
+    nodeVerb("verify", "check content, manifest, approval and signatures of the cluster's plugins", [
+      "systole plugin verify",
+      "systole plugin verify my-agent",
+    ])
+      .argument("[name]", "only this one")
+      .action(async (name: string | undefined, options: SessionOptions) =>
+        (await work()).verifyPlugins(io, options, name),
+      ),
+  ];
+}
+
+/** Those for authors, who need no running node. */
+function authorCommands(io: CliIo): Command[] {
+  const work = () => import("./trust.ts");
+  return [
+    verb("bundle", "write the bundle of a package to a file, to look at it or to carry it to another machine", [
+      "systole plugin bundle ./my-agent my-agent.mjs",
+    ])
+      .argument("<package>", PACKAGE)
+      .argument("<file>", "where to write it")
+      .action(async (spec: string, file: string, options: { json?: true }) =>
+        (await work()).writeBundle(io, options, spec, file),
+      ),
+    verb("sign", "sign the bundle of a package with an Ed25519 key, for plugin add --signature", [
+      "systole plugin sign ./my-agent --key release-key.pem --out my-agent.sig",
+    ])
+      .argument("<package>", PACKAGE)
+      .requiredOption("--key <file>", "the private key in PEM form")
+      .option("--out <file>", "where to write the signature; without it, it is printed")
+      .option("--bundled", BUNDLED)
+      .action(async (spec: string, options: SignFlags) => (await work()).signPlugin(io, options, spec)),
+  ];
+}

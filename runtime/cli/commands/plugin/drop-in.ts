@@ -1,0 +1,51 @@
+// The drop-ins of the node that answers, for `plugin list` and `plugin approve`.
+
+import type { ApiClient } from "../../../client/connection.ts";
+import { given } from "../../../kernel/objects.ts";
+import type { DropIn } from "../../../model/status/schema.ts";
+import { digestOf } from "../../../plugin-host/package/bundler.ts";
+import { refused } from "../../failure.ts";
+import type { Prepared } from "./offer.ts";
+
+/** The first feature level with drop-ins. */
+const LEVEL_OF_DROP_INS = 5;
+/** The node bundles what is new before it answers. */
+const LIST_TIMEOUT_MS = 300_000;
+
+export async function listDropIns(client: ApiClient): Promise<readonly DropIn[]> {
+  if ((client.hello.featureLevel ?? 1) < LEVEL_OF_DROP_INS) return [];
+  return (await client.call("plugin-drop-ins", {}, { timeoutMs: LIST_TIMEOUT_MS })).dropIns;
+}
+
+/** The drop-in that defines this plugin. One that is refused is known by its file's name. */
+export async function findDropIn(
+  client: ApiClient,
+  name: string,
+  kind: string | undefined,
+): Promise<DropIn | undefined> {
+  const all = await listDropIns(client);
+  const named = all.filter((one) => one.name === name && (kind === undefined || one.kind === kind));
+  if (new Set(named.map((one) => one.kind)).size > 1)
+    throw refused("ambiguous", `There are several drop-ins "${name}". Say which with --kind.`);
+  const byFile = all.find((one) => one.name === undefined && nameOfDropIn(one) === name);
+  return named.find(({ state }) => state === "refused") ?? named[0] ?? byFile;
+}
+
+export function nameOfDropIn({ name, file }: DropIn): string {
+  return name ?? file.replace(/^.*\//, "").replace(/\.([cm]?[jt]s|tgz|tar\.gz)$/, "");
+}
+
+/** Its bundle and signatures, as the node has made and read them. */
+export async function fetchDropIn(
+  client: ApiClient,
+  { file, state, text }: DropIn,
+): Promise<{ readonly prepared: Prepared; readonly signatures: readonly string[] }> {
+  if (state === "refused") throw refused("plugin-invalid", text);
+  const { source, version, signatures, ...found } = await client.call(
+    "plugin-drop-in",
+    { file },
+    { timeoutMs: LIST_TIMEOUT_MS },
+  );
+  const bytes = Uint8Array.from(Buffer.from(found.bytes, "base64"));
+  return { prepared: { bytes, sha512: digestOf(bytes), source, ...given({ version }) }, signatures };
+}

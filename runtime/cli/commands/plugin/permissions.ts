@@ -1,0 +1,44 @@
+// `systole plugin permissions FILE`: from what plugins were seen to do, the smallest permissions that allow it.
+
+import type { Command } from "commander";
+import { readFileBounded } from "../../../os/bounded-read.ts";
+import { errorText } from "../../../os/errors.ts";
+import { proposePermissions } from "../../../plugin-host/capabilities/audit.ts";
+import { refused } from "../../failure.ts";
+import type { CliIo } from "../../io.ts";
+import { verb } from "../../options.ts";
+
+const MAX_AUDIT_BYTES = 256 * 1024 * 1024;
+
+function readAudit(file: string): string {
+  try {
+    return readFileBounded(file, MAX_AUDIT_BYTES).toString();
+  } catch (error) {
+    throw refused(
+      "not-found",
+      `The file ${file} cannot be read (${errorText(error)}). Name what "systole node --audit FILE" has written.`,
+    );
+  }
+}
+
+/** The command. */
+export function permissionsCommand(io: CliIo): Command {
+  return verb("permissions", "propose the smallest permissions that plugins need, from an audit file", [
+    "systole plugin permissions audit.jsonl",
+  ])
+    .argument("<file>", 'what "systole node --audit FILE" has written')
+    .action((file: string, options: { json?: true }) => {
+      const { proposals, unreadable } = proposePermissions(readAudit(file));
+      if (options.json) {
+        io.out(`${JSON.stringify({ proposals, unreadable })}\n`);
+        return;
+      }
+      if (proposals.length === 0) io.out("No plugin was seen to use a permission.\n");
+      for (const { plugin, permissions } of proposals) {
+        io.out(`${plugin}\n  permissions: {\n`);
+        for (const [kind, lines] of Object.entries(permissions)) io.out(`    ${kind}: ${JSON.stringify(lines)},\n`);
+        io.out("  },\n");
+      }
+      if (unreadable > 0) io.out(`${unreadable} lines of ${file} are not lines of an audit; they were left out.\n`);
+    });
+}

@@ -1,0 +1,28 @@
+// Prints the part of the status that is about quorum.
+
+import { readStatus } from "../../../client/read-status.ts";
+import { quorumWords } from "../../../model/status/words.ts";
+import { type CliIo, renderOptions } from "../../io.ts";
+import { columns, span, wrap } from "../../render/text.ts";
+import { type SessionOptions, withClient } from "../../session.ts";
+
+export async function showQuorum(io: CliIo, options: SessionOptions): Promise<void> {
+  const status = await withClient(io, options, (client) => readStatus(client));
+  const { quorum, coordinator } = status;
+  const nodes = status.nodes.flatMap(({ name, kind, state }) => (kind === "member" ? [{ name, state }] : []));
+  if (options.json) return io.out(`${JSON.stringify({ ...quorum, coordinator, nodes })}\n`);
+  const render = renderOptions(io);
+  const { text, tone } = quorumWords(status);
+  const rows = nodes.map(({ name, state }) => [
+    span(`  ${name}`),
+    span(name === coordinator ? `${state}, coordinator` : state),
+  ]);
+  const lines = [
+    ...wrap(`${text.charAt(0).toUpperCase()}${text.slice(1)}`, "", render, tone),
+    ...wrap(quorum.reason, "  ", render),
+    ...(quorum.arbiter === undefined ? [] : wrap(quorum.arbiter.text, "  ", render)),
+    "",
+    ...columns(rows, "  ", render),
+  ];
+  io.out(`${lines.join("\n")}\n`);
+}

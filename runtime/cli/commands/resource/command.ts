@@ -1,0 +1,111 @@
+// `systole resource …`: what people do with resources.
+
+import { type Command, Option } from "commander";
+import type { CliIo } from "../../io.ts";
+import { family, nodeVerb, planVerb, waitVerb } from "../../options.ts";
+import { type SelectionFlags, selecting } from "../../selection.ts";
+import type { ChangeOptions, SessionOptions } from "../../session.ts";
+import { actionVerbs } from "./action-command.ts";
+import { bornVerbs, shapeVerbs } from "./edit-command.ts";
+import type { ManyFlags } from "./handlers.ts";
+
+interface MoveFlags extends SessionOptions {
+  readonly from?: string;
+  readonly promoted?: true;
+  readonly lifetime?: string;
+  readonly wait: boolean;
+}
+
+const work = () => import("./handlers.ts");
+
+/** The commands. */
+export function resourceCommand(io: CliIo): Command {
+  return family("resource", "add, change, start, stop, move and explain resources", [
+    nodeVerb("list", "show all resources and where they run", ["systole resource list"]).action(
+      async (options: SessionOptions) => (await work()).listResources(io, options),
+    ),
+    nodeVerb("show", "show the configuration, operations, constraints, state and failures of a resource", [
+      "systole resource show web",
+    ])
+      .argument("[resource]", "its id; without it, all are shown")
+      .action(async (id: string | undefined, options: SessionOptions) =>
+        (await import("./show.ts")).showResources(io, options, id, "resources"),
+      ),
+    ...bornVerbs(io),
+    selecting(
+      planVerb("start", "let resources run", [
+        "systole resource start web",
+        "systole resource start --tag shop --wait",
+      ]),
+    )
+      .option("--wait", "return when they run")
+      .action(async (ids: readonly string[], options: ManyFlags) => (await work()).startResources(io, options, ids)),
+    selecting(
+      planVerb("stop", "stop resources and keep them stopped", [
+        "systole resource stop web",
+        "systole resource stop --type nginx --wait",
+      ]),
+    )
+      .option("--wait", "return when they are stopped")
+      .action(async (ids: readonly string[], options: ManyFlags) => (await work()).stopResources(io, options, ids)),
+    ...shapeVerbs(io),
+    ...moveVerbs(io),
+    selecting(
+      nodeVerb("cleanup", "clear failures, and check the resources again; all when none is chosen", [
+        "systole resource cleanup web",
+        "systole resource cleanup --node node2",
+      ]),
+      "only on this node",
+    ).action(async (ids: readonly string[], options: SessionOptions & SelectionFlags) =>
+      (await work()).cleanupResources(io, options, ids),
+    ),
+    planVerb(
+      "debug-start",
+      "clear the failures of a stopped resource, have the cluster start it, and show what its agent does",
+      ["systole resource debug-start web"],
+    )
+      .argument("<resource>", "its id; it must be stopped on all nodes")
+      .addOption(new Option("--wait").hideHelp())
+      .action(async (id: string, options: ChangeOptions) => (await import("./debug.ts")).debugStart(io, options, id)),
+    ...actionVerbs(io),
+    nodeVerb("why", "say why a resource runs where it does, or does not run", ["systole resource why web"])
+      .argument("<resource>", "its id")
+      .action(async (id: string, options: SessionOptions) => {
+        const { explainResource } = await import("../../explain/explain.ts");
+        await explainResource(io, options, id);
+      }),
+  ]);
+}
+
+function moveVerbs(io: CliIo): Command[] {
+  return [
+    planVerb("move", "move a resource to a node, or away from where it is", [
+      "systole resource move web node2",
+      "systole resource move web --lifetime PT1H",
+    ])
+      .argument("<resource>", "its id")
+      .argument("[node]", "where it shall run; without it, anywhere but where it runs now")
+      .option("--from <node>", "the node it shall leave, where it runs on several")
+      .option("--promoted", "of a promotable clone: move its promoted instance")
+      .option("--lifetime <duration>", "end of the move, after a time such as 30min or PT1H")
+      .option("--no-wait", "return at once instead of when the resource is there")
+      .action(async (id: string, node: string | undefined, options: MoveFlags) =>
+        (await work()).moveResource(io, options, id, node),
+      ),
+    planVerb("ban", "keep a resource off a node: the same as move --from", ["systole resource ban web node2"])
+      .argument("<resource>", "its id")
+      .argument("[node]", "where it shall not run; without it, where it runs now")
+      .option("--promoted", "of a promotable clone: only keep it from being promoted there")
+      .option("--lifetime <duration>", "end of the ban, after a time such as 30min or PT1H")
+      .option("--no-wait", "return at once instead of when the resource has left")
+      .action(async (id: string, from: string | undefined, options: MoveFlags) =>
+        (await work()).moveResource(io, from === undefined ? options : { ...options, from }, id, undefined),
+      ),
+    waitVerb("clear", "end the moves and bans of a resource", ["systole resource clear web"])
+      .argument("<resource>", "its id")
+      .option("--node <node>", "only what concerns this node")
+      .action(async (id: string, options: SessionOptions & { node?: string }) =>
+        (await work()).clearResource(io, options, id),
+      ),
+  ];
+}

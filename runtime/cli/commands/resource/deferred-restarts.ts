@@ -1,0 +1,80 @@
+// Restarts that the cluster would put off, because it does not manage the service now. They are refused or announced, never silent.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { configurationAt } from "../../../model/cib/configuration.ts";
+import { type Moment, momentAt } from "../../../model/cib/moment.ts";
+import { agentOf, primitivesOf, readParameters, readResource } from "../../../model/cib/resources.ts";
+import { resourcePlaces } from "../../../model/edits/plan.ts";
+import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
+import { clusterStatus } from "../../../model/status.ts";
+import { localZone } from "../../../os/time-zone.ts";
+import { leftRunning } from "../cluster/left-running.ts";
+
+/** A running primitive that the cluster neither stops nor starts. */
+export interface Unmanaged {
+  readonly resource: string;
+  /** "the cluster is in maintenance" */
+  readonly cause: string;
+  /** What ends it, as an instruction: `Run "systole maintenance off"`. */
+  readonly remedy: string;
+  /** The same as a time: `after "systole maintenance off"`. */
+  readonly when: string;
+}
+
+export function unmanagedIn(cib: Element, isMeant: (resource: string) => boolean): Unmanaged[] {
+  const left = leftRunning(cib).flatMap(({ node, offline, resources }) =>
+    resources.filter(isMeant).map((resource) => ({ node, offline, resource })),
+  );
+  if (left.length === 0) return [];
+  const status = clusterStatus(cib, undefined, { epochMs: Date.now(), zoneMinutes: localZone });
+  return left.map(({ node, offline, resource }) => {
+    if (offline) {
+      const when = `when ${node} is back and managed again`;
+      return { resource, cause: `${node} is offline`, remedy: `Start ${node}`, when };
+    }
+    const { cause, command } = causeOf(status, resource, node);
+    return { resource, cause, remedy: `Run "${command}"`, when: `after "${command}"` };
+  });
+}
+
+function causeOf(status: ClusterStatus, resource: string, node: string): { cause: string; command: string } {
+  if (status.maintenance) return { cause: "the cluster is in maintenance", command: "systole maintenance off" };
+  const contains = ({ id, members }: ResourceStatus): boolean => id === resource || members.some(contains);
+  const outermost = (resources: readonly ResourceStatus[]): ResourceStatus | undefined => {
+    const found = resources.find(contains);
+    return found === undefined || found.maintenance || !found.managed ? found : outermost(found.members);
+  };
+  const owner = outermost(status.resources);
+  if (owner === undefined)
+    return { cause: `${node} is in maintenance`, command: `systole maintenance off --node ${node}` };
+  const { id, maintenance } = owner;
+  if (maintenance)
+    return { cause: `${id} is in maintenance`, command: `systole resource update ${id} --meta maintenance=` };
+  return { cause: `${id} is unmanaged`, command: `systole resource manage ${id}` };
+}
+
+/** The unmanaged services whose agent or parameters a change replaces, each with its announcement. */
+export function deferredRestarts(before: Element, after: Element): { resource: string; text: string }[] {
+  const moment = momentAt(Date.now(), localZone);
+  const changed = unmanagedIn(after, (resource) => hasNewParameters(before, after, resource, moment));
+  const announcements = changed.map(({ resource, cause, when }) => {
+    const text = `${resource} keeps running with its old parameters: ${cause}. It is restarted or reloaded ${when}.`;
+    return [text, { resource, text }] as const;
+  });
+  return [...new Map(announcements).values()];
+}
+
+/** Whether a primitive that both configurations have gets another agent or other parameters. */
+export function hasNewParameters(before: Element, after: Element, primitive: string, moment: Moment): boolean {
+  const [old, next] = [before, after].map((cib) => definitionOf(cib, primitive, moment));
+  return old !== undefined && next !== undefined && old !== next;
+}
+
+function definitionOf(cib: Element, primitive: string, moment: Moment): string | undefined {
+  const place = resourcePlaces(cib).get(primitive);
+  if (place === undefined) return undefined;
+  const configuration = configurationAt(cib, moment);
+  const top = place.parents.find((parent) => !place.parents.some(({ children }) => children.includes(parent)));
+  const found = primitivesOf(readResource(configuration, top ?? place.element)).find(({ id }) => id === primitive);
+  return found && JSON.stringify([agentOf(found), [...readParameters(found, configuration.input)].sort()]);
+}

@@ -1,0 +1,140 @@
+// `systole resource create, delete, update, restart, group, clone …`: what changes a resource itself.
+
+import type { Command } from "commander";
+import type { CliIo } from "../../io.ts";
+import { withOperationChanges, withOperations } from "../../operation-flags.ts";
+import { planVerb, waitVerb } from "../../options.ts";
+import { collect } from "../../pairs.ts";
+import { selecting } from "../../selection.ts";
+import type { ChangeOptions } from "../../session.ts";
+import type { CreateFlags, DeleteFlags } from "./create.ts";
+import type { GroupFlags, ManageFlags, RestartFlags, UpdateFlags } from "./update.ts";
+
+const ID = "its id";
+
+/** create and delete. */
+export function bornVerbs(io: CliIo): Command[] {
+  const work = () => import("./create.ts");
+  return [
+    withOperations(
+      planVerb("create", "add a resource, and start it", [
+        "systole resource create web nginx --param configuration=/etc/nginx/site.conf --monitor 10s",
+        "systole resource create shop process --param program=/usr/bin/shop --group site",
+        "systole resource create mail systemd:postfix --on n1,n2",
+        "systole resource create app dummy --op start timeout=2min --op monitor interval=30s on-fail=stop",
+      ]),
+    )
+      .argument("<resource>", "its id, a name of your choice")
+      .argument("<agent>", "what runs it: nginx, ocf:heartbeat:IPaddr2, systemd:postfix, lsb:NAME")
+      .option("--param <name=value>", "a parameter of the agent; may be given several times", collect)
+      .option("--meta <name=value>", "a meta attribute; may be given several times", collect)
+      .option("--monitor <interval>", "how often to look whether it runs; 10s if you do not say it")
+      .option("--no-monitor", "never look: nobody notices when it fails")
+      .option("--group <group>", "put it at the end of this group, which is made if there is none")
+      .option("--before <member>", "with --group: before this member")
+      .option("--after <member>", "with --group: behind this member")
+      .option("--clone", "run it on every node")
+      .option("--promotable", "run it on every node, and promote one instance")
+      .option(
+        "--on <node,...>",
+        "run it only on these nodes; it prefers the first, and returns there when that is back",
+      )
+      .option("--disabled", "do not start it yet")
+      .option("--force", "also when the agent is missing or refuses a parameter")
+      .option("--no-wait", "return at once instead of when it runs")
+      .action(async (id: string, agent: string, options: CreateFlags) =>
+        (await work()).createResource(io, options, id, agent),
+      ),
+    selecting(
+      planVerb("delete", "stop resources, and take them out of the configuration", [
+        "systole resource delete web",
+        "systole resource delete --tag shop --plan",
+      ]),
+    )
+      .option("--force", "also when other resources need it")
+      .option("--no-wait", "delete it at once; the cluster stops it afterwards")
+      .action(async (ids: readonly string[], options: DeleteFlags) => (await work()).deleteResources(io, options, ids)),
+  ];
+}
+
+/** update, restart, manage, and where a resource stands. */
+export function shapeVerbs(io: CliIo): Command[] {
+  const work = () => import("./update.ts");
+  return [
+    withOperationChanges(
+      waitVerb("update", "change parameters, operations or settings of a resource", [
+        "systole resource update web --param configuration=/etc/nginx/new.conf",
+        "systole resource update web --monitor 5s --meta migration-threshold=3",
+        "systole resource update web --meta is-managed=",
+        "systole resource update web --op stop timeout=5min",
+        "systole resource update web --remove-op monitor interval=5min",
+      ]),
+    )
+      .argument("<resource>", ID)
+      .option("--param <name=value>", "a parameter; without a value it is deleted; may be given several times", collect)
+      .option(
+        "--meta <name=value>",
+        "a meta attribute; without a value it is deleted; may be given several times",
+        collect,
+      )
+      .option("--monitor <interval>", "how often to look whether it runs")
+      .option("--no-monitor", "never look: nobody notices when it fails")
+      .option("--force", "also an unknown name")
+      .action(async (id: string, options: UpdateFlags) => (await work()).updateResource(io, options, id)),
+    selecting(
+      planVerb("restart", "stop and start resources where they run, with all that depends on them", [
+        "systole resource restart web",
+        "systole resource restart --type nginx",
+      ]),
+    )
+      .option("--ignore-failed-reload", "restart although its last reload has failed")
+      .option("--no-wait", "return at once instead of when it runs again")
+      .action(async (ids: readonly string[], options: RestartFlags) =>
+        (await work()).restartResources(io, options, ids),
+      ),
+    selecting(
+      planVerb("unmanage", "leave resources as they are: the cluster neither starts nor stops them", [
+        "systole resource unmanage web",
+      ]),
+    ).action(async (ids: readonly string[], options: ManageFlags) =>
+      (await work()).manageResources(io, options, ids, false),
+    ),
+    selecting(
+      waitVerb("manage", "have the cluster look after resources again", ["systole resource manage web"]),
+    ).action(async (ids: readonly string[], options: ManageFlags) =>
+      (await work()).manageResources(io, options, ids, true),
+    ),
+    ...placeVerbs(io),
+  ];
+}
+
+function placeVerbs(io: CliIo): Command[] {
+  const work = () => import("./update.ts");
+  return [
+    waitVerb("group", "put resources into a group: they run on one node, and start in this order", [
+      "systole resource group site disk address web",
+      "systole resource group site mail --after address",
+    ])
+      .argument("<group>", "its id; it is made if there is none")
+      .argument("<resource...>", "what joins it")
+      .option("--before <member>", "before this member; without it, at the end")
+      .option("--after <member>", "behind this member")
+      .action(async (group: string, ids: readonly string[], options: GroupFlags) =>
+        (await work()).groupResources(io, options, group, ids),
+      ),
+    waitVerb("ungroup", "take a resource out of its group, or dissolve a group", ["systole resource ungroup mail"])
+      .argument("<resource>", "a member, or the group")
+      .action(async (id: string, options: ChangeOptions) => (await work()).ungroupResource(io, options, id)),
+    waitVerb("clone", "run a resource on every node", ["systole resource clone web"])
+      .argument("<resource>", ID)
+      .action(async (id: string, options: ChangeOptions) => (await work()).cloneResource(io, options, id, false)),
+    waitVerb("promotable", "run a resource on every node, and promote one instance", [
+      "systole resource promotable database",
+    ])
+      .argument("<resource>", ID)
+      .action(async (id: string, options: ChangeOptions) => (await work()).cloneResource(io, options, id, true)),
+    planVerb("unclone", "run a cloned resource on one node only", ["systole resource unclone web"])
+      .argument("<resource>", "its id, or that of the clone")
+      .action(async (id: string, options: ChangeOptions) => (await work()).uncloneResource(io, options, id)),
+  ];
+}

@@ -1,0 +1,45 @@
+// Preconditions of `resource restart`: it happens now, and is not known to end with a service that cannot start.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { isRestartDue } from "../../../model/edits/restart.ts";
+import { hasFailedReload } from "../../../model/failed-reload.ts";
+import { clusterStatus } from "../../../model/status.ts";
+import { Related } from "../../../services/controller/planning/related.ts";
+import { refused } from "../../failure.ts";
+import type { Check } from "../../session.ts";
+import { Snapshot } from "../../wait/snapshot.ts";
+import { type Unmanaged, unmanagedIn } from "./deferred-restarts.ts";
+
+export function checkRestart(resources: readonly string[], ignoreFailedReload: boolean): Check {
+  return async (now, next) => {
+    const after = new Snapshot(next, clusterStatus(next, undefined, { epochMs: Date.now() }));
+    const ids = after.partsOf(resources).filter((id) => isRestartDue(next, new Set([id])));
+    refuseDeferred(now, after, ids);
+    if (!ignoreFailedReload) for (const id of ids) refuseFailedReload(after, id);
+  };
+}
+
+function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[]): void {
+  const related = new Related(now);
+  const sets = new Set(ids.map((id) => related.setOf(id)));
+  const unmanaged = unmanagedIn(now, (resource) => sets.has(related.setOf(resource)));
+  const refusal = ({ cause, remedy }: Unmanaged, before = "") =>
+    refused("unmanaged", `Not restarted: ${before}${cause}. ${remedy} first.`);
+  const own = unmanaged.find(({ resource }) => ids.includes(resource));
+  if (own !== undefined) throw refusal(own);
+  if (unmanaged.length === 0) return;
+  for (const id of ids) {
+    const stops = after.planned(id).actions.filter(({ operation }) => operation === "stop");
+    if (after.running(id).every(({ node }) => stops.some((stop) => stop.node === node))) continue;
+    const blocker = unmanaged.find(({ resource }) => related.setOf(resource) === related.setOf(id));
+    if (blocker !== undefined) throw refusal(blocker, `${id} cannot stop before ${blocker.resource}, and `);
+  }
+}
+
+/** What its agent could not reload, it usually cannot start with. */
+function refuseFailedReload(after: Snapshot, id: string): void {
+  const nodes = after.running(id).filter(hasFailedReload);
+  if (nodes.length === 0) return;
+  const text = `Not restarted: the last reload of ${id} failed on ${nodes.map(({ node }) => node).join(" and ")}, so it may not start again. "systole status" shows the error. Correct it, then reload, or restart with --ignore-failed-reload.`;
+  throw refused("reload-failed", text);
+}

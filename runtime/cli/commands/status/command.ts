@@ -1,0 +1,24 @@
+// `systole status`: how the cluster is.
+
+import type { Command } from "commander";
+import type { CliIo } from "../../io.ts";
+import { nodeVerb } from "../../options.ts";
+import type { SessionOptions } from "../../session.ts";
+
+/** The command. */
+export function statusCommand(io: CliIo): Command {
+  return nodeVerb("status", "show nodes, quorum, resources, failures and what happened last", [
+    "systole status",
+    "systole status --watch",
+    "systole status --json | jq .quorum",
+    "systole status --check",
+  ])
+    .option("--watch", "go on showing it as it changes, until Ctrl-C; without a terminal, print events as lines")
+    .option("--full", "show all node attributes, and all details of a missing quorum")
+    .option("--check", "one line for monitoring systems; ends with 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN")
+    .action(async (options: SessionOptions & { watch?: true; check?: true; full?: true }) => {
+      if (options.check) return (await import("./check.ts")).checkStatus(io, options);
+      const { showStatus, watchStatus } = await import("./view.ts");
+      await (options.watch ? watchStatus(io, options) : showStatus(io, options));
+    });
+}

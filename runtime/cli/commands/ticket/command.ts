@@ -1,0 +1,25 @@
+// `systole ticket …`: which of several sites runs what only one of them may run.
+
+import type { Command } from "commander";
+import type { TicketWish } from "../../../model/edits/ticket.ts";
+import type { CliIo } from "../../io.ts";
+import { family, nodeVerb, waitVerb } from "../../options.ts";
+import type { ChangeOptions, SessionOptions } from "../../session.ts";
+
+/** The commands. */
+export function ticketCommand(io: CliIo): Command {
+  const work = () => import("./handlers.ts");
+  const verb = (wish: TicketWish, description: string) =>
+    waitVerb(wish, description, [`systole ticket ${wish} paris`])
+      .argument("<ticket>", "its name")
+      .action(async (name: string, options: ChangeOptions) => (await work()).changeTicket(io, options, name, wish));
+  return family("ticket", "tickets: which site of several may run a service", [
+    nodeVerb("list", "show the tickets, and what needs them", ["systole ticket list"]).action(
+      async (options: SessionOptions) => (await work()).listTickets(io, options),
+    ),
+    verb("grant", "grant a ticket to this cluster; no other site may have it"),
+    verb("revoke", "take a ticket away from this cluster: what needs it stops"),
+    verb("standby", "stop what needs a ticket, and keep the ticket"),
+    verb("activate", "end the standby of a ticket"),
+  ]);
+}

@@ -1,0 +1,17 @@
+// Whether a node is in the ordinary wait for the others after its start. The reason of its view then ends with the steps for a disaster,
+// which nobody should read at every boot.
+
+import { advisesRecoveryAtStart } from "../kernel/quorum/recovery.ts";
+import type { StatusReport } from "../protocol/control/schema.ts";
+
+/** Servers that were switched on together are up within this time of each other. It decides only what the status says. */
+export const ORDINARY_START_MS = 5 * 60_000;
+
+/** The names of the missing voters; undefined when the wait is abnormally long, or an operator has begun a recovery. */
+export function awaitedAtStart({ standing, node, nodes, epochMs, fencingHistory }: StatusReport): string[] | undefined {
+  if (standing === undefined || standing.primary) return undefined;
+  if (!advisesRecoveryAtStart(standing.reason, standing.view) || fencingHistory.length > 0) return undefined;
+  if (epochMs - node.startedEpochMs >= ORDINARY_START_MS) return undefined;
+  const absent = nodes.filter(({ id, votes }) => votes > 0 && !standing.view.members.some((one) => one.id === id));
+  return absent.length === 0 ? undefined : absent.map(({ name }) => name);
+}

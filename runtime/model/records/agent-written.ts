@@ -1,0 +1,60 @@
+// Which permanent values an agent has written, as opposed to an administrator. An agent's value describes the service as it is now ("this replica is
+// current"), so a configuration file must not bring an older one back.
+//
+// The writer is recorded in the id of the nvpair. That needs no new attribute, and every release and Pacemaker keep an id when they change the value.
+
+import { childNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
+import { elementAt } from "../../kernel/cib/version.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { freshId } from "../edits/plan.ts";
+
+const MARK = "systole-agent-";
+
+/**
+ * What widely used OCF agents write (pgsql, mysql, mariadb, redis, db2, rabbitmq-cluster, azure-events, SAPHana). A value that was written under
+ * Pacemaker or an earlier release has no mark, and neither has one that the agent has deleted.
+ */
+const WELL_KNOWN =
+  /^(.+-data-status|.+_REPL_INFO|db2hadr_.+_fal|rmq-node-attr-last-known-.+|azure-events(-az)?_.+|lpa_.+_lpt|hana_.+_site_.+)$/;
+
+/** Whether an nvpair has the mark of an agent. */
+export function isAgentWritten({ attributes }: Element): boolean {
+  return attributes["id"]?.startsWith(MARK) === true;
+}
+
+/** Whether a node attribute or cluster property of this name is known to be an agent's. */
+export function isAgentName(name: string): boolean {
+  return WELL_KNOWN.test(name);
+}
+
+/** The ids that other elements of a configuration refer to, apart from those of resources. */
+export function referencedIds(configuration: Element | undefined, found = new Set<string>()): Set<string> {
+  for (const child of configuration?.children ?? []) {
+    const { id, "id-ref": other, reference } = child.attributes;
+    const target = child.name === "obj_ref" ? id : (other ?? reference);
+    if (target !== undefined) found.add(target);
+    referencedIds(child, found);
+  }
+  return found;
+}
+
+/** The same edits of nvpairs, with the mark on each pair that they create or change. */
+export function markedEdits(cib: Element, edits: readonly CibEdit[]): CibEdit[] {
+  const markedId = (id = ""): string => freshId(cib, `${MARK}${id}`);
+  const marked = (one: Element): Element =>
+    one.name === "nvpair"
+      ? withAttributes(one, { id: markedId(one.attributes["id"]) })
+      : withChildren(one, one.children.map(marked));
+  return edits.flatMap((edit): CibEdit[] => {
+    if (edit.edit === "put") return [{ ...edit, element: marked(edit.element) }];
+    if (edit.edit !== "set") return [edit];
+    const id = edit.path.at(-1)?.id ?? "";
+    if (id.startsWith(MARK) || referencedIds(childNamed(cib, "configuration")).has(id)) return [edit];
+    const attributes = { name: elementAt(cib, edit.path)?.attributes["name"] ?? null, ...edit.attributes };
+    const path = [...edit.path.slice(0, -1), { name: "nvpair", id: markedId(id) }];
+    return [
+      { edit: "delete", path: edit.path },
+      { edit: "set", path, attributes },
+    ];
+  });
+}

@@ -1,0 +1,56 @@
+// The latest report of a monitor (`ResourceReport` of the SDK), as a transient node attribute: every node can read it, also one of an earlier release.
+
+import { given, isRecord } from "../../kernel/objects.ts";
+import { baseId } from "../cib/resources.ts";
+import { oneLine } from "../one-line.ts";
+
+export const REPORT_PREFIX = "systole-report-";
+
+export interface Report {
+  readonly degraded?: string;
+  readonly detail?: string;
+  readonly figures?: Readonly<Record<string, number>>;
+}
+
+/** The instances of a clone share one name. */
+export function reportAttribute(resource: string): string {
+  return `${REPORT_PREFIX}${baseId(resource)}`;
+}
+
+/** Null for a report that says nothing: the attribute is removed. */
+export function reportText({ degraded, detail, figures }: Report): string | null {
+  const text = JSON.stringify({ degraded, detail, figures });
+  return text === "{}" ? null : text;
+}
+
+const MAX_FIGURES = 16;
+const MAX_DETAIL_CHARACTERS = 120;
+const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
+
+/** The report in an attribute's value. Anybody may set an attribute, so what does not have the form is left out. */
+export function readReport(text: string | undefined): Report {
+  const parsed = text === undefined ? undefined : parseJson(text);
+  if (!isRecord(parsed)) return {};
+  const { degraded, detail, figures } = parsed;
+  const numbers = Object.entries(isRecord(figures) ? figures : {})
+    .filter((entry): entry is [string, number] => FIGURE_NAME.test(entry[0]) && Number.isFinite(entry[1]))
+    .slice(0, MAX_FIGURES);
+  return given({
+    degraded: typeof degraded === "string" ? oneLine(degraded) : undefined,
+    detail: typeof detail === "string" ? oneLine(detail, MAX_DETAIL_CHARACTERS) || undefined : undefined,
+    figures: numbers.length === 0 ? undefined : Object.fromEntries(numbers),
+  });
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Attributes in which monitors and replicated agents keep their state. They change all the time, so they cause no attribute alerts. */
+export function isBookkeeping(attribute: string): boolean {
+  return attribute.startsWith(REPORT_PREFIX) || attribute.startsWith("replication-");
+}

@@ -1,0 +1,142 @@
+// The roster: which nodes belong to the cluster, and the state of its key, as two cluster properties in the replicated log.
+//
+// The cluster acts on the roster, not on one node's configuration file, which may be out of date. services/roster/ keeps both in step.
+
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import { Compile } from "typebox/schema";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import type { CibEdit, PathStep } from "../../kernel/messages.ts";
+import { nodeEntrySchema, nodeListSchema } from "../node-list.ts";
+
+export const ROSTER_PROPERTY = "systole-nodes";
+export const KEY_PROPERTY = "systole-key";
+
+const SET: PathStep = { name: "cluster_property_set", id: "systole-cluster" };
+const nodeId = nodeEntrySchema.properties.id;
+
+export const fingerprintSchema = Type.String({ pattern: "^[0-9a-f]{12}$" });
+
+// Both records are open objects: a later release may add members.
+const rosterSchema = Type.Object({
+  /** Counts the changes of `nodes`. */
+  version: Type.Integer({ minimum: 1 }),
+  nodes: nodeListSchema,
+  /** The highest id that a node has ever had. */
+  lastId: nodeId,
+  /** The most recently removed nodes, oldest first. An id stays with its name. */
+  removed: Type.Array(nodeEntrySchema),
+  /** Nodes that have not been members since they were added. They run nothing, so they count as down without a fence. */
+  unstarted: Type.Array(nodeId),
+  /** The file of `node` does not have yet what a command did to these entries. */
+  outdated: Type.Array(Type.Object({ node: nodeId, entries: Type.Array(nodeId) })),
+});
+
+const keyChangeSchema = Type.Object({
+  fingerprint: fingerprintSchema,
+  /**
+   * `learn`: each node stores the new key and accepts it. `use`: all have it, and each sends with it. `forget`: all send with it, and each
+   * deletes the old one. It ends as `done`, or, from `learn` only, as `dropped`.
+   */
+  phase: Type.Enum(["learn", "use", "forget", "done", "dropped"]),
+  /** The cluster made this key, so it may delete it again. One that an administrator has copied to the nodes stays. */
+  generated: Type.Boolean(),
+});
+
+const keyStateSchema = Type.Object({
+  change: Type.Optional(keyChangeSchema),
+  /** Names the only invitation whose token counts. Not a secret. */
+  invitation: Type.Optional(Type.String()),
+});
+
+export type Roster = Static<typeof rosterSchema>;
+export type KeyChange = Static<typeof keyChangeSchema>;
+export type KeyState = Static<typeof keyStateSchema>;
+
+/** Undefined until all members of a primary view run a release that keeps one. */
+export const rosterOf = recordReader(ROSTER_PROPERTY, Compile(rosterSchema));
+
+const readKeyState = recordReader(KEY_PROPERTY, Compile(keyStateSchema));
+const NO_KEY_STATE: KeyState = {};
+
+export function keyStateOf(cib: Element): KeyState {
+  return readKeyState(cib) ?? NO_KEY_STATE;
+}
+
+export function rosterEdit(roster: Roster): CibEdit {
+  return recordEdit(ROSTER_PROPERTY, roster);
+}
+
+export function keyStateEdit(state: KeyState): CibEdit {
+  return recordEdit(KEY_PROPERTY, state);
+}
+
+export function isUnderWay(change: KeyChange | undefined): change is KeyChange & { phase: "learn" | "use" | "forget" } {
+  return change !== undefined && change.phase !== "done" && change.phase !== "dropped";
+}
+
+/** The ids of the entries that a node has yet to write to its file. */
+export function outdatedEntries({ outdated }: Roster, node: NodeId): readonly NodeId[] {
+  return outdated.find((one) => one.node === node)?.entries ?? [];
+}
+
+/** Changes of the nodes or the key that are not complete, in sentences. */
+export function pendingRosterChanges(cib: Element): string[] {
+  const roster = rosterOf(cib);
+  const { change } = keyStateOf(cib);
+  const pending = roster === undefined ? [] : roster.outdated.map((one) => outdatedText(roster, one));
+  return isUnderWay(change) ? [...pending, keyChangeText(change)] : pending;
+}
+
+function outdatedText({ nodes, removed }: Roster, { node, entries }: Roster["outdated"][number]): string {
+  const nameOf = (id: NodeId) => [...nodes, ...removed].find((one) => one.id === id)?.name ?? `node ${id}`;
+  const changes = entries.map(
+    (id) => `${nameOf(id)} ${nodes.some((one) => one.id === id) ? "added or changed" : "removed"}`,
+  );
+  return `The configuration file of ${nameOf(node)} has an old list of nodes (${changes.join(", ")}). ${nameOf(node)} updates it when it is online; if it is, "systole events" says why it cannot.`;
+}
+
+function keyChangeText({ fingerprint, phase }: KeyChange): string {
+  const next =
+    phase === "learn"
+      ? "It is rolled back unless every node receives the key."
+      : "It completes when every node has been online. Until then the old key is accepted, too.";
+  return `The change to the cluster key ${fingerprint} is under way. ${next}`;
+}
+
+function pairStep(property: string): PathStep {
+  return { name: "nvpair", id: property.replace("systole", "systole-cluster") };
+}
+
+function recordEdit(property: string, record: Roster | KeyState): CibEdit {
+  const path = [{ name: "configuration" }, { name: "crm_config" }, SET, pairStep(property)];
+  return { edit: "set", path, attributes: { name: property, value: JSON.stringify(record) } };
+}
+
+/** The same element gives the same object, so callers may compare records by identity. What cannot be read counts as absent. */
+function recordReader<Value>(
+  property: string,
+  validator: { Check(value: unknown): value is Value },
+): (cib: Element) => Value | undefined {
+  const { id } = pairStep(property);
+  const parsed = new WeakMap<Element, Value | undefined>();
+  return (cib) => {
+    const set = childNamed(childNamed(childNamed(cib, "configuration"), "crm_config"), SET.name, SET.id);
+    const pair = childNamed(set, "nvpair", id);
+    if (pair === undefined) return undefined;
+    if (!parsed.has(pair)) {
+      const value = parseJson(pair.attributes["value"] ?? "");
+      parsed.set(pair, validator.Check(value) ? value : undefined);
+    }
+    return parsed.get(pair);
+  };
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,178 @@
+// The state in the configuration that safety depends on. It describes the cluster as it is now, so an older configuration must not bring back an older
+// value: not `cib apply`, `config apply`, `undo` or `restore`. This is the one list of such state. services/guard.ts enforces it for every change.
+
+import { diffElements } from "../../kernel/cib/diff.ts";
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { stepOf } from "../../kernel/cib/version.ts";
+import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { hasServices } from "../watchdog.ts";
+import { NOTES } from "./cluster-stop.ts";
+import { CUT_OFF, KEPT_SERVICES, KEPT_STATE, LAST_BOOT, WATCHDOG_PROMISE } from "./node-records.ts";
+import { LOCK_PREFIX } from "./plugin-lock.ts";
+import { KEY_PROPERTY, ROSTER_PROPERTY } from "./roster.ts";
+
+/** One kind of safety state: a cluster property or a permanent node attribute. */
+export interface SafetyKind {
+  readonly of: "cluster" | "node";
+  /** The name of the nvpair. One that ends with "-" is a prefix. */
+  readonly name: string;
+  /** Only the cluster writes it, and this is what to do instead. Without this, an edit that addresses the nvpair itself may change it. */
+  readonly instead?: string;
+  /** A cluster that has no state of its own takes it from a backup: an old value does no harm there. */
+  readonly fromBackup?: true;
+  /** Its absence is safe, so a change may drop it. */
+  readonly mayVanish?: true;
+}
+
+/** The plugins that the cluster has agreed on (plugin-lock.ts). */
+export const PLUGIN_LOCK: SafetyKind = { of: "cluster", name: LOCK_PREFIX, fromBackup: true };
+
+/** Of the shared records of resources (shared-record.ts). */
+export const RECORD_PREFIX = "systole-record-";
+
+export const SAFETY_STATE: readonly SafetyKind[] = [
+  {
+    of: "node",
+    name: CUT_OFF,
+    fromBackup: true,
+    instead: 'It is removed when the machine has rebooted, or by "systole fence confirm".',
+  },
+  { of: "node", name: KEPT_SERVICES, fromBackup: true, instead: "It is removed when the services have been probed." },
+  { of: "node", name: KEPT_STATE, instead: "It is removed when the node is back and has been probed." },
+  { of: "node", name: LAST_BOOT, instead: "It follows the boots of the machine." },
+  { of: "node", name: WATCHDOG_PROMISE, instead: "Each node sets it while its watchdog is armed." },
+  PLUGIN_LOCK,
+  // services/judgement.ts checks each step of these two.
+  { of: "cluster", name: "systole-voters", fromBackup: true },
+  { of: "cluster", name: "systole-arbiter", fromBackup: true },
+  { of: "cluster", name: ROSTER_PROPERTY, instead: 'Use "systole member add" or "systole member remove".' },
+  { of: "cluster", name: KEY_PROPERTY, instead: 'Use "systole key change" or "systole cluster invite".' },
+  // An old copy would name replicas as in sync that have fallen behind since.
+  { of: "cluster", name: RECORD_PREFIX },
+  // An old copy would let `cluster start` take an unclean node for one that has stopped cleanly.
+  { of: "cluster", name: NOTES.ending, mayVanish: true },
+  { of: "cluster", name: NOTES.empty, mayVanish: true },
+];
+
+/** Undefined for an ordinary property or attribute. */
+export function safetyKindOf(of: SafetyKind["of"], name: string): SafetyKind | undefined {
+  const isNamed = (kind: SafetyKind) => (kind.name.endsWith("-") ? name.startsWith(kind.name) : name === kind.name);
+  return SAFETY_STATE.find((kind) => kind.of === of && isNamed(kind));
+}
+
+/** One nvpair of safety state in a CIB. */
+export interface SafetyRecord {
+  readonly kind: SafetyKind;
+  readonly name: string;
+  /** The same for the same record in another CIB. */
+  readonly key: string;
+  /** The <node> that has it. */
+  readonly node: Element | undefined;
+  readonly pair: Element;
+  /** Of the nvpair. */
+  readonly path: CibPath;
+}
+
+const CONFIGURATION = { name: "configuration" };
+
+function recordsIn(owner: Element | undefined, of: SafetyKind["of"], above: CibPath): SafetyRecord[] {
+  const sets = childrenNamed(owner, of === "node" ? "instance_attributes" : "cluster_property_set");
+  return sets.flatMap((set) =>
+    set.children.flatMap((pair) => {
+      const { name = "" } = pair.attributes;
+      const kind = safetyKindOf(of, name);
+      const node = of === "node" ? owner : undefined;
+      const key = `${node?.attributes["id"] ?? ""} ${name}`;
+      return kind === undefined ? [] : [{ kind, name, key, node, pair, path: [...above, stepOf(set), stepOf(pair)] }];
+    }),
+  );
+}
+
+function nodesOf(cib: Element): readonly Element[] {
+  return childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
+}
+
+/** All safety state of a CIB. */
+export function safetyRecords(cib: Element): readonly SafetyRecord[] {
+  const properties = childNamed(childNamed(cib, "configuration"), "crm_config");
+  return [
+    ...recordsIn(properties, "cluster", [CONFIGURATION, { name: "crm_config" }]),
+    ...nodesOf(cib).flatMap((node) => recordsIn(node, "node", [CONFIGURATION, { name: "nodes" }, stepOf(node)])),
+  ];
+}
+
+function contentOf(records: readonly SafetyRecord[], key: string): string {
+  return JSON.stringify(records.filter((record) => record.key === key).map(({ pair }) => pair.attributes["value"]));
+}
+
+/** The records in which two CIBs differ, as each of them has them. */
+export function safetyChanges(running: Element, wanted: Element): { from: SafetyRecord[]; to: SafetyRecord[] } {
+  const [before, after] = [safetyRecords(running), safetyRecords(wanted)];
+  const differs = (record: SafetyRecord) => contentOf(before, record.key) !== contentOf(after, record.key);
+  return { from: before.filter(differs), to: after.filter(differs) };
+}
+
+/** The edits that give a CIB with the records `present` the records `wanted` instead. */
+export function recordEdits(
+  cib: Element,
+  present: readonly SafetyRecord[],
+  wanted: readonly SafetyRecord[],
+): CibEdit[] {
+  const isReplaced = ({ path }: SafetyRecord) =>
+    wanted.some((one) => JSON.stringify(one.path) === JSON.stringify(path));
+  const removals = present
+    .filter((record) => !isReplaced(record))
+    .map(({ path }): CibEdit => ({ edit: "delete", path }));
+  const additions = wanted.flatMap(({ node, pair, path }): CibEdit[] => {
+    const { id, uname } = node?.attributes ?? {};
+    const isMissing = uname !== undefined && !nodesOf(cib).some(({ attributes }) => attributes["id"] === id);
+    const { name = "", value = "" } = pair.attributes;
+    const record: CibEdit = { edit: "set", path, attributes: { name, value } };
+    return isMissing ? [{ edit: "set", path: path.slice(0, -2), attributes: { uname } }, record] : [record];
+  });
+  return [...removals, ...additions];
+}
+
+/** A cluster in which nobody has configured a service or a plugin yet takes the plugin lock of a file or a backup. */
+export function isEmptyCluster(cib: Element): boolean {
+  return !hasServices(cib) && !safetyRecords(cib).some(({ kind }) => kind === PLUGIN_LOCK);
+}
+
+/** A CIB with the safety state of another one. */
+export interface KeptState {
+  readonly cib: Element;
+  /** The names of what `wanted` would have changed, sorted. */
+  readonly kept: readonly string[];
+}
+
+/** `wanted` with the safety state of `running`, except for the records that `mayChange`. */
+export function keepSafetyState(
+  wanted: Element,
+  running: Element,
+  mayChange: (record: SafetyRecord) => boolean = () => false,
+): KeptState {
+  const { from, to } = safetyChanges(running, wanted);
+  const isGuarded = (record: SafetyRecord) =>
+    !mayChange(record) && !(record.kind === PLUGIN_LOCK && isEmptyCluster(running));
+  const unwanted = to.filter(isGuarded);
+  const isDropped = (record: SafetyRecord) =>
+    record.kind.mayVanish === true && !to.some((one) => one.key === record.key);
+  const restored = from.filter((record) => isGuarded(record) && !isDropped(record));
+  const edited = applyEdits(wanted, recordEdits(wanted, unwanted, restored));
+  // The records were in a CIB, so they fit into one; if they do not, nothing of `wanted` is taken.
+  const cib = edited.ok ? edited.cib : running;
+  return { cib, kept: [...new Set([...unwanted, ...restored].map(recordName))].sort() };
+}
+
+/** Whether two configurations differ in nothing but what the cluster records by itself. */
+export function differsOnlyInRecords(earlier: Element, now: Element): boolean {
+  const { cib } = keepSafetyState(earlier, now, ({ kind }) => kind === PLUGIN_LOCK);
+  const [was, is] = [cib, now].map((document) => childNamed(document, "configuration"));
+  return was !== undefined && is !== undefined && diffElements(was, is).length === 0;
+}
+
+/** For people. */
+export function recordName({ name, node }: SafetyRecord): string {
+  return node === undefined ? name : `${name} of ${node.attributes["uname"] ?? node.attributes["id"]}`;
+}

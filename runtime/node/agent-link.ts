@@ -1,0 +1,40 @@
+// Between the node machine and the resource agents of this node, apart from operations.
+
+import { randomUUID } from "node:crypto";
+import type { Waiters } from "../os/waiters.ts";
+import type { AgentRequest, NodeInput, RequestOutcome } from "../services/messages.ts";
+import { RECORD_DIFFERS } from "../services/shared-records.ts";
+
+export class AgentLink {
+  readonly #input: (input: NodeInput) => void;
+  readonly #answers: Waiters<RequestOutcome>;
+
+  constructor(input: (input: NodeInput) => void, answers: Waiters<RequestOutcome>) {
+    this.#input = input;
+    this.#answers = answers;
+  }
+
+  /** Runs an operator action or a veto. */
+  ask(request: AgentRequest): Promise<RequestOutcome> {
+    return this.#answerTo(request.id, { type: "agent-request", request });
+  }
+
+  /** Compare and swap of a resource's shared record. Rejects without quorum, and when the outcome is unknown. */
+  async replaceRecord(resource: string, expected: string | undefined, value: string): Promise<boolean> {
+    const id = randomUUID();
+    const answer = await this.#answerTo(id, { type: "record-replace", id, resource, expected, value });
+    if (answer.outcome === "refused" && answer.code !== RECORD_DIFFERS) throw new Error(answer.reason);
+    return answer.outcome === "done";
+  }
+
+  /** An agent wants its next recurring monitor early. */
+  recheck(resource: string, afterMs: number): void {
+    this.#input({ type: "recheck", resource, afterMs });
+  }
+
+  #answerTo(id: string, input: NodeInput): Promise<RequestOutcome> {
+    const answer = this.#answers.wait(id);
+    this.#input(input);
+    return answer;
+  }
+}

@@ -1,0 +1,30 @@
+// A list of nodes as datagrams, one node in each, for a peer that is outside of the sender's view and so has no channel to it.
+
+import type { NodeList } from "../../model/node-list.ts";
+import type { Configured } from "../../protocol/peer/roster-announcement.ts";
+import { type Announcement, LEVEL_OF_ROSTER } from "../../services/roster/contract.ts";
+
+/** The datagrams for a receiver of this feature level. */
+export function piecesOf({ nodes, version }: Announcement, incarnation: number, level: number): Configured[] {
+  const common = { type: "configured", incarnation, of: nodes.length } as const;
+  return nodes.map((node, index) => ({ ...common, index, node, ...(level >= LEVEL_OF_ROSTER ? { version } : {}) }));
+}
+
+/** Reassembles the announcements of one sender. */
+export class AnnouncementAssembler {
+  #nodes: (NodeList[number] | undefined)[] = [];
+  #source = "";
+
+  /** The announcement, when it is complete. */
+  add({ incarnation, version = 0, index, of, node }: Configured): Announcement | undefined {
+    const source = `${incarnation} ${version} ${of}`;
+    // Lists without a version cannot be told apart, so their pieces count for one round only.
+    if (source !== this.#source || (version === 0 && index === 0)) this.#nodes = Array.from({ length: of });
+    this.#source = source;
+    if (index < of) this.#nodes[index] = node;
+    const nodes = this.#nodes.filter((one) => one !== undefined);
+    if (nodes.length < of) return undefined;
+    this.#source = "";
+    return { version, nodes };
+  }
+}

@@ -1,0 +1,78 @@
+// The text of a configuration file. A change of the nodes leaves the rest of it as it is: people write and read this file, too.
+
+import { createHash } from "node:crypto";
+import { parse } from "@humanwhocodes/momoa";
+import { assert } from "../../kernel/assert.ts";
+import type { NodeList } from "../../model/node-list.ts";
+import type { ConfiguredNode } from "./config.ts";
+
+/** A value on one line, with blanks as people write them. */
+function onOneLine(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(onOneLine).join(", ")}]`;
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  const members = Object.entries(value).map(([key, member]) => `${JSON.stringify(key)}: ${onOneLine(member)}`);
+  return `{ ${members.join(", ")} }`;
+}
+
+/** The text of a new file: one line for each key that has a value, and for each node. */
+export function nodeFileText(content: object): string {
+  const lines = Object.entries(content)
+    .filter(([, value]) => value !== undefined)
+    .map(([key, value]) => {
+      const isList = key === "nodes" && Array.isArray(value);
+      const text = isList ? `[\n${value.map((node) => `    ${onOneLine(node)}`).join(",\n")}\n  ]` : onOneLine(value);
+      return `  ${JSON.stringify(key)}: ${text}`;
+    });
+  return `{\n${lines.join(",\n")}\n}\n`;
+}
+
+/** The text with these nodes. It has a list of nodes already. */
+export function withNodes(text: string, nodes: NodeList): string {
+  return replaced(text, "nodes", (indent) => listText(nodes, indent));
+}
+
+/** The text as another node of the list has it. */
+export function withNode(text: string, name: string): string {
+  return replaced(text, "node", () => JSON.stringify(name));
+}
+
+function replaced(text: string, key: "node" | "nodes", valueText: (indent: string) => string): string {
+  const { body } = parse(text, { ranges: true });
+  const member =
+    body.type === "Object"
+      ? body.members.find(({ name }) => (name.type === "String" ? name.value : name.name) === key)
+      : undefined;
+  const range = member?.value.range;
+  assert(range !== undefined, "a configuration without this key is refused before");
+  const lineStart = text.lastIndexOf("\n", range[0]) + 1;
+  const indent = /^\s*/.exec(text.slice(lineStart))?.[0] ?? "";
+  return `${text.slice(0, range[0])}${valueText(indent)}${text.slice(range[1])}`;
+}
+
+/** A node's list as a file has it. */
+export function listOf(nodes: readonly ConfiguredNode[]): NodeList {
+  return nodes.map(({ id, name, votes, links }) => ({
+    id,
+    name,
+    ...(votes === 1 ? {} : { votes }),
+    links: links.map(({ address, port }) => ({ address, port })),
+  }));
+}
+
+/** One line for each node. */
+function listText(nodes: NodeList, indent: string): string {
+  const lines = nodes.map((node) => `${indent}  ${nodeText(node)}`);
+  return `[\n${lines.join(",\n")}\n${indent}]`;
+}
+
+/** As nodes of feature levels 3 and 4 name an outdated list. */
+export function listFingerprint(nodes: NodeList): string {
+  return createHash("sha256").update(listText(nodes, "")).digest("hex");
+}
+
+/** The members in the order in which people write them. */
+function nodeText({ id, name, votes, links }: NodeList[number]): string {
+  const said = votes === undefined ? "" : `"votes": ${votes}, `;
+  const ways = links.map(({ address, port }) => `{ "address": ${JSON.stringify(address)}, "port": ${port} }`);
+  return `{ "id": ${id}, "name": ${JSON.stringify(name)}, ${said}"links": [${ways.join(", ")}] }`;
+}

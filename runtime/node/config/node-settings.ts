@@ -1,0 +1,176 @@
+// The host's side of the roster (services/roster/): carries out its orders on the configuration file, the key files and the transport, and
+// reports what the files say afterwards. Also takes the steps that other nodes ask for directly.
+
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { given } from "../../kernel/objects.ts";
+import { endpointsOf, mergeLists, type NodeList, votesOf } from "../../model/node-list.ts";
+import { replaceFile, tryReplacing } from "../../os/atomic-file.ts";
+import { errorText } from "../../os/errors.ts";
+import type { SettingsStep } from "../../protocol/peer/settings.ts";
+import type { RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
+import type { SealKeys } from "../network/encryption.ts";
+import type { PulseLink } from "../network/worker-link.ts";
+import { pulsePeers } from "../network/worker-settings.ts";
+import { Turns } from "./change-lock.ts";
+import { type NodeConfig, parseConfig, readConfigText } from "./config.ts";
+import { keyFingerprint } from "./key.ts";
+import type { KeyFiles } from "./key-files.ts";
+import { listFingerprint, listOf, withNodes } from "./node-file.ts";
+
+export interface NodeSettingsDeps {
+  readonly config: NodeConfig;
+  readonly keys: KeyFiles;
+  readonly pulse: Pick<PulseLink, "configure" | "announce" | "notifyRemoved" | "takesPeers">;
+}
+
+/** Why something was not done, to be read after the name of the node; undefined when it was. */
+type Problem = string | undefined;
+
+export class NodeSettings {
+  readonly #deps: NodeSettingsDeps;
+  readonly #turns = new Turns();
+  #report: (input: RosterHostInput) => void = () => undefined;
+  /** The pulse takes one change at a time. */
+  #queue: Promise<unknown> = Promise.resolve();
+  /** The file as this node has read or written it. An administrator's edit counts from the next start. */
+  #file: NodeConfig["nodes"];
+  #removed: NodeList = [];
+  /** Those that the pulse has. */
+  #keys: SealKeys;
+
+  constructor(deps: NodeSettingsDeps) {
+    this.#deps = deps;
+    this.#file = [...deps.config.nodes];
+    this.#keys = deps.keys.read();
+  }
+
+  start(report: (input: RosterHostInput) => void): void {
+    this.#report = report;
+    this.#reportFiles(undefined);
+  }
+
+  perform(order: RosterOrder): void {
+    const { keys, pulse } = this.#deps;
+    switch (order.order) {
+      case "use-nodes":
+        this.#removed = order.removed;
+        this.#useNodes(order.nodes);
+        this.#carryOut(() => this.#configurePulse(this.#keys));
+        break;
+      case "write-nodes":
+        this.#carryOut(() => this.#writeEntries(order.entries, order.nodes));
+        break;
+      case "key":
+        this.#carryOut(() => keys[order.step](order.fingerprint) ?? this.#configurePulse(keys.read()));
+        break;
+      case "announce":
+        pulse.announce(order);
+        break;
+      case "notify-removed":
+        pulse.notifyRemoved(order.node, order.version);
+        break;
+    }
+  }
+
+  /** Never rejects. Nodes of this release ask for `check` and `learn` only; earlier ones lead a whole change by such steps. */
+  async take(step: SettingsStep): Promise<Problem> {
+    if (step.what === "turn") return this.#turns.take(step);
+    const problem = await this.#enqueue(() => (step.what === "key" ? this.#takeKey(step) : this.#takeNodes(step)));
+    if (step.step !== "check") this.#reportFiles(undefined);
+    return problem;
+  }
+
+  #carryOut(work: () => Problem | Promise<Problem>): void {
+    void this.#enqueue(work).then((problem) => this.#reportFiles(problem));
+  }
+
+  #enqueue(work: () => Problem | Promise<Problem>): Promise<Problem> {
+    const done = this.#queue.then(work).catch(errorText);
+    this.#queue = done;
+    return done;
+  }
+
+  #reportFiles(problem: Problem): void {
+    const { key, otherKey } = this.#keys;
+    const fingerprints = { key: keyFingerprint(key), ...given({ otherKey: otherKey && keyFingerprint(otherKey) }) };
+    const files = { nodes: listOf(this.#file), ...fingerprints };
+    const { takesPeers } = this.#deps.pulse;
+    this.#report({ type: "roster", report: "files", files, takesPeers, ...given({ problem }) });
+  }
+
+  /** In place: every part of the node reads this one list. */
+  #useNodes(list: NodeList): void {
+    const { nodes } = this.#deps.config;
+    const used = list.map((node) => {
+      const place = this.#file.find(({ id, name }) => id === node.id && name === node.name)?.place;
+      return { ...node, votes: votesOf(node), ...given({ place }) };
+    });
+    nodes.splice(0, nodes.length, ...used);
+  }
+
+  /** Leaves the other entries as they are on the disk, where somebody may have edited them since the start. */
+  #writeEntries(entries: readonly NodeId[], nodes: NodeList): Problem {
+    const changed = nodes.filter(({ id }) => entries.includes(id));
+    const rewrite = (list: NodeConfig["nodes"]) =>
+      mergeLists(
+        changed,
+        listOf(list).filter(({ id }) => !entries.includes(id)),
+      );
+    const { file } = this.#deps.config;
+    const text = readConfigText(file);
+    const written = withNodes(text, rewrite(parseConfig(text, file).nodes));
+    parseConfig(written, file);
+    const known = parseConfig(withNodes(text, rewrite(this.#file)), file).nodes;
+    replaceFile(file, written);
+    this.#setFile(known);
+    return undefined;
+  }
+
+  #setFile(nodes: NodeConfig["nodes"]): void {
+    this.#file = nodes;
+    this.#useNodes(listOf(this.#deps.config.nodes));
+  }
+
+  #takeNodes(step: Extract<SettingsStep, { what: "nodes" }>): Problem {
+    const { config, pulse } = this.#deps;
+    if (step.step === "renew" && !step.insteadOf.includes(listFingerprint(listOf(this.#file)))) return undefined;
+    if (!pulse.takesPeers) {
+      return `its nodes talk through ${config.transport.name}, which has its own list of nodes. Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
+    }
+    const present = readConfigText(config.file);
+    // Somebody may have edited it since the start. This says what is wrong with it.
+    parseConfig(present, config.file);
+    const text = withNodes(present, step.nodes);
+    const next = parseConfig(text, config.file);
+    if (next.self.id !== config.self.id || `${endpointsOf(next.self)}` !== `${endpointsOf(config.self)}`)
+      return `its own id or address would change. Change them in ${config.file}, and start it again`;
+    if (step.step === "check") tryReplacing(config.file, text);
+    else {
+      replaceFile(config.file, text);
+      this.#setFile(next.nodes);
+    }
+    return undefined;
+  }
+
+  async #takeKey({ step, fingerprint, key }: Extract<SettingsStep, { what: "key" }>): Promise<Problem> {
+    const { keys } = this.#deps;
+    const problem =
+      step === "learn"
+        ? keys.learn(fingerprint, key === undefined ? undefined : Buffer.from(key, "hex"))
+        : keys[step](fingerprint);
+    return problem ?? (await this.#configurePulse(keys.read()));
+  }
+
+  async #configurePulse(keys: SealKeys): Promise<Problem> {
+    const { config, pulse } = this.#deps;
+    // A backend with its own list of nodes is opened once, for the file. The other nodes of the roster can still be fenced.
+    const peers = pulsePeers(pulse.takesPeers ? config.nodes : this.#file, config.self.id);
+    const removed = pulsePeers(
+      this.#removed.map((node) => ({ ...node, votes: 0 })),
+      config.self.id,
+    );
+    const problem = await pulse.configure({ ...keys, peers, removed });
+    if (problem === undefined) this.#keys = keys;
+    return problem;
+  }
+}

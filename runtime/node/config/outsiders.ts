@@ -1,0 +1,71 @@
+// In the pulse's thread: what a node says about the roster to peers outside of its view, and what it receives from such peers.
+
+import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import { given } from "../../kernel/objects.ts";
+import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
+import { LEVEL_OF_ROSTER } from "../../services/roster/contract.ts";
+import type { AnnounceOrder, FromPulse } from "../network/worker-protocol.ts";
+import { AnnouncementAssembler, piecesOf } from "./announcements.ts";
+
+/** From this feature level on, a node takes an announced list. */
+const LEVEL_OF_ANNOUNCEMENTS = 3;
+
+/** A removed node sends on every link with each heartbeat. */
+const REPORT_INTERVAL_MS = 250;
+
+export interface OutsidersDeps {
+  readonly incarnation: Incarnation;
+  /** The feature level of a peer that is reachable; undefined for all others. */
+  readonly levelOf: (node: NodeId) => number | undefined;
+  /** On all links. */
+  readonly send: (to: NodeId, datagram: RosterDatagram) => void;
+  readonly report: (report: Extract<FromPulse, { type: "roster" }>) => void;
+}
+
+export class Outsiders {
+  readonly #deps: OutsidersDeps;
+  readonly #assemblers = new Map<NodeId, AnnouncementAssembler>();
+  readonly #removed = new Map<NodeId, { readonly incarnation: Incarnation; readonly reportedMs: number }>();
+
+  constructor(deps: OutsidersDeps) {
+    this.#deps = deps;
+  }
+
+  announce({ announcement, to, toOlder }: Omit<AnnounceOrder, "order">): void {
+    const { incarnation, levelOf, send } = this.#deps;
+    for (const node of to) {
+      const level = levelOf(node) ?? 0;
+      if (level < (toOlder ? LEVEL_OF_ANNOUNCEMENTS : LEVEL_OF_ROSTER)) continue;
+      for (const piece of piecesOf(announcement, incarnation, level)) send(node, piece);
+    }
+  }
+
+  /**
+   * Something has come from the address of a removed node. Incarnation 0: it has an old key. It cannot read the notice then, but sees that
+   * this node is running.
+   */
+  receivedFromRemoved(node: NodeId, incarnation: Incarnation, nowMs: number): void {
+    if (nowMs - (this.#removed.get(node)?.reportedMs ?? Number.NEGATIVE_INFINITY) < REPORT_INTERVAL_MS) return;
+    this.#removed.set(node, { incarnation, reportedMs: nowMs });
+    this.#deps.report({ type: "roster", report: "removed-node-runs", node });
+  }
+
+  notifyRemoved(node: NodeId, version?: number): void {
+    const of = this.#removed.get(node)?.incarnation;
+    if (of !== undefined)
+      this.#deps.send(node, { type: "removed", incarnation: this.#deps.incarnation, of, ...given({ version }) });
+  }
+
+  receive(from: NodeId, datagram: RosterDatagram): void {
+    const { incarnation, report } = this.#deps;
+    if (datagram.type === "removed") {
+      const { of, version } = datagram;
+      if (of === incarnation) report({ type: "roster", report: "removed", by: from, ...given({ version }) });
+      return;
+    }
+    const assembler = this.#assemblers.get(from) ?? new AnnouncementAssembler();
+    this.#assemblers.set(from, assembler);
+    const announcement = assembler.add(datagram);
+    if (announcement !== undefined) report({ type: "roster", report: "announcement", announcement });
+  }
+}

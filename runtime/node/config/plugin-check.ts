@@ -1,0 +1,70 @@
+// Loads the plugins of a configuration as a node would, for `systole node --check`. No function of a plugin is called, so no socket is
+// opened, and the node's state directory is not touched.
+
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { PLUGIN_ERRORS } from "../../../sdk/errors.ts";
+import { referenceOf } from "../../model/plugin-kinds.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { importTransport } from "../../plugin-host/catalogue/loader.ts";
+import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
+import { readParameters } from "../../plugin-host/catalogue/parameters.ts";
+import { resolveSecrets } from "../../plugin-host/catalogue/secret-references.ts";
+import { PluginError } from "../../plugin-host/plugin-error.ts";
+import { openResidents } from "../../plugin-host/sandbox/residents.ts";
+import { transportLoader } from "../../plugin-host/transports.ts";
+import type { NodeConfig } from "./config.ts";
+
+/** These parameters are in the node's file, so the usual advice to correct the CIB would mislead. */
+function checkParameters(
+  schema: Manifest["parameters"],
+  given: Readonly<Record<string, unknown>>,
+  who: string,
+  key: string,
+): void {
+  try {
+    readParameters(schema, resolveSecrets(given, who).given, who);
+  } catch (error) {
+    if (!(error instanceof PluginError)) throw error;
+    const advice = `Correct ${key} in the node's configuration file.`;
+    throw new SystoleError("plugin-invalid", error.message.replace(PLUGIN_ERRORS["plugin-parameters"], advice));
+  }
+}
+
+/**
+ * Returns the plugins that have full trust.
+ * @throws SystoleError `plugin-invalid`
+ */
+export async function checkConfiguredPlugins(config: NodeConfig): Promise<readonly string[]> {
+  const folder = await mkdtemp(join(tmpdir(), "systole-check-"));
+  const { plugins, trustedPlugins, baseDirectory: pluginsBase, sandbox: policy, transport } = config;
+  const sources = { plugins, trustedPlugins, pluginsBase };
+  const residents = openResidents({
+    ...{ ...sources, policy, bundleFolder: join(folder, "bundles"), folder: join(folder, "empty") },
+    ...{ log: () => undefined, onEvent: () => undefined },
+  });
+  try {
+    const found = await transportLoader({ ...sources, stateDirectory: folder }).find("transport", transport.name);
+    const { manifest } = await importTransport(found.source);
+    const who = `transport-${transport.name} (${transport.name})`;
+    checkParameters(manifest.parameters, transport.parameters, who, "transport.parameters");
+    if (config.arbiter !== undefined) {
+      const { plugin, parameters } = config.arbiter;
+      const arbiter = await residents.load("arbiter", plugin);
+      checkParameters(arbiter.manifest.parameters, parameters, `arbiter (${plugin})`, "quorum.arbiter.parameters");
+    }
+    const all = await residents.configured();
+    const problems = all.flatMap(({ problem }) => problem?.message ?? []);
+    if (problems.length > 0) {
+      const text = `The node would start without ${problems.length} of its plugins. ${problems.join(" ")}`;
+      throw new SystoleError("plugin-invalid", text);
+    }
+    return all.flatMap(({ kind, name, trust }) => (trust === "full trust" && kind ? [referenceOf(kind, name)] : []));
+  } catch (error) {
+    throw error instanceof PluginError ? new SystoleError("plugin-invalid", error.message) : error;
+  } finally {
+    await residents.close();
+    await rm(folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,107 @@
+// What can be wrong with the machine of a node: full disk, limits of systemd, narrow links, names, watchdog. Each finding comes with a command.
+
+import { existsSync, readFileSync } from "node:fs";
+import { networkInterfaces } from "node:os";
+import type { Element } from "../../kernel/cib/element.ts";
+import { watchdogUse } from "../../model/watchdog.ts";
+import { withDeadline } from "../../os/deadline.ts";
+import { runCommand } from "../../os/programs/run.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
+import { freeMiB, LOW_SPACE_MIB } from "./disk-space.ts";
+import { ownUnit, unitFindings } from "./own-unit.ts";
+
+/** The largest datagram of the pulse, and so the payload that must arrive in one piece. */
+const DATAGRAM_BYTES = 1_232;
+/** Of IPv6 and UDP. */
+const HEADER_BYTES = 48;
+/** A datagram that passes wherever anything does. */
+const SMALL_BYTES = 56;
+/** One program that hangs must not cost the whole checkup (checkup-exchange.ts). */
+const PROGRAM_TIMEOUT_MS = 4_000;
+const MAX_LINKS_TRIED = 64;
+
+/** What is examined. */
+export type ExaminedNode = Pick<NodeConfig, "self" | "nodes" | "stateDirectory" | "watchdog">;
+
+/** Everything at the same time. Never rejects: what cannot be examined is left out. */
+export async function examine(node: ExaminedNode, cib: Element): Promise<readonly Finding[]> {
+  const unit = unitFindings((words) => output("systemctl", ...words), ownUnit());
+  const parts = [space(node.stateDirectory), unit, links(node), names(node), watchdog(node, cib)];
+  const settled = await Promise.allSettled(parts);
+  return settled.flatMap((part) => (part.status === "fulfilled" ? part.value : []));
+}
+
+async function space(folder: string): Promise<readonly Finding[]> {
+  const free = await freeMiB(folder);
+  if (free >= LOW_SPACE_MIB) return [];
+  const text = `Only ${Math.round(free)} MiB are free where ${folder} is. A node whose disk is full leaves the cluster.`;
+  return [{ topic: "space", text, command: `df -h ${folder}` }];
+}
+
+/** Datagrams of full size must arrive on each link. Where nothing answers a ping, nothing is known. */
+async function links({ self, nodes }: ExaminedNode): Promise<readonly Finding[]> {
+  const ways = nodes
+    .filter(({ id }) => id !== self.id)
+    .flatMap((peer) =>
+      peer.links.map(({ address }, index) => ({ peer, address, own: self.links[index]?.address ?? "" })),
+    );
+  const found = await Promise.all(ways.slice(0, MAX_LINKS_TRIED).map((way) => narrow(way)));
+  return found.flat();
+}
+
+async function narrow(way: { peer: ConfiguredNode; address: string; own: string }): Promise<readonly Finding[]> {
+  const { peer, address, own } = way;
+  const passes = (bytes: number) => {
+    const words = ["-n", "-q", "-c", "2", "-i", "0.2", "-W", "1", "-M", "do", "-s", `${bytes}`, "-I", own, address];
+    return output("ping", ...words).then(
+      () => true,
+      () => false,
+    );
+  };
+  if ((await passes(DATAGRAM_BYTES)) || !(await passes(SMALL_BYTES))) return [];
+  const text = `Datagrams of ${DATAGRAM_BYTES} bytes do not arrive at ${peer.name} (${address}), and small ones do. The cluster then fails when it has more to say. Set the same MTU on the whole way.`;
+  return [{ topic: "links", text, command: widening(own) ?? `tracepath -n ${address}` }];
+}
+
+/** Where this machine's own interface is the narrow place: what makes it wide enough. */
+function widening(own: string): string | undefined {
+  const [device = ""] =
+    Object.entries(networkInterfaces()).find(([, all]) => all?.some((one) => one.address === own)) ?? [];
+  const file = `/sys/class/net/${device}/mtu`;
+  if (device === "" || !existsSync(file) || Number(readFileSync(file, "utf8")) >= DATAGRAM_BYTES + HEADER_BYTES)
+    return undefined;
+  return `ip link set dev ${device} mtu 1500`;
+}
+
+/** Agents and people reach nodes by name. */
+async function names({ nodes }: ExaminedNode): Promise<readonly Finding[]> {
+  const hosts = readFileSync("/etc/hosts", "utf8")
+    .split("\n")
+    .map((line) => line.replace(/#.*/, "").trim().split(/\s+/));
+  return nodes.flatMap((node): Finding[] => {
+    const wrong = nodes.find(
+      (other) =>
+        other.id !== node.id &&
+        hosts.some(
+          ([address, ...said]) => said.includes(node.name) && other.links.some((link) => link.address === address),
+        ),
+    );
+    if (wrong === undefined) return [];
+    const text = `In /etc/hosts, the name ${node.name} leads to an address of ${wrong.name}.`;
+    return [{ topic: "names", text, command: "vi /etc/hosts" }];
+  });
+}
+
+async function watchdog({ watchdog: { device } }: ExaminedNode, cib: Element): Promise<readonly Finding[]> {
+  if (watchdogUse(cib, momentNow()) === undefined || device === undefined || existsSync(device)) return [];
+  const text = `The cluster counts on watchdogs, and this machine has no ${device}. Load the driver of its watchdog; softdog is the one that needs no hardware.`;
+  return [{ topic: "watchdog", text, command: "modprobe softdog" }];
+}
+
+/** Rejects when the program fails, is missing, or is late. */
+async function output(program: string, ...words: readonly string[]): Promise<string> {
+  const run = (signal: AbortSignal) => runCommand(program, words, {}, { signal, childEnvironment: {} });
+  return (await withDeadline(PROGRAM_TIMEOUT_MS, run)).stdout;
+}

@@ -1,0 +1,154 @@
+// The secrets of a cluster, current and former, for redacting every text before it is logged, stored or searched.
+//
+// They are collected from the configuration and its history, so a restart forgets none that the history still has. Elements are
+// immutable and each is scanned once, so a change costs only what it touches.
+
+import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import type { CibChange, LogSnapshot, PastChange } from "../../kernel/messages.ts";
+import { isDistinctive, secretsInParameter, secretsInRecipient, withoutMarked } from "../../model/secrets.ts";
+import { Redactor } from "../../plugin-host/catalogue/redact.ts";
+import { BOUNDS } from "../../protocol/peer/kernel.ts";
+
+/** After this many new secrets, those that have left the history are forgotten. */
+const MAX_NEW_SECRETS = 10_000;
+
+/** Where the secrets are. */
+export interface SecretStore {
+  readonly cib: Element;
+  readonly stored: Pick<LogSnapshot, "history">;
+}
+
+/** The names of the parameters that the agents of a configuration declare secret. */
+export type SecretNames = (configuration: Element) => Promise<ReadonlySet<string>>;
+
+/** Where an element stands. */
+interface Position {
+  readonly inAlerts: boolean;
+  readonly inParameters: boolean;
+  readonly isPast: boolean;
+}
+
+export class KnownSecrets {
+  #store: SecretStore | undefined;
+  #secretNames: SecretNames | undefined;
+  #configuration: Element | undefined;
+  #redactor = new Redactor();
+  #forgetAbove = MAX_NEW_SECRETS;
+  #scanned = new WeakSet<Element | PastChange>();
+  readonly #declared = new Set<string>();
+  /** By id of an nvpair: a change of its value does not repeat its name. */
+  readonly #names = new Map<string, Set<string>>();
+  /** Each agent without its parameters, by its name. */
+  readonly #agents = new Map<string, { readonly agent: Element; readonly isPast: boolean }>();
+
+  /** From now on the secrets of this store are redacted. */
+  follow(store: SecretStore): void {
+    this.#store = store;
+  }
+
+  /** From now on the agents are asked which of their parameters are secret. Until they answer, the names decide. */
+  ask(secretNames: SecretNames): void {
+    this.#secretNames = secretNames;
+    this.#configuration = undefined;
+  }
+
+  /** The text without known secrets and marked passwords. It still fits into a message if it did before. */
+  redact(text: string): string {
+    this.#update();
+    const redacted = withoutMarked(this.#redactor.redact(text));
+    return text.length <= BOUNDS.textCharacters ? redacted.slice(0, BOUNDS.textCharacters) : redacted;
+  }
+
+  /** Also asks the agents that only the history names. That starts their plugins, so it is done only for texts about the past. */
+  async learnPast(): Promise<void> {
+    this.#update();
+    await this.#learn(true);
+  }
+
+  #update(): void {
+    const configuration = childNamed(this.#store?.cib, "configuration");
+    if (configuration === this.#configuration) return;
+    this.#configuration = configuration;
+    const isFull = this.#redactor.size > this.#forgetAbove;
+    if (isFull) {
+      this.#redactor = new Redactor();
+      this.#scanned = new WeakSet();
+      this.#names.clear();
+    }
+    this.#scan();
+    if (isFull) this.#forgetAbove = this.#redactor.size + MAX_NEW_SECRETS;
+    // Not from inside the call that is being logged. An agent that cannot be asked is asked again at the next change.
+    if (this.#secretNames !== undefined) setImmediate(() => this.#learn(false).catch(() => undefined));
+  }
+
+  async #learn(withPast: boolean): Promise<void> {
+    const agents = [...this.#agents.values()].filter(({ isPast }) => withPast || !isPast).map(({ agent }) => agent);
+    // Each by itself: a plugin that starts slowly must not hold up the others.
+    await Promise.all(agents.map((agent) => this.#learnFrom(agent)));
+  }
+
+  async #learnFrom(agent: Element): Promise<void> {
+    const names = (await this.#secretNames?.(agent)) ?? [];
+    const before = this.#declared.size;
+    for (const name of names) this.#declared.add(name);
+    if (this.#declared.size === before) return;
+    this.#scanned = new WeakSet();
+    this.#scan();
+  }
+
+  #scan(): void {
+    if (this.#configuration !== undefined)
+      this.#scanElement(this.#configuration, { inAlerts: false, inParameters: false, isPast: false });
+    const unseen = (this.#store?.stored.history ?? []).filter((change) => !this.#scanned.has(change));
+    for (const change of unseen) this.#scanned.add(change);
+    const changes = unseen.flatMap(({ patch }) => (patch ? [...patch.forth.changes, ...patch.back.changes] : []));
+    // Whole elements first: they have the names.
+    for (const change of changes)
+      if (change.operation === "create") this.#scanElement(change.element, positionOf(change));
+    for (const change of changes) if (change.operation === "modify") this.#scanModified(change);
+  }
+
+  #scanModified(change: Extract<CibChange, { operation: "modify" }>): void {
+    const { name = "", id = "" } = change.path.at(-1) ?? {};
+    this.#scanAttributes(name, { ...change.set, id }, positionOf(change));
+  }
+
+  #scanElement(each: Element, above: Position): void {
+    if (this.#scanned.has(each)) return;
+    // An element of the history can come back by an undo, and its agent is then a current one.
+    if (!above.isPast && each.children.length > 0) this.#scanned.add(each);
+    const position = {
+      inAlerts: above.inAlerts || each.name === "alerts",
+      inParameters: above.inParameters || each.name === "instance_attributes",
+      isPast: above.isPast,
+    };
+    this.#noteAgent(each, above.isPast);
+    this.#scanAttributes(each.name, each.attributes, position);
+    for (const child of each.children) this.#scanElement(child, position);
+  }
+
+  #scanAttributes(tag: string, { id = "", name, value }: Element["attributes"], position: Position): void {
+    if (tag === "recipient" && value !== undefined) this.#add(secretsInRecipient(value));
+    if (tag !== "nvpair" || !position.inParameters) return;
+    const names = this.#names.get(id) ?? new Set();
+    if (name !== undefined) this.#names.set(id, names.add(name));
+    if (value === undefined) return;
+    for (const one of names) this.#add(secretsInParameter(one, value, this.#declared));
+    if (position.inAlerts) this.#add(secretsInRecipient(value));
+  }
+
+  #noteAgent({ name, attributes }: Element, isPast: boolean): void {
+    if (name !== "primitive" && name !== "template" && name !== "alert") return;
+    const key = JSON.stringify(["class", "provider", "type", "path"].map((attribute) => attributes[attribute]));
+    if (!isPast || !this.#agents.has(key)) this.#agents.set(key, { agent: element(name, attributes), isPast });
+  }
+
+  #add(secrets: readonly string[]): void {
+    for (const secret of secrets) if (isDistinctive(secret)) this.#redactor.add(secret);
+  }
+}
+
+function positionOf({ path }: CibChange): Position {
+  const isBelow = (tag: string): boolean => path.some(({ name }) => name === tag);
+  return { inAlerts: isBelow("alerts"), inParameters: isBelow("instance_attributes"), isPast: true };
+}

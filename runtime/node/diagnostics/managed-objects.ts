@@ -1,0 +1,88 @@
+// What the resources of a configuration are in the world: addresses, disks, services. Two cluster managers may call one thing by different names
+// and agents, and may well have different things that look alike.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { primitivesIn } from "../../model/cib/resources.ts";
+
+/** Agents that only watch, or do nothing: several clusters may have them alike. */
+const HARMLESS = new Set([
+  ...["ping", "pingd", "ethmonitor", "ifspeed", "SysInfo", "ClusterMon", "MailTo", "attribute", "Dummy", "dummy"],
+  ...["HealthCPU", "HealthIOWait", "HealthSMART", "Stateful", "stateful", "http-check"],
+]);
+
+/** How a disk is named by its contents, and where the system has a link to it. */
+const NAMED_DISK = /^(?:-U\s*|-L\s*|UUID=|LABEL=)"?([^\s"]+)"?$/;
+
+/** The things that each resource is, by its id. `cib`: or its configuration alone. `resolve`: where a path leads to in the end. */
+export function thingsIn(cib: Element, resolve: (path: string) => string): ReadonlyMap<string, readonly string[]> {
+  const resources = childNamed(cib.name === "configuration" ? cib : childNamed(cib, "configuration"), "resources");
+  const templates = new Map(childrenNamed(resources, "template").map((one) => [one.attributes["id"], one]));
+  return new Map(
+    primitivesIn(resources).map((primitive) => {
+      const template = templates.get(primitive.attributes["template"]);
+      return [primitive.attributes["id"] ?? "", thingsOf(primitive, template, resolve)];
+    }),
+  );
+}
+
+/** The things in Heartbeat's file `haresources`: lines with a node and its services, as `192.0.2.1/24`, `Filesystem::/dev/sdb1::/srv` or `httpd`. */
+export function thingsInHaresources(file: string, resolve: (path: string) => string): readonly string[] {
+  const lines = file.replaceAll("\\\n", " ").split("\n");
+  const words = lines.flatMap((line) => line.replace(/#.*/, "").trim().split(/\s+/).slice(1));
+  return words.flatMap((word) => {
+    const [agent = "", first = ""] = word.split("::");
+    const address = /^\d+(\.\d+){3}/.test(agent) ? agent : /^(IPaddr2?|IPv6addr)$/.test(agent) ? first : undefined;
+    if (address !== undefined) return addressesIn(address.replace(/\/.*/, ""));
+    return agent === "Filesystem" ? diskOf(first, resolve) : [`service ${agent}`];
+  });
+}
+
+type Pair = readonly [name: string, value: string];
+
+function parametersOf(element: Element | undefined): readonly Pair[] {
+  return childrenNamed(element, "instance_attributes")
+    .flatMap((set) => childrenNamed(set, "nvpair"))
+    .map(({ attributes }) => [attributes["name"] ?? "", attributes["value"] ?? ""]);
+}
+
+function thingsOf(
+  primitive: Element,
+  template: Element | undefined,
+  resolve: (path: string) => string,
+): readonly string[] {
+  const { id = "" } = primitive.attributes;
+  const { class: kind = "", provider = "", type = "" } = { ...template?.attributes, ...primitive.attributes };
+  if (kind === "stonith" || HARMLESS.has(type)) return [];
+  const own = parametersOf(primitive);
+  const all = [...own, ...parametersOf(template).filter(([name]) => !own.some(([mine]) => mine === name))];
+  const values = (wanted: string): readonly string[] =>
+    all.filter(([name]) => name === wanted).map(([, value]) => value);
+  const unit = (name: string): string => `service ${name.replace(/\.service$/, "")}`;
+  if (["systemd", "service", "lsb", "upstart"].includes(kind)) return [unit(type)];
+  if (type === "systemd-unit") return values("unit").map(unit);
+  if (/^IPaddr2?$/.test(type)) return values("ip").flatMap(addressesIn);
+  if (type === "ip-address") return values("address").flatMap(addressesIn);
+  if (/^filesystem$/i.test(type)) {
+    const disks = values("device").flatMap((device) => diskOf(device, resolve));
+    // A share of a server may be mounted by many, but not at one place.
+    return disks.length > 0 ? disks : values("directory").map((directory) => `mounted at ${directory}`);
+  }
+  const words = all.map(([name, value]) => `${name}=${value}`).sort();
+  // Without parameters, two OCF resources of one kind may well be different things.
+  return [[kind, provider, type, ...(words.length === 0 ? [id] : words)].join("\n")];
+}
+
+function addressesIn(value: string): readonly string[] {
+  return value
+    .toLowerCase()
+    .split(/\s+/)
+    .filter((word) => word !== "")
+    .map((word) => `address ${word.replace(/\/\d+$/, "")}`);
+}
+
+function diskOf(device: string, resolve: (path: string) => string): readonly string[] {
+  const [, name] = NAMED_DISK.exec(device) ?? [];
+  const folder = /^(-L|LABEL)/.test(device) ? "by-label" : "by-uuid";
+  const path = name === undefined ? device : `/dev/disk/${folder}/${name}`;
+  return path.startsWith("/dev/") ? [`disk ${resolve(path)}`] : [];
+}

@@ -1,0 +1,132 @@
+// What a node tells of itself in a report: release and machine, its configuration file, the end of its log, and the last plans that it has made.
+// Nothing of it has a secret.
+
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { arch, cpus, freemem, hostname, loadavg, release, totalmem, uptime } from "node:os";
+import { setImmediate as turn } from "node:timers/promises";
+import { formatXml } from "../../compat/xml.ts";
+import { type Element, withAttributes } from "../../kernel/cib/element.ts";
+import { BLOT, soundsSecret, withoutMarked } from "../../model/secrets.ts";
+import { withDeadline } from "../../os/deadline.ts";
+import { errorText } from "../../os/errors.ts";
+import { runCommand } from "../../os/programs/run.ts";
+import type { PluginHost } from "../../plugin-host/types.ts";
+import type { AccountFile } from "../../protocol/peer/node-report.ts";
+import type { DisturbingPlan } from "../../services/messages.ts";
+import type { NodeConfig } from "../config/config.ts";
+import { ownUnit } from "./own-unit.ts";
+import type { Discretion } from "./redactor.ts";
+
+const LOG_BYTES = 256 * 1024;
+/** As many fit into what a program may print. */
+const JOURNAL_LINES = 1_000;
+/** A third of the time for which the asking node waits (account-exchange.ts), so that the rest still arrives. */
+const JOURNAL_TIMEOUT_MS = 10_000;
+/** Of all plans together: a node writes no more beside its work. */
+const PLAN_CHARACTERS = 4 * 1024 * 1024;
+
+/** Whom an account is made for. */
+export interface AccountSource {
+  readonly config: NodeConfig;
+  readonly version: string;
+  readonly discretion: Discretion;
+  readonly plugins: Pick<PluginHost, "shownArbiter">;
+  readonly cib: Element;
+  /** Oldest first. */
+  readonly plans: readonly DisturbingPlan[];
+  /** The unit of systemd whose journal has the log; that of this process, if not given. */
+  readonly unit?: string;
+}
+
+/** Never rejects: what cannot be read is left out, and the file says why. */
+export async function accountOf(source: AccountSource): Promise<readonly AccountFile[]> {
+  const clean = await source.discretion.pastCleaner(source.cib);
+  const log = await logOf(source).catch((error: unknown) => `The log cannot be read here: ${errorText(error)}\n`);
+  return [
+    { name: "machine.json", text: json(machineFacts(source.version)) },
+    { name: "node.json", text: json(await shownConfig(source)) },
+    { name: "log.txt", text: clean(log) },
+    ...(await plansOf(source)),
+  ];
+}
+
+function json(value: object): string {
+  return `${JSON.stringify(value, undefined, 2)}\n`;
+}
+
+function machineFacts(version: string): object {
+  return {
+    systole: version,
+    node: process.version,
+    host: hostname(),
+    kernel: release(),
+    processor: arch(),
+    processors: cpus().length,
+    memoryBytes: totalmem(),
+    freeMemoryBytes: freemem(),
+    load: loadavg(),
+    uptimeSeconds: Math.round(uptime()),
+    time: new Date().toISOString(),
+  };
+}
+
+/** As the node has read it, with all defaults. Keys of plugins are public, and say nothing here. */
+async function shownConfig({ config, plugins }: AccountSource): Promise<object> {
+  const { arbiter, transport, pluginSignatures, ...others } = config;
+  const parameters = Object.fromEntries(
+    Object.entries(transport.parameters).map(([name, value]) => [name, soundsSecret(name) ? BLOT : shownValue(value)]),
+  );
+  return {
+    ...others,
+    transport: { name: transport.name, parameters },
+    pluginSignatures: { policy: pluginSignatures.policy },
+    ...(arbiter === undefined ? {} : { arbiter: await plugins.shownArbiter(arbiter) }),
+  };
+}
+
+function shownValue(value: unknown): unknown {
+  return typeof value === "string" ? withoutMarked(value) : value;
+}
+
+async function logOf({ config, unit = ownUnit() }: AccountSource): Promise<string> {
+  if (config.log.file !== undefined) return endOf(config.log.file);
+  if (unit === undefined)
+    return 'The log goes to stderr, and nobody keeps it for this report. Set "log.file" in the configuration.\n';
+  const words = ["--unit", unit, "--lines", `${JOURNAL_LINES}`, "--output", "short-iso", "--no-pager", "--quiet"];
+  const run = (signal: AbortSignal) => runCommand("journalctl", words, {}, { signal, childEnvironment: {} });
+  return (await withDeadline(JOURNAL_TIMEOUT_MS, run)).stdout;
+}
+
+/** Whole lines. */
+function endOf(file: string): string {
+  const handle = openSync(file, "r");
+  try {
+    const { size } = fstatSync(handle);
+    const bytes = Buffer.alloc(Math.min(size, LOG_BYTES));
+    const read = readSync(handle, bytes, 0, bytes.length, size - bytes.length);
+    const text = bytes.toString("utf8", 0, read);
+    return size > LOG_BYTES ? text.slice(text.indexOf("\n") + 1) : text;
+  } finally {
+    closeSync(handle);
+  }
+}
+
+/** The inputs of the last plans, for `systole simulate`. The latest come first, for as long as there is room. */
+async function plansOf({ plans, discretion }: AccountSource): Promise<AccountFile[]> {
+  const files: AccountFile[] = [];
+  let characters = 0;
+  for (const { cib, epochMs } of [...plans].reverse()) {
+    // The node has other work, too.
+    await turn();
+    const text = formatXml(atMoment(await discretion.shown(cib), epochMs), { indent: " " });
+    characters += text.length;
+    if (characters > PLAN_CHARACTERS) break;
+    files.push({ name: `plans/${new Date(epochMs).toISOString().replaceAll(":", "-")}.xml`, text });
+  }
+  return files;
+}
+
+/** Whoever plans with it later counts from that moment. */
+export function atMoment(cib: Element, epochMs: number): Element {
+  return withAttributes(cib, { "execution-date": `${Math.floor(epochMs / 1000)}` });
+}

@@ -1,0 +1,67 @@
+// The unit of systemd in which the node runs: its name, and what is wrong with it.
+
+import { readFileSync } from "node:fs";
+import { orderingCycle, type Systemctl } from "../../../sdk/systemd-ordering.ts";
+import { withDeadline } from "../../os/deadline.ts";
+import { runCommand } from "../../os/programs/run.ts";
+import type { Finding } from "../../protocol/peer/health-check.ts";
+
+/** Bounds the delay of a node's start by a systemd that does not answer. */
+const DELEGATION_TIMEOUT_MS = 30_000;
+/** The tasks of a node with some plugins. Services come on top. */
+const FEW_TASKS = 10_000;
+/** What must outlast the node at a shutdown, beyond systemd's defaults. */
+const PREREQUISITES = ["remote-fs.target", "corosync.service", "resource-agents-deps.target"];
+
+/** The name of the unit in which this process runs; undefined outside of one. */
+export function ownUnit(): string | undefined {
+  const path = /^0::(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? "";
+  return path.split("/").find((part) => part.endsWith(".service"));
+}
+
+function propertyOf(shown: string, property: string): string {
+  return new RegExp(`^${property}=(.*)$`, "m").exec(shown)?.[1] ?? "";
+}
+
+/** Whether systemd leaves the control group of this process to it. A node that another service has started shares that service's group. */
+export async function isDelegated(): Promise<boolean> {
+  const unit = ownUnit();
+  if (unit === undefined) return false;
+  const words = ["show", "--property=Delegate,MainPID", unit];
+  const show = (signal: AbortSignal) => runCommand("systemctl", words, {}, { signal, childEnvironment: {} });
+  const { stdout } = await withDeadline(DELEGATION_TIMEOUT_MS, show).catch(() => ({ stdout: "" }));
+  return propertyOf(stdout, "Delegate") === "yes" && propertyOf(stdout, "MainPID") === `${process.pid}`;
+}
+
+/** The settings of this unit that endanger services. */
+export async function unitFindings(systemctl: Systemctl, name: string | undefined): Promise<readonly Finding[]> {
+  if (name === undefined) return [];
+  const [shown, cycle] = await Promise.all([
+    systemctl(["show", "--property=KillMode,OOMPolicy,TasksMax,After", name]),
+    orderingCycle(systemctl, name),
+  ]);
+  const value = (property: string) => propertyOf(shown, property);
+  const findings: Finding[] = [];
+  if (["control-group", "mixed"].includes(value("KillMode"))) {
+    const text = `The unit ${name} has KillMode=${value("KillMode")}: when the node ends, systemd ends its services, too. Set KillMode=process.`;
+    findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
+  }
+  if (["stop", "kill"].includes(value("OOMPolicy"))) {
+    const text = `The unit ${name} has OOMPolicy=${value("OOMPolicy")}: when memory is short, systemd ends the node with all its services. Set OOMPolicy=continue.`;
+    findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
+  }
+  if (Number(value("TasksMax")) < FEW_TASKS && value("TasksMax") !== "") {
+    const text = `The node and its services may have ${value("TasksMax")} tasks together. With more, services fail to start.`;
+    findings.push({ topic: "limits", text, command: `systemctl set-property ${name} TasksMax=infinity` });
+  }
+  const missing = PREREQUISITES.filter((unit) => !value("After").split(" ").includes(unit));
+  if (missing.length > 0 && value("After") !== "") {
+    const text = `At a shutdown, systemd can stop file systems or Corosync while services still need them. Add to the unit ${name}: After=${missing.join(" ")}`;
+    findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
+  }
+  if (cycle !== undefined) {
+    const text = `Units are ordered in a cycle: ${cycle}. At a shutdown, systemd can then unmount file systems under running services. Remove one of these orders.`;
+    findings.push({ topic: "limits", text, command: `systemd-analyze verify ${name}` });
+  }
+  return findings;
+}

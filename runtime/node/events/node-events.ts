@@ -1,0 +1,57 @@
+// Where the events of a node go, redacted: into its log, into its history, and to those who listen.
+
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { epochMs } from "../../os/clock.ts";
+import type { Log } from "../../os/log.ts";
+import type { ClusterEvent } from "../../services/messages.ts";
+import type { EventHistory } from "./event-history.ts";
+import type { EventLog } from "./event-log.ts";
+
+/** Notes of the pulse on what happens in every healthy cluster. */
+const ORDINARY_NOTES: ReadonlySet<string> = new Set(["peer-heard", "peer-left", "peer-restarted", "replayed", "woke"]);
+
+/** What it writes to, and whom it knows. */
+export interface NodeEventsParts {
+  readonly log: Log;
+  readonly history: Pick<EventHistory, "add" | "find">;
+  readonly redact: (text: string) => string;
+  readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
+}
+
+/** See the head of the file. */
+export class NodeEvents {
+  readonly #parts: NodeEventsParts;
+  readonly #recent: EventLog;
+
+  constructor(parts: NodeEventsParts, recent: EventLog) {
+    this.#parts = parts;
+    this.#recent = recent;
+  }
+
+  /** Something that the pulse or the host has noticed just now. */
+  note(code: string, text: string, node?: NodeId): void {
+    const name = node === undefined ? {} : { node: this.nameOf(node) };
+    const severity = ORDINARY_NOTES.has(code) ? "info" : "warning";
+    this.add({ epochMs: epochMs(), kind: "note", code, text, severity, ...name });
+  }
+
+  add(told: ClusterEvent): void {
+    const event = { ...told, text: this.#parts.redact(told.kind === "note" ? this.#withNames(told.text) : told.text) };
+    const level = event.severity === "warning" ? "warn" : event.severity;
+    const { kind, code, node: about, resource, durationMs } = event;
+    this.#parts.log.write(level, event.text, { kind, code, about, resource, durationMs });
+    this.#recent.add(event);
+    this.#parts.history.add(event);
+  }
+
+  nameOf(id: NodeId): string {
+    return this.#parts.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+  }
+
+  /** The kernel knows nodes by their numbers, people by their names. */
+  #withNames(text: string): string {
+    return text.replace(/\b[Nn]ode (\d+)\b/g, (words, id) => {
+      return this.#parts.nodes.find((node) => `${node.id}` === id)?.name ?? words;
+    });
+  }
+}

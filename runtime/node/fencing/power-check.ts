@@ -1,0 +1,127 @@
+// Whether the other nodes could be fenced from this one: their power is read through every device that may be used for them. Nothing
+// is switched.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { given } from "../../kernel/objects.ts";
+import { oneLine } from "../../model/one-line.ts";
+import { promiseByName, unarmedWords, WATCHDOG } from "../../model/watchdog.ts";
+import { runClock } from "../../os/clock.ts";
+import type { Machine } from "../../os/machine-identity.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import { BMC_BUSY } from "../../plugin-host/calls/bmcs.ts";
+import type { PluginHost } from "../../plugin-host/types.ts";
+import type { PowerReading } from "../../protocol/peer/power-status.ts";
+import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
+import { canFence, deviceOn, type FenceDevice, targetName } from "../../services/fencer/devices.ts";
+import { waysFor } from "../../services/fencer/fence.ts";
+
+/** A quarter of the whole, so that one dead BMC leaves time for the others. Fences have their own timeouts. */
+const READING_TIMEOUT_MS = 10_000;
+/** Of a whole look. What is not read by then is said to be so. */
+export const LOOK_TIMEOUT_MS = 40_000;
+const LONGEST_PROBLEM = 1_000;
+export const NO_TIME = "It was not read: there was no time left, or the device is busy with a fence. Ask again.";
+
+/** What it takes. */
+export interface PowerLookOptions {
+  readonly self: string;
+  /** Read for each look: nodes are added and removed while this one runs. */
+  readonly nodes: () => readonly string[];
+  readonly cib: () => Element;
+  readonly call: (call: DeviceCall) => Promise<DeviceOutcome>;
+}
+
+/** Looks from one node. */
+export class PowerLook {
+  readonly #options: PowerLookOptions;
+  #underWay: Promise<readonly PowerReading[]> | undefined;
+  /** Below 0, where the fencer's own calls have no number. */
+  #lastCall = 0;
+
+  constructor(options: PowerLookOptions) {
+    this.#options = options;
+  }
+
+  /** Who asks while a look is under way gets what that one finds. */
+  read(): Promise<readonly PowerReading[]> {
+    this.#underWay ??= this.#look().finally(() => {
+      this.#underWay = undefined;
+    });
+    return this.#underWay;
+  }
+
+  /** One after the other, and each node begins with the one behind it: a BMC has room for few sessions. */
+  async #look(): Promise<PowerReading[]> {
+    const { self, cib } = this.#options;
+    const nodes = this.#options.nodes();
+    const own = nodes.indexOf(self);
+    const others = [...nodes.slice(own + 1), ...nodes.slice(0, Math.max(0, own))];
+    const untilMs = runClock.nowMs() + LOOK_TIMEOUT_MS;
+    const readings: PowerReading[] = [];
+    for (const node of others) {
+      const isUsable = (device: FenceDevice) =>
+        canFence(deviceOn(device, self), node) && !device.bannedFrom.includes(self);
+      const devices = waysFor(cib(), node, isUsable, momentNow()).flatMap((way) => way.map(({ device }) => device));
+      for (const device of new Set(devices))
+        readings.push(await this.#readOne(deviceOn(device, self), node, untilMs - runClock.nowMs()));
+    }
+    return readings;
+  }
+
+  async #readOne(device: FenceDevice, node: string, leftMs: number): Promise<PowerReading> {
+    const { id, type } = device;
+    const about = { node, device: id, type };
+    if (leftMs <= 0) return { ...about, problem: NO_TIME, tookMs: 0 };
+    // Nothing outside knows whether its watchdog works; what it has promised is in the CIB.
+    if (type === WATCHDOG)
+      return promiseByName(this.#options.cib(), node) === undefined
+        ? { ...about, problem: unarmedWords(node), tookMs: 0 }
+        : { ...about, power: "on", tookMs: 0 };
+    const startedMs = runClock.nowMs();
+    const outcome = await this.#ask(device, node, "power", Math.min(leftMs, READING_TIMEOUT_MS));
+    const tookMs = Math.round(runClock.nowMs() - startedMs);
+    if (outcome.outcome === "power") {
+      const machine = await this.#identify(device, node, leftMs - tookMs);
+      return { ...about, power: outcome.power, tookMs, ...given({ machine }) };
+    }
+    if (outcome.outcome === "error" && outcome.reason === BMC_BUSY) return { ...about, problem: NO_TIME, tookMs };
+    const problem = "reason" in outcome ? oneLine(outcome.reason, LONGEST_PROBLEM) : "It gave no power.";
+    return { ...about, problem, tookMs };
+  }
+
+  /** Undefined where the device does not know, or does not say it now. */
+  async #identify(device: FenceDevice, node: string, leftMs: number): Promise<Machine | undefined> {
+    if (leftMs <= 0) return undefined;
+    const told = await this.#ask(device, node, "identity", Math.min(leftMs, READING_TIMEOUT_MS));
+    if (told.outcome !== "identity") return undefined;
+    const { outcome: _outcome, ...machine } = told;
+    return Object.keys(machine).length === 0 ? undefined : machine;
+  }
+
+  #ask(device: FenceDevice, node: string, verb: DeviceCall["verb"], timeoutMs: number): Promise<DeviceOutcome> {
+    const { id, type, parameters } = device;
+    this.#lastCall -= 1;
+    const about = { id: this.#lastCall, device: { id, type, parameters }, target: targetName(device, node) };
+    return this.#options.call({ ...about, verb, timeoutMs, isMonitor: true });
+  }
+}
+
+/** Looks from the node that has these parts. */
+export function powerReader(
+  parts: {
+    readonly self: NodeId;
+    readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
+    readonly plugins: Pick<PluginHost, "call">;
+  },
+  cib: () => Element,
+): () => Promise<readonly PowerReading[]> {
+  const { self, nodes, plugins } = parts;
+  const look = new PowerLook({
+    self: nodes.find(({ id }) => id === self)?.name ?? "",
+    nodes: () => nodes.map(({ name }) => name),
+    cib,
+    call: (call) => plugins.call("fence-device", call),
+  });
+  return () => look.read();
+}

@@ -1,0 +1,157 @@
+// Reads the power of the other nodes now and then, so that a fence device that has stopped working is known before the night in which it is
+// needed. What cannot be read is a problem in the status of this node, and an event when it begins and when it is over.
+
+import type { Timers } from "../../kernel/driver.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
+import { epochMs } from "../../os/clock.ts";
+import { isThisMachine, type Machine } from "../../os/machine-identity.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import { realTimers } from "../../os/timers.ts";
+import type { PowerReading } from "../../protocol/peer/power-status.ts";
+import { mustReadOn } from "../../services/fencer/cutting.ts";
+import type { ClusterEvent } from "../../services/messages.ts";
+import type { NodeMachine } from "../../services/node.ts";
+import type { NodeEvents } from "../events/node-events.ts";
+import { NO_TIME } from "./power-check.ts";
+
+/** After a start the devices have other work, and the other nodes are starting as well. */
+const FIRST_LOOK_MS = 60_000;
+const LOOK_INTERVAL_MS = 600_000;
+/** While a device fails. Its repair may show only on another node, which runs its monitor or fences through it. */
+const RETRY_INTERVAL_MS = 60_000;
+
+/** What it takes. */
+export interface PowerWatchOptions {
+  readonly self: string;
+  readonly timers: Pick<Timers, "after">;
+  /** Whether this node may be needed to fence another one. */
+  readonly isNeeded: () => boolean;
+  /** Members of the view are on, and this device has to say so. */
+  readonly isOn: (node: string, device: string) => boolean;
+  /** Whether that is the machine of this node. */
+  readonly isOwn: (machine: Machine) => boolean;
+  readonly read: () => Promise<readonly PowerReading[]>;
+  readonly tell: (event: ClusterEvent) => void;
+}
+
+interface Trouble {
+  readonly reading: PowerReading;
+  readonly reason: string;
+}
+
+/** Watches from one node. */
+export class PowerWatch {
+  readonly #options: PowerWatchOptions;
+  /** By device and node. */
+  #failing = new Map<string, Trouble>();
+  #cancel: () => void = () => undefined;
+  #isStopped = false;
+  /** False during a reading and in the wait after an early one: a device whose monitor works may still fail every reading. */
+  #mayReadEarly = false;
+
+  constructor(options: PowerWatchOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#lookIn(FIRST_LOOK_MS);
+  }
+
+  /** Sentences; one for all nodes with which a device has the same trouble. */
+  get problems(): readonly string[] {
+    const { self } = this.#options;
+    const groups = new Map<string, string[]>();
+    for (const { reading, reason } of this.#failing.values()) {
+      const key = `The fence device ${reading.device} does not work from ${self}: ${reason}`;
+      groups.set(key, [...(groups.get(key) ?? []), reading.node]);
+    }
+    return [...groups].map(
+      ([trouble, nodes]) => `${trouble.replace(/\.$/, "")}. If ${nodes.join(" or ")} fails now, it may stay UNCLEAN.`,
+    );
+  }
+
+  /** A monitor or a fence has called the device. If that has worked, the warning may be stale: a new reading decides. */
+  called(device: string, outcome: string): void {
+    if (!this.#mayReadEarly || (outcome !== "done" && outcome !== "power")) return;
+    if (![...this.#failing.values()].some(({ reading }) => reading.device === device)) return;
+    this.#mayReadEarly = false;
+    this.#cancel();
+    this.#lookIn(0);
+  }
+
+  /** A look that is under way ends by itself. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel();
+  }
+
+  #lookIn(delayMs: number): void {
+    if (this.#isStopped) return;
+    this.#cancel = this.#options.timers.after(delayMs, () => {
+      this.#mayReadEarly = false;
+      const looked = this.#options.isNeeded() ? this.#options.read() : Promise.resolve([]);
+      void looked.then((readings) => {
+        if (this.#isStopped) return;
+        this.#learn(readings);
+        this.#mayReadEarly = delayMs > 0;
+        this.#lookIn(this.#failing.size > 0 ? RETRY_INTERVAL_MS : LOOK_INTERVAL_MS);
+      });
+    });
+  }
+
+  #learn(readings: readonly PowerReading[]): void {
+    const keyOf = ({ device, node }: PowerReading): string => `${device} ${node}`;
+    const failing = new Map<string, Trouble>();
+    for (const reading of readings) {
+      const reason = this.#troubleOf(reading);
+      if (reason !== undefined) failing.set(keyOf(reading), { reading, reason });
+    }
+    for (const [key, { reading, reason }] of failing) {
+      const text = `${reading.device} does not work for ${reading.node} from ${this.#options.self}: ${reason}`;
+      if (!this.#failing.has(key)) this.#tell("fence-device-fails", text, reading, "warning");
+    }
+    for (const reading of readings.filter((one) => this.#failing.has(keyOf(one)) && !failing.has(keyOf(one)))) {
+      const text = `${reading.device} reads the power of ${reading.node} from ${this.#options.self} again.`;
+      this.#tell("fence-device-works", text, reading, "info");
+    }
+    this.#failing = failing;
+  }
+
+  /** Undefined if there is none; what was not read for want of time is none. */
+  #troubleOf({ power, problem, node, device, machine }: PowerReading): string | undefined {
+    const { isOwn, isOn, self } = this.#options;
+    // Each node knows itself: so a mix-up of two nodes shows without asking anybody.
+    if (machine !== undefined && isOwn(machine))
+      return `it would switch off ${self}, not ${node}. Correct its pcmk_host_map, or the address.`;
+    if (power === "off" && isOn(node, device))
+      return "it says that a node is off that is here. If the node runs on another supply, switch this one on. Otherwise check its pcmk_host_map.";
+    if (power === "on" || power === "off" || problem === NO_TIME) return undefined;
+    return problem ?? "it does not know the power.";
+  }
+
+  #tell(code: string, text: string, { device }: PowerReading, severity: ClusterEvent["severity"]): void {
+    this.#options.tell({ epochMs: epochMs(), kind: "fence", code, text, severity, resource: device });
+  }
+}
+
+/** The watch of a running node. */
+export function powerWatchOf(
+  self: NodeId,
+  node: NodeMachine,
+  events: NodeEvents,
+  read: PowerWatchOptions["read"],
+): PowerWatch {
+  return new PowerWatch({
+    self: events.nameOf(self),
+    timers: realTimers,
+    isNeeded: () => node.standing?.primary === true && propertiesOf(node.cib, momentNow()).fencingEnabled,
+    isOn: (name, device) => {
+      const member = node.standing?.view.members.find(({ id }) => events.nameOf(id) === name);
+      return member !== undefined && mustReadOn(node.cib, device, member.id);
+    },
+    isOwn: isThisMachine,
+    read,
+    tell: (event) => events.add(event),
+  });
+}

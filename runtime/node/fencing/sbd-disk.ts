@@ -1,0 +1,183 @@
+// A shared disk on which nodes tell one another to be reset: one slot for each node, in the format of the program `sbd`, so that its commands
+// can be used on it.
+//
+//   sector 0            header: "SBD_SBD_", version, number of slots, size of a sector
+//   sector 1 + 2 * n    slot n: whether it is in use, and the name of its node
+//   sector 2 + 2 * n    the message to that node, and who has sent it
+//
+// Checked against sbd 1.5.1.
+
+import { constants, statSync } from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
+import type { SlotOrder } from "../../kernel/watchdog/terms.ts";
+import { errorText, systemCode } from "../../os/errors.ts";
+
+const MAGIC = "SBD_SBD_";
+const VERSION = 2;
+const LARGEST_SECTOR = 4_096;
+/** Of memory, on arm64. */
+const LARGEST_PAGE = 65_536;
+const LARGEST_NAME = 63;
+/** Somebody else may take the same free slot at the same moment: who reads his own name after this has it. */
+const CLAIM_MS = 2_000;
+
+/** Messages; of those that are not here, `sbd` knows more. */
+export const SLOT_MESSAGE = { clear: 0, test: 1, reset: 2, off: 3, exit: 4, crashdump: 5 } as const;
+
+/** Those after which the machine has to be reset. */
+const DEADLY: ReadonlySet<number> = new Set([SLOT_MESSAGE.reset, SLOT_MESSAGE.off, SLOT_MESSAGE.crashdump]);
+
+/** An open disk. One call at a time. */
+export class SlotDisk {
+  readonly #file: FileHandle;
+  readonly #path: string;
+  /** As long as a sector, at an address that the disk can be read to without the system's memory in between. */
+  #sector: Buffer;
+  #slots = 0;
+
+  private constructor(file: FileHandle, path: string, sector: Buffer) {
+    this.#file = file;
+    this.#path = path;
+    this.#sector = sector;
+  }
+
+  /** @throws Error with a sentence */
+  static async open(path: string): Promise<SlotDisk> {
+    try {
+      // What another machine has written is on the disk, not in the memory of this one. A plain file is for trials on one machine.
+      const isDisk = statSync(path).isBlockDevice();
+      const flags = constants.O_RDWR | constants.O_SYNC | (isDisk ? constants.O_DIRECT : 0);
+      const file = await open(path, flags);
+      try {
+        const disk = new SlotDisk(file, path, await alignedSector(file));
+        await disk.#readHeader();
+        return disk;
+      } catch (error) {
+        await file.close();
+        throw error;
+      }
+    } catch (error) {
+      if (systemCode(error) === "") throw error;
+      throw new Error(`The shared disk ${path} cannot be opened: ${errorText(error)}.`);
+    }
+  }
+
+  async #readHeader(): Promise<void> {
+    const header = await this.#read(0);
+    if (header.toString("latin1", 0, MAGIC.length) !== MAGIC || header[8] !== VERSION) {
+      throw new Error(
+        `The shared disk ${this.#path} has no slots for nodes. Run "sbd -d ${this.#path} create" on one node. It overwrites the disk.`,
+      );
+    }
+    this.#slots = header[9] ?? 0;
+    const size = header.readUInt32BE(12);
+    if (size < 512 || size > LARGEST_SECTOR)
+      throw new Error(`The shared disk ${this.#path} has sectors of ${size} bytes.`);
+    this.#sector = this.#sector.subarray(0, size);
+  }
+
+  async #read(sector: number): Promise<Buffer> {
+    const { length } = this.#sector;
+    const { bytesRead } = await this.#file.read(this.#sector, 0, length, sector * length);
+    if (bytesRead !== length) throw new Error(`The shared disk ${this.#path} ends at sector ${sector}.`);
+    return this.#sector;
+  }
+
+  async #write(sector: number, first: number, name: string): Promise<void> {
+    const { length } = this.#sector;
+    this.#sector.fill(0);
+    this.#sector[0] = first;
+    this.#sector.write(name.slice(0, LARGEST_NAME), 1, "utf8");
+    await this.#file.write(this.#sector, 0, length, sector * length);
+  }
+
+  /** The slot of a node; undefined when it has none. */
+  async find(node: string): Promise<number | undefined> {
+    for (let slot = 0; slot < this.#slots; slot += 1) if (await this.isSlotOf(node, slot)) return slot;
+    return undefined;
+  }
+
+  async isSlotOf(node: string, slot: number): Promise<boolean> {
+    return ownerOf(await this.#read(1 + 2 * slot))?.toLowerCase() === node.toLowerCase();
+  }
+
+  /** The slot of a node, which gets one if it has none. */
+  async take(node: string): Promise<number> {
+    for (;;) {
+      const known = await this.find(node);
+      if (known !== undefined) return known;
+      let free = 0;
+      while (free < this.#slots && ownerOf(await this.#read(1 + 2 * free)) !== undefined) free += 1;
+      if (free === this.#slots) throw new Error(`All ${free} slots of the shared disk ${this.#path} are taken.`);
+      await this.#write(2 + 2 * free, SLOT_MESSAGE.clear, node);
+      await this.#write(1 + 2 * free, 1, node);
+      await new Promise((resolve) => setTimeout(resolve, CLAIM_MS));
+    }
+  }
+
+  async send(slot: number, message: number, from: string): Promise<void> {
+    await this.#write(2 + 2 * slot, message, from);
+  }
+
+  /** Whether somebody wants the machine of this slot reset, and which life of its node, if that is said. */
+  async isDoomed(slot: number): Promise<{ readonly incarnation: number | undefined } | undefined> {
+    const sector = await this.#read(2 + 2 * slot);
+    if (!DEADLY.has(sector[0] ?? 0)) return undefined;
+    const [, life] = / life (\d+)$/.exec(textIn(sector)) ?? [];
+    return { incarnation: life === undefined ? undefined : Number(life) };
+  }
+
+  async close(): Promise<void> {
+    await this.#file.close();
+  }
+}
+
+function ownerOf(sector: Buffer): string | undefined {
+  return sector[0] === 1 ? textIn(sector) : undefined;
+}
+
+function textIn(sector: Buffer): string {
+  const end = sector.indexOf(0, 1);
+  return sector.toString("utf8", 1, end < 0 ? LARGEST_NAME + 1 : end);
+}
+
+/**
+ * Direct I/O needs an aligned address, which Node does not promise: it is found by trying.
+ *
+ * The sector shares its page with nothing else. If the node forks during a read and then writes to that page, Linux (seen with 6.1) gives it a copy,
+ * and the data goes to the original: the read succeeds with the previous content, and a reset message is missed. See open(2), "O_DIRECT".
+ */
+async function alignedSector(file: FileHandle): Promise<Buffer> {
+  const room = Buffer.allocUnsafeSlow(2 * (LARGEST_PAGE + LARGEST_SECTOR));
+  for (let at = LARGEST_PAGE; at < LARGEST_PAGE + LARGEST_SECTOR; at += 8) {
+    const sector = room.subarray(at, at + LARGEST_SECTOR);
+    try {
+      await file.read(sector, 0, sector.length, 0);
+      return sector;
+    } catch (error) {
+      if (systemCode(error) !== "EINVAL") throw error;
+    }
+  }
+  throw new Error("The shared disk has sectors of more than 4096 bytes.");
+}
+
+/** Tells a node by the disk that it is to be reset. Resolves with the reason when that was not possible. */
+export async function sendReset(
+  { disk: path, node, incarnation }: Omit<SlotOrder, "type" | "callId">,
+  from: string,
+): Promise<string | undefined> {
+  let disk: SlotDisk | undefined;
+  try {
+    disk = await SlotDisk.open(path);
+    const slot = await disk.find(node);
+    if (slot === undefined) return `${node} has no slot on the shared disk ${path}.`;
+    await disk.send(slot, SLOT_MESSAGE.reset, incarnation === undefined ? from : `${from} life ${incarnation}`);
+    return (await disk.isDoomed(slot)) !== undefined
+      ? undefined
+      : `The shared disk ${path} has not kept the message to ${node}.`;
+  } catch (error) {
+    return errorText(error);
+  } finally {
+    await disk?.close().catch(() => {});
+  }
+}

@@ -1,0 +1,86 @@
+// Reads this node's slot on the shared disk every second, for as long as the watchdog is armed.
+
+import type { Incarnation } from "../../kernel/membership/view.ts";
+import type { SlotReading } from "../../kernel/watchdog/terms.ts";
+import { nowMs } from "../../os/clock.ts";
+import { errorText } from "../../os/errors.ts";
+import { SLOT_MESSAGE, SlotDisk } from "./sbd-disk.ts";
+
+const LOOK_MS = 1_000;
+
+export interface SlotWatchOptions {
+  readonly path: string;
+  readonly node: string;
+  readonly incarnation: Incarnation;
+  readonly intervalMs?: number;
+  readonly onReading: (reading: SlotReading) => void;
+  /** The disk cannot be read, or again. */
+  readonly onProblem: (text: string) => void;
+}
+
+export class SlotWatch {
+  readonly path: string;
+  readonly #options: SlotWatchOptions;
+  #stopped = false;
+  #hasRead = false;
+  #problem = "";
+
+  constructor(options: SlotWatchOptions) {
+    this.path = options.path;
+    this.#options = options;
+    void this.#run();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** After any error the disk is opened and the slot looked up again: the device may have been replaced, or its slots allocated differently. */
+  async #run(): Promise<void> {
+    while (!this.#stopped) {
+      let disk: SlotDisk | undefined;
+      try {
+        disk = await SlotDisk.open(this.path);
+        await this.#watch(disk, await disk.take(this.#options.node));
+      } catch (error) {
+        this.#tell(errorText(error));
+        await this.#pause();
+      } finally {
+        await disk?.close().catch(() => {});
+      }
+    }
+  }
+
+  async #watch(disk: SlotDisk, slot: number): Promise<void> {
+    const { node, incarnation, onReading } = this.#options;
+    if (!this.#hasRead) {
+      // What was meant for an earlier incarnation is over. Once this one has reported a reading, the others count on every message.
+      const message = await disk.isDoomed(slot);
+      if (message !== undefined && (message.incarnation ?? 0) < incarnation)
+        await disk.send(slot, SLOT_MESSAGE.clear, node);
+    }
+    while (!this.#stopped) {
+      const beganMs = nowMs();
+      const isDoomed = (await disk.isDoomed(slot)) !== undefined;
+      if (!(await disk.isSlotOf(node, slot)))
+        throw new Error(`${node} has lost its slot on the shared disk ${this.path}.`);
+      this.#hasRead = true;
+      if (!this.#stopped) onReading({ beganMs, isDoomed });
+      this.#tell("");
+      await this.#pause();
+    }
+  }
+
+  #pause(): Promise<void> {
+    return new Promise((resolve) => setTimeout(resolve, this.#options.intervalMs ?? LOOK_MS));
+  }
+
+  #tell(problem: string): void {
+    if (problem === this.#problem) return;
+    this.#problem = problem;
+    const words = "The shared disk for fencing can be read again.";
+    this.#options.onProblem(
+      problem === "" ? words : `${problem} Until it can be read, only the other nodes keep this one from being reset.`,
+    );
+  }
+}

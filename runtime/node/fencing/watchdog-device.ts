@@ -1,0 +1,181 @@
+// The watchdog device of this machine: once armed, it resets the machine unless it is fed.
+// Source of the calls: Linux' documentation, "The Linux Watchdog driver API".
+//
+// While it is armed, a file says so. A node that finds this file of the present boot at its start does not start: the machine is about to be reset, and
+// opening the device would prevent that.
+
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
+import { join } from "node:path";
+import { getSystemErrorName } from "node:util";
+import type { WatchdogDevice } from "../../kernel/watchdog/terms.ts";
+import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
+import { controlDevice, nativeProblem } from "../../os/native.ts";
+import { bootId, processFacts } from "../../os/processes/find.ts";
+
+/** From a node's configuration file. */
+export interface WatchdogSettings {
+  readonly device: string;
+  /** Instead of the time that Systole chooses. */
+  readonly timeoutMs?: number;
+}
+
+const GET_SUPPORT = 0x8028_5700;
+const SET_TIMEOUT = 0xc004_5706;
+const GET_TIMEOUT = 0x8004_5707;
+/** Closing the device disarms it only after the letter V was written. */
+const MAGIC_CLOSE = 0x0100;
+/** struct watchdog_info, in numbers of 4 bytes. */
+const INFO_LENGTH = 10;
+/** In bytes, after the options and the firmware version. */
+const IDENTITY_OFFSET = 8;
+/** ipmi_watchdog reports no options at all, but stays armed without the letter V (Linux, drivers/char/ipmi/ipmi_watchdog.c). */
+const IPMI_IDENTITY = "IPMI";
+const IPMI_ACTION = "/sys/module/ipmi_watchdog/parameters/action";
+
+const MARK = "watchdog-armed";
+
+/** An armed device. */
+export interface ArmedWatchdog {
+  readonly timeoutMs: number;
+  /** Returns what went wrong, in a sentence. A BMC may refuse one feeding and take the next. */
+  feed(): string | undefined;
+  disarm(): void;
+}
+
+/** Arms the device, or says why not, in a sentence. */
+export function armWatchdog(
+  { device, timeoutMs }: WatchdogSettings,
+  wantedMs: number,
+  stateDirectory: string,
+): ArmedWatchdog | Extract<WatchdogDevice, { readonly problem: string }> {
+  const mark = join(stateDirectory, MARK);
+  let descriptor: number | undefined;
+  try {
+    const isPipe = statSync(device).isFIFO();
+    writeFileSync(mark, machineNow(isPipe), { mode: 0o600, flush: true });
+    descriptor = openSync(device, "r+");
+    const gotMs = isPipe ? (timeoutMs ?? wantedMs) : setUp(descriptor, device, timeoutMs ?? wantedMs);
+    return armedWatchdog(descriptor, gotMs, mark);
+  } catch (error) {
+    if (descriptor !== undefined) disarm(descriptor);
+    rmSync(mark, { force: true });
+    return { problem: problemOf(device, error) };
+  }
+}
+
+/** The watchdog behind an open descriptor. `mark` is the file that says that it is armed. */
+export function armedWatchdog(descriptor: number, timeoutMs: number, mark: string): ArmedWatchdog {
+  let isOpen = true;
+  return {
+    timeoutMs,
+    feed: () => {
+      try {
+        if (isOpen) writeSync(descriptor, "\0");
+        return undefined;
+      } catch (error) {
+        return `The watchdog could not be fed (${errorText(error)}). If this lasts ${timeoutMs} ms, it resets the machine.`;
+      }
+    },
+    disarm: () => {
+      if (!isOpen) return;
+      isOpen = false;
+      disarm(descriptor);
+      rmSync(mark, { force: true });
+    },
+  };
+}
+
+function disarm(descriptor: number): void {
+  writeSync(descriptor, "V");
+  closeSync(descriptor);
+}
+
+/** The time that the device has taken: drivers round it. */
+function setUp(descriptor: number, device: string, wantedMs: number): number {
+  const info = new Int32Array(INFO_LENGTH);
+  ask(descriptor, GET_SUPPORT, info, device);
+  const unfit = unfitDriver(device, info, ipmiAction);
+  if (unfit !== undefined) throw new SystoleError("watchdog", unfit);
+  const seconds = new Int32Array([Math.ceil(wantedMs / 1000)]);
+  ask(descriptor, SET_TIMEOUT, seconds, device);
+  ask(descriptor, GET_TIMEOUT, seconds, device);
+  // ipmi_watchdog starts its timer with the first write, not when it is opened.
+  writeSync(descriptor, "\0");
+  return (seconds[0] ?? 0) * 1000;
+}
+
+/** Why the driver that reports this `struct watchdog_info` would not reset the machine after a crash of Systole; undefined if it would. */
+export function unfitDriver(device: string, info: Int32Array, actionOfIpmi: () => string): string | undefined {
+  const identity = Buffer.from(info.buffer, info.byteOffset, info.byteLength).toString("latin1", IDENTITY_OFFSET);
+  if (identity.split("\0")[0] === IPMI_IDENTITY) {
+    if (actionOfIpmi() !== "none") return undefined;
+    return `${device} resets nothing, because ipmi_watchdog was loaded with action=none. Load it with action=reset.`;
+  }
+  if (((info[0] ?? 0) & MAGIC_CLOSE) !== 0) return undefined;
+  return `The driver of ${device} does not report that it stays armed when the program that feeds it ends, so it might not reset this machine after a crash of Systole. Use another driver, such as ipmi_watchdog or softdog.`;
+}
+
+/** Without sysfs, the default of the driver. */
+function ipmiAction(): string {
+  return existsSync(IPMI_ACTION) ? readFileSync(IPMI_ACTION, "utf8").trim() : "reset";
+}
+
+function ask(descriptor: number, request: number, value: Int32Array, device: string): void {
+  const failure = controlDevice(descriptor, request, value);
+  if (failure === 0) return;
+  const why = nativeProblem() ?? getSystemErrorName(-failure);
+  throw new SystoleError("watchdog", `${device} does not answer like a watchdog (${why}).`);
+}
+
+function problemOf(device: string, error: unknown): string {
+  if (error instanceof SystoleError) return error.message;
+  switch (systemCode(error)) {
+    case "ENOENT":
+      return `This machine has no ${device}. Load the driver of its watchdog, or "softdog" if it has none.`;
+    case "EBUSY":
+      return `Another program uses ${device}. If it is systemd, remove RuntimeWatchdogSec from /etc/systemd/system.conf.`;
+    case "EACCES":
+    case "EPERM":
+      return `Systole may not open ${device}. Run it as root.`;
+    default:
+      return `${device} cannot be armed: ${errorText(error)}.`;
+  }
+}
+
+/**
+ * Changes when the machine was reset. A pipe stands for a watchdog that ends everything in one PID namespace. Linux uses the number of such a
+ * namespace again, so the start of its first process belongs to it.
+ */
+function machineNow(isPipe: boolean): string {
+  return isPipe ? `${readlinkSync("/proc/self/ns/pid")} ${processFacts(1)?.startTicks}\n` : `${bootId()}\n`;
+}
+
+/**
+ * Refuses the start on a machine that its watchdog is about to reset.
+ * @throws SystoleError `watchdog`
+ */
+export function refuseBeforeReset(stateDirectory: string): void {
+  let marked: string;
+  try {
+    marked = readFileSync(join(stateDirectory, MARK), "utf8");
+  } catch {
+    return;
+  }
+  if (marked !== machineNow(true) && marked !== machineNow(false)) {
+    rmSync(join(stateDirectory, MARK), { force: true });
+    return;
+  }
+  const text =
+    "Systole has ended here without stopping its services, so the watchdog resets this machine within seconds, and Systole does not start before that. If the machine is still up in a minute, its watchdog does not work: reboot it by hand.";
+  throw new SystoleError("watchdog", text);
+}

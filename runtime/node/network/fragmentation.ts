@@ -1,0 +1,94 @@
+// Keeps every datagram between pulses within the smallest MTU of IPv6, 1,280 bytes, so that nothing depends on IP fragments or on path MTU
+// discovery: tunnels and firewalls drop both without a word.
+//
+// The channel cuts messages to size by itself. This is for the few datagrams that grow with the cluster, such as a view of 20 nodes. If one part is lost,
+// the whole datagram is, which is legal.
+
+import * as Type from "typebox";
+import type { Datagram } from "../../kernel/membership/datagram.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { createCodec, type Decoded } from "../../protocol/codec.ts";
+import { createDatagramCodec } from "../../protocol/codec-datagram.ts";
+import { count } from "../../protocol/peer/kernel.ts";
+import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
+import { type Opened, SEAL_BYTES } from "./encryption.ts";
+
+/** The largest sealed datagram: 1,280 less the headers of IPv6 (40) and UDP (8). */
+export const DATAGRAM_BYTES = 1_232;
+
+/** Nodes of earlier levels drop parts, so they get the datagram whole. */
+const LEVEL_OF_PARTS = 5;
+/** What the other members of a part take. */
+const PART_HEAD_BYTES = 64;
+/** Enough for the largest datagram over the narrowest transport. */
+const MAX_PARTS = 256;
+/** Incomplete datagrams of one sender: two on each of the most links. */
+const MAX_INCOMPLETE = 16;
+
+const partSchema = Type.Object(
+  {
+    type: Type.Literal("part"),
+    /** Counts the sender's split datagrams. */
+    id: count,
+    index: Type.Integer({ minimum: 0, maximum: MAX_PARTS - 1 }),
+    of: Type.Integer({ minimum: 2, maximum: MAX_PARTS }),
+    bytes: Type.Refine(
+      Type.Unsafe<Uint8Array>({}),
+      (value) => value instanceof Uint8Array && value.length <= DATAGRAM_BYTES,
+    ),
+  },
+  { additionalProperties: false },
+);
+
+type Part = Type.Static<typeof partSchema>;
+
+/** Encodes datagrams, in parts where they are too large, and joins the parts of others. */
+export class DatagramParts {
+  readonly #datagrams = createDatagramCodec();
+  readonly #parts = createCodec<Part>([partSchema], { maxBytes: DATAGRAM_BYTES, maxDepth: 2, maxItems: 16 });
+  readonly #plainBytes: number;
+  /** By sender, then by incarnation and id, oldest first: the parts that have come, by index. */
+  readonly #incomplete = new Map<NodeId, Map<string, Map<number, Uint8Array>>>();
+  #lastId = 0;
+
+  /** `sealedBytes`: the largest datagram that the transport is to get. */
+  constructor(sealedBytes: number) {
+    this.#plainBytes = sealedBytes - SEAL_BYTES;
+  }
+
+  /** What is sealed and sent, one by one, to a peer of this feature level (undefined: not heard yet). */
+  encode(datagram: Datagram | RosterDatagram, featureLevel = 0): readonly Uint8Array[] {
+    const whole = this.#datagrams.encode(datagram);
+    if (whole.length <= this.#plainBytes || featureLevel < LEVEL_OF_PARTS) return [whole];
+    const size = this.#plainBytes - PART_HEAD_BYTES;
+    const of = Math.ceil(whole.length / size);
+    this.#lastId += 1;
+    return Array.from({ length: of }, (_, index) => {
+      const bytes = whole.subarray(index * size, (index + 1) * size);
+      return this.#parts.encode({ type: "part", id: this.#lastId, index, of, bytes });
+    });
+  }
+
+  /** The datagram, or why there is none; undefined while parts of it are missing. Never throws. */
+  decode(opened: Pick<Opened, "from" | "incarnation" | "bytes">): Decoded<Datagram | RosterDatagram> | undefined {
+    const decoded = this.#datagrams.decode(opened.bytes);
+    if (!("rejection" in decoded) || decoded.rejection.code !== "unknown-type") return decoded;
+    const part = this.#parts.decode(opened.bytes);
+    if ("rejection" in part) return decoded;
+    const whole = this.#join(opened.from, `${opened.incarnation} ${part.value.id}`, part.value);
+    return whole && this.#datagrams.decode(whole);
+  }
+
+  #join(from: NodeId, key: string, { index, of, bytes }: Part): Uint8Array | undefined {
+    const incomplete = this.#incomplete.get(from) ?? new Map<string, Map<number, Uint8Array>>();
+    const parts = incomplete.get(key) ?? new Map<number, Uint8Array>();
+    this.#incomplete.set(from, incomplete.set(key, parts.set(index, bytes)));
+    if (parts.size >= of) {
+      incomplete.delete(key);
+      return new Uint8Array(Buffer.concat([...parts].sort(([a], [b]) => a - b).map(([, part]) => part)));
+    }
+    const [oldest = key] = incomplete.keys();
+    if (incomplete.size > MAX_INCOMPLETE) incomplete.delete(oldest);
+    return undefined;
+  }
+}

@@ -1,0 +1,94 @@
+// What the main thread sends to other nodes, gathered while it is at work and handed to the pulse once sockets have had their turn:
+// everything for one node goes as one message, so a burst of small ones costs one datagram and one hand-over, not one each.
+
+import type { Timers } from "../../kernel/driver.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { bundle, LEVEL_OF_PACKING, type MessageCodec, packed, type WireMessage } from "../../protocol/codec-message.ts";
+import type { NodeMachine } from "../../services/node.ts";
+
+/** A message that is longer travels alone. */
+const BUNDLED_BYTES = 65_536;
+
+/** While many operations are under way, these wait so long for more of their kind. Any other message takes them along at once. */
+const GATHERED: ReadonlySet<string> = new Set<WireMessage["type"]>([
+  "operation",
+  "operation-result",
+  "operation-noted",
+]);
+const GATHER_MS = 25;
+
+/** Where it goes. */
+export interface OutboxOptions {
+  readonly codec: MessageCodec;
+  /** Hands over: the order for each node is that of the array. */
+  readonly submit: (messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[]) => void;
+  readonly timers: Pick<Timers, "after" | "soon">;
+  readonly machine: Pick<NodeMachine, "standing" | "isCrowded">;
+}
+
+/** Messages that wait for the end of this turn. */
+export class Outbox {
+  readonly #options: OutboxOptions;
+  #waiting = new Map<NodeId, Uint8Array[]>();
+  /** Long messages travel alone, and most go to all members. */
+  readonly #packed = new Map<Uint8Array, Uint8Array>();
+  #isDue = false;
+  #endGathering: (() => void) | undefined;
+
+  constructor(options: OutboxOptions) {
+    this.#options = options;
+  }
+
+  send(to: NodeId, message: WireMessage): void {
+    const { timers, machine } = this.#options;
+    if (GATHERED.has(message.type) && machine.isCrowded)
+      this.#endGathering ??= timers.after(GATHER_MS, () => this.flush());
+    else if (!this.#isDue) {
+      this.#isDue = true;
+      timers.soon(() => this.flush());
+    }
+    const bytes = this.#options.codec.encode(message, this.#levelOf(to));
+    const others = this.#waiting.get(to);
+    if (others === undefined) this.#waiting.set(to, [bytes]);
+    else others.push(bytes);
+  }
+
+  /** Hands over what waits; before anything that must come after it. */
+  flush(): void {
+    this.#isDue = false;
+    this.#endGathering?.();
+    this.#endGathering = undefined;
+    if (this.#waiting.size === 0) return;
+    const waiting = this.#waiting;
+    this.#waiting = new Map();
+    const messages: { readonly to: NodeId; readonly bytes: Uint8Array }[] = [];
+    for (const [to, parts] of waiting) {
+      let together: Uint8Array[] = [];
+      let length = 0;
+      for (const part of parts) {
+        if (together.length > 0 && length + part.length > BUNDLED_BYTES) {
+          messages.push({ to, bytes: this.#wrap(to, together) });
+          together = [];
+          length = 0;
+        }
+        together.push(part);
+        length += part.length;
+      }
+      messages.push({ to, bytes: this.#wrap(to, together) });
+    }
+    this.#packed.clear();
+    this.#options.submit(messages);
+  }
+
+  #levelOf(node: NodeId): number {
+    return this.#options.machine.standing?.view.members.find(({ id }) => id === node)?.featureLevel ?? 1;
+  }
+
+  #wrap(to: NodeId, parts: readonly Uint8Array[]): Uint8Array {
+    const bytes = bundle(parts);
+    if (this.#levelOf(to) < LEVEL_OF_PACKING) return bytes;
+    const short = this.#packed.get(bytes) ?? packed(bytes);
+    this.#packed.set(bytes, short);
+    return short;
+  }
+}

@@ -1,0 +1,158 @@
+// What came from each peer, what was dropped and why, and the words for it: once a minute for each peer and cause.
+
+import type { Rejection } from "../../protocol/codec.ts";
+import { type SealFault, WIRE_VERSION } from "./encryption.ts";
+import { Silences } from "./silence-history.ts";
+import type { PulseNode, TransportReport } from "./worker-protocol.ts";
+
+/** How long a cause is not said again of the same peer. */
+const SAY_AGAIN_AFTER_MS = 60_000;
+/** What has not come back for so long is over. */
+const OVER_AFTER_MS = 120_000;
+
+/** Why a datagram was dropped before the kernel saw it. */
+export type DropCause = SealFault | Rejection["code"] | "wrong-life";
+
+/** A drop in words, when it is time to say it. */
+export interface DropNote {
+  readonly code: DropCause;
+  readonly text: string;
+}
+
+interface Counters {
+  readonly node: PulseNode;
+  readonly heardMs: (number | undefined)[];
+  readonly silences: Silences;
+  sent: number;
+  received: number;
+  readonly dropped: Map<DropCause, number>;
+  readonly saidMs: Map<DropCause, number>;
+  lastDrop: string | undefined;
+  lastDropMs: number;
+}
+
+/** Counts for all configured peers. */
+export class PeerCounters {
+  readonly #cluster: string;
+  #peers: ReadonlyMap<string, Counters> = new Map();
+
+  constructor(cluster: string, peers: readonly PulseNode[]) {
+    this.#cluster = cluster;
+    this.setPeers(peers);
+  }
+
+  /** Those that stay as they are go on counting. */
+  setPeers(peers: readonly PulseNode[]): void {
+    this.#peers = new Map(
+      peers.map((node) => {
+        const known = this.#peers.get(node.id);
+        const isSame = known?.node.number === node.number && `${known.node.addresses}` === `${node.addresses}`;
+        return [node.id, isSame ? known : newCounters(node)];
+      }),
+    );
+  }
+
+  sent(to: string): void {
+    const peer = this.#peers.get(to);
+    if (peer !== undefined) peer.sent += 1;
+  }
+
+  received(from: string, link: number, incarnation: number, nowMs: number): void {
+    const peer = this.#peers.get(from);
+    if (peer === undefined) return;
+    peer.received += 1;
+    peer.silences.heard(incarnation, nowMs);
+    peer.heardMs[link] = nowMs;
+  }
+
+  /** Whether something came from it within this time. */
+  isHeard(name: string, withinMs: number, nowMs: number): boolean {
+    return (
+      this.#peers.get(name)?.heardMs.some((heardMs) => heardMs !== undefined && nowMs - heardMs < withinMs) === true
+    );
+  }
+
+  /** Counts a drop; a note when this has not been said of this peer for a minute. `head`: its first bytes. */
+  dropped(from: string, link: number, cause: DropCause, head: Uint8Array, nowMs: number): DropNote | undefined {
+    const peer = this.#peers.get(from);
+    if (peer === undefined) return undefined;
+    const count = (peer.dropped.get(cause) ?? 0) + 1;
+    peer.dropped.set(cause, count);
+    peer.lastDropMs = nowMs;
+    const saidMs = peer.saidMs.get(cause);
+    if (saidMs !== undefined && nowMs - saidMs < SAY_AGAIN_AFTER_MS) return undefined;
+    peer.saidMs.set(cause, nowMs);
+    const where = `${peer.node.addresses[link] ?? "an unknown link"} (configured as ${from})`;
+    const text = `${this.#words(cause, where, head)} Dropped so far: ${count}.`;
+    peer.lastDrop = text;
+    return { code: cause, text };
+  }
+
+  report(nowMs: number): TransportReport {
+    return {
+      peers: [...this.#peers.values()].map((peer) => ({
+        number: peer.node.number,
+        name: peer.node.id,
+        links: peer.node.addresses.map((address, link) => {
+          const heardMs = peer.heardMs[link];
+          return { address, silenceMs: heardMs === undefined ? undefined : Math.max(0, nowMs - heardMs) };
+        }),
+        longestSilenceMs: peer.silences.longestMs(nowMs),
+        sent: peer.sent,
+        received: peer.received,
+        dropped: Object.fromEntries([...peer.dropped].sort(([a], [b]) => (a < b ? -1 : 1))),
+        lastDrop: nowMs - peer.lastDropMs < OVER_AFTER_MS ? peer.lastDrop : undefined,
+      })),
+    };
+  }
+
+  #words(cause: DropCause, where: string, head: Uint8Array): string {
+    switch (cause) {
+      case "wrong-key":
+        return `The node at ${where} speaks with another cluster key, so it stays out of this cluster. Copy the key file of this cluster to it and restart it.`;
+      case "foreign-cluster":
+        return `The node at ${where} belongs to another cluster than "${this.#cluster}", so it stays out. Give one of the two clusters other ports, or both nodes the same cluster name.`;
+      case "too-new":
+        return `The node at ${where} speaks wire version ${head[1]}, and this release knows ${WIRE_VERSION} at most, so it stays out. Upgrade this node, or start the release of this one there.`;
+      case "too-old":
+        return `The node at ${where} speaks wire version ${head[1]}, which this release (${WIRE_VERSION}) no longer knows, so it stays out. Upgrade it.`;
+      case "not-systole":
+        return `What sends from ${where} is ${strangerName(head)}, not Systole. Stop it there, or give this cluster another port.`;
+      case "unknown-node":
+        return `The node at ${where} has an id that is not in this node's configuration. Make "nodes" the same in the configuration of every node.`;
+      case "misnumbered":
+        return `The node at ${where} has the id of another node in its own configuration, so it stays out. Make "nodes" the same in the configuration of every node.`;
+      case "misdirected":
+        return `The node at ${where} takes this node for another one. Make "nodes" the same in the configuration of every node.`;
+      case "old-life":
+        return `Old datagrams come from ${where}: from before the last restart of that node, or from a second node with the same id. If the node does not join, check that its id is used once and that its clock is right.`;
+      case "replayed":
+        return `A datagram came from ${where} twice, or far too late. Networks do this sometimes. If it happens often, somebody may replay recorded traffic.`;
+      default:
+        return `The node at ${where} sent something that cannot be used (${cause}) although it was sealed with this cluster's key: a bug, or a release that is too different.`;
+    }
+  }
+}
+
+function newCounters(node: PulseNode): Counters {
+  return {
+    node,
+    heardMs: node.addresses.map(() => undefined),
+    silences: new Silences(),
+    sent: 0,
+    received: 0,
+    dropped: new Map(),
+    saidMs: new Map(),
+    lastDrop: undefined,
+    lastDropMs: 0,
+  };
+}
+
+/** Which known protocol these first bytes belong to. Sources: Heartbeat's `###` and `>>>` messages, Totem's magic number. */
+function strangerName(head: Uint8Array): string {
+  const text = String.fromCharCode(...head.subarray(0, 4));
+  if (text === "###\n" || text === ">>>\n") return "Heartbeat";
+  const magic = ((head[0] ?? 0) << 8) | (head[1] ?? 0);
+  if (magic === 0xc070 || magic === 0x70c0) return "Corosync";
+  return "an unknown program";
+}

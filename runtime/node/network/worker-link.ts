@@ -1,0 +1,280 @@
+// The main thread's end of the pulse: starts the worker, carries messages, and tells it regularly that the main thread turns.
+
+import type { Worker } from "node:worker_threads";
+import type { ChainPosition, Incarnation, NodeId } from "../../kernel/membership/view.ts";
+import type { WatchdogOrder } from "../../kernel/watchdog/terms.ts";
+import { isErrorCode, SystoleError } from "../../os/errors.ts";
+import { startWorker } from "../../os/threads.ts";
+import type {
+  AnnounceOrder,
+  FromPulse,
+  PulseSettings,
+  PulseStart,
+  ToPulse,
+  TransportReport,
+} from "./worker-protocol.ts";
+
+/** A transport that has not opened by then hangs; it may be slow where the node does not come before ordinary work. */
+const OPEN_TIMEOUT_MS = 60_000;
+
+/** The worker has its own heap; these caps are far above what it needs, and keep its young generation from growing idly. */
+const WORKER_MEMORY = { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 2 };
+
+/** Status is answered without the pulse's part when that does not come in time. */
+const REPORT_TIMEOUT_MS = 1_000;
+const NO_REPORT: TransportReport = { peers: [] };
+
+/** A worker that has been asked to close and does not, is left to the end of the process. */
+const CLOSE_TIMEOUT_MS = 1_000;
+
+/** What is for the node. */
+export type PulseMessage = Exclude<FromPulse, { type: "ready" | "failed" | "report" | "settings" | "bug" }>;
+
+/** What the link tells the node. When the pulse has died, the process must end. */
+export interface PulseEvents {
+  message(message: PulseMessage): void;
+  died(text: string): void;
+}
+
+/** A running pulse. */
+export interface PulseLink {
+  readonly links: number;
+  /** The list of nodes may change while the transport is open. */
+  readonly takesPeers: boolean;
+  /** Where its messages go; those that came before are given at once. */
+  listen(events: PulseEvents): void;
+  alive(): void;
+  /** Messages for members of the view, in order. */
+  submit(messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[]): void;
+  chain(chain: ChainPosition): void;
+  /** Forms a view without this member. */
+  shun(node: NodeId): void;
+  /** Is this life of the node still heard? Answered by the message `watched`. */
+  watch(node: NodeId, incarnation: Incarnation): void;
+  watchdog(order: WatchdogOrder): void;
+  /** Answered by the message `gone`. */
+  leave(): void;
+  /** Answered by the message `confirmed` with this id, after everything that has changed. */
+  confirm(id: number): void;
+  report(): Promise<TransportReport>;
+  announce(order: AnnounceOrder): void;
+  notifyRemoved(node: NodeId, version?: number): void;
+  /** Resolves when these settings hold, or with the reason why those of before do. One at a time. */
+  configure(settings: PulseSettings): Promise<string | undefined>;
+  /** Whether its thread turns. */
+  answers(): Promise<boolean>;
+  /** Closes the sockets and ends the worker; what it says afterwards is not heard. */
+  close(): Promise<void>;
+}
+
+/**
+ * Starts the pulse.
+ * @throws SystoleError when the transport cannot be opened (`port-used`, `other-cluster`, `address-missing`, …).
+ */
+export async function startPulse(start: PulseStart): Promise<PulseLink> {
+  const worker = startWorker("pulse", { workerData: start, resourceLimits: WORKER_MEMORY });
+  const link = new Link(worker);
+  try {
+    await link.opened();
+  } catch (error) {
+    await endOf(worker);
+    throw error;
+  }
+  return link;
+}
+
+/** The `threadId` of a worker that has ended. */
+const ENDED = -1;
+
+/**
+ * Waits until the worker has ended by itself, for a while. It is not ended from here: `terminate` waits for a native call that hangs, and aborts the
+ * process when a native library is about to call the worker back.
+ */
+function endOf(worker: Worker): Promise<void> {
+  if (worker.threadId === ENDED) return Promise.resolve();
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => {
+      worker.unref();
+      resolve();
+    }, CLOSE_TIMEOUT_MS);
+    worker.once("exit", () => {
+      clearTimeout(timer);
+      resolve();
+    });
+  });
+}
+
+class Link implements PulseLink {
+  readonly #worker: Worker;
+  #events: PulseEvents | undefined;
+  readonly #early: PulseMessage[] = [];
+  readonly #reports = new Map<number, (report: TransportReport) => void>();
+  #nextReport = 1;
+  #links = 0;
+  #takesPeers = false;
+  #configured: ((problem: string | undefined) => void) | undefined;
+  #opening: { readonly resolve: () => void; readonly reject: (error: SystoleError) => void } | undefined;
+  #closed = false;
+  #death: string | undefined;
+
+  constructor(worker: Worker) {
+    this.#worker = worker;
+    worker.on("message", (message: FromPulse) => this.#hear(message));
+    worker.on("error", (error) => this.#died(error instanceof Error ? (error.stack ?? error.message) : String(error)));
+    worker.on("exit", (code) => this.#died(`The pulse's thread ended with code ${code}.`));
+  }
+
+  get links(): number {
+    return this.#links;
+  }
+
+  get takesPeers(): boolean {
+    return this.#takesPeers;
+  }
+
+  opened(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(() => {
+        const text = `The transport did not open within ${OPEN_TIMEOUT_MS} ms, so the node does not start. The log has what it said; a release transport does this only when the machine is far too busy.`;
+        reject(new SystoleError("pulse-failed", text));
+      }, OPEN_TIMEOUT_MS);
+      this.#opening = {
+        resolve: () => {
+          clearTimeout(timer);
+          this.#opening = undefined;
+          resolve();
+        },
+        reject: (error) => {
+          clearTimeout(timer);
+          this.#opening = undefined;
+          this.#closed = true;
+          reject(error);
+        },
+      };
+    });
+  }
+
+  listen(events: PulseEvents): void {
+    this.#events = events;
+    for (const message of this.#early.splice(0)) events.message(message);
+    if (this.#death !== undefined) events.died(this.#death);
+  }
+
+  alive(): void {
+    this.#tell({ type: "alive" });
+  }
+
+  submit(messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[]): void {
+    this.#tell({ type: "submit", messages });
+  }
+
+  chain(chain: ChainPosition): void {
+    this.#tell({ type: "chain", chain });
+  }
+
+  shun(node: NodeId): void {
+    this.#tell({ type: "shun", node });
+  }
+
+  watch(node: NodeId, incarnation: Incarnation): void {
+    this.#tell({ type: "watch", node, incarnation });
+  }
+
+  watchdog(order: WatchdogOrder): void {
+    this.#tell(order);
+  }
+
+  leave(): void {
+    this.#tell({ type: "leave" });
+  }
+
+  confirm(id: number): void {
+    this.#tell({ type: "confirm", id });
+  }
+
+  report(): Promise<TransportReport> {
+    if (this.#closed) return Promise.resolve(NO_REPORT);
+    const id = this.#nextReport++;
+    return new Promise((resolve) => {
+      const answer = (report: TransportReport): void => {
+        clearTimeout(timer);
+        this.#reports.delete(id);
+        resolve(report);
+      };
+      const timer = setTimeout(() => answer(NO_REPORT), REPORT_TIMEOUT_MS);
+      this.#reports.set(id, answer);
+      this.#tell({ type: "report", id });
+    });
+  }
+
+  announce({ announcement, to, toOlder }: AnnounceOrder): void {
+    this.#tell({ type: "announce", announcement, to, toOlder });
+  }
+
+  notifyRemoved(node: NodeId, version?: number): void {
+    this.#tell({ type: "notify-removed", node, version });
+  }
+
+  configure(settings: PulseSettings): Promise<string | undefined> {
+    if (this.#closed) return Promise.resolve("the node is stopping");
+    return new Promise((resolve) => {
+      this.#configured = resolve;
+      this.#tell({ type: "settings", settings });
+    });
+  }
+
+  async answers(): Promise<boolean> {
+    return (await this.report()) !== NO_REPORT;
+  }
+
+  async close(): Promise<void> {
+    if (this.#closed) return;
+    this.#tell({ type: "close" });
+    this.#closed = true;
+    for (const answer of [...this.#reports.values()]) answer(NO_REPORT);
+    await endOf(this.#worker);
+  }
+
+  #tell(message: ToPulse): void {
+    if (!this.#closed) this.#worker.postMessage(message);
+  }
+
+  #hear(message: FromPulse): void {
+    if (this.#closed) return;
+    switch (message.type) {
+      case "ready":
+        this.#links = message.links;
+        this.#takesPeers = message.takesPeers;
+        this.#opening?.resolve();
+        break;
+      case "failed": {
+        const code = isErrorCode(message.code) ? message.code : "pulse-failed";
+        this.#opening?.reject(new SystoleError(code, message.message));
+        break;
+      }
+      case "report":
+        this.#reports.get(message.id)?.(message.report);
+        break;
+      case "settings":
+        this.#configured?.(message.problem);
+        break;
+      case "bug":
+        this.#died(message.text);
+        break;
+      default:
+        if (this.#events === undefined) this.#early.push(message);
+        else this.#events.message(message);
+    }
+  }
+
+  #died(text: string): void {
+    if (this.#closed) return;
+    if (this.#opening !== undefined) {
+      this.#opening.reject(new SystoleError("pulse-failed", `The pulse's thread did not start: ${text}`));
+      return;
+    }
+    this.#closed = true;
+    this.#death = text;
+    this.#events?.died(text);
+  }
+}

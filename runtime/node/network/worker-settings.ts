@@ -1,0 +1,45 @@
+// What the pulse's thread needs of a node's configuration.
+
+import { isIPv6 } from "node:net";
+import type { ChainPosition, Incarnation } from "../../kernel/membership/view.ts";
+import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
+import type { SealKeys } from "./encryption.ts";
+import type { PulseNode, PulseStart } from "./worker-protocol.ts";
+
+/** Everything for the start of the pulse. */
+export function pulseStart(
+  config: NodeConfig,
+  keys: SealKeys,
+  incarnation: Incarnation,
+  featureLevel: number,
+  chain: ChainPosition,
+): PulseStart {
+  const { cluster, self, nodes, transport, plugins, trustedPlugins, baseDirectory, stateDirectory, watchdog } = config;
+  const { heartbeatIntervalMs, detectionTimeoutMs, mainSilenceMs } = config;
+  return {
+    cluster,
+    ...keys,
+    self: pulseNode(self),
+    peers: pulsePeers(nodes, self.id),
+    timing: { heartbeatIntervalMs, detectionTimeoutMs, mainSilenceMs },
+    incarnation,
+    featureLevel,
+    chain,
+    transport,
+    plugins,
+    trustedPlugins,
+    pluginsBase: baseDirectory,
+    stateDirectory,
+    watchdog,
+  };
+}
+
+/** All nodes besides this one. */
+export function pulsePeers(nodes: readonly ConfiguredNode[], self: number): readonly PulseNode[] {
+  return nodes.filter((node) => node.id !== self).map(pulseNode);
+}
+
+function pulseNode({ id, name, links }: ConfiguredNode): PulseNode {
+  const addresses = links.map(({ address, port }) => `${isIPv6(address) ? `[${address}]` : address}:${port}`);
+  return { number: id, id: name, addresses };
+}

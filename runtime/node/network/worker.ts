@@ -1,0 +1,371 @@
+// The pulse's thread: transport, sealing, codec and the pulse machine under a driver of their own. Nothing here waits for the
+// main thread, so a main thread that is busy delays no heartbeat; one that hangs is found out by the machine.
+
+import { parentPort, workerData } from "node:worker_threads";
+import type { TransportView } from "../../../sdk/mod.ts";
+import { assert } from "../../kernel/assert.ts";
+import { Driver } from "../../kernel/driver.ts";
+import type { Datagram } from "../../kernel/membership/datagram.ts";
+import { createPulse, type PulseEffect, type PulseInput } from "../../kernel/pulse.ts";
+import type { WatchdogOrder } from "../../kernel/watchdog/terms.ts";
+import { nowMs } from "../../os/clock.ts";
+import { errorText } from "../../os/errors.ts";
+import { nameThread, pause } from "../../os/scheduling-priority.ts";
+import { realTimers } from "../../os/timers.ts";
+import { openTransport } from "../../plugin-host/transports.ts";
+import type { OpenedTransport } from "../../plugin-host/types.ts";
+import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
+import { Outsiders } from "../config/outsiders.ts";
+import { SlotWatch } from "../fencing/sbd-monitor.ts";
+import { type ArmedWatchdog, armWatchdog } from "../fencing/watchdog-device.ts";
+import { SEAL_BYTES, Seal } from "./encryption.ts";
+import { DATAGRAM_BYTES, DatagramParts } from "./fragmentation.ts";
+import { PeerCounters } from "./peer-counters.ts";
+import { transportFailure } from "./transport-failure.ts";
+import type { FromPulse, PulseNode, PulseSettings, PulseStart, ToPulse } from "./worker-protocol.ts";
+
+/** What a fragment's other members take in bytes. */
+const FRAGMENT_HEAD_BYTES = 128;
+
+/** From this size on bytes change hands instead of being copied. */
+const TRANSFER_BYTES = 65_536;
+
+nameThread("pulse");
+assert(parentPort !== null, "the pulse runs in a worker thread");
+const port = parentPort;
+const start: PulseStart = workerData;
+
+function say(message: FromPulse): void {
+  const bytes = message.type === "deliver" ? message.bytes : undefined;
+  const whole =
+    bytes !== undefined && bytes.byteLength >= TRANSFER_BYTES && bytes.byteLength === bytes.buffer.byteLength;
+  if (whole && bytes.buffer instanceof ArrayBuffer) port.postMessage(message, [bytes.buffer]);
+  else port.postMessage(message);
+}
+
+/** Opens the transport to these nodes. */
+type OpenTo = (peers: readonly PulseNode[]) => Promise<OpenedTransport>;
+
+/** The pulse of this node, once its transport is open. */
+class Pulse {
+  #transport: OpenedTransport;
+  readonly #openTo: OpenTo;
+  readonly #closing: AbortController;
+  readonly #counters: PeerCounters;
+  readonly #codec: DatagramParts;
+  readonly #seal: Seal;
+  #peers: readonly PulseNode[] = [];
+  #names: ReadonlyMap<number, string> = new Map();
+  #numbers: ReadonlyMap<string, number> = new Map();
+  readonly #driver: Driver<PulseInput, PulseEffect>;
+  /** Peers of the transport that the membership does not know. */
+  #removed: ReadonlySet<number> = new Set();
+  readonly #levels = new Map<number, number>();
+  readonly #outsiders = new Outsiders({
+    incarnation: start.incarnation,
+    levelOf: (number) => {
+      const isReachable = this.#counters.isHeard(
+        this.#names.get(number) ?? "",
+        start.timing.detectionTimeoutMs,
+        nowMs(),
+      );
+      return isReachable ? this.#levels.get(number) : undefined;
+    },
+    send: (number, datagram) => {
+      for (let link = 0; link < this.#transport.connection.links; link += 1) this.#send(number, link, datagram);
+    },
+    report: say,
+  });
+  #watchdog: ArmedWatchdog | undefined;
+  #slot: SlotWatch | undefined;
+  /** The time that was asked for when it was armed. */
+  #wantedMs = 0;
+  /** Nothing runs here, as the main thread has said last. */
+  #isIdle = true;
+
+  constructor(transport: OpenedTransport, openTo: OpenTo, closing: AbortController) {
+    const { cluster, self, peers, incarnation, featureLevel, chain, timing } = start;
+    const numbers = peers.map((peer) => peer.number);
+    this.#transport = transport;
+    this.#openTo = openTo;
+    this.#closing = closing;
+    this.#counters = new PeerCounters(cluster, peers);
+    this.#knowPeers(peers);
+    this.#seal = new Seal({ ...start, self: self.number, peers: numbers });
+    const datagramBytes = Math.min(transport.provides.maxBytes, DATAGRAM_BYTES);
+    this.#codec = new DatagramParts(datagramBytes);
+    this.#driver = new Driver({
+      machine: createPulse({
+        ...timing,
+        self: self.number,
+        incarnation,
+        featureLevel,
+        peers: numbers,
+        links: transport.connection.links,
+        fragmentBytes: datagramBytes - SEAL_BYTES - FRAGMENT_HEAD_BYTES,
+        chain,
+        backendViews: transport.provides.views,
+      }),
+      perform: (effect, atMs) => this.#perform(effect, atMs),
+      onBug: reportBug,
+      timers: realTimers,
+      longestExcuseMs: timing.heartbeatIntervalMs,
+    });
+  }
+
+  start(): void {
+    const { connection, provides } = this.#transport;
+    say({ type: "ready", links: connection.links, takesPeers: !provides.views });
+    this.#driver.wake();
+  }
+
+  #knowPeers(peers: readonly PulseNode[]): void {
+    this.#peers = peers;
+    this.#names = new Map(peers.map((peer) => [peer.number, peer.id]));
+    this.#numbers = new Map(peers.map((peer) => [peer.id, peer.number]));
+  }
+
+  async #takeSettings({ peers, removed = [], ...keys }: PulseSettings): Promise<void> {
+    this.#seal.setKeys(keys);
+    const all = [...peers, ...removed].sort((a, b) => a.number - b.number);
+    if (JSON.stringify(all) !== JSON.stringify(this.#peers)) await this.#connectTo(all);
+    this.#knowPeers(all);
+    this.#removed = new Set(removed.map((peer) => peer.number));
+    this.#counters.setPeers(peers);
+    this.#seal.setPeers(all.map((peer) => peer.number));
+    this.#driver.input({ type: "peers", peers: peers.map((peer) => peer.number) });
+  }
+
+  /** Opens the transport anew. What is sent in these milliseconds is lost, which a transport may do at any time. */
+  async #connectTo(peers: readonly PulseNode[]): Promise<void> {
+    await this.#transport.connection.close();
+    try {
+      this.#transport = await this.#openTo(peers);
+    } catch (error) {
+      this.#transport = await this.#openTo(this.#peers);
+      throw error;
+    }
+  }
+
+  /** A datagram has arrived, sealed. */
+  receive(from: string, link: number, sealed: Uint8Array): void {
+    const atMs = nowMs();
+    const sender = this.#numbers.get(from);
+    const opened = this.#seal.open(sealed, sender);
+    if (sender !== undefined && this.#removed.has(sender)) {
+      if (typeof opened !== "string") this.#outsiders.receivedFromRemoved(sender, opened.incarnation, atMs);
+      else if (opened === "wrong-key") this.#outsiders.receivedFromRemoved(sender, 0, atMs);
+      return;
+    }
+    if (typeof opened === "string") {
+      this.#drop(from, link, opened, sealed, atMs);
+      return;
+    }
+    const decoded = this.#codec.decode(opened);
+    if (decoded === undefined) return;
+    if ("rejection" in decoded) this.#drop(from, link, decoded.rejection.code, sealed, atMs);
+    else if (decoded.value.incarnation !== opened.incarnation) this.#drop(from, link, "wrong-life", sealed, atMs);
+    else {
+      this.#counters.received(this.#names.get(opened.from) ?? from, link, opened.incarnation, atMs);
+      this.#levels.set(opened.from, opened.featureLevel);
+      const datagram = decoded.value;
+      if (datagram.type === "configured" || datagram.type === "removed") this.#outsiders.receive(opened.from, datagram);
+      else this.#driver.input({ type: "datagram", from: opened.from, link, datagram });
+    }
+  }
+
+  #send(number: number, link: number, datagram: Datagram | RosterDatagram): void {
+    const name = this.#names.get(number);
+    if (name === undefined) return;
+    for (const plain of this.#codec.encode(datagram, this.#levels.get(number)))
+      this.#transport.connection.send(name, link, this.#seal.seal(number, plain));
+  }
+
+  /** The transport's backend has another view. Nodes that are not configured do not count. */
+  takeView({ members, ...word }: TransportView): void {
+    const numbers = members.flatMap((name) => this.#numbers.get(name) ?? []);
+    this.#driver.input({ type: "backend-view", view: { ...word, members: numbers } });
+  }
+
+  /** The main thread has said something. */
+  hear(message: ToPulse): void {
+    switch (message.type) {
+      case "submit":
+        for (const { to, bytes } of message.messages) this.#driver.input({ type: "submit", to, bytes });
+        break;
+      case "alive":
+        pause();
+        this.#driver.input(message);
+        break;
+      case "chain":
+      case "shun":
+      case "watch":
+      case "leave":
+      case "confirm":
+        this.#driver.input(message);
+        break;
+      case "watchdog":
+        this.#obey(message);
+        break;
+      case "report": {
+        const downLinks = this.#transport.connection.downLinks?.() ?? [];
+        say({ type: "report", id: message.id, report: { ...this.#counters.report(nowMs()), downLinks } });
+        break;
+      }
+      case "announce":
+        this.#outsiders.announce(message);
+        break;
+      case "notify-removed":
+        this.#outsiders.notifyRemoved(message.node, message.version);
+        break;
+      case "settings":
+        this.#takeSettings(message.settings).then(
+          () => say({ type: "settings" }),
+          (error: unknown) => say({ type: "settings", problem: errorText(error) }),
+        );
+        break;
+      case "close":
+        void this.#close();
+        break;
+    }
+  }
+
+  #obey({ terms, timeoutMs }: WatchdogOrder): void {
+    this.#isIdle = terms?.idle !== false;
+    if (terms === undefined) {
+      this.#disarm();
+      return;
+    }
+    if (timeoutMs !== this.#wantedMs) this.#disarm();
+    if (this.#watchdog === undefined) {
+      this.#wantedMs = timeoutMs;
+      const armed = armWatchdog(start.watchdog, timeoutMs, start.stateDirectory);
+      const device = "problem" in armed ? armed : { timeoutMs: armed.timeoutMs };
+      say({ type: "watchdog-device", device });
+      if ("problem" in armed) return;
+      this.#watchdog = armed;
+    }
+    this.#watchSlot(terms.disk);
+    this.#driver.input({ type: "watchdog", terms, timeoutMs: this.#watchdog.timeoutMs });
+  }
+
+  #watchSlot(path: string | undefined): void {
+    if (path === this.#slot?.path) return;
+    this.#slot?.stop();
+    this.#slot =
+      path === undefined
+        ? undefined
+        : new SlotWatch({
+            path,
+            node: start.self.id,
+            incarnation: start.incarnation,
+            onReading: (reading) => this.#driver.input({ type: "slot", ...reading }),
+            onProblem: (text) => say({ type: "note", code: "shared-disk", text }),
+          });
+  }
+
+  #disarm(): void {
+    this.#watchSlot(undefined);
+    this.#watchdog?.disarm();
+    this.#watchdog = undefined;
+  }
+
+  #perform(effect: PulseEffect, atMs: number): void {
+    switch (effect.type) {
+      case "feed": {
+        const text = this.#watchdog?.feed();
+        if (text !== undefined) say({ type: "note", code: "watchdog-unfed", text });
+        break;
+      }
+      case "watchdog":
+        say({ ...effect, type: "watchdog-word" });
+        break;
+      case "gone":
+        this.#disarm();
+        say(effect);
+        break;
+      case "send": {
+        const name = this.#names.get(effect.to);
+        if (name === undefined) break;
+        this.#counters.sent(name);
+        this.#send(effect.to, effect.link, effect.datagram);
+        break;
+      }
+      case "view": {
+        const detectedAfterMs: Record<string, number> = {};
+        for (const [id, heardMs] of Object.entries(effect.lastHeardMs))
+          detectedAfterMs[id] = Math.max(0, atMs - heardMs);
+        say({ type: "view", view: effect.view, detectedAfterMs });
+        break;
+      }
+      default:
+        say(effect);
+    }
+  }
+
+  #drop(
+    from: string,
+    link: number,
+    cause: Parameters<PeerCounters["dropped"]>[2],
+    sealed: Uint8Array,
+    atMs: number,
+  ): void {
+    const note = this.#counters.dropped(from, link, cause, sealed, atMs);
+    if (note !== undefined) say({ type: "note", ...note });
+  }
+
+  async #close(): Promise<void> {
+    this.#driver.stop();
+    if (this.#isIdle) this.#disarm();
+    this.#closing.abort();
+    await this.#transport.connection.close();
+    port.close();
+  }
+}
+
+/** The main thread ends the process with it: this thread has no log and no last word of its own. */
+function reportBug(error: unknown): void {
+  say({ type: "bug", text: error instanceof Error ? (error.stack ?? error.message) : String(error) });
+}
+
+async function run(): Promise<void> {
+  const closing = new AbortController();
+  let pulse: Pulse | undefined;
+  /** What the transport has said before there was a pulse. */
+  let firstView: TransportView | undefined;
+  const { name, parameters } = start.transport;
+  const plain = ({ id, addresses }: PulseNode) => ({ id, addresses });
+  const openTo: OpenTo = (peers) =>
+    openTransport({
+      name,
+      parameters,
+      self: plain(start.self),
+      peers: peers.map(plain),
+      sink: {
+        datagram: (from, link, bytes) => pulse?.receive(from, link, bytes),
+        view: (view) => {
+          if (pulse === undefined) firstView = view;
+          else pulse.takeView(view);
+        },
+      },
+      plugins: start.plugins,
+      trustedPlugins: start.trustedPlugins,
+      pluginsBase: start.pluginsBase,
+      stateDirectory: start.stateDirectory,
+      log: (line) => say({ type: "log", line }),
+      signal: closing.signal,
+    });
+  try {
+    pulse = new Pulse(await openTo(start.peers), openTo, closing);
+  } catch (error) {
+    say({ type: "failed", ...transportFailure(error, name) });
+    port.close();
+    return;
+  }
+  const running = pulse;
+  port.on("message", (message: ToPulse) => running.hear(message));
+  running.start();
+  if (firstView !== undefined) running.takeView(firstView);
+}
+
+run().catch((error: unknown) => say({ type: "bug", text: errorText(error) }));

@@ -1,0 +1,152 @@
+// The main thread's end of the planner. Plans of a large CIB are made in a thread of their own, which is started when the first one is needed. A small
+// cluster never has that thread: it would cost more time and memory than the plans.
+
+import { once } from "node:events";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Worker } from "node:worker_threads";
+import { assert } from "../../kernel/assert.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { isLarge } from "../../model/capacity.ts";
+import { withDeadline } from "../../os/deadline.ts";
+import { errorText } from "../../os/errors.ts";
+import { startWorker } from "../../os/threads.ts";
+import { turns } from "../../os/turns.ts";
+import type { Plan } from "../../services/messages.ts";
+import type { Disturbance } from "../../services/scheduler/explain/disturbances.ts";
+import type { Placement } from "../../services/scheduler/result.ts";
+import type { Synapse } from "../../services/transition.ts";
+import { type CopyStep, copySteps } from "./copy.ts";
+import { BUILD, optionsAt, reasonsOf, timedSchedule } from "./plans.ts";
+import type { FromPlanner, ToPlanner } from "./protocol.ts";
+
+/** They take some milliseconds. */
+const STEPS_AT_ONCE = 4_000;
+/** A thread that needs longer for an answer is ended. Soon after, the system would end the whole node for it (precedence.ts). */
+export const ANSWER_TIMEOUT_MS = 25_000;
+/** After a failure, no thread is started for so long. */
+export const BROKEN_MS = 600_000;
+
+/** One life of the thread. Once it has failed, everything rejects. */
+class Thread {
+  readonly #worker: Worker;
+  readonly #failed = new AbortController();
+  #copied: Element | undefined;
+
+  constructor(worker: Worker) {
+    this.#worker = worker;
+    worker.on("error", (error) => this.#failed.abort(error));
+    worker.on("exit", (code) => this.#failed.abort(new Error(`it ended with code ${code}`)));
+  }
+
+  async copy(cib: Element): Promise<void> {
+    const steps: CopyStep[] = [];
+    const send = () => this.#tell({ type: "copy", steps: JSON.stringify(steps.splice(0)) });
+    for (const step of copySteps(this.#copied, cib)) {
+      if (steps.push(step) < STEPS_AT_ONCE) continue;
+      send();
+      await nextTurn();
+    }
+    send();
+    this.#copied = cib;
+  }
+
+  async ask(question: ToPlanner): Promise<FromPlanner> {
+    this.#tell(question);
+    const hear = (signal: AbortSignal) =>
+      once(this.#worker, "message", { signal }).finally(() => signal.throwIfAborted());
+    const [answer] = await withDeadline(ANSWER_TIMEOUT_MS, hear, this.#failed.signal);
+    // Node.js would hand over the next answer in the same turn.
+    await nextTurn();
+    return answer;
+  }
+
+  #tell(message: ToPlanner): void {
+    this.#worker.postMessage(message);
+  }
+
+  async end(): Promise<void> {
+    await this.#worker.terminate();
+  }
+}
+
+/** Makes plans and finds their reasons, one after the other. */
+export class Planner {
+  readonly #warn: (text: string, error: unknown) => void;
+  readonly #start: () => Worker;
+  readonly #inTurn = turns(1);
+  #thread: Thread | undefined;
+  #isBroken = false;
+
+  constructor(
+    warn: (text: string, error: unknown) => void,
+    start = () => startWorker("planner", { workerData: BUILD }),
+  ) {
+    this.#warn = warn;
+    this.#start = start;
+  }
+
+  /** Whether plans of this CIB are made in the other thread. */
+  takes(cib: Element): boolean {
+    return !this.#isBroken && isLarge(cib);
+  }
+
+  /** Undefined when the thread has failed. */
+  async plan(cib: Element, nowEpochSeconds: number): Promise<Plan | undefined> {
+    if (!isLarge(cib)) return timedSchedule(cib, optionsAt(nowEpochSeconds));
+    return await this.#withCopy(cib, async (thread) => {
+      const synapses: Synapse[] = [];
+      let answer = await thread.ask({ type: "plan", nowEpochSeconds });
+      for (; answer.type === "synapses"; answer = await thread.ask({ type: "more" })) synapses.push(...answer.synapses);
+      assert(answer.type === "plan", "the planner has answered another question");
+      const { graph } = answer.plan;
+      return { ...answer.plan, graph: { ...graph, synapses: synapses.concat(graph.synapses) } };
+    });
+  }
+
+  /** What the plan of that moment did to whom, and why. Nothing when the thread has failed. */
+  async explain(cib: Element, nowEpochSeconds: number): Promise<readonly Disturbance[]> {
+    if (!isLarge(cib)) return reasonsOf(cib, nowEpochSeconds);
+    const answer = await this.#withCopy(cib, (thread) => thread.ask({ type: "explain", nowEpochSeconds }));
+    return answer?.type === "reasons" ? answer.reasons : [];
+  }
+
+  /** Always computed in the thread, since any client may ask. Undefined when the thread has failed. */
+  async placements(cib: Element, nowEpochSeconds: number): Promise<readonly Placement[] | undefined> {
+    const answer = await this.#withCopy(cib, (thread) => thread.ask({ type: "place", nowEpochSeconds }));
+    return answer?.type === "placements" ? answer.placements : undefined;
+  }
+
+  /** Ends the thread after what it is doing, and gives its memory back. */
+  rest(): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#thread?.end();
+      this.#thread = undefined;
+    });
+  }
+
+  #withCopy<Result>(cib: Element, work: (thread: Thread) => Promise<Result>): Promise<Result | undefined> {
+    return this.#inTurn(async () => {
+      if (this.#isBroken) return undefined;
+      try {
+        this.#thread ??= new Thread(this.#start());
+        await this.#thread.copy(cib);
+        return await work(this.#thread);
+      } catch (error) {
+        this.#giveUp(error);
+        return undefined;
+      }
+    });
+  }
+
+  #giveUp(error: unknown): void {
+    void this.rest();
+    this.#isBroken = true;
+    setTimeout(() => {
+      this.#isBroken = false;
+    }, BROKEN_MS).unref();
+    this.#warn(
+      `The thread that makes plans has failed (${errorText(error)}). For ${BROKEN_MS / 60_000} minutes this node plans without it, answers more slowly, and notes no reasons for moves. Restart the node if this comes back.`,
+      error,
+    );
+  }
+}

@@ -1,0 +1,279 @@
+// What only the C library can do, through koffi. Everything has a plain answer where there is no koffi (no build for this machine, or installed
+// without optional packages): `nativeProblem` says so, and nothing throws. The only other native calls are those of runtime/plugin-host/corosync/.
+
+import { constants as fsConstants } from "node:fs";
+import { createRequire } from "node:module";
+import { constants, endianness } from "node:os";
+import { errorText } from "./errors.ts";
+
+/** How the kernel shares the processor out to a thread. "real-time" comes before everything ordinary, in turns with its equals. */
+export type Scheduling =
+  | { readonly policy: "ordinary" }
+  /** 1 to 99, the highest first. `inherited`: what the thread starts, threads and processes, begins with the same. */
+  | { readonly policy: "real-time"; readonly priority: number; readonly inherited: boolean };
+
+/** Limits of a process that Node cannot set (Linux' sys/resource.h). */
+export const RESOURCE = {
+  /** File locks: without effect since Linux 2.4, and inherited by everything that a process starts. */
+  locks: 10,
+  /** Microseconds that a real-time thread may compute without ever waiting; then the process gets SIGXCPU. */
+  realTime: 15,
+} as const;
+
+export const NO_LIMIT = 0xffff_ffff_ffff_ffffn;
+
+// Linux: sched.h, sys/wait.h.
+const SCHED_OTHER = 0;
+const SCHED_RR = 2;
+const SCHED_RESET_ON_FORK = 0x4000_0000;
+const WNOHANG = 1;
+const F_GETFL = 3;
+const F_SETFL = 4;
+
+// Linux: sys/socket.h.
+const AF_UNIX = 1;
+const SOCK_DGRAM_CLOEXEC = 2 | 0x8_0000;
+const MSG_DONTWAIT_NOSIGNAL = 0x40 | 0x4000;
+const SOL_SOCKET = 1;
+const SO_PEERCRED = 17;
+const SO_PEERGROUPS = 59;
+/** Linux: NGROUPS_MAX. */
+const MAX_GROUPS = 65_536;
+/** Nobody but a network service that maps users has more. */
+const USUAL_GROUPS = 64;
+
+/** Soft and hard. */
+type Limits = [bigint | number, bigint | number];
+
+interface CLibrary {
+  readonly setScheduler: (id: number, policy: number, priority: readonly [number]) => number;
+  readonly priority: (id: number, priority: [number]) => number;
+  readonly limit: (pid: number, resource: number, wanted: Limits | null, present: Limits | null) => number;
+  readonly waitFor: (pid: number, status: null, options: number) => number;
+  readonly control: (descriptor: number, command: number, flags: number) => number;
+  readonly device: (descriptor: number, request: number, value: Int32Array) => number;
+  readonly socket: (family: number, type: number, protocol: number) => number;
+  readonly sendTo: (
+    socket: number,
+    bytes: Uint8Array,
+    length: number,
+    flags: number,
+    address: Uint8Array,
+    addressLength: number,
+  ) => number;
+  readonly socketOption: (
+    socket: number,
+    level: number,
+    name: number,
+    value: Uint32Array,
+    length: Uint32Array,
+  ) => number;
+  readonly setAttribute: (path: string, name: string, value: Uint8Array, size: number, flags: number) => number;
+  readonly close: (descriptor: number) => number;
+  readonly end: (code: number) => void;
+  /** Only glibc has it. */
+  readonly trim: ((keptBytes: number) => number) | undefined;
+  readonly errno: () => number;
+}
+
+let loaded: CLibrary | { readonly problem: string } | undefined;
+
+/** Loaded when first needed: it takes some 20 ms, and most commands never need it. */
+function library(): CLibrary | undefined {
+  loaded ??= load();
+  return "problem" in loaded ? undefined : loaded;
+}
+
+/** Corosync's libraries put buffers of 1 MiB on the stack. It cannot be changed once a thread has called something. */
+const STACK_BYTES = 4 * 1024 * 1024;
+
+/** The package itself, or why it is not there, as a clause. */
+export function loadKoffi(): typeof import("koffi") | { readonly problem: string } {
+  if (process.platform !== "linux") return { problem: `this is ${process.platform}, not Linux` };
+  try {
+    const koffi: typeof import("koffi") = createRequire(import.meta.url)("koffi");
+    if (koffi.config().sync_stack_size !== STACK_BYTES)
+      koffi.config({ sync_stack_size: STACK_BYTES, async_stack_size: STACK_BYTES });
+    return koffi;
+  } catch (error) {
+    return { problem: `the package koffi cannot be loaded (${errorText(error)})` };
+  }
+}
+
+function load(): CLibrary | { readonly problem: string } {
+  const koffi = loadKoffi();
+  if ("problem" in koffi) return koffi;
+  try {
+    const c = koffi.load(null);
+    return {
+      setScheduler: c.func("int sched_setscheduler(int id, int policy, const int *priority)"),
+      priority: c.func("int sched_getparam(int id, _Out_ int *priority)"),
+      limit: c.func("int prlimit(int pid, int resource, const uint64_t *wanted, _Out_ uint64_t *present)"),
+      waitFor: c.func("int waitpid(int pid, int *status, int options)"),
+      control: c.func("int fcntl(int descriptor, int command, int flags)"),
+      device: c.func("int ioctl(int descriptor, unsigned long request, int *value)"),
+      socket: c.func("int socket(int family, int type, int protocol)"),
+      sendTo: c.func(
+        "long sendto(int socket, const uint8_t *bytes, size_t length, int flags, const uint8_t *address, unsigned int addressLength)",
+      ),
+      socketOption: c.func("int getsockopt(int socket, int level, int name, uint32_t *value, uint32_t *length)"),
+      setAttribute: c.func(
+        "int setxattr(const char *path, const char *name, const uint8_t *value, size_t size, int flags)",
+      ),
+      close: c.func("int close(int descriptor)"),
+      end: c.func("void _exit(int code)"),
+      trim: ifThere(() => c.func("int malloc_trim(size_t keptBytes)")),
+      errno: () => koffi.errno(),
+    };
+  } catch (error) {
+    return { problem: `the package koffi cannot be loaded (${errorText(error)})` };
+  }
+}
+
+function ifThere<Found>(find: () => Found): Found | undefined {
+  try {
+    return find();
+  } catch {
+    return undefined;
+  }
+}
+
+/** Gives back to the system what the C library keeps of freed memory. Compiling leaves some MiB there. */
+export function releaseFreeMemory(): void {
+  library()?.trim?.(0);
+}
+
+/** Why there are no native calls here, as a clause; undefined when there are. */
+export function nativeProblem(): string | undefined {
+  return library() === undefined && loaded !== undefined && "problem" in loaded ? loaded.problem : undefined;
+}
+
+/**
+ * Sets how a thread runs: the calling one for id 0, the first one of a process for the process's id.
+ * Returns 0, or the number of the system's error (`os.constants.errno`): EPERM when it is not allowed, ESRCH when the thread has gone.
+ */
+export function setScheduling(threadId: number, scheduling: Scheduling): number {
+  const c = library();
+  if (c === undefined) return constants.errno.ENOSYS;
+  const ordinary = scheduling.policy === "ordinary";
+  const policy = ordinary ? SCHED_OTHER : scheduling.inherited ? SCHED_RR : SCHED_RR | SCHED_RESET_ON_FORK;
+  return c.setScheduler(threadId, policy, [ordinary ? 0 : scheduling.priority]) === 0 ? 0 : c.errno();
+}
+
+/** Real-time priority of a thread; 0 when it is ordinary, has gone, or cannot be asked. */
+export function realTimePriority(threadId: number): number {
+  const priority: [number] = [0];
+  return library()?.priority(threadId, priority) === 0 ? priority[0] : 0;
+}
+
+/** Sets the soft limit of a process (0: this one) and leaves the hard one, which bounds it. False when that was not possible. */
+export function setResourceLimit(pid: number, resource: number, soft: bigint): boolean {
+  const c = library();
+  const present: Limits = [0, 0];
+  if (c === undefined || c.limit(pid, resource, null, present) !== 0) return false;
+  const hard = BigInt(present[1]);
+  return c.limit(pid, resource, [soft < hard ? soft : hard, hard], null) === 0;
+}
+
+/**
+ * Ends this process at once. `process.exit` first stops the other threads: it waits for one that is in a native call, and aborts when a native
+ * library of that thread was about to call back. Returns only where there are no native calls.
+ */
+export function endProcess(code: number): void {
+  library()?.end(code);
+}
+
+/**
+ * Takes the exit status of a child that has ended, so that no zombie stays; never waits. True when it was taken.
+ * Not for what `node:child_process` has started: that does it itself.
+ */
+export function reapChild(pid: number): boolean {
+  return library()?.waitFor(pid, null, WNOHANG) === pid;
+}
+
+/** From now on no write to this open file, or read of it, waits: it fails with EAGAIN. False when that was not possible. */
+export function neverWait(descriptor: number): boolean {
+  const c = library();
+  const flags = c?.control(descriptor, F_GETFL, 0) ?? -1;
+  return flags !== -1 && c?.control(descriptor, F_SETFL, flags | fsConstants.O_NONBLOCK) === 0;
+}
+
+/** Asks or tells a device something (ioctl); `value` is read and written. Returns 0, or the number of the system's error. */
+export function controlDevice(descriptor: number, request: number, value: Int32Array): number {
+  const c = library();
+  if (c === undefined) return constants.errno.ENOSYS;
+  return c.device(descriptor, request, value) === 0 ? 0 : c.errno();
+}
+
+/**
+ * Sends one datagram to a unix socket and never waits; a path that begins with "@" is in the abstract namespace. Returns 0, or the number of
+ * the system's error: EAGAIN when the receiver has too many unread.
+ */
+export function sendDatagram(path: string, text: string): number {
+  const c = library();
+  if (c === undefined) return constants.errno.ENOSYS;
+  const socket = c.socket(AF_UNIX, SOCK_DGRAM_CLOEXEC, 0);
+  if (socket < 0) return c.errno();
+  const family = endianness() === "LE" ? [AF_UNIX, 0] : [0, AF_UNIX];
+  const address = Buffer.concat([Buffer.from(family), Buffer.from(path.replace(/^@/, "\0"))]);
+  const bytes = Buffer.from(text);
+  const sent = c.sendTo(socket, bytes, bytes.length, MSG_DONTWAIT_NOSIGNAL, address, address.length);
+  const problem = sent < 0 ? c.errno() : 0;
+  c.close(socket);
+  return problem;
+}
+
+/** The process at the other end of a unix socket, as it was when it connected. */
+export interface Peer {
+  readonly pid: number;
+  readonly uid: number;
+  /** All of them: its own and its supplementary ones. */
+  readonly groups: readonly number[];
+}
+
+/** Who is at the other end; undefined when the system does not say. */
+export function peerOf(socket: number): Peer | undefined {
+  const c = library();
+  const [pid, uid, gid] = option(c, socket, SO_PEERCRED, 3) ?? [];
+  if (pid === undefined || uid === undefined || gid === undefined) return undefined;
+  const groups = option(c, socket, SO_PEERGROUPS, USUAL_GROUPS) ?? option(c, socket, SO_PEERGROUPS, MAX_GROUPS) ?? [];
+  return { pid, uid, groups: [gid, ...groups] };
+}
+
+/** An option of a socket that is a row of numbers; undefined when it has more than `most`, or there is none. */
+function option(c: CLibrary | undefined, socket: number, name: number, most: number): number[] | undefined {
+  const value = new Uint32Array(most);
+  const length = new Uint32Array([value.byteLength]);
+  if (c?.socketOption(socket, SOL_SOCKET, name, value, length) !== 0) return undefined;
+  return [...value.subarray(0, (length[0] ?? 0) / value.BYTES_PER_ELEMENT)];
+}
+
+// Linux: posix_acl_xattr.h. An entry is a tag, what it allows, and an id.
+const ACL_VERSION = 2;
+const ACL = { owner: 0x01, owningGroup: 0x04, group: 0x08, most: 0x10, others: 0x20 } as const;
+const ACL_READ_WRITE = 6;
+const NO_ID = 0xffff_ffff;
+
+/**
+ * Lets the owner, the owning group and these groups read and write a file, and nobody else. Returns 0, or the number of the system's error:
+ * EOPNOTSUPP where the file system has no access lists.
+ */
+export function shareFile(path: string, groups: readonly number[]): number {
+  const c = library();
+  if (c === undefined) return constants.errno.ENOSYS;
+  const entries = [
+    [ACL.owner, ACL_READ_WRITE, NO_ID],
+    [ACL.owningGroup, ACL_READ_WRITE, NO_ID],
+    ...[...groups].sort((a, b) => a - b).map((id) => [ACL.group, ACL_READ_WRITE, id]),
+    [ACL.most, ACL_READ_WRITE, NO_ID],
+    [ACL.others, 0, NO_ID],
+  ];
+  const list = Buffer.alloc(4 + 8 * entries.length);
+  list.writeUInt32LE(ACL_VERSION);
+  for (const [at, [tag = 0, allowed = 0, id = 0]] of entries.entries()) {
+    list.writeUInt16LE(tag, 4 + 8 * at);
+    list.writeUInt16LE(allowed, 6 + 8 * at);
+    list.writeUInt32LE(id, 8 + 8 * at);
+  }
+  return c.setAttribute(path, "system.posix_acl_access", list, list.length, 0) === 0 ? 0 : c.errno();
+}

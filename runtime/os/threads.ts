@@ -1,0 +1,25 @@
+// Starts the threads that a node has besides its main thread.
+
+import { Worker, type WorkerOptions } from "node:worker_threads";
+import { startThread } from "./scheduling-priority.ts";
+
+const SOURCES = {
+  pulse: "../node/network/worker.ts",
+  planner: "../node/planner/worker.ts",
+  "closed-check": "../plugin-host/package/closed-worker.ts",
+} as const;
+
+/** With ordinary precedence. From source, Node 20 cannot start a worker in TypeScript, so tsx is registered in it first. */
+export function startOrdinaryWorker(name: keyof typeof SOURCES, wanted: WorkerOptions): Worker {
+  const options = { ...wanted, execArgv: [], name };
+  if (!import.meta.url.endsWith(".ts")) return new Worker(new URL(`./${name}.mjs`, import.meta.url), options);
+  const file = new URL(SOURCES[name], import.meta.url).href;
+  const register = import.meta.resolve("tsx/esm/api");
+  const code = `import(${JSON.stringify(register)}).then(({ register }) => { register(); return import(${JSON.stringify(file)}); });`;
+  return new Worker(code, { ...options, eval: true });
+}
+
+/** With the precedence of the node. */
+export function startWorker(name: keyof typeof SOURCES, wanted: WorkerOptions): Worker {
+  return startThread(() => startOrdinaryWorker(name, wanted));
+}

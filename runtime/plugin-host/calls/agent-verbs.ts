@@ -1,0 +1,138 @@
+// Which function of an agent is behind a verb, and what its answer means to the executor. A node and `testCluster` both call agents through this.
+
+import { actionPath } from "../../../sdk/agent-traits.ts";
+import { type ReportContent, readMonitorAnswer } from "../../../sdk/monitor-answer.ts";
+import { given } from "../../kernel/objects.ts";
+import { oneLine } from "../../model/one-line.ts";
+import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
+import { notificationOf } from "../../services/notifications.ts";
+import type { Manifest } from "../catalogue/manifest.ts";
+import { describeParameters } from "../catalogue/parameters.ts";
+
+const MAX_DEGRADED_LENGTH = 600;
+const MAX_DETAIL_LENGTH = 100;
+
+/** What came of a verb. */
+export interface VerbResult {
+  readonly outcome: AgentOutcome;
+  /** Of a monitor: bounded, and without secrets. */
+  readonly report?: ReportContent;
+  /** What was wrong with the report, as a sentence for the agent's author. */
+  readonly reportProblem?: string;
+}
+
+/** An agent, ready to be called for one instance. */
+export interface CallableAgent {
+  readonly manifest: Manifest;
+  /** Calls the function at that path, with the context before the arguments. */
+  invoke(path: string, args: readonly unknown[]): Promise<unknown>;
+  redact(text: string): string;
+}
+
+/** The function behind a verb, its arguments besides the context, and what an agent without it lacks. */
+function functionOf(call: AgentCall): {
+  readonly path: string;
+  readonly args: readonly unknown[];
+  readonly what: string;
+} {
+  const { verb, meta } = call;
+  switch (verb) {
+    case "promote":
+    case "demote":
+      return { path: `promotion.${verb}`, args: [], what: "promoted role" };
+    case "veto":
+      return { path: "promotion.veto", args: [{ target: meta["target"], isPreview: "preview" in meta }], what: verb };
+    case "action":
+      return {
+        path: actionPath(meta["action"] ?? ""),
+        args: [],
+        what: `action "${oneLine(meta["action"] ?? "", 80)}"`,
+      };
+    case "migrateTo":
+      return { path: "migration.to", args: [meta["migrate_target"] ?? ""], what: "migration" };
+    case "migrateFrom":
+      return { path: "migration.from", args: [meta["migrate_source"] ?? ""], what: "migration" };
+    case "notify":
+      return { path: "notify", args: [notificationOf(call)], what: "notifications" };
+    default:
+      return { path: verb, args: [], what: verb };
+  }
+}
+
+/** Secrets go first: one that was cut in half would no longer be recognised. */
+function line(agent: CallableAgent, text: string, limit?: number): string {
+  return oneLine(agent.redact(text), limit);
+}
+
+function nonsense(agent: CallableAgent, verb: string, answer: unknown, wanted: string): AgentOutcome {
+  const said = line(agent, JSON.stringify(answer) ?? String(answer), 80);
+  const reason = `The ${verb} of agent ${agent.manifest.name} answered ${said}, which is not ${wanted}; this is a bug of the agent.`;
+  return { outcome: "unknown", reason };
+}
+
+/** An answer that a monitor may not give is no observation. A flawed report still says the state. */
+function monitorResult(agent: CallableAgent, answer: unknown): VerbResult {
+  const { name, functions } = agent.manifest;
+  const read = readMonitorAnswer(answer);
+  if (read === undefined || (read.state === "promoted" && !functions.includes("promotion.promote")))
+    return { outcome: nonsense(agent, "monitor", answer, "a state") };
+  if (read.state === "failed") return { outcome: { outcome: "state", ...read, reason: line(agent, read.reason) } };
+  const outcome = { outcome: "state", state: read.state } as const;
+  if (read.state === "stopped" || read.report === undefined) return { outcome };
+  const { degraded, detail, figures } = read.report;
+  const report = given({
+    degraded: degraded && line(agent, degraded, MAX_DEGRADED_LENGTH),
+    detail: detail && line(agent, detail, MAX_DETAIL_LENGTH),
+    figures,
+  });
+  if (read.problems.length === 0) return { outcome, report };
+  const reportProblem = `A part of the report of agent ${name} is ignored: ${read.problems[0]}. This is a bug of the agent.`;
+  return { outcome, report, reportProblem };
+}
+
+function vetoOutcome(agent: CallableAgent, answer: unknown): AgentOutcome {
+  if (answer === undefined || answer === null) return { outcome: "done" };
+  if (typeof answer !== "string" || answer.trim() === "") return nonsense(agent, "veto", answer, "a reason");
+  return { outcome: "error", code: "generic", reason: line(agent, answer) };
+}
+
+/** Why a resource with these parameters, as the CIB has them, may not be a clone of several instances; undefined if it may. */
+function cloneRefusal(
+  { exclusive, parameters: schema }: Manifest,
+  parameters: Readonly<Record<string, string>>,
+): string | undefined {
+  if (exclusive === undefined) return undefined;
+  const defaults = new Map(describeParameters(schema).map((parameter) => [parameter.name, parameter.default]));
+  const isExempt = Object.entries(exclusive.unless ?? {}).some(([name, values]) => {
+    const value = parameters[name] ?? defaults.get(name);
+    return value !== undefined && values.includes(value);
+  });
+  return isExempt ? undefined : exclusive.reason;
+}
+
+/** The refusal to make an exclusive resource active as one of several instances; undefined for any other call. */
+export function exclusiveRefusal(manifest: Manifest, call: AgentCall): AgentOutcome | undefined {
+  const { verb, meta, parameters, resource } = call;
+  if ((verb !== "start" && verb !== "migrateFrom") || !(Number(meta["clone_max"]) > 1)) return undefined;
+  const why = cloneRefusal(manifest, parameters);
+  if (why === undefined) return undefined;
+  const reason = `${resource.id} is not started as one of ${meta["clone_max"]} instances of a clone: ${why}`;
+  return { outcome: "error", code: "not-configured", reason };
+}
+
+/** Calls the verb; rejects as the agent does. What the agent lacks is unimplemented, except for a notification and a veto, which are optional. */
+export async function performVerb(agent: CallableAgent, call: AgentCall): Promise<VerbResult> {
+  const { verb } = call;
+  const { name, functions } = agent.manifest;
+  const { path, args, what } = functionOf(call);
+  const isThere = functions.includes(path);
+  const isNeedless = verb === "notify" ? !isThere || args[0] === undefined : verb === "veto" && !isThere;
+  if (isNeedless) return { outcome: { outcome: "done" } };
+  if (!isThere)
+    return { outcome: { outcome: "error", code: "unimplemented", reason: `Agent ${name} has no ${what}.` } };
+  const answer = await agent.invoke(path, args);
+  if (verb === "monitor") return monitorResult(agent, answer);
+  if (verb === "veto") return { outcome: vetoOutcome(agent, answer) };
+  const reason = verb === "action" && typeof answer === "string" ? line(agent, answer) : undefined;
+  return { outcome: { outcome: "done", ...given({ reason }) } };
+}

@@ -1,0 +1,353 @@
+// Performs AgentCalls: finds the agent, reads the parameters, calls the verb, and says what came of it in the executor's terms.
+//
+// What runs here is looked at and stopped as it was started: with that agent, those parameters and permissions, whatever the configuration says
+// by now (started.ts). Only a start takes what is configured.
+
+import { isDeepStrictEqual } from "node:util";
+import { type AgentErrorCode, isAgentError, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
+import { given } from "../../kernel/objects.ts";
+import { withFailedReload } from "../../model/failed-reload.ts";
+import { oneLine } from "../../model/one-line.ts";
+import { errorText } from "../../os/errors.ts";
+import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
+import type { Manifest } from "../catalogue/manifest.ts";
+import { readParameters, readUsableParameters } from "../catalogue/parameters.ts";
+import { resolveSecrets } from "../catalogue/secret-references.ts";
+import type { Lifetime } from "../lifetime.ts";
+import { PluginError } from "../plugin-error.ts";
+import type { Resident } from "../sandbox/resident.ts";
+import { GuestFailure, GuestGone } from "../sandbox/session.ts";
+import { exclusiveRefusal, performVerb, type VerbResult } from "./agent-verbs.ts";
+import type { CallPlan } from "./calls.ts";
+import { createInstance, type Instance, type InstanceSurroundings, promotionAttribute } from "./instance.ts";
+import { type RunsAs, type StartedResource, StartedResources } from "./started.ts";
+
+/** Where the agents are. A node has each in a process of its own. */
+export interface AgentSource {
+  load(
+    kind: "resource-agent",
+    name: string,
+    lifetime?: Lifetime,
+  ): Promise<{ readonly manifest: Manifest; readonly resident: Pick<Resident, "call"> }>;
+}
+
+/** `ocf:systole:process` */
+function reference({ resource }: AgentCall): string {
+  return [resource.class, resource.provider, resource.type].filter((part) => part !== undefined).join(":");
+}
+
+function isAgentErrorCode(code: string): code is AgentErrorCode {
+  return Object.hasOwn(OCF_EXIT_CODES, code);
+}
+
+function isDenial({ code }: PluginError): boolean {
+  return code === "permission-denied" || code === "permission-withheld";
+}
+
+/** What went wrong, as the executor wants it. A plugin that is gone leaves nobody who knows how far it came. */
+function failure(error: unknown): AgentOutcome {
+  if (error instanceof GuestGone) return { outcome: "unknown", reason: oneLine(error.message) };
+  if (error instanceof GuestFailure) {
+    const code = isAgentErrorCode(error.code) ? error.code : "generic";
+    return { outcome: "error", code, reason: oneLine(error.message) };
+  }
+  if (error instanceof PluginError) {
+    const denied = isDenial(error);
+    if (error.passing) return { outcome: "unknown", reason: error.message };
+    if (error.code === "plugin-excess") return { outcome: "error", code: "generic", reason: error.message };
+    const code = error.code === "plugin-parameters" ? "not-configured" : denied ? "privileges" : "not-installed";
+    return { outcome: "error", code, reason: error.message };
+  }
+  if (isAgentError(error)) return { outcome: "error", code: error.code, reason: oneLine(error.message) };
+  return { outcome: "error", code: "generic", reason: oneLine(errorText(error)) };
+}
+
+/** The failure of a call whose agent could not be asked. The scheduler reads a probe's `not-installed` as "stopped", and would start a second copy. */
+function withoutAgent(outcome: AgentOutcome, started: StartedResource): AgentOutcome {
+  if (outcome.outcome !== "error" || outcome.code !== "not-installed" || !started.mayRunInThisBoot()) return outcome;
+  return {
+    ...outcome,
+    code: "generic",
+    reason: `It may still run here, and its agent cannot be loaded. ${outcome.reason}`,
+  };
+}
+
+/** Verbs that make something active: they take what is configured now. */
+const STARTING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["start", "migrateFrom"]);
+/** Verbs that have to work whatever the parameters have become. */
+const ENDING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["stop", "demote", "migrateTo"]);
+
+/** An instance and what it was made of. */
+interface MadeInstance {
+  readonly instance: Instance;
+  readonly manifest: Manifest;
+  readonly as: RunsAs;
+  /** Why some parameters were left out. */
+  readonly problem?: string;
+}
+
+/** Where a call stands: an agent that was never asked has neither failed nor done anything. */
+interface Progress {
+  asked: boolean;
+}
+
+/** What was granted at the start, and what is granted now. */
+function withPermissions(manifest: Manifest, { permissions }: RunsAs): Manifest {
+  const all: Record<string, readonly string[] | true> = { ...manifest.permissions };
+  for (const [kind, granted] of Object.entries(permissions)) {
+    const now = all[kind];
+    all[kind] = Array.isArray(now) && Array.isArray(granted) ? [...new Set([...now, ...granted])] : granted;
+  }
+  return isDeepStrictEqual(all, manifest.permissions) ? manifest : { ...manifest, permissions: all };
+}
+
+/** What can reload takes any change without a restart. */
+function withNotes(outcome: AgentOutcome, reloads: boolean): AgentOutcome {
+  return reloads ? { notes: { restart: [] }, ...outcome } : outcome;
+}
+
+/** Refused for good, rather than tried in vain. */
+function isRefusal(outcome: AgentOutcome): boolean {
+  return outcome.outcome === "error" && outcome.code !== "generic";
+}
+
+/** Makes the plans of agent calls. */
+export class AgentCalls {
+  readonly #plugins: AgentSource;
+  readonly #around: InstanceSurroundings;
+  readonly #started: StartedResources;
+  /** The last instance of each resource: one for each monitor would cost more than the monitor. */
+  readonly #made = new Map<string, MadeInstance>();
+  /** Told to stop or demote, and not yet read as such: what is looked at then is the end of that, not how it fits the configuration. */
+  readonly #ending = new Map<string, { readonly verb: "stop" | "demote"; readonly as: RunsAs }>();
+  /** Resources whose flawed report has been an event: the next monitor would repeat it. */
+  readonly #warnedOfReport = new Set<string>();
+
+  constructor(
+    plugins: AgentSource,
+    around: InstanceSurroundings,
+    started: StartedResources = new StartedResources(around.states),
+  ) {
+    this.#plugins = plugins;
+    this.#around = around;
+    this.#started = started;
+  }
+
+  plan(call: AgentCall): CallPlan<AgentOutcome> {
+    const progress: Progress = { asked: false };
+    const untried = (reason: string): AgentOutcome | undefined =>
+      progress.asked ? undefined : this.#nothingToStop(call, reason);
+    return {
+      subject: call.resource.id,
+      plugin: reference(call),
+      perform: (lifetime) => this.#perform(call, lifetime, progress, performance.now() + call.timeoutMs),
+      failed: failure,
+      late: (reason) => {
+        this.#report(call, undefined);
+        this.#rememberFailedReload(call, reason);
+        return untried(reason) ?? { outcome: "timeout", reason };
+      },
+      givenUp: (reason) => untried(reason) ?? { outcome: "unknown", reason },
+    };
+  }
+
+  /** The host's own word for a stop that was not possible where nothing was ever started. */
+  #nothingToStop({ verb, resource }: AgentCall, why: string): AgentOutcome | undefined {
+    if (verb !== "stop" || this.#started.of(resource.id).mayRun) return undefined;
+    this.#ending.delete(resource.id);
+    const reason = `It was never started here, so nothing had to be stopped. ${why}`;
+    return { outcome: "state", state: "stopped", reason };
+  }
+
+  async #perform(call: AgentCall, lifetime: Lifetime, progress: Progress, endsMs: number): Promise<AgentOutcome> {
+    const { resource, verb } = call;
+    if (resource.class !== "ocf" || resource.provider !== "systole") {
+      return {
+        outcome: "error",
+        code: "not-installed",
+        reason: `${resource.id}: this release runs agents of class ocf only, not ${reference(call)}. \`systole plugin list\` shows what there is.`,
+      };
+    }
+    const started = this.#started.of(resource.id);
+    const as = this.#runsAs(call, started);
+    let instance: Instance | undefined;
+    let outcome: AgentOutcome;
+    let result: VerbResult | undefined;
+    let reloads = false;
+    try {
+      const plugin = await this.#plugins.load("resource-agent", as.type, lifetime);
+      lifetime.throwIfOver();
+      reloads = plugin.manifest.functions.includes("reload");
+      const refusal = exclusiveRefusal(plugin.manifest, call);
+      if (refusal !== undefined) return refusal;
+      instance = this.#instance(call, as, plugin.manifest);
+      if (STARTING.has(verb)) {
+        this.#ending.delete(resource.id);
+        started.begin({ ...as, permissions: plugin.manifest.permissions });
+      }
+      if (verb === "stop" || verb === "demote") this.#ending.set(resource.id, { verb, as });
+      progress.asked = true;
+      const caller = instance.caller(lifetime, endsMs, call.intervalMs);
+      const invoke = (path: string, args: readonly unknown[]) => plugin.resident.call(path, args, 0, caller);
+      result = await performVerb({ manifest: plugin.manifest, invoke, redact: instance.redact }, call);
+      outcome = result.outcome;
+      if (verb === "monitor" && call.intervalMs === 0 && outcome.outcome === "state") {
+        const seen = this.#seen(call, started, { instance, manifest: plugin.manifest, as }, outcome);
+        if (seen === undefined) return await this.#perform(call, lifetime, progress, endsMs);
+        outcome = seen;
+      }
+      if (outcome.outcome === "done") this.#done(call, as, plugin.manifest);
+    } catch (error) {
+      outcome = progress.asked ? failure(error) : withoutAgent(failure(error), started);
+    }
+    if (!lifetime.isOver) this.#report(call, outcome === result?.outcome ? result : undefined);
+    // What could do nothing in the world has started nothing.
+    if (STARTING.has(verb) && outcome.outcome !== "done" && !started.mayRun && (instance?.deeds() ?? 0) === 0)
+      started.end();
+    const answer = clean(this.#refused(call, started, outcome), instance);
+    if (answer.outcome !== "done" && !lifetime.isOver) this.#rememberFailedReload(call, answer.reason ?? "");
+    return withNotes(answer, reloads);
+  }
+
+  /** The service may run on with its previous parameters. It is monitored with those, until a reload or start replaces the record. */
+  #rememberFailedReload({ verb, resource, parameters }: AgentCall, reason: string): void {
+    if (verb !== "reload") return;
+    const started = this.#started.of(resource.id);
+    const as = started.as ?? { type: resource.type, parameters, permissions: {} };
+    started.found({ ...as, by: "start", failedReload: { parameters: { ...parameters }, reason } });
+  }
+
+  /** A report lasts until the next monitor or stop, however that ends. */
+  #report({ verb, resource: { id } }: AgentCall, result: VerbResult | undefined): void {
+    if (verb !== "monitor" && verb !== "stop") return;
+    const { failedReload } = this.#started.of(id).as ?? {};
+    const state = result?.outcome.outcome === "state" ? result.outcome.state : undefined;
+    const hasSurvived = failedReload !== undefined && (state === "running" || state === "promoted");
+    this.#around.onReport?.(id, hasSurvived ? withFailedReload(result?.report, failedReload.reason) : result?.report);
+    const text = result?.reportProblem;
+    if (text === undefined || this.#warnedOfReport.has(id)) return;
+    this.#warnedOfReport.add(id);
+    this.#around.onEvent({ kind: "plugin", code: "plugin-report", text, severity: "warning", resource: id });
+  }
+
+  /** As what this call concerns the resource. */
+  #runsAs({ resource, parameters, verb, intervalMs }: AgentCall, { as }: StartedResource): RunsAs {
+    const configured: RunsAs = { type: resource.type, parameters, permissions: {}, by: "start" };
+    if (STARTING.has(verb) || verb === "reload") return configured;
+    const ending = verb === "monitor" && intervalMs === 0 ? this.#ending.get(resource.id) : undefined;
+    if (ending !== undefined) return ending.as;
+    return as !== undefined && (as.by === "start" || ENDING.has(verb)) ? as : configured;
+  }
+
+  #instance(call: AgentCall, as: RunsAs, manifest: Manifest): Instance {
+    const { id } = call.resource;
+    const last = this.#made.get(id);
+    // A start counts its deeds from the beginning.
+    const isSame = last?.manifest === manifest && (last.as === as || isDeepStrictEqual(last.as, as));
+    if (isSame && !STARTING.has(call.verb)) return last.instance;
+    const make = (read: typeof readParameters): Instance =>
+      createInstance(withPermissions(manifest, as), id, as.parameters, this.#around, {}, read);
+    const made = this.#mustWork(call, as) ? either(make) : { instance: make(readParameters) };
+    this.#made.set(id, { ...made, manifest, as });
+    return made.instance;
+  }
+
+  /** Whether wrong parameters are no reason to refuse: what runs, or may, has to be stopped and looked at. */
+  #mustWork({ verb, resource }: AgentCall, as: RunsAs): boolean {
+    return ENDING.has(verb) || as === this.#ending.get(resource.id)?.as || as === this.#started.of(resource.id).as;
+  }
+
+  /** What a single look at the resource means; undefined: it has to be looked at again, as what is configured now. */
+  #seen(
+    { resource, parameters }: AgentCall,
+    started: StartedResource,
+    { instance, manifest, as }: MadeInstance,
+    outcome: AgentOutcome & { readonly outcome: "state" },
+  ): AgentOutcome | undefined {
+    const ending = this.#ending.get(resource.id);
+    const isRecorded = as === started.as && ending === undefined;
+    const change = isRecorded ? changeSince(as, instance, manifest, resource.type, parameters) : undefined;
+    if (outcome.state === "running" && ending?.verb === "demote") this.#ending.delete(resource.id);
+    if (outcome.state === "stopped") {
+      this.#ending.delete(resource.id);
+      // Most resources are probed once on most nodes, and never called again.
+      this.#made.delete(resource.id);
+      if (started.mayRun) started.end();
+      return change === undefined ? outcome : undefined;
+    }
+    if (isRecorded && change !== undefined && outcome.state !== "failed") {
+      const reason = `It runs as it was started, and ${change}: it has to be restarted.`;
+      const former = as.type === resource.type ? undefined : { ...resource, type: as.type };
+      const outdated = { parameters: as.parameters, state: outcome.state, ...given({ resource: former }) };
+      return { outcome: "state", state: "failed", reason, outdated };
+    }
+    if (isRecorded || ending !== undefined || isDeepStrictEqual(started.as?.parameters, parameters)) return outcome;
+    // One that was only found is probed as it is configured now, but a change since then is still to be applied.
+    const found = outcome.state !== "failed" && started.as?.type === as.type ? started.as : undefined;
+    if (found && started.mayRunInThisBoot() && changeSince(as, instance, manifest, as.type, found.parameters))
+      return { ...outcome, outdated: { parameters: found.parameters } };
+    started.found({ ...as, permissions: manifest.permissions, by: "found" });
+    return outcome;
+  }
+
+  /** After a verb that has done what it should. */
+  #done({ verb, resource }: AgentCall, as: RunsAs, manifest: Manifest): void {
+    if (verb === "reload") {
+      const started = this.#started.of(resource.id);
+      // A resource may have no recurring monitor that would withdraw the error.
+      if (started.as?.failedReload !== undefined) this.#around.onReport?.(resource.id, undefined);
+      started.begin({ ...as, permissions: manifest.permissions });
+    }
+    if (verb === "stop" && manifest.permissions.promotionScore === true)
+      this.#around.onAttribute(promotionAttribute(resource.id), null);
+  }
+
+  /** A refusal where nothing was ever started: nothing runs there. In OCF's words, `arguments` of a probe says so, and keeps the resource away. */
+  #refused(call: AgentCall, { mayRun }: StartedResource, outcome: AgentOutcome): AgentOutcome {
+    // An agent that lacks a parameter can fail in any way, also in the monitor after the stop. That must not cost the node its power.
+    const problem = this.#made.get(call.resource.id)?.problem;
+    const stopped = problem === undefined ? undefined : this.#nothingToStop(call, problem);
+    if (stopped !== undefined) return stopped;
+    if (outcome.outcome !== "error" || !isRefusal(outcome) || mayRun) return outcome;
+    if (call.verb === "monitor" && call.intervalMs === 0 && outcome.code !== "not-installed")
+      return { ...outcome, code: "arguments" };
+    return this.#nothingToStop(call, outcome.reason) ?? outcome;
+  }
+}
+
+/** With the parameters as they are, or with those of them that can be used. */
+function either(make: (read: typeof readParameters) => Instance): Pick<MadeInstance, "instance" | "problem"> {
+  try {
+    return { instance: make(readParameters) };
+  } catch (error) {
+    if (!(error instanceof PluginError)) throw error;
+    return { instance: make(readUsableParameters), problem: error.message };
+  }
+}
+
+/** What is configured otherwise than it was started, as a clause; undefined if nothing is, or nobody can tell. */
+function changeSince(
+  as: RunsAs,
+  { params }: Instance,
+  manifest: Manifest,
+  type: string,
+  parameters: AgentCall["parameters"],
+): string | undefined {
+  if (as.type !== type) return `its agent is now ${type}, no longer ${as.type}`;
+  // That change is reported already, and a restart would fail as the reload did.
+  if (isDeepStrictEqual(as.failedReload?.parameters, { ...parameters })) return undefined;
+  try {
+    const { values } = readParameters(manifest.parameters, resolveSecrets(parameters).given, "");
+    const names = Object.keys(manifest.parameters.properties);
+    const changed = names.filter((name) => !isDeepStrictEqual(values[name], params[name])).sort();
+    return changed.length === 0 ? undefined : `${changed.join(", ")} changed since`;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Without the instance's secrets. */
+function clean(outcome: AgentOutcome, instance: Instance | undefined): AgentOutcome {
+  if (!("reason" in outcome) || outcome.reason === undefined || instance === undefined) return outcome;
+  return { ...outcome, reason: instance.redact(outcome.reason) };
+}

@@ -1,0 +1,117 @@
+// Performs AlertCalls: hands an alert to a plugin in its process or to a program, or only looks whether that could be done here.
+// Queues, pauses and what is given up are the service's business (runtime/services/alerts/).
+
+import * as Type from "typebox";
+import { Compile } from "typebox/compile";
+import { isAgentError } from "../../../sdk/mod.ts";
+import { given } from "../../kernel/objects.ts";
+import { oneLine } from "../../model/one-line.ts";
+import { errorText } from "../../os/errors.ts";
+import type { AlertCall, AlertOutcome } from "../../services/calls.ts";
+import type { Manifest } from "../catalogue/manifest.ts";
+import { type AlertPrograms, runAlertProgram } from "../classes/alert-programs.ts";
+import type { Lifetime } from "../lifetime.ts";
+import { PluginError } from "../plugin-error.ts";
+import type { Residents } from "../sandbox/residents.ts";
+import { GuestFailure } from "../sandbox/session.ts";
+import type { CallPlan } from "./calls.ts";
+import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
+
+const PREFIX = "systole:";
+/** Recipients whose instances are kept; the oldest give way. */
+const REMEMBERED = 256;
+
+/** An instance and what it was made of. */
+interface ValidInstance {
+  readonly instance: Instance;
+  readonly manifest: Manifest;
+  /** Parameters and the recipient's value. */
+  readonly settings: string;
+}
+
+/** Of these, the next attempt may hear nothing: no code, an ordinary failure, bytes that are on their way, too much in a short time. */
+const PASSING = new Set(["", "generic", "plugin-missing", "plugin-excess"]);
+
+/** What is wrong with a plugin as it stands stays wrong; what happened to its process, or on the way to the recipient, may pass. */
+function failure(error: unknown): AlertOutcome {
+  const reason = oneLine(errorText(error));
+  const code = error instanceof PluginError || error instanceof GuestFailure || isAgentError(error) ? error.code : "";
+  const passing = PASSING.has(code) || (error instanceof PluginError && error.passing);
+  return passing ? { outcome: "error", reason } : { outcome: "refused", reason };
+}
+
+const notDeliveredSchema = Compile(
+  Type.Union([
+    Type.Object({ retryAfterMs: Type.Number({ minimum: 0 }), reason: Type.String() }),
+    Type.Object({ gone: Type.Literal(true), reason: Type.String() }),
+  ]),
+);
+
+/** What a sink says when it neither delivered nor failed; undefined for everything else. */
+function notDelivered(answer: unknown, instance: Instance): AlertOutcome | undefined {
+  if (!notDeliveredSchema.Check(answer)) return undefined;
+  const reason = oneLine(instance.redact(answer.reason));
+  return "gone" in answer
+    ? { outcome: "gone", reason }
+    : { outcome: "error", reason, retryAfterMs: answer.retryAfterMs };
+}
+
+/** Makes the plans of alert calls. */
+export class AlertCalls {
+  readonly #plugins: Pick<Residents, "load">;
+  readonly #around: InstanceSurroundings;
+  readonly #programs: AlertPrograms;
+  /** By the sink's id: an instance counts its denials, so it lasts as long as it stays the same. */
+  readonly #instances = new Map<string, ValidInstance>();
+
+  constructor(plugins: Pick<Residents, "load">, around: InstanceSurroundings, programs: AlertPrograms) {
+    this.#plugins = plugins;
+    this.#around = around;
+    this.#programs = programs;
+  }
+
+  plan(call: AlertCall): CallPlan<AlertOutcome> {
+    const { sink } = call;
+    return {
+      subject: sink.id,
+      plugin: sink.path,
+      perform: (lifetime) =>
+        sink.path.startsWith(PREFIX) ? this.#deliver(call, lifetime) : this.#run(call, lifetime.signal),
+      failed: failure,
+      late: (reason) => ({ outcome: "timeout", reason }),
+      givenUp: (reason) => ({ outcome: "error", reason }),
+    };
+  }
+
+  async #deliver({ sink, alert, timeoutMs }: AlertCall, lifetime: Lifetime): Promise<AlertOutcome> {
+    const endsMs = performance.now() + timeoutMs;
+    const { manifest, resident } = await this.#plugins.load("alert", sink.path.slice(PREFIX.length), lifetime);
+    const instance = this.#instance(sink, manifest);
+    if (alert === undefined) return { outcome: "done" };
+    try {
+      const answer = await resident.call("deliver", [alert], 1, instance.caller(lifetime, endsMs));
+      return notDelivered(answer, instance) ?? { outcome: "done" };
+    } catch (error) {
+      const failed = failure(error);
+      return "reason" in failed ? { ...failed, reason: instance.redact(failed.reason) } : failed;
+    }
+  }
+
+  async #run({ sink, alert }: AlertCall, signal: AbortSignal): Promise<AlertOutcome> {
+    await runAlertProgram(sink, alert, this.#programs, { signal, childEnvironment: this.#around.childEnvironment });
+    return { outcome: "done" };
+  }
+
+  #instance(sink: AlertCall["sink"], manifest: Manifest): Instance {
+    const settings = JSON.stringify([sink.recipient, sink.parameters]);
+    const last = this.#instances.get(sink.id);
+    if (last?.manifest === manifest && last.settings === settings) return last.instance;
+    const more = given({ recipient: sink.recipient });
+    const instance = createInstance(manifest, sink.id, sink.parameters, this.#around, more);
+    this.#instances.delete(sink.id);
+    this.#instances.set(sink.id, { instance, manifest, settings });
+    const [oldest] = this.#instances.keys();
+    if (this.#instances.size > REMEMBERED && oldest !== undefined) this.#instances.delete(oldest);
+    return instance;
+  }
+}

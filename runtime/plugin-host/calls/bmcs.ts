@@ -1,0 +1,90 @@
+// Which BMCs a device call occupies, and its turn at them (bmc-queue.ts). Plugins declare theirs; fence agents have them in `ip`.
+
+import { isFenceAgent } from "../../model/plugin-kinds.ts";
+import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
+import { deviceActionLimit } from "../../services/fencer/devices.ts";
+import type { DeviceUse } from "../../services/fencer/terms.ts";
+import { readWords } from "../catalogue/parameters.ts";
+import type { Lifetime } from "../lifetime.ts";
+import type { Residents } from "../sandbox/residents.ts";
+import { BmcQueue, SKIPPED, type Urgency } from "./bmc-queue.ts";
+import type { CallPlan } from "./calls.ts";
+import { PREFIX } from "./devices.ts";
+
+/** The reason of a reading that was skipped. It says nothing against the device. */
+export const BMC_BUSY = "It was not read: the device is busy with other calls. Ask again.";
+
+/** Names of the address among the parameters of fence agents, the current one first. */
+const AGENT_ADDRESS = ["ip", "ipaddr"];
+
+type Addressed = Pick<DeviceCall, "device" | "target">;
+
+/** Devices with different ports, such as virtual BMCs on one host, are different BMCs. */
+function bmcKey(address: string, port: string | undefined): string {
+  const isStandard = port === undefined || ["623", "443"].includes(port);
+  return `${address.toLowerCase().replace(/^\[(.*)\]$/, "$1")}${isStandard ? "" : ` ${port}`}`;
+}
+
+/** An agent without an address is serialized by its resource, as in Pacemaker. */
+function bmcsOfAgent({ id, type, parameters }: DeviceCall["device"]): readonly string[] {
+  if (deviceActionLimit({ type, settings: parameters }) > 1) return [];
+  const address = AGENT_ADDRESS.map((name) => parameters[name]).find((value) => value !== undefined);
+  return [address === undefined ? `resource ${id}` : bmcKey(address, parameters["ipport"])];
+}
+
+function bmcsOfPlugin({ device: { parameters }, target = "" }: Addressed, parameter: string): readonly string[] {
+  const all = readWords(parameters[parameter] ?? "") ?? [];
+  const named = all.filter((address) => address === target.split("/")[0]);
+  return (named.length > 0 ? named : all).map((address) => bmcKey(address, parameters["port"]));
+}
+
+function urgencyOf({ verb, want, isMonitor }: DeviceCall): Urgency {
+  if (verb === "check" || verb === "identity" || isMonitor === true) return "monitor";
+  return want === "on" ? "power-on" : "fence";
+}
+
+/** A monitor that was skipped leaves the resource as it was: one that had failed would not be monitored. */
+function skipped({ verb }: DeviceCall): DeviceOutcome {
+  return verb === "check" ? { outcome: "done" } : { outcome: "error", reason: BMC_BUSY };
+}
+
+/** The BMCs that the devices of this node talk to. */
+export class Bmcs {
+  readonly #plugins: Pick<Residents, "load">;
+  readonly #queue = new BmcQueue();
+  #latest: readonly DeviceUse[] = [];
+
+  constructor(plugins: Pick<Residents, "load">) {
+    this.#plugins = plugins;
+  }
+
+  /** The same call, made in its turn. */
+  inTurn(call: DeviceCall, plan: CallPlan<DeviceOutcome>): CallPlan<DeviceOutcome> {
+    const perform = async (lifetime: Lifetime): Promise<DeviceOutcome> => {
+      const endsMs = performance.now() + call.timeoutMs;
+      const bmcs = await this.#of(call, lifetime);
+      if (bmcs.length === 0) return await plan.perform(lifetime);
+      const queued = { bmcs, urgency: urgencyOf(call), timeoutMs: endsMs - performance.now(), lifetime };
+      const outcome = await this.#queue.run(queued, plan.perform);
+      return outcome === SKIPPED ? skipped(call) : outcome;
+    };
+    return { ...plan, perform };
+  }
+
+  /** Keeps monitors off the BMCs of these devices, instead of those before. */
+  async reserve(uses: readonly DeviceUse[]): Promise<void> {
+    this.#latest = uses;
+    const reservations = await Promise.all(uses.map(async (use) => ({ bmcs: await this.#of(use), forMs: use.forMs })));
+    if (this.#latest === uses) this.#queue.reserve(reservations);
+  }
+
+  /** None for a plugin that cannot be loaded: the call itself reports that. */
+  async #of(call: Addressed, lifetime?: Lifetime): Promise<readonly string[]> {
+    const { type } = call.device;
+    if (isFenceAgent(type)) return bmcsOfAgent(call.device);
+    if (!type.startsWith(PREFIX)) return [];
+    const loaded = await this.#plugins.load("fence-device", type.slice(PREFIX.length), lifetime).catch(() => undefined);
+    const parameter = loaded?.manifest.device?.bmcParameter;
+    return parameter === undefined ? [] : bmcsOfPlugin(call, parameter);
+  }
+}

@@ -1,0 +1,106 @@
+// Performs DeviceCalls: finds the fence device's plugin, reads its parameters, reads or switches, and says what came of it.
+
+import { given, isRecord } from "../../kernel/objects.ts";
+import { oneLine } from "../../model/one-line.ts";
+import { errorText } from "../../os/errors.ts";
+import type { DeviceCall, DeviceOutcome, OffTiming } from "../../services/calls.ts";
+import type { Manifest } from "../catalogue/manifest.ts";
+import type { Lifetime } from "../lifetime.ts";
+import type { Residents } from "../sandbox/residents.ts";
+import { GuestFailure, GuestGone } from "../sandbox/session.ts";
+import type { CallPlan } from "./calls.ts";
+import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
+
+/** Of the types of plugins. */
+export const PREFIX = "systole:";
+const LONGEST_NAME = 255;
+
+/** The plan of a device call. */
+export function planDeviceCall(
+  call: DeviceCall,
+  plugins: Pick<Residents, "load">,
+  around: InstanceSurroundings,
+): CallPlan<DeviceOutcome> {
+  const endsMs = performance.now() + call.timeoutMs;
+  return devicePlan(call, (lifetime) => performDeviceCall(call, plugins, around, lifetime, endsMs));
+}
+
+/** What becomes of a device call that fails, is late or is given up, whoever performs it. */
+export function devicePlan(
+  call: DeviceCall,
+  perform: (lifetime: Lifetime) => Promise<DeviceOutcome>,
+): CallPlan<DeviceOutcome> {
+  const error = (reason: string): DeviceOutcome => ({ outcome: "error", reason });
+  const cutShort = (reason: string): DeviceOutcome => ({ outcome: "timeout", reason });
+  return {
+    subject: call.device.id,
+    plugin: call.device.type,
+    perform,
+    failed: (thrown) => error(errorText(thrown)),
+    late: cutShort,
+    // The fencer reads the power after an error, and must not after a switch that was cut short.
+    givenUp: call.verb === "setPower" ? cutShort : error,
+  };
+}
+
+/** What a device does not know is left out. */
+function identityIn(said: unknown): DeviceOutcome {
+  const { uuid, hostName } = isRecord(said) ? said : {};
+  const word = (value: unknown): string | undefined =>
+    typeof value === "string" && value.trim() !== "" ? oneLine(value.trim(), LONGEST_NAME) : undefined;
+  return { outcome: "identity", ...given({ uuid: word(uuid), hostName: word(hostName) }) };
+}
+
+function timingOf({ device }: Manifest): OffTiming | undefined {
+  const { settleMs = 0, minOffMs = 0 } = device ?? {};
+  return settleMs + minOffMs === 0 ? undefined : { settleMs, minOffMs };
+}
+
+async function performDeviceCall(
+  call: DeviceCall,
+  plugins: Pick<Residents, "load">,
+  around: InstanceSurroundings,
+  lifetime: Lifetime,
+  endsMs: number,
+): Promise<DeviceOutcome> {
+  const { device } = call;
+  if (!device.type.startsWith(PREFIX)) {
+    return {
+      outcome: "error",
+      reason: `${device.id}: this release runs fence devices of type ${PREFIX}NAME and fence_NAME only, not ${device.type}. \`systole plugin list\` shows what there is.`,
+    };
+  }
+  let instance: Instance | undefined;
+  try {
+    const { manifest, resident } = await plugins.load("fence-device", device.type.slice(PREFIX.length), lifetime);
+    instance = createInstance(manifest, device.id, device.parameters, around);
+    const caller = instance.caller(lifetime, endsMs);
+    if (call.verb === "check") {
+      if (manifest.functions.includes("check")) await resident.call("check", [], 0, caller);
+      return { outcome: "done" };
+    }
+    if (call.target === undefined) return { outcome: "error", reason: `${device.id}: ${call.verb} needs a target.` };
+    if (call.verb === "setPower") {
+      if (call.want === undefined) return { outcome: "error", reason: `${device.id}: setPower needs on or off.` };
+      await resident.call("setPower", [call.target, call.want], 2, caller);
+      return { outcome: "done" };
+    }
+    if (call.verb === "identity") {
+      const known = manifest.functions.includes("identity");
+      return identityIn(known ? await resident.call("identity", [call.target], 1, caller) : {});
+    }
+    const power = await resident.call("power", [call.target], 1, caller);
+    if (power === "off") return { outcome: "power", power, ...given({ timing: timingOf(manifest) }) };
+    if (power === "on" || power === "unknown") return { outcome: "power", power };
+    return {
+      outcome: "error",
+      reason: `Fence device ${manifest.name} read ${oneLine(JSON.stringify(power) ?? "nothing", 80)}, which is not a power state; this is a bug of the plugin.`,
+    };
+  } catch (error) {
+    const reason = instance?.redact(errorText(error)) ?? errorText(error);
+    // A plugin that dies in the middle of a switch was cut short like one that is aborted.
+    if (error instanceof GuestGone && call.verb === "setPower") return { outcome: "timeout", reason };
+    const isPermanent = error instanceof GuestFailure && error.code === "unimplemented";
+    return { outcome: "error", reason, ...(isPermanent ? { isPermanent } : {}) };
+  }
+}

@@ -1,0 +1,205 @@
+// A plugin at work for one resource or device: parameters read, grants made, log marked, secrets kept out of every text.
+
+import { exactLine, type GrantRequest } from "../../../sdk/grants/requests.ts";
+import type { Log, PluginKind } from "../../../sdk/mod.ts";
+import { given } from "../../kernel/objects.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { KINDS, referenceOf } from "../../model/plugin-kinds.ts";
+import type { Report } from "../../model/records/resource-report.ts";
+import { type PluginUse, proposedLine } from "../capabilities/audit.ts";
+import { type PluginWish, wishTeller } from "../capabilities/call-trace.ts";
+import { type Caller, type ContextParts, createContext } from "../capabilities/context.ts";
+import type { Daemons } from "../capabilities/daemons.ts";
+import { createGrants } from "../capabilities/grants.ts";
+import { type InProcessContext, inProcessContext } from "../capabilities/in-process.ts";
+import type { InstanceLimits, Limits } from "../capabilities/limits.ts";
+import { ownedState, type StateStore } from "../capabilities/state.ts";
+import type { Manifest } from "../catalogue/manifest.ts";
+import { readParameters } from "../catalogue/parameters.ts";
+import { redact } from "../catalogue/redact.ts";
+import { resolveSecrets } from "../catalogue/secret-references.ts";
+import type { Lifetime } from "../lifetime.ts";
+import type { PluginError } from "../plugin-error.ts";
+import type { ClusterView, PluginEvent, PluginHostOptions, PluginLogLine } from "../types.ts";
+
+/** What all instances of a node share. */
+export interface InstanceSurroundings extends Pick<PluginHostOptions, "replaceRecord" | "onRecheck"> {
+  readonly nodeName: string;
+  readonly states: StateStore;
+  readonly daemons: Daemons;
+  readonly limits: Limits;
+  readonly childEnvironment: Readonly<Record<string, string>>;
+  readonly log: (line: PluginLogLine) => void;
+  readonly onEvent: (event: PluginEvent) => void;
+  readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
+  readonly cluster?: ClusterView;
+  /** Hears the report of an instance after each monitor; undefined: it has none any more. */
+  readonly onReport?: (resource: string, report: Report | undefined) => void;
+  /** Hears of everything that a plugin asks for, and what came of it, where that is wanted. */
+  readonly onWish?: (wish: PluginWish) => void;
+  /** Whether somebody hears it now; always, if not given. */
+  readonly looksOn?: () => boolean;
+  /** Hears that an instance may ask for URLs. */
+  readonly onNetworkUser?: () => void;
+  /** Hears of every use of a permission, where that is wanted. */
+  readonly onUse?: (use: PluginUse) => void;
+}
+
+/** A plugin with the parameters of one resource. */
+export interface Instance {
+  /** The parameters as the plugin gets them. */
+  readonly params: Readonly<Record<string, unknown>>;
+  /** For a plugin in a process of its own. `endsMs`: when the call is over, by `performance.now()`; `intervalMs`: of a recurring monitor. */
+  readonly caller: (lifetime: Lifetime, endsMs?: number, intervalMs?: number) => Caller;
+  /** How often it was allowed to do something in the world. What was allowed nothing has started nothing. */
+  readonly deeds: () => number;
+  /** Blots this instance's secrets out of a text. */
+  readonly redact: (text: string) => string;
+}
+
+/** The `ctx` of a plugin that runs in this process. */
+export function ownContext({ lifetime, contextOf }: Caller): InProcessContext {
+  return inProcessContext(contextOf(lifetime));
+}
+
+/** `agents/process` */
+export function pluginPath(kind: PluginKind, name: string): string {
+  return `${KINDS[kind].folder}/${name}`;
+}
+
+function markedLog(
+  log: (line: PluginLogLine) => void,
+  plugin: string,
+  resource: string,
+  clean: (text: string) => string,
+): Log {
+  const at = (level: PluginLogLine["level"]) => (text: string) =>
+    log({ level, text: clean(String(text)), plugin, resource });
+  return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
+}
+
+/** The node attribute of a promotion score: clone instances share one, by the resource's plain name. */
+export function promotionAttribute(resource: string): string {
+  return `master-${baseId(resource)}`;
+}
+
+/** Tells the cluster an attribute of this node. Monitors say the same again and again: what stands already costs nothing, and counts for no limit. */
+function teller(around: InstanceSurroundings, limits: InstanceLimits): InstanceSurroundings["onAttribute"] {
+  const told = new Map<string, string | null>();
+  return (name, value, dampeningMs) => {
+    const stands = around.cluster?.attribute(around.nodeName, name) ?? null;
+    if (told.get(name) === value && stands === value) return;
+    limits.count("attributes");
+    told.set(name, value);
+    around.onAttribute(name, value, dampeningMs);
+  };
+}
+
+/** Permissions to change something. A request over the network may start what it likes. */
+const DEEDS: ReadonlySet<string> = new Set<GrantRequest["kind"]>([
+  "run",
+  "shell",
+  "daemon",
+  "net",
+  "unix",
+  "write",
+  "processes",
+]);
+
+/** Of what was asked for, so much is written to the audit. */
+const LONGEST_LINE = 4_096;
+
+/** Denials of one instance that are told in a time; what is more is counted, and told with the next one. */
+const MAXIMUM_DENIALS = 10;
+const DENIALS_WINDOW_MS = 10_000;
+
+/** Tells of denials, but not of each when there are many: a plugin in a loop would drown everything else. */
+function limitedDenials(tell: (text: string, code: PluginError["code"]) => void): (error: PluginError) => void {
+  let startedMs = Number.NEGATIVE_INFINITY;
+  let count = 0;
+  return ({ message, code }) => {
+    const nowMs = performance.now();
+    const lost = Math.max(0, count - MAXIMUM_DENIALS);
+    if (nowMs - startedMs >= DENIALS_WINDOW_MS) {
+      startedMs = nowMs;
+      count = 0;
+      if (lost > 0) tell(`${lost} further denials before this one were not told, as there were too many.`, code);
+    }
+    count += 1;
+    if (count <= MAXIMUM_DENIALS) tell(message, code);
+  };
+}
+
+/**
+ * Makes an instance. `resource`: its id; `more`: built-in placeholders besides node and resource; `read`: how its parameters are read.
+ * Throws PluginError `plugin-parameters`.
+ */
+export function createInstance(
+  plugin: Manifest,
+  resource: string,
+  parameters: Readonly<Record<string, unknown>>,
+  around: InstanceSurroundings,
+  more: Readonly<Record<string, unknown>> = {},
+  read: typeof readParameters = readParameters,
+): Instance {
+  const { name, permissions } = plugin;
+  if (permissions.net?.some((line) => !/\/(udp|tcp)$/.test(line))) around.onNetworkUser?.();
+  const path = pluginPath(plugin.kind, name);
+  const who = `${resource} (${referenceOf(plugin.kind, name)})`;
+  // Whoever reads what can be used refuses nothing.
+  const resolved = resolveSecrets(parameters, read === readParameters ? who : undefined);
+  const { values, secrets: marked } = read(plugin.parameters, resolved.given, who);
+  const secrets = [...marked, ...resolved.secrets];
+  const clean = (text: string): string => redact(text, secrets);
+  const onDenied = limitedDenials((text, code) =>
+    around.onEvent({ kind: "denied", code, text: clean(text), severity: "error", resource }),
+  );
+  const placeholders = { ...values, ...more, node: around.nodeName, resource };
+  const { onUse: hear } = around;
+  let deeds = 0;
+  const onUse = (request: GrantRequest, allowed: boolean): void => {
+    if (allowed && DEEDS.has(request.kind)) deeds += 1;
+    if (hear === undefined) return;
+    const line = exactLine(request).slice(0, LONGEST_LINE);
+    hear({
+      time: new Date().toISOString(),
+      node: around.nodeName,
+      plugin: path,
+      resource,
+      permission: request.kind,
+      asked: clean(line),
+      line: proposedLine(request, clean(line), { ...values, ...more }),
+      allowed,
+    });
+  };
+  const limits = around.limits.of(path, resource);
+  const tell = teller(around, limits);
+  const parts: ContextParts = {
+    node: around.nodeName,
+    resource,
+    params: values,
+    permissions,
+    grants: createGrants(path, resource, permissions, placeholders, onDenied, onUse, plugin.asked),
+    redact: clean,
+    log: markedLog(around.log, path, resource, clean),
+    state: ownedState(around.states.of(resource), path),
+    daemons: around.daemons,
+    limits,
+    childEnvironment: around.childEnvironment,
+    ...given({ cluster: around.cluster, replaceRecord: around.replaceRecord, onRecheck: around.onRecheck }),
+    onAttribute: tell,
+    onPromotionScore: (score) => tell(promotionAttribute(resource), score === null ? null : `${score}`),
+  };
+  const { onWish, looksOn = () => true } = around;
+  const tellWish = onWish && wishTeller(resource, clean, onWish);
+  return {
+    params: values,
+    caller: (lifetime, endsMs, intervalMs) => ({
+      lifetime,
+      contextOf: (attempt) =>
+        createContext(parts, { lifetime: attempt, endsMs, intervalMs, tellWish: looksOn() ? tellWish : undefined }),
+    }),
+    deeds: () => deeds,
+    redact: clean,
+  };
+}

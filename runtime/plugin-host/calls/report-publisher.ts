@@ -1,0 +1,78 @@
+// Puts the latest report of each resource into its node attribute. Every change is replicated to all nodes, and a monitor may run ten times a
+// second: so changes are coalesced here, and do not count against the agent's own limit on attributes.
+
+import { type Report, reportAttribute, reportText } from "../../model/records/resource-report.ts";
+
+/** The least time between two writes of one attribute. */
+const MIN_GAP_MS = 1_000;
+/** The same, if only figures have changed: those of a busy database differ in every monitor. */
+const FIGURES_GAP_MS = 5_000;
+
+/** The attributes of this node. */
+export interface OwnAttributes {
+  get(name: string): string | undefined;
+  set(name: string, value: string | null): void;
+}
+
+interface Slot {
+  /** By instance: a globally unique clone may have several on one node. */
+  readonly reports: Map<string, Report>;
+  written?: { readonly report: Report; readonly atMs: number };
+  timer?: NodeJS.Timeout;
+}
+
+export class ReportPublisher {
+  readonly #attributes: OwnAttributes;
+  readonly #nowMs: () => number;
+  readonly #slots = new Map<string, Slot>();
+  readonly #checked = new Set<string>();
+
+  constructor(attributes: OwnAttributes, nowMs = (): number => performance.now()) {
+    this.#attributes = attributes;
+    this.#nowMs = nowMs;
+  }
+
+  /** Undefined withdraws the instance's report. The last report is always written, at the latest after the gap. */
+  publish(instance: string, report: Report | undefined): void {
+    const name = reportAttribute(instance);
+    if (report === undefined && !this.#slots.has(name) && !this.#isLeftOver(name)) return;
+    const slot = this.#slots.get(name) ?? { reports: new Map() };
+    this.#slots.set(name, slot);
+    if (report === undefined) slot.reports.delete(instance);
+    else slot.reports.set(instance, report);
+    this.#flush(name, slot);
+  }
+
+  /** An attribute survives a restart that keeps the services. Asked once only: most monitors never report, and must not pay for a lookup. */
+  #isLeftOver(name: string): boolean {
+    if (this.#checked.has(name)) return false;
+    this.#checked.add(name);
+    return this.#attributes.get(name) !== undefined;
+  }
+
+  #flush(name: string, slot: Slot): void {
+    clearTimeout(slot.timer);
+    const reports = [...slot.reports.values()];
+    const report = reports.find(({ degraded }) => degraded !== undefined) ?? reports[0] ?? {};
+    const text = reportText(report);
+    const { written } = slot;
+    if (written !== undefined) {
+      if (text === reportText(written.report) && text === (this.#attributes.get(name) ?? null)) return;
+      const isSameText = report.degraded === written.report.degraded && report.detail === written.report.detail;
+      const waitMs = written.atMs + (isSameText && text !== null ? FIGURES_GAP_MS : MIN_GAP_MS) - this.#nowMs();
+      // A withdrawal does not wait: after a stop, the node may be gone before a timer fires.
+      const isWithdrawal = text === null && reportText(written.report) !== null;
+      if (waitMs > 0 && !isWithdrawal) {
+        slot.timer = setTimeout(() => this.#flush(name, slot), waitMs).unref();
+        return;
+      }
+    }
+    slot.written = { report, atMs: this.#nowMs() };
+    this.#attributes.set(name, text);
+  }
+
+  /** Drops what is not written yet. */
+  close(): void {
+    for (const { timer } of this.#slots.values()) clearTimeout(timer);
+  }
+}

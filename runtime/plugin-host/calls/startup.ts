@@ -1,0 +1,72 @@
+// Keeps the start of a plugin's sandbox out of an operation's timeout. A call whose plugin is still starting is answered as not begun; the executor
+// then extends the deadline and repeats the call (services/executor/run.ts).
+
+import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome, StillStarting } from "../../services/calls.ts";
+import type { Residents } from "../sandbox/residents.ts";
+import type { CallPlan, Planners } from "./calls.ts";
+import { PREFIX } from "./devices.ts";
+
+/** Longer than a sandbox takes to start on an ordinary machine, where calls are therefore not repeated. */
+const MAX_WAIT_MS = 1_000;
+/** The answer has to arrive well before the call's deadline. */
+const WAIT_SHARE = 0.25;
+/** With less time left, the call waits for its plugin until the deadline. */
+const MIN_TIMEOUT_MS = 200;
+
+type Plugins = Pick<Residents, "load">;
+
+/** Whether `work` is still pending after `waitMs`. Its failure is left to whoever awaits it next. */
+function isPendingAfter(work: Promise<unknown>, waitMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, waitMs, true);
+    const settled = (): void => {
+      clearTimeout(timer);
+      resolve(false);
+    };
+    work.then(settled, settled);
+  });
+}
+
+function deferred<Outcome>(
+  plan: CallPlan<Outcome | StillStarting>,
+  timeoutMs: number,
+  load: () => Promise<unknown>,
+): CallPlan<Outcome | StillStarting> {
+  if (timeoutMs < MIN_TIMEOUT_MS) return plan;
+  return {
+    ...plan,
+    async perform(lifetime) {
+      if (await isPendingAfter(load(), Math.min(MAX_WAIT_MS, timeoutMs * WAIT_SHARE)))
+        return { outcome: "timeout", reason: `The sandbox of ${plan.plugin} is still starting.`, isStarting: true };
+      lifetime.throwIfOver();
+      return await plan.perform(lifetime);
+    },
+  };
+}
+
+/** For the calls of operations. An operator's request has no executor's run that would repeat it. */
+function deferAgentCall(call: AgentCall, plan: CallPlan<AgentOutcome>, plugins: Plugins): CallPlan<AgentOutcome> {
+  const { resource, verb, timeoutMs } = call;
+  const isPlugin = resource.class === "ocf" && resource.provider === "systole";
+  if (!isPlugin || verb === "action" || verb === "veto") return plan;
+  return deferred(plan, timeoutMs, () => plugins.load("resource-agent", resource.type));
+}
+
+/** For the start, probe and monitor of a fence device. A fence keeps its deadline: other nodes count on it. */
+function deferDeviceCall(
+  { device, verb, timeoutMs }: DeviceCall,
+  plan: CallPlan<DeviceOutcome>,
+  plugins: Plugins,
+): CallPlan<DeviceOutcome> {
+  if (verb !== "check" || !device.type.startsWith(PREFIX)) return plan;
+  return deferred(plan, timeoutMs, () => plugins.load("fence-device", device.type.slice(PREFIX.length)));
+}
+
+/** The same planners, whose calls for operations do not wait long for a sandbox. */
+export function deferringStartup(planners: Planners, plugins: Plugins): Planners {
+  return {
+    ...planners,
+    "resource-agent": (call) => deferAgentCall(call, planners["resource-agent"](call), plugins),
+    "fence-device": (call) => deferDeviceCall(call, planners["fence-device"](call), plugins),
+  };
+}

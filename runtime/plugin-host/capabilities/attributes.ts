@@ -1,0 +1,58 @@
+// Node attributes for plugins: read on every node, set on this one. A plugin must not steer the cluster by them.
+
+import { AgentError, type Attributes } from "../../../sdk/mod.ts";
+import { plainText } from "../../model/one-line.ts";
+import type { ClusterView } from "../types.ts";
+import { type Guard, viewOrRefuse } from "./cluster.ts";
+import type { Grants } from "./grants.ts";
+import type { InstanceLimits } from "./limits.ts";
+
+/** What an attribute's name may be: it becomes an XML attribute's value, part of an id, and a name in tables of whoever reads it. */
+const ATTRIBUTE_NAME = /^(?!__proto__$)[A-Za-z_][\w.#-]{0,127}$/;
+/** Names by which the cluster itself steers nodes and resources. */
+const STEERING =
+  /^(standby|maintenance|terminate|shutdown|probe_complete|resource-discovery-enabled|(master|promotion|fail-count|last-failure|systole-report)-.*)$/i;
+const ATTRIBUTE_VALUE_LIMIT = 4_096;
+
+/** What attributes of one instance need of their surroundings. */
+export interface AttributeParts {
+  /** The own node. */
+  readonly node: string;
+  readonly view: ClusterView | undefined;
+  readonly grants: Grants;
+  readonly limits: InstanceLimits;
+  /** Sets one of this node; null takes it back. */
+  readonly tell: (name: string, value: string | null, dampeningMs?: number) => void;
+}
+
+/** `ctx.attributes` of one instance. */
+export function grantedAttributes({ node: own, view, grants, limits, tell }: AttributeParts, guard: Guard): Attributes {
+  const named = (name: string): string => {
+    if (!ATTRIBUTE_NAME.test(name))
+      throw new AgentError("generic", `${JSON.stringify(name)} is not the name of an attribute.`);
+    return name;
+  };
+  const checked = (name: string): string => {
+    named(name);
+    if (STEERING.test(name))
+      throw new AgentError("privileges", `The attribute ${name} steers the cluster itself; no plugin may set it.`);
+    grants.check({ kind: "attributes", name });
+    limits.countName(name);
+    return name;
+  };
+  return {
+    get: guard(async (name, node = own) => {
+      grants.check({ kind: "attributes", name: named(name) });
+      limits.count("cluster");
+      return viewOrRefuse(view).attribute(node, name);
+    }),
+    set: guard(async (name, value, { dampeningMs } = {}) => {
+      if (value.length > ATTRIBUTE_VALUE_LIMIT)
+        throw new AgentError("generic", `The value of ${name} has more than ${ATTRIBUTE_VALUE_LIMIT} characters.`);
+      if (plainText(value) !== value)
+        throw new AgentError("generic", `The value of ${name} has characters in it that are not text.`);
+      tell(checked(name), value, dampeningMs);
+    }),
+    remove: guard(async (name) => tell(checked(name), null)),
+  };
+}

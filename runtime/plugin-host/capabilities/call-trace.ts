@@ -1,0 +1,78 @@
+// Each wish of a plugin with what came of it, for authors who look at their plugin at work.
+
+import { isAgentError } from "../../../sdk/errors.ts";
+import { errorText } from "../../os/errors.ts";
+import type { Lifetime } from "../lifetime.ts";
+import { PluginError } from "../plugin-error.ts";
+
+/** One use of `ctx`. Secrets are blotted out. */
+export interface PluginWish {
+  readonly resource: string;
+  /** Without `ctx.`: `run`, `daemon.start`. */
+  readonly name: string;
+  readonly args: readonly unknown[];
+  readonly tookMs: number;
+  /** What the plugin got. */
+  readonly result?: unknown;
+  /** Why it was refused, or failed. `denied`: a permission is missing. */
+  readonly failure?: { readonly denied: boolean; readonly text: string };
+  /** Its call ended first, and that is its `failure`. */
+  readonly cutOff?: true;
+}
+
+/** Members of TLS options and sessions: a key need not be a secret parameter, and a certificate fills the screen. */
+const TLS_MATERIAL: ReadonlySet<string> = new Set(["key", "passphrase", "cert", "ca", "certificate"]);
+
+/** The same value with other texts in it, and without TLS material. */
+function mapTexts(value: unknown, change: (text: string) => string): unknown {
+  if (typeof value === "string") return change(value);
+  if (Array.isArray(value)) return value.map((one) => mapTexts(one, change));
+  if (typeof value !== "object" || value === null) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([name, one]) => [name, TLS_MATERIAL.has(name) ? "(not shown)" : mapTexts(one, change)]),
+  );
+}
+
+/** Reports a capability request when it is answered. `call`: the one that it belongs to. */
+export type TellWish = (name: string, args: readonly unknown[], answer: Promise<unknown>, call: Lifetime) => void;
+
+/** For one resource. `redact`: blots its secrets out of a text. */
+export function wishTeller(
+  resource: string,
+  redact: (text: string) => string,
+  onWish: (wish: PluginWish) => void,
+): TellWish {
+  return (name, args, answer, call) => {
+    const beganMs = performance.now();
+    const tell = (outcome: Pick<PluginWish, "result" | "failure" | "cutOff">): void =>
+      onWish({
+        resource,
+        name,
+        args: args
+          .slice(0, args.findLastIndex((one) => one !== null && one !== undefined) + 1)
+          .map((one) => mapTexts(one, redact)),
+        tookMs: performance.now() - beganMs,
+        ...outcome,
+      });
+    answer.then(
+      (result) => tell(result === undefined ? {} : { result: mapTexts(result, redact) }),
+      (error: unknown) => {
+        const denied = error instanceof PluginError || (isAgentError(error) && error.code === "privileges");
+        tell({
+          failure: { denied, text: redact(errorText(error)) },
+          ...(call.isOver && !denied ? { cutOff: true } : {}),
+        });
+      },
+    );
+  };
+}
+
+/** A value as it would stand in the plugin. */
+export function written(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(written).join(", ")}]`;
+  if (typeof value !== "object" || value === null) return JSON.stringify(value) ?? "undefined";
+  const members = Object.entries(value).map(
+    ([name, one]) => `${/^[\w$]+$/.test(name) ? name : JSON.stringify(name)}: ${written(one)}`,
+  );
+  return members.length === 0 ? "{}" : `{ ${members.join(", ")} }`;
+}

@@ -1,0 +1,275 @@
+// Makes the `ctx` of one call: exactly the capabilities that the manifest declares, each of them asking the grants first,
+// each of them dead once the call's deadline has passed. A plugin in its own process reaches it through sandbox/host-calls.ts;
+// a transport, which runs in this process, gets it as it is.
+
+import { setTimeout as wait } from "node:timers/promises";
+import { httpRequests } from "../../../sdk/grants/requests.ts";
+import type {
+  Attributes,
+  BaseContext,
+  Cluster,
+  Daemon,
+  DaemonStop,
+  Fetch,
+  Log,
+  Permissions,
+  Processes,
+  ProcessIdentity,
+  Run,
+  Schedule,
+  SharedRecord,
+  Udp,
+} from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/mod.ts";
+import { bootId, findProcesses, signalProcess } from "../../os/processes/find.ts";
+import { runCommand } from "../../os/programs/run.ts";
+import type { Lifetime } from "../lifetime.ts";
+import type { ClusterView, PluginHostOptions } from "../types.ts";
+import { grantedAttributes } from "./attributes.ts";
+import type { TellWish } from "./call-trace.ts";
+import { type Guard, grantedCluster } from "./cluster.ts";
+import type { Daemons } from "./daemons.ts";
+import { checkPath } from "./files/paths.ts";
+import type { Grants, InstanceGrants } from "./grants.ts";
+import { grantedIo, type HostIo, whileWanted } from "./io.ts";
+import type { InstanceLimits } from "./limits.ts";
+import { hostCrypto } from "./network/ciphers.ts";
+import { fetchWhole } from "./network/fetch.ts";
+import { grantedUdp } from "./network/udp.ts";
+import { checkProgramOptions } from "./programs.ts";
+import { grantedRecord } from "./record.ts";
+import { stopSignal } from "./signals.ts";
+import { HOST_KEYS, type InstanceState } from "./state.ts";
+
+/** A context as the host holds it: which capabilities there are depends on the manifest. */
+export interface HostContext extends Omit<BaseContext<Readonly<Record<string, unknown>>>, "signal"> {
+  readonly lifetime: Lifetime;
+  /** Blots this instance's secrets out of a text. */
+  readonly redact: (text: string) => string;
+  readonly run?: Run;
+  readonly daemon?: Daemon;
+  readonly fetch?: Fetch;
+  readonly udp?: Required<Udp>;
+  readonly attributes?: Attributes;
+  /** Files and streams, made on first use. They are always there, and deny what is not granted. */
+  readonly io: () => HostIo;
+  readonly processes?: Processes;
+  readonly cluster?: Cluster;
+  readonly record?: SharedRecord;
+  readonly schedule?: Schedule;
+  readonly promotionScore?: (score: number | undefined) => Promise<void>;
+  /** Throws PluginError for a kind that is not here: withheld, or not declared, with the line that allows `example`. */
+  readonly refuseWithheld: (kind: keyof Permissions, example?: string) => void;
+  /** Hears of each wish, where somebody looks on. */
+  readonly tellWish?: TellWish | undefined;
+}
+
+/** Who has a function of a plugin called. Each attempt gets a context of its own. */
+export interface Caller {
+  readonly lifetime: Lifetime;
+  readonly contextOf: (attempt: Lifetime) => HostContext;
+}
+
+/** What differs from call to call. */
+export interface CallParts {
+  readonly lifetime: Lifetime;
+  /** When the call is over, by `performance.now()`, where that is known. */
+  readonly endsMs?: number | undefined;
+  /** Of a recurring monitor. */
+  readonly intervalMs?: number | undefined;
+  readonly tellWish?: TellWish | undefined;
+}
+
+/** What all contexts of an instance are made of. */
+export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | "onRecheck"> {
+  readonly node: string;
+  readonly resource: string;
+  readonly params: Readonly<Record<string, unknown>>;
+  readonly permissions: Permissions;
+  readonly grants: InstanceGrants;
+  readonly log: Log;
+  readonly redact: (text: string) => string;
+  readonly state: InstanceState;
+  readonly daemons: Daemons;
+  readonly limits: InstanceLimits;
+  readonly childEnvironment: Readonly<Record<string, string>>;
+  /** Absent where nothing is known of the cluster: in a transport. */
+  readonly cluster?: ClusterView;
+  /** Sets an attribute of this node; null takes it back. */
+  readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
+  /** Says the promotion score to the cluster; null takes it back. Both throw PluginError when an instance says too much. */
+  readonly onPromotionScore: (score: number | null) => void;
+}
+
+/** Pacemaker's INFINITY. */
+const HIGHEST_SCORE = 1_000_000;
+const MIN_RECHECK_MS = 100;
+
+/** The context of one call. */
+export function createContext(parts: ContextParts, call: CallParts): HostContext {
+  const { permissions, grants, limits, node, resource, cluster: view } = parts;
+  const { lifetime, endsMs = Number.POSITIVE_INFINITY } = call;
+  const guard = whileWanted(lifetime);
+  let io: HostIo | undefined;
+  const context: { -readonly [Name in keyof HostContext]: HostContext[Name] } = {
+    params: parts.params,
+    node,
+    resource,
+    lifetime,
+    log: parts.log,
+    redact: parts.redact,
+    tellWish: call.tellWish,
+    refuseWithheld: (kind, example) => grants.checkKind(kind, example),
+    remainingMs: () => Math.max(0, endsMs - performance.now()),
+    sleep: guard((ms: number) => wait(ms, undefined, { signal: lifetime.signal })),
+    state: ownState(parts.state, limits, guard),
+    crypto: hostCrypto,
+    io: () => (io ??= grantedIo(parts, lifetime)),
+  };
+  if (permissions.run !== undefined || permissions.shell === true) context.run = guard(grantedRun(parts, lifetime));
+  if (permissions.daemon !== undefined) context.daemon = grantedDaemon(parts, call, guard);
+  if (permissions.net !== undefined) {
+    context.fetch = guard(grantedFetch(parts, lifetime));
+    context.udp = grantedUdp(grants, lifetime.signal, parts.log.warn);
+  }
+  if (permissions.processes !== undefined) context.processes = grantedProcesses(grants, limits, guard);
+  if (permissions.attributes !== undefined)
+    context.attributes = grantedAttributes({ node, view, grants, limits, tell: parts.onAttribute }, guard);
+  if (permissions.cluster === true) context.cluster = grantedCluster(view, resource, limits, guard);
+  if (permissions.record === true) context.record = grantedRecord(parts, resource, limits, guard);
+  if (permissions.schedule === true) context.schedule = grantedSchedule(parts, call, guard);
+  if (permissions.promotionScore === true)
+    context.promotionScore = guard(async (score: number | undefined) => parts.onPromotionScore(checkScore(score)));
+  return context;
+}
+
+function grantedSchedule({ resource, limits, onRecheck }: ContextParts, call: CallParts, guard: Guard): Schedule {
+  return {
+    intervalMs: guard(async () => call.intervalMs ?? 0),
+    recheck: guard(async (afterMs) => {
+      limits.count("cluster");
+      onRecheck?.(resource, Math.max(MIN_RECHECK_MS, Math.ceil(afterMs)));
+    }),
+  };
+}
+
+function grantedRun(parts: ContextParts, lifetime: Lifetime): Run {
+  const { grants, limits, childEnvironment } = parts;
+  return async (program, args = [], options = {}) => {
+    grants.check({ kind: "run", program, args });
+    await checkProgramOptions(parts, options);
+    const { signal } = lifetime;
+    return await limits.during("run", () => runCommand(program, args, options, { signal, childEnvironment }));
+  };
+}
+
+function grantedFetch({ grants, limits }: ContextParts, lifetime: Lifetime): Fetch {
+  return async (url, options = {}) => {
+    for (const request of httpRequests(url, Object.entries(options.headers ?? {}), options.tls)) grants.check(request);
+    return await limits.during("fetch", () => fetchWhole(url, options, lifetime.signal, grants));
+  };
+}
+
+/** The instance's state without what the host keeps there. */
+function ownState(state: InstanceState, limits: InstanceLimits, guard: Guard): BaseContext<unknown>["state"] {
+  const ownKey = (key: string): string => {
+    if (key.startsWith(HOST_KEYS)) throw new AgentError("generic", `Keys of ctx.state may not begin with ${HOST_KEYS}`);
+    return key;
+  };
+  return {
+    get: guard(async (key: string) => state.get(ownKey(key))),
+    set: guard(async (key: string, value: string) => {
+      limits.count("state");
+      state.set(ownKey(key), String(value));
+    }),
+    remove: guard(async (key: string) => {
+      limits.count("state");
+      state.remove(ownKey(key));
+    }),
+  };
+}
+
+function checkScore(score: number | undefined): number | null {
+  if (score === undefined) return null;
+  if (!Number.isInteger(score) || Math.abs(score) > HIGHEST_SCORE) {
+    throw new AgentError(
+      "generic",
+      `A promotion score is a whole number between -${HIGHEST_SCORE} and ${HIGHEST_SCORE}, not ${score}.`,
+    );
+  }
+  return score;
+}
+
+function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, guard: Guard): Daemon {
+  const { grants } = parts;
+  const daemon = parts.daemons.of(parts.resource, lifetime, parts.redact);
+  return {
+    start: guard(async (program, args = [], options = {}) => {
+      grants.check({ kind: "daemon", program, args });
+      await checkProgramOptions(parts, options);
+      if (options.logFile === undefined) return await daemon.start(program, args, options);
+      const logFile = await checkPath(grants, "write", options.logFile);
+      return await daemon.start(program, args, { ...options, logFile });
+    }),
+    adopt: guard(() => daemon.adopt()),
+    signal: guard((signal) => daemon.signal(signal)),
+    stop: guard((options = {}) => daemon.stop(inTime(withSignal(options, parts.log), endsMs))),
+  };
+}
+
+/** A service has to stop: what is no signal for that is told, and the usual one sent. */
+function withSignal(options: DaemonStop, log: Log): DaemonStop {
+  if (options.signal === undefined) return options;
+  const signal = stopSignal(options.signal);
+  if (signal === undefined)
+    log.warn(`${options.signal} is not a signal that stops a program; SIGTERM is sent instead.`);
+  return { ...options, signal: signal ?? "SIGTERM" };
+}
+
+/** Without any wish, as sdk/context.ts says. */
+const USUAL_GRACE_MS = 5_000;
+/** Of the call's time, what is kept for killing a daemon and seeing it gone. */
+const KILL_SHARE = 0.2;
+
+/**
+ * A daemon that does not end by itself is killed while the call still has time to see it gone, however long the parameters would wait:
+ * else its node is fenced for a service that one signal would have ended.
+ */
+function inTime(options: DaemonStop, endsMs: number | undefined): DaemonStop {
+  if (endsMs === undefined) return options;
+  const mostMs = Math.max(0, Math.floor((endsMs - performance.now()) * (1 - KILL_SHARE)));
+  return { ...options, graceMs: Math.min(options.graceMs ?? USUAL_GRACE_MS, mostMs) };
+}
+
+/** Sees and kills processes with a granted marker only: what may be killed is what `find` has shown to this very call. */
+function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard): Processes {
+  const shown = new Set<string>();
+  const key = ({ pid, startTicks, bootId: boot }: ProcessIdentity): string => `${pid} ${startTicks} ${boot}`;
+  return {
+    bootId: guard(async () => {
+      const boot = bootId();
+      if (boot === undefined)
+        throw new AgentError("unimplemented", "Processes can be seen on Linux only: there is no /proc here.");
+      return boot;
+    }),
+    find: guard(async (query) => {
+      if ("marker" in query) grants.check({ kind: "processes", marker: query.marker });
+      const found = await limits.during("processes", () => findProcesses(query));
+      if ("marker" in query) for (const identity of found) shown.add(key(identity));
+      return found;
+    }),
+    kill: guard(async (identities) => {
+      for (const identity of identities) {
+        if (!shown.has(key(identity))) {
+          throw new AgentError(
+            "generic",
+            `Process ${identity.pid} was not found by a granted marker in this call, so it is not killed.`,
+          );
+        }
+        if (identity.pid === process.pid)
+          throw new AgentError("generic", "That process is this node itself: a node does not fence itself this way.");
+      }
+      for (const identity of identities) signalProcess(identity, "SIGKILL");
+    }),
+  };
+}

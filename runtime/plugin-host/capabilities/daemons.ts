@@ -1,0 +1,373 @@
+// Long-lived processes that the host starts for an instance and finds again: the services themselves.
+//
+// They are no part of Systole's life: each has a session of its own, its output goes to a file, and nothing ends it when
+// Systole ends. So a planned restart finds them by the identity in the instance's state, proven against the live process.
+// Each carries SYSTOLE_DAEMON=TOKEN in its environment, and a mark that it cannot lose (process-marks.ts): by these and by its
+// process group, what it leaves behind is found too. Both are written down before it is started, so that a node that dies in
+// the midst of it does not start the same service twice in its next life.
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { closeSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as wait } from "node:timers/promises";
+import { isMainThread } from "node:worker_threads";
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import { Compile } from "typebox/compile";
+import {
+  AgentError,
+  type Daemon,
+  type DaemonOptions,
+  type DaemonState,
+  type DaemonStop,
+  type ProcessIdentity,
+} from "../../../sdk/mod.ts";
+import { given } from "../../kernel/objects.ts";
+import { bootId, lives, processFacts, signalProcess } from "../../os/processes/find.ts";
+import { freeMark, markProcess, newMark, startMarked } from "../../os/processes/marks.ts";
+import {
+  findLeftBehind,
+  findService,
+  noteService,
+  type ServiceSigns,
+  TOKEN_NAME,
+} from "../../os/processes/service-search.ts";
+import { environmentFor } from "../../os/programs/environment.ts";
+import { startError } from "../../os/programs/run.ts";
+import { startAsUser } from "../../os/programs/user.ts";
+import { startAs } from "../../os/scheduling-priority.ts";
+import { turns } from "../../os/turns.ts";
+import type { Lifetime } from "../lifetime.ts";
+import { lastOutput, OutputGuard, openOutput } from "./daemon-output.ts";
+import type { InstanceState, StateStore } from "./state.ts";
+
+const RECORD_KEY = "host:daemon";
+/** The SDK's documented default of `graceMs`. */
+const DEFAULT_GRACE_MS = 5_000;
+/** A daemon that is being ended is looked at after 1, 2, 4, ... ms, at most this. */
+const LONGEST_LOOK_MS = 20;
+
+const recordMembers = {
+  token: Type.String(),
+  /** Absent where the system allows none, and in records of the first release. */
+  mark: Type.Optional(Type.Integer()),
+  program: Type.String(),
+  logFile: Type.String(),
+  /** Which file that is, whatever its name may be later. */
+  output: Type.Optional(Type.String()),
+};
+
+/** What is remembered of a daemon in the instance's state. */
+const recordSchema = Type.Object({
+  identity: Type.Object({ pid: Type.Integer(), startTicks: Type.Integer(), bootId: Type.String() }),
+  ...recordMembers,
+});
+type DaemonRecord = Static<typeof recordSchema>;
+const record = Compile(recordSchema);
+
+/** What is remembered before it is started: it may run, and nobody knows as which process. */
+const intentionSchema = Type.Object({ bootId: Type.String(), ...recordMembers });
+type Intention = Static<typeof intentionSchema>;
+const intention = Compile(intentionSchema);
+
+type Redact = (text: string) => string;
+
+/** Daemons of all instances of this node. */
+export interface Daemons {
+  /** The daemon of one instance. `lifetime`: that of the call which asks. `redact` is applied to its quoted output. */
+  of(instance: string, lifetime: Lifetime, redact?: Redact): Daemon;
+  /** Whether this instance has a daemon that was started and not stopped. */
+  has(instance: string): boolean;
+  /** Ends those of all instances. */
+  stopAll(signal: AbortSignal): Promise<void>;
+  /** Lets go: daemons go on without Systole. */
+  close(): void;
+}
+
+/** What daemons need to know of their surroundings. */
+export interface DaemonSurroundings {
+  readonly states: StateStore;
+  /** Folder for the output that the host keeps. */
+  readonly outputFolder: string;
+  readonly childEnvironment: Readonly<Record<string, string>>;
+}
+
+/** How children of this process end: for each instance the last one, and what is heard of its end. */
+type Endings = Map<string, { readonly pid: number; readonly how: Promise<string> }>;
+
+/** The news of an end comes a moment after the end itself shows in /proc. */
+const NEWS_OF_END_MS = 50;
+
+/** Each monitor asks. */
+const lastRead = new WeakMap<InstanceState, { readonly written: string; readonly read: DaemonRecord | Intention }>();
+
+function readRecord(state: InstanceState): DaemonRecord | Intention | undefined {
+  const written = state.get(RECORD_KEY);
+  if (written === undefined) return undefined;
+  const last = lastRead.get(state);
+  if (last?.written === written) return last.read;
+  const read: unknown = JSON.parse(written);
+  if (!record.Check(read) && !intention.Check(read)) return undefined;
+  lastRead.set(state, { written, read });
+  return read;
+}
+
+function signsOf({ token, mark }: DaemonRecord | Intention): ServiceSigns {
+  return { token, mark };
+}
+
+/** The daemon that was started and not stopped; one of which only the intention is known is looked for among all processes. */
+async function knownDaemon(state: InstanceState): Promise<DaemonRecord | undefined> {
+  const written = readRecord(state);
+  if (written === undefined) return undefined;
+  if ("identity" in written) return written.mark === undefined ? await withMark(state, written) : written;
+  const { bootId: boot, ...members } = written;
+  const identity = boot === bootId() ? await findService(signsOf(written)) : undefined;
+  // It was never started, or it ended without a trace.
+  if (identity === undefined) {
+    state.remove(RECORD_KEY);
+    return undefined;
+  }
+  const found = { identity, ...members };
+  state.set(RECORD_KEY, JSON.stringify(found));
+  return found;
+}
+
+/** Marks what an earlier release has started. */
+async function withMark(state: InstanceState, known: DaemonRecord): Promise<DaemonRecord> {
+  const mark = lives(known.identity) ? newMark() : undefined;
+  if (mark === undefined) return known;
+  for (const { pid } of await findLeftBehind(known.identity, signsOf(known))) markProcess(pid, mark);
+  const marked = { ...known, mark };
+  state.set(RECORD_KEY, JSON.stringify(marked));
+  return marked;
+}
+
+async function endedInWords(record: DaemonRecord, endings: Endings, instance: string, redact: Redact): Promise<string> {
+  const ending = endings.get(instance);
+  const unseen = "in a way that nobody saw";
+  const how =
+    ending?.pid === record.identity.pid ? await Promise.race([ending.how, wait(NEWS_OF_END_MS, unseen)]) : unseen;
+  const said = lastOutput(record.logFile, redact);
+  return `${record.program} (pid ${record.identity.pid}) ended ${how}${said === "" ? "" : `; its last output: ${said}`}`;
+}
+
+async function adopt(
+  instance: string,
+  surroundings: DaemonSurroundings,
+  endings: Endings,
+  redact: Redact,
+): Promise<DaemonState> {
+  const state = surroundings.states.of(instance);
+  const record = await knownDaemon(state);
+  if (record === undefined) return { leftBehind: [] };
+  if (record.identity.bootId !== bootId()) {
+    state.remove(RECORD_KEY);
+    return { leftBehind: [], ended: `${record.program} ended with the restart of the machine` };
+  }
+  if (lives(record.identity)) return { identity: record.identity, leftBehind: [] };
+  const left = await findLeftBehind(record.identity, signsOf(record));
+  return { leftBehind: left.map(({ pid }) => pid), ended: await endedInWords(record, endings, instance, redact) };
+}
+
+const oneAtATime = turns(1);
+
+/** A start takes milliseconds in which this thread does nothing else. When there are many, all other work gets its turn in between. */
+function ownTurn(): Promise<void> {
+  return oneAtATime(() => new Promise((resolve) => setImmediate(resolve)));
+}
+
+/** Writes down that it will be started, starts it, and writes down who it is: there is no moment in which it runs unknown. */
+function launch(
+  program: string,
+  args: readonly string[],
+  options: DaemonOptions,
+  surroundings: DaemonSurroundings,
+  instance: string,
+): { child: ChildProcess; identity: ProcessIdentity | undefined } {
+  const boot = bootId();
+  if (boot === undefined) throw new AgentError("unimplemented", "Daemons need Linux: there is no /proc here.");
+  const token = randomUUID();
+  const directory = options.directory ?? "/";
+  const started = startAsUser(options.user, { program, args, directory }, (variables) =>
+    environmentFor({ ...surroundings.childEnvironment, [TOKEN_NAME]: token }, { ...variables, ...options.env }),
+  );
+  mkdirSync(surroundings.outputFolder, { recursive: true, mode: 0o700 });
+  const logFile = options.logFile ?? join(surroundings.outputFolder, `${encodeURIComponent(instance)}.log`);
+  const output = openOutput(logFile, options.logFile === undefined);
+  const state = surroundings.states.of(instance);
+  freeMark(readRecord(state)?.mark);
+  const mark = newMark();
+  const members = { token, ...given({ mark }), program, logFile, output: output.file };
+  try {
+    state.set(RECORD_KEY, JSON.stringify({ bootId: boot, ...members }));
+    const child = startMarked(mark, () =>
+      startAs("service", () =>
+        spawn(started.file, [...started.args], {
+          cwd: directory,
+          env: started.env,
+          detached: true,
+          stdio: ["ignore", output.descriptor, output.descriptor],
+        }),
+      ),
+    );
+    // Until the next turn even a program that has ended already is there, as a zombie: it is not reaped before.
+    const facts = child.pid === undefined ? undefined : processFacts(child.pid);
+    if (facts === undefined) {
+      state.remove(RECORD_KEY);
+      return { child, identity: undefined };
+    }
+    const identity = { pid: facts.pid, startTicks: facts.startTicks, bootId: boot };
+    try {
+      state.set(RECORD_KEY, JSON.stringify({ identity, ...members }));
+    } catch (error) {
+      process.kill(-identity.pid, "SIGKILL");
+      throw error;
+    }
+    noteService(child, identity.pid, token);
+    return { child, identity };
+  } finally {
+    if (readRecord(state)?.mark !== mark) freeMark(mark);
+    closeSync(output.descriptor);
+  }
+}
+
+/** Sends the signal to the daemon's group, or one by one to what it left behind. */
+function signalDaemon(record: DaemonRecord, left: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
+  for (const identity of left) signalProcess(identity, signal);
+  if (!lives(record.identity)) return;
+  try {
+    process.kill(-record.identity.pid, signal);
+  } catch {
+    // The program left its own group: then the process alone.
+    signalProcess(record.identity, signal);
+  }
+}
+
+async function stopDaemon(record: DaemonRecord, options: DaemonStop, abort: AbortSignal): Promise<void> {
+  // The leader is checked once per round: it may end between two checks, and its children would then be missed.
+  const remaining = async (): Promise<{ leaderLives: boolean; left: ProcessIdentity[] }> =>
+    lives(record.identity)
+      ? { leaderLives: true, left: [] }
+      : { leaderLives: false, left: await findLeftBehind(record.identity, signsOf(record)) };
+  const graceMs = options.graceMs ?? DEFAULT_GRACE_MS;
+  const signal = readSignal(options.signal ?? "SIGTERM");
+  const startedMs = performance.now();
+  let killing = graceMs === 0;
+  // Once the leader has ended by itself, what it left behind gets the signal.
+  let toLeader = options.to === "leader" && !killing && signalProcess(record.identity, signal);
+  if (!toLeader) signalDaemon(record, (await remaining()).left, killing ? "SIGKILL" : signal);
+  for (let pauseMs = 1; ; pauseMs = Math.min(pauseMs * 2, LONGEST_LOOK_MS)) {
+    await wait(pauseMs, undefined, { signal: abort });
+    const { leaderLives, left } = await remaining();
+    if (!leaderLives && left.length === 0) return;
+    if (toLeader && !leaderLives) {
+      toLeader = false;
+      signalDaemon(record, left, signal);
+    }
+    if (!killing && performance.now() - startedMs < graceMs) continue;
+    killing = true;
+    signalDaemon(record, left, "SIGKILL");
+  }
+}
+
+const SIGNALS = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGKILL"] as const;
+
+function readSignal(name: string): NodeJS.Signals {
+  const found = SIGNALS.find((signal) => signal === name || signal === `SIG${name}`);
+  if (found === undefined)
+    throw new AgentError(
+      "not-configured",
+      `${name} is not a signal to stop a program with; take one of ${SIGNALS.join(", ")}.`,
+    );
+  return found;
+}
+
+/** A signal for the process that was started, alone. */
+function tellLeader(signal: string, { identity, ended }: DaemonState): void {
+  if (identity !== undefined && signalProcess(identity, readSignal(signal))) return;
+  throw new AgentError(
+    "generic",
+    `It does not run, so it gets no ${signal}${ended === undefined ? "." : `: ${ended}.`}`,
+  );
+}
+
+/** How it ends, as a clause. */
+function endOf(child: ChildProcess): Promise<string> {
+  return new Promise((resolve) => {
+    child.once("exit", (code, by) => resolve(by === null ? `with exit code ${code}` : `by ${by}`));
+  });
+}
+
+/** Opens the daemons of a node. */
+export function openDaemons(surroundings: DaemonSurroundings): Daemons {
+  const { states, outputFolder } = surroundings;
+  const endings: Endings = new Map();
+  const outputs = new OutputGuard();
+  const guardOutput = (instance: string): void => {
+    const known = readRecord(states.of(instance));
+    if (known === undefined) return;
+    const { logFile: path, output: file } = known;
+    const pid = "identity" in known ? known.identity.pid : 0;
+    outputs.guard(instance, { path, file, pid, named: !path.startsWith(outputFolder) });
+  };
+  // A transport has daemons, too, but its thread has no time for files.
+  if (isMainThread) for (const instance of states.instances()) guardOutput(instance);
+
+  const start = async (
+    instance: string,
+    program: string,
+    args: readonly string[],
+    options: DaemonOptions,
+    { lifetime, redact }: { readonly lifetime: Lifetime; readonly redact: Redact },
+  ): Promise<ProcessIdentity> => {
+    const before = await adopt(instance, surroundings, endings, redact);
+    lifetime.throwIfOver();
+    if (before.identity !== undefined) return before.identity;
+    if (before.leftBehind.length > 0) {
+      throw new AgentError(
+        "generic",
+        `${before.ended}; it left pids ${before.leftBehind.join(", ")} behind: a stop is needed before the next start.`,
+      );
+    }
+    await ownTurn();
+    lifetime.throwIfOver();
+    const { child, identity } = launch(program, args, options, surroundings, instance);
+    if (identity === undefined) {
+      throw await new Promise((resolve) => {
+        child.once("error", (error) =>
+          resolve(startError(program, options.directory ?? "/", error, options.env?.["PATH"])),
+        );
+      });
+    }
+    endings.set(instance, { pid: identity.pid, how: endOf(child) });
+    guardOutput(instance);
+    child.unref();
+    return identity;
+  };
+
+  const stop = async (instance: string, options: DaemonStop, signal: AbortSignal): Promise<void> => {
+    const record = await knownDaemon(states.of(instance));
+    if (record === undefined) return;
+    if (record.identity.bootId === bootId()) await stopDaemon(record, options, signal);
+    states.of(instance).remove(RECORD_KEY);
+    freeMark(record.mark);
+    endings.delete(instance);
+    outputs.release(instance);
+  };
+
+  return {
+    of: (instance, lifetime, redact = (text) => text) => ({
+      start: (program, args = [], options = {}) => start(instance, program, args, options, { lifetime, redact }),
+      adopt: () => adopt(instance, surroundings, endings, redact),
+      signal: async (name) => tellLeader(name, await adopt(instance, surroundings, endings, redact)),
+      stop: (options = {}) => stop(instance, options, lifetime.signal),
+    }),
+    has: (instance) => readRecord(states.of(instance)) !== undefined,
+    async stopAll(signal) {
+      await Promise.all(states.instances().map((instance) => stop(instance, {}, signal)));
+    },
+    close: () => outputs.close(),
+  };
+}

@@ -1,0 +1,132 @@
+// Directories and metadata for plugins. paths.ts decides what a path may lead to.
+
+import { constants, type Dirent, type Stats } from "node:fs";
+import { chmod, lstat, mkdir, opendir, realpath, rmdir, stat } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { AgentError } from "../../../../sdk/errors.ts";
+import { checkMode, DIRECTORY_MODE } from "../../../../sdk/grants/modes.ts";
+import type { DirectoryEntry, FileStatus, FileType } from "../../../../sdk/mod.ts";
+import { systemCode } from "../../../os/errors.ts";
+import { PluginError } from "../../plugin-error.ts";
+import type { PathGrants } from "../grants.ts";
+import { checkedRequest, type Held, hold, holding, ifMissing, noDirectory, pinned, problem } from "./paths.ts";
+
+/** Each entry is matched on the node's main thread. */
+const MAXIMUM_ENTRIES = 10_000;
+const ENTRIES_AT_A_TIME = 128;
+
+function typeOf(file: Dirent | Stats): FileType {
+  if (file.isFile()) return "file";
+  if (file.isDirectory()) return "directory";
+  if (file.isSymbolicLink()) return "symlink";
+  if (file.isSocket()) return "socket";
+  if (file.isFIFO()) return "fifo";
+  return file.isBlockDevice() ? "block-device" : "character-device";
+}
+
+/** Undefined for a missing file; any other failure is an AgentError or a denial. */
+async function unlessMissing<Result>(action: string, path: string, work: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await work.catch(ifMissing);
+  } catch (error) {
+    throw error instanceof PluginError ? error : problem(action, path, error);
+  }
+}
+
+/** What may not be read is seen only if it leads to what may. */
+function isVisible(grants: PathGrants, path: string, type: FileType): boolean {
+  const mayLead = type === "directory" || type === "symlink";
+  return grants.allows(mayLead ? { kind: "read", path, scope: "visible" } : { kind: "read", path });
+}
+
+export async function listDirectory(grants: PathGrants, path: string): Promise<DirectoryEntry[] | undefined> {
+  const list = async (directory: string, granted: string): Promise<DirectoryEntry[]> => {
+    const entries: DirectoryEntry[] = [];
+    for await (const entry of await opendir(directory, { bufferSize: ENTRIES_AT_A_TIME })) {
+      const type = typeOf(entry);
+      if (isVisible(grants, join(granted, entry.name), type)) entries.push({ name: entry.name, type });
+      if (entries.length > MAXIMUM_ENTRIES)
+        throw new AgentError("generic", `${path} has more than ${MAXIMUM_ENTRIES} entries.`, { systemCode: "EFBIG" });
+    }
+    return entries.sort((a, b) => (a.name < b.name ? -1 : 1));
+  };
+  return await holding(
+    await hold(grants, { kind: "read", path, scope: "content" }, true),
+    (held) =>
+      unlessMissing(
+        "list",
+        path,
+        pinned(held, (name) => list(name, held.granted)),
+      ),
+    () => undefined,
+  );
+}
+
+export async function statPath(
+  grants: PathGrants,
+  path: string,
+  followLinks: boolean,
+): Promise<FileStatus | undefined> {
+  const examine = async ({ file, granted }: Held): Promise<FileStatus | undefined> => {
+    const status = await lstat(file);
+    // A link that the grant does not name leads only to what is granted by itself.
+    if (followLinks && status.isSymbolicLink()) return await statPath(grants, await realpath(file), false);
+    const type = typeOf(status);
+    if (!isVisible(grants, granted, type)) grants.check({ kind: "read", path: granted });
+    const { size: sizeBytes, uid, gid, mtimeMs: modifiedAtMs } = status;
+    return { type, sizeBytes, mode: status.mode & ~constants.S_IFMT, uid, gid, modifiedAtMs };
+  };
+  return await holding(
+    await hold(grants, { kind: "read", path, scope: "visible" }, followLinks),
+    (held) => unlessMissing("examine", path, examine(held)),
+    () => undefined,
+  );
+}
+
+/** The directories above a path that do not exist, from the top. */
+async function missingParents(path: string): Promise<string[]> {
+  const parent = dirname(path);
+  const isMissing = await stat(parent).then(
+    () => false,
+    (error: unknown) => systemCode(error) === "ENOENT",
+  );
+  return isMissing ? [...(await missingParents(parent)), parent] : [];
+}
+
+export async function makeDirectory(
+  grants: PathGrants,
+  path: string,
+  { mode = DIRECTORY_MODE, recursive = false }: { readonly mode?: number; readonly recursive?: boolean } = {},
+): Promise<void> {
+  checkMode(mode, path);
+  const parents = recursive ? await missingParents(checkedRequest(grants, { kind: "write", path }).path) : [];
+  // Nothing is made unless all of it is granted.
+  for (const parent of parents) grants.check({ kind: "write", path: parent });
+  const make = async (held: Held): Promise<void> => {
+    try {
+      await mkdir(held.file, DIRECTORY_MODE);
+    } catch (error) {
+      if (recursive && systemCode(error) === "EEXIST" && (await lstat(held.file)).isDirectory()) return;
+      throw error;
+    }
+    // The mode does not depend on the umask. The setgid bit that a directory inherits stays.
+    await pinned(held, async (name, status) => {
+      if (status.isDirectory() && status.uid === process.geteuid?.()) await chmod(name, (status.mode & 0o2000) | mode);
+    });
+  };
+  for (const one of [...parents, path]) {
+    await holding(
+      await hold(grants, { kind: "write", path: one }, true),
+      (held) => make(held).catch((error: unknown) => Promise.reject(problem("make the directory", one, error))),
+      () => noDirectory("make the directory", one),
+    );
+  }
+}
+
+export async function removeDirectory(grants: PathGrants, path: string): Promise<void> {
+  await holding(
+    await hold(grants, { kind: "write", path }),
+    ({ file }) => unlessMissing("remove", path, rmdir(file)),
+    () => undefined,
+  );
+}

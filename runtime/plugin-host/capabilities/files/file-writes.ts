@@ -1,0 +1,134 @@
+// The ways to write a file whose directory is held: create, replace, overwrite and append.
+
+import { randomUUID } from "node:crypto";
+import { constants, type Stats } from "node:fs";
+import { lstat, open, rename, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { AgentError } from "../../../../sdk/errors.ts";
+import { FILE_MODE } from "../../../../sdk/grants/modes.ts";
+import { systemCode } from "../../../os/errors.ts";
+import { isTrusted } from "./links.ts";
+import { checkChangeable, checkRegular, type Held, ifMissing, pinned, problem } from "./paths.ts";
+
+/**
+ * Why a file that may well be writable cannot be replaced: its directory takes no new file (/proc, /sys), its owner cannot be set, or it is a mount
+ * point. A full disk is not among them: writing in place would then destroy the content.
+ */
+const NOT_REPLACEABLE: ReadonlySet<string> = new Set([
+  "ENOENT",
+  "EACCES",
+  "EPERM",
+  "EROFS",
+  "EINVAL",
+  "ENOTSUP",
+  "EBUSY",
+]);
+/** So much of a file's name is in that of its temporary file, which must not exceed 255 bytes. */
+const NAME_PREFIX_CHARACTERS = 64;
+const PERMISSION_BITS = 0o777;
+/** Sticky and writable by all, as /tmp. */
+const SHARED_DIRECTORY_BITS = 0o1002;
+
+interface Creation {
+  readonly append?: boolean;
+  readonly owner?: Pick<Stats, "uid" | "gid">;
+}
+
+/** Rejects with EEXIST if there is such a file. The mode does not depend on the umask. */
+export async function createFile(
+  name: string,
+  bytes: Uint8Array,
+  mode: number,
+  { append, owner }: Creation = {},
+): Promise<void> {
+  const file = await open(name, append ? "ax" : "wx", FILE_MODE);
+  try {
+    await file.writeFile(bytes);
+    if (owner !== undefined) await file.chown(owner.uid, owner.gid);
+    if (mode !== FILE_MODE) await file.chmod(mode);
+  } catch (error) {
+    await rm(name, { force: true });
+    throw error;
+  } finally {
+    await file.close();
+  }
+}
+
+/** A device, a FIFO or a socket is never replaced by a file. Returns the status of what is there. */
+export async function checkReplaceable({ file }: Held, path: string): Promise<Stats | undefined> {
+  const status = await lstat(file).catch(ifMissing);
+  if (status !== undefined && !status.isSymbolicLink()) checkRegular(status, path);
+  return status;
+}
+
+async function replaceAtomically(held: Held, bytes: Uint8Array, mode: number, creation?: Creation): Promise<void> {
+  const fresh = join(held.folder, `.${held.name.slice(0, NAME_PREFIX_CHARACTERS)}.${randomUUID()}`);
+  await createFile(fresh, bytes, mode, creation);
+  try {
+    await rename(fresh, held.file);
+  } catch (error) {
+    await rm(fresh, { force: true });
+    throw error;
+  }
+}
+
+async function writeInPlace(held: Held, path: string, bytes: Uint8Array, flags: number): Promise<void> {
+  await pinned(held, async (name, status) => {
+    checkRegular(status, path);
+    checkChangeable(status, path);
+    const file = await open(name, constants.O_WRONLY | flags);
+    await file.writeFile(bytes).finally(() => file.close());
+  });
+}
+
+/** Puts a new file of the node's user in the place of whatever file or link is there. */
+export async function replaceFile(held: Held, path: string, bytes: Uint8Array, mode: number): Promise<void> {
+  const before = await checkReplaceable(held, path);
+  try {
+    await replaceAtomically(held, bytes, mode);
+  } catch (error) {
+    if (before === undefined || !NOT_REPLACEABLE.has(systemCode(error))) throw error;
+    // /proc answers ENOENT for the temporary file, which would pass for a missing file.
+    const code = systemCode(error) === "ENOENT" ? "ENOTSUP" : systemCode(error);
+    throw new AgentError(
+      problem("write", path, error).code,
+      `Cannot replace ${path} by a new file (${code}): check the permissions of its directory, or write in place with { preserve: true }.`,
+      { cause: error, systemCode: code },
+    );
+  }
+}
+
+/** As fs.protected_regular of Linux: anybody can have put a file into /tmp, to read what is written to it. */
+async function checkOwnerInSharedDirectory({ folder }: Held, { uid }: Stats, path: string): Promise<void> {
+  if (isTrusted(uid)) return;
+  const directory = await stat(folder);
+  if ((directory.mode & SHARED_DIRECTORY_BITS) !== SHARED_DIRECTORY_BITS || directory.uid === uid) return;
+  throw new AgentError(
+    "privileges",
+    `${path} was not written: it belongs to another user, in a directory where all users can make files. Remove it first.`,
+    { systemCode: "EACCES" },
+  );
+}
+
+/** An existing file keeps its owner, group and permission bits. It is replaced atomically where that is possible. */
+export async function overwriteFile(held: Held, path: string, bytes: Uint8Array, mode: number): Promise<void> {
+  const before = await lstat(held.file).catch(ifMissing);
+  if (before === undefined) return await replaceAtomically(held, bytes, mode);
+  checkRegular(before, path);
+  await checkOwnerInSharedDirectory(held, before, path);
+  try {
+    await replaceAtomically(held, bytes, before.mode & PERMISSION_BITS, { owner: before });
+  } catch (error) {
+    if (!NOT_REPLACEABLE.has(systemCode(error))) throw error;
+    await writeInPlace(held, path, bytes, constants.O_TRUNC);
+  }
+}
+
+export async function appendFile(held: Held, path: string, bytes: Uint8Array, mode: number): Promise<void> {
+  try {
+    await createFile(held.file, bytes, mode, { append: true });
+  } catch (error) {
+    if (systemCode(error) !== "EEXIST") throw error;
+    await writeInPlace(held, path, bytes, constants.O_APPEND);
+  }
+}

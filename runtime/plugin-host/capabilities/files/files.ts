@@ -1,0 +1,235 @@
+// The contents of files for plugins. paths.ts decides what a path may lead to.
+
+import { constants, readFileSync } from "node:fs";
+import { chmod, type FileHandle, lstat, open, rename, unlink } from "node:fs/promises";
+import { AgentError } from "../../../../sdk/errors.ts";
+import { checkMode, FILE_MODE } from "../../../../sdk/grants/modes.ts";
+import { plainPath } from "../../../../sdk/grants/spellings.ts";
+import type { FileReader, FileWriter, WriteOptions } from "../../../../sdk/mod.ts";
+import { systemCode } from "../../../os/errors.ts";
+import { turns } from "../../../os/turns.ts";
+import { PluginError } from "../../plugin-error.ts";
+import type { PathGrants } from "../grants.ts";
+import { listDirectory, makeDirectory, removeDirectory, statPath } from "./directories.ts";
+import { appendFile, checkReplaceable, createFile, overwriteFile, replaceFile } from "./file-writes.ts";
+import { followed } from "./links.ts";
+import {
+  checkChangeable,
+  checkRegular,
+  type Held,
+  hold,
+  holding,
+  ifMissing,
+  noDirectory,
+  pinned,
+  problem,
+} from "./paths.ts";
+
+export const FILE_LIMIT_BYTES = 1024 * 1024;
+/** Most files are smaller, and a buffer of the largest size takes longer to make than a file to read. */
+const FIRST_BYTES = 64 * 1024;
+
+/** What is in an open file; throws when that is too much, or when it is no file that has an end. */
+async function wholeFile(file: FileHandle, path: string): Promise<Buffer> {
+  checkRegular(await file.stat(), path);
+  let buffer: Buffer = Buffer.allocUnsafe(FIRST_BYTES);
+  let size = 0;
+  for (let more = 1; more > 0; size += more) {
+    if (size === buffer.length) buffer = larger(buffer, path);
+    more = (await file.read(buffer, size, buffer.length - size, null)).bytesRead;
+  }
+  return buffer.subarray(0, size);
+}
+
+/** Room for more of a file; throws when it has more than the limit. */
+function larger(full: Buffer, path: string): Buffer {
+  if (full.length > FILE_LIMIT_BYTES)
+    throw new AgentError("generic", `${path} has more than ${FILE_LIMIT_BYTES} bytes.`, { systemCode: "EFBIG" });
+  const buffer = Buffer.allocUnsafe(Math.min(full.length * 4, FILE_LIMIT_BYTES + 1));
+  full.copy(buffer);
+  return buffer;
+}
+
+/**
+ * What the kernel answers at once, from its memory: network and mounts. Monitors read this all the time, and the way through threads takes four times
+ * as much of the processor. Nothing belongs here that can wait for a disk or a server.
+ */
+const ANSWERED_AT_ONCE = /^\/(proc\/(net\/[^/]+|self\/mountinfo)|sys\/class\/net\/[^/]+\/[^/]+)$/;
+
+/** Such a file, if the manifest or a parameter names it as a whole: then links on the way are meant. */
+function readAtOnce(grants: PathGrants, path: string): Buffer | undefined {
+  const plain = plainPath(path);
+  if (!ANSWERED_AT_ONCE.test(plain) || grants.writtenOut({ kind: "read", path: plain }) !== plain) return undefined;
+  grants.check({ kind: "read", path: plain });
+  try {
+    const text = readFileSync(plain);
+    return text.length > FILE_LIMIT_BYTES ? undefined : text;
+  } catch {
+    return undefined; // The usual way tells what is wrong.
+  }
+}
+
+/** Reading: no link is followed, and nobody waits for the other end of a pipe, which would hold a thread of this process. */
+const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+/** So many files are in memory at a time. */
+const MAXIMUM_READS = 4;
+
+const readTurn = turns(MAXIMUM_READS);
+
+async function readHeld({ file: name }: Held, path: string): Promise<Buffer | undefined> {
+  try {
+    const file = await open(name, READ_FLAGS);
+    try {
+      return await wholeFile(file, path);
+    } finally {
+      await file.close();
+    }
+  } catch (error) {
+    if (systemCode(error) === "ENOENT") return undefined;
+    throw problem("read", path, error);
+  }
+}
+
+async function readFile(grants: PathGrants, path: string): Promise<Buffer | undefined> {
+  const read = async (whole: boolean): Promise<Buffer | undefined> =>
+    holding(
+      await hold(grants, { kind: "read", path }, whole),
+      (held) => readHeld(held, path),
+      () => undefined,
+    );
+  return (
+    readAtOnce(grants, path) ??
+    readTurn(async () => {
+      try {
+        return await read(false);
+      } catch (error) {
+        if (!(error instanceof AgentError) || error.systemCode !== "ELOOP") throw error;
+        return await read(true);
+      }
+    })
+  );
+}
+
+/** Changes what a path leads to, under `permissions.write`. */
+async function changing(
+  grants: PathGrants,
+  action: string,
+  path: string,
+  whole: boolean,
+  perform: (held: Held) => Promise<void>,
+): Promise<void> {
+  try {
+    await holding(await hold(grants, { kind: "write", path }, whole), perform, () => noDirectory(action, path));
+  } catch (error) {
+    throw error instanceof PluginError ? error : problem(action, path, error);
+  }
+}
+
+/** Where a trusted link leads. What is below the written-out part of a grant keeps that spelling, since the grant is matched by it. */
+async function linkTarget(grants: PathGrants, held: Held): Promise<string> {
+  const target = await followed(held.real);
+  const written = grants.writtenOut({ kind: "write", path: held.granted });
+  const base = await followed(written);
+  return target.startsWith(`${base}/`) ? written + target.slice(base.length) : target;
+}
+
+/** As `changing`, but a trusted link in the last place is followed too, if its target is granted by itself. */
+async function writingThrough(grants: PathGrants, path: string, write: (held: Held) => Promise<void>): Promise<void> {
+  const isLink = async ({ file }: Held): Promise<boolean> =>
+    (await lstat(file).catch(ifMissing))?.isSymbolicLink() === true;
+  const writeTarget = async (target: Held): Promise<void> => {
+    if (!(await isLink(target))) return await write(target);
+    throw new AgentError(
+      "generic",
+      `${path} was not written: it is a symbolic link of another user, or a loop of links (ELOOP). Write to its target.`,
+      { systemCode: "ELOOP" },
+    );
+  };
+  await changing(grants, "write", path, true, async (held) => {
+    if (await isLink(held)) await changing(grants, "write", await linkTarget(grants, held), true, writeTarget);
+    else await write(held);
+  });
+}
+
+async function writeFile(
+  grants: PathGrants,
+  path: string,
+  bytes: Uint8Array,
+  options: WriteOptions = {},
+): Promise<void> {
+  const mode = checkMode(options.mode ?? FILE_MODE, path);
+  const write = async (held: Held): Promise<void> => {
+    if (bytes.length > FILE_LIMIT_BYTES) throw tooLarge(path);
+    if (options.exclusive === true) await createFile(held.file, bytes, mode);
+    else if (options.append === true) await appendFile(held, path, bytes, mode);
+    else if (options.preserve === true) await overwriteFile(held, path, bytes, mode);
+    else await replaceFile(held, path, bytes, mode);
+  };
+  if (options.preserve === true && options.exclusive !== true) await writingThrough(grants, path, write);
+  else await changing(grants, "write", path, true, write);
+}
+
+/** The refusal of a write above the limit. */
+export function tooLarge(path: string): AgentError {
+  return new AgentError("generic", `More than ${FILE_LIMIT_BYTES} bytes for ${path}; nothing was written.`, {
+    systemCode: "EFBIG",
+  });
+}
+
+async function removeFile(grants: PathGrants, path: string): Promise<void> {
+  const remove = ({ file }: Held): Promise<void> =>
+    unlink(file)
+      .catch(ifMissing)
+      .catch((error: unknown) => Promise.reject(problem("remove", path, error)));
+  await holding(await hold(grants, { kind: "write", path }), remove, () => undefined);
+}
+
+/** Regular files only: a directory would take along what is not granted, and a link could get to where links are followed. */
+async function renameFile(grants: PathGrants, from: string, to: string): Promise<void> {
+  await changing(grants, "rename", from, false, (source) =>
+    changing(grants, `rename ${from} to`, to, true, async (target) => {
+      // Writing does not include reading, under another name either.
+      const isReadable = (path: string): boolean => grants.allows({ kind: "read", path });
+      if ([target.granted, target.real].some(isReadable)) grants.check({ kind: "read", path: source.granted });
+      const status = await lstat(source.file);
+      checkRegular(status, from);
+      checkChangeable(status, from);
+      await checkReplaceable(target, to);
+      await rename(source.file, target.file);
+    }),
+  );
+}
+
+async function changeMode(grants: PathGrants, path: string, mode: number): Promise<void> {
+  checkMode(mode, path);
+  await changing(grants, "change the mode of", path, true, (held) =>
+    pinned(held, async (name, status) => {
+      // The mode of a directory decides who can replace what is in it.
+      if (status.isDirectory()) grants.check({ kind: "write", path: held.granted, scope: "tree" });
+      else checkRegular(status, path);
+      checkChangeable(status, path);
+      await chmod(name, mode);
+    }),
+  );
+}
+
+/** `ctx.fs` under these grants. */
+export function grantedFiles(grants: PathGrants): FileReader & FileWriter {
+  return {
+    readText: async (path) => (await readFile(grants, path))?.toString("utf8"),
+    async readBytes(path) {
+      const bytes = await readFile(grants, path);
+      // A copy: the rest of the buffer is uninitialised memory.
+      return bytes && new Uint8Array(bytes);
+    },
+    list: (path) => listDirectory(grants, path),
+    stat: (path, options) => statPath(grants, path, options?.followLinks ?? true),
+    writeText: (path, text, options) => writeFile(grants, path, Buffer.from(text), options),
+    writeBytes: (path, bytes, options) => writeFile(grants, path, bytes, options),
+    remove: (path) => removeFile(grants, path),
+    makeDirectory: (path, options) => makeDirectory(grants, path, options),
+    removeDirectory: (path) => removeDirectory(grants, path),
+    rename: (from, to) => renameFile(grants, from, to),
+    chmod: (path, mode) => changeMode(grants, path, mode),
+  };
+}

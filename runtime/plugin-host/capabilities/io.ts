@@ -1,0 +1,68 @@
+// The files and streams of one call.
+
+import type { FileReader, FileWriter, Http, Shell, Spawn, TcpClient, TcpServer, UnixClient } from "../../../sdk/mod.ts";
+import type { Lifetime } from "../lifetime.ts";
+import { CallScope } from "./call-scope.ts";
+import type { Guard } from "./cluster.ts";
+import { grantedFiles } from "./files/files.ts";
+import type { InstanceLimits } from "./limits.ts";
+import { grantedTcp, grantedUnix } from "./network/tcp.ts";
+import { grantedPrograms, type ProgramParts } from "./programs.ts";
+
+/** Each asks the grants, whether or not the manifest declares its kind. */
+export interface HostIo {
+  readonly fs: FileReader & FileWriter;
+  readonly spawn: Spawn;
+  readonly shell: Shell;
+  readonly http: Http;
+  readonly tcp: TcpClient & TcpServer;
+  readonly unix: UnixClient;
+}
+
+/** Nothing may act after its deadline: neither begin, nor hand a result to a plugin that goes on. */
+export function whileWanted(lifetime: Lifetime): Guard {
+  return (perform) =>
+    async (...args) => {
+      lifetime.throwIfOver();
+      const result = await perform(...args);
+      lifetime.throwIfOver();
+      return result;
+    };
+}
+
+/** The same capabilities, each behind the guard. */
+export function guardedIo({ fs, spawn, shell, http, tcp, unix }: HostIo, guard: Guard): HostIo {
+  return {
+    fs: {
+      readText: guard(fs.readText),
+      readBytes: guard(fs.readBytes),
+      list: guard(fs.list),
+      stat: guard(fs.stat),
+      writeText: guard(fs.writeText),
+      writeBytes: guard(fs.writeBytes),
+      remove: guard(fs.remove),
+      makeDirectory: guard(fs.makeDirectory),
+      removeDirectory: guard(fs.removeDirectory),
+      rename: guard(fs.rename),
+      chmod: guard(fs.chmod),
+    },
+    spawn: guard(spawn),
+    shell: guard(shell),
+    http: { request: guard(http.request) },
+    tcp: { connect: guard(tcp.connect), listen: guard(tcp.listen) },
+    unix: { connect: guard(unix.connect) },
+  };
+}
+
+export function grantedIo(parts: ProgramParts & { readonly limits: InstanceLimits }, lifetime: Lifetime): HostIo {
+  const { grants } = parts;
+  const scope = new CallScope(lifetime, parts.limits);
+  const { spawn, shell } = grantedPrograms(parts, scope);
+  // Loaded late: a node whose plugins do not use it needs no HTTP client in memory.
+  const http: Http = {
+    request: async (url, options) =>
+      (await import("./network/http-request.ts")).requestHttp(grants, scope, url, options),
+  };
+  const [tcp, unix] = [grantedTcp(grants, scope), grantedUnix(grants, scope)];
+  return guardedIo({ fs: grantedFiles(grants), spawn, shell, http, tcp, unix }, whileWanted(lifetime));
+}

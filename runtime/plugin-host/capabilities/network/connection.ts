@@ -1,0 +1,150 @@
+// One connection of a plugin, over TCP or a Unix socket, from its opening to its end.
+
+import type { Socket } from "node:net";
+import { AgentError, type Connection, type Endpoint, type TlsOptions, type TlsSession } from "../../../../sdk/mod.ts";
+import type { CallScope } from "../call-scope.ts";
+import { StreamReader } from "../stream-reader.ts";
+import { endStream, writeTo } from "../stream-writer.ts";
+import { networkFailure } from "./network-failure.ts";
+import { handshake } from "./sockets.ts";
+import { tlsSession } from "./tls.ts";
+
+function endpoint(address: string | undefined, port: number | undefined): Endpoint | undefined {
+  return address === undefined || port === undefined ? undefined : { address, port };
+}
+
+/** Who is at the other end. */
+export interface Peer {
+  /** For messages: `host:port`, or a path. */
+  readonly name: string;
+  /** What a TLS certificate must name. */
+  readonly host: string;
+}
+
+/** It counts against the limit from its construction, which throws at the limit. */
+export class HostConnection {
+  readonly #peer: Peer;
+  readonly #scope: CallScope;
+  readonly #reader = new StreamReader();
+  readonly #closing = new AbortController();
+  readonly #release: () => void;
+  #socket: Socket | undefined;
+  /** The first reason for which it was closed here. */
+  #failure: unknown;
+  #detach = (): void => undefined;
+  /** Settles with the handshake. Writes wait for it, so that nothing is sent to a server that has not been verified. */
+  #handshake: Promise<unknown> | undefined;
+
+  constructor(scope: CallScope, kind: "connections" | "accepted", peer: Peer) {
+    this.#peer = peer;
+    this.#scope = scope;
+    this.#release = scope.add(kind, (reason) => this.#close(reason));
+  }
+
+  /** Connects. Rejects with AgentError, or a denial. */
+  async open(
+    dial: (signal: AbortSignal) => Promise<Socket>,
+    tls?: TlsOptions,
+    timeoutMs?: number,
+  ): Promise<Connection> {
+    const giveUp = (): void =>
+      this.#close(
+        new AgentError("generic", `${this.#peer.name} did not answer within ${timeoutMs} ms.`, {
+          systemCode: "ETIMEDOUT",
+        }),
+      );
+    const timer = timeoutMs === undefined ? undefined : setTimeout(giveUp, timeoutMs);
+    try {
+      const socket = await dial(this.#closing.signal);
+      this.#socket = socket;
+      this.#closing.signal.throwIfAborted();
+      if (tls === undefined) return this.adopt(socket);
+      const connection = this.#connection(socket);
+      return { ...connection, tls: await this.#startTls(tls) };
+    } catch (error) {
+      const failure = this.#failure ?? networkFailure(this.#peer.name, error);
+      this.#close();
+      throw failure;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** Takes over a connected socket. */
+  adopt(socket: Socket): Connection {
+    this.#use(socket);
+    return this.#connection(socket);
+  }
+
+  #connection(socket: Socket): Connection {
+    return {
+      local: endpoint(socket.localAddress, socket.localPort),
+      remote: endpoint(socket.remoteAddress, socket.remotePort),
+      read: this.#reader.read,
+      write: (bytes) => this.#send((open) => writeTo(open, bytes, `The connection to ${this.#peer.name}`)),
+      end: () => this.#send(endStream),
+      startTls: (options = {}) => this.#startTls(options),
+      close: async () => this.#close(),
+    };
+  }
+
+  #use(socket: Socket): void {
+    this.#socket = socket;
+    this.#detach = this.#reader.attach(socket, (error) => this.#broken(error));
+    socket.once("close", this.#release);
+  }
+
+  #broken(error: unknown): Error {
+    return networkFailure(this.#peer.name, error, "broke the connection");
+  }
+
+  async #send(perform: (socket: Socket) => Promise<void>): Promise<void> {
+    this.#scope.lifetime.throwIfOver();
+    if (this.#handshake !== undefined) await this.#handshake;
+    try {
+      if (this.#socket !== undefined) await perform(this.#socket);
+    } catch (error) {
+      throw this.#broken(error);
+    }
+  }
+
+  async #startTls(options: TlsOptions): Promise<TlsSession> {
+    const { name } = this.#peer;
+    const plain = this.#socket;
+    if (this.#handshake !== undefined)
+      throw new AgentError("arguments", `The connection to ${name} uses TLS already.`, { systemCode: "EINVAL" });
+    if (plain?.writable !== true || plain.readableEnded)
+      throw new AgentError("generic", `The connection to ${name} is closed (EPIPE).`, { systemCode: "EPIPE" });
+    const upgraded = this.#upgrade(plain, options);
+    this.#handshake = upgraded;
+    return await upgraded;
+  }
+
+  async #upgrade(plain: Socket, options: TlsOptions): Promise<TlsSession> {
+    const { name, host } = this.#peer;
+    try {
+      // Such bytes would pass for encrypted ones, though anybody on the path may have injected them.
+      if (this.#reader.bufferedBytes > 0)
+        throw new AgentError("generic", `${name} sent bytes that were not read before the TLS handshake.`, {
+          systemCode: "EPROTO",
+        });
+      this.#detach();
+      const socket = await handshake(plain, host, options, this.#closing.signal);
+      this.#use(socket);
+      return tlsSession(socket, options);
+    } catch (error) {
+      const failure = networkFailure(name, error);
+      this.#close(failure);
+      throw failure;
+    }
+  }
+
+  /** Reads get the end, or this failure. */
+  #close(failure?: unknown): void {
+    this.#failure ??= failure;
+    this.#reader.abort(failure);
+    this.#closing.abort();
+    this.#socket?.destroy();
+    this.#release();
+  }
+}

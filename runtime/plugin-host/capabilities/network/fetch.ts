@@ -1,0 +1,139 @@
+// One HTTP request for a plugin: whole answer in memory, capped; no redirect is followed (the plugin would ask again, and
+// be checked again); no connection is kept, because the next monitor is seconds away and the server may be another by then.
+
+import { type LookupFunction, Socket } from "node:net";
+import { TLSSocket } from "node:tls";
+import { AgentError, type FetchOptions, type FetchResult, type TlsOptions } from "../../../../sdk/mod.ts";
+import { given } from "../../../kernel/objects.ts";
+import { withDeadline } from "../../../os/deadline.ts";
+import { PluginError } from "../../plugin-error.ts";
+import type { Grants } from "../grants.ts";
+import { resolveGranted } from "./names.ts";
+import { networkFailure } from "./network-failure.ts";
+import { pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
+
+const BODY_LIMIT_BYTES = 1024 * 1024;
+/** Where the plugin gives no `timeoutMs`. The operation's own timeout usually ends a request first. */
+const DEFAULT_TIMEOUT_MS = 30_000;
+const DEFAULT_PORTS: Readonly<Record<string, number>> = { "http:": 80, "https:": 443 };
+
+type Http = typeof import("./http.ts");
+type Dispatcher = InstanceType<Http["Agent"]>;
+
+const AGENT_OPTIONS = { pipelining: 0, maxHeaderSize: 64 * 1024 };
+
+let http: Promise<Http> | undefined;
+/** For hosts that are addresses, and need nothing of their own. */
+let plain: Dispatcher | undefined;
+
+/** Loads undici ahead of the first request: that takes longer than the request. */
+export async function warmFetch(): Promise<Http> {
+  http ??= import("./http.ts");
+  const loaded = await http;
+  plain ??= new loaded.Agent(AGENT_OPTIONS);
+  return loaded;
+}
+
+function plainHeaders(headers: Readonly<Record<string, string | string[] | undefined>>): Record<string, string> {
+  const result: Record<string, string> = {};
+  for (const [name, value] of Object.entries(headers)) {
+    if (value !== undefined) result[name.toLowerCase()] = Array.isArray(value) ? value.join(", ") : value;
+  }
+  return result;
+}
+
+/** Connections of one request: to the address that was checked, with the server's proof as wanted. */
+function ownAgent({ Agent, buildConnector }: Http, url: URL, tls: TlsOptions | undefined, grants: Grants): Dispatcher {
+  const port = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? 0) : Number(url.port);
+  const lookup: LookupFunction = (hostname, options, done) => {
+    resolveGranted(hostname, port, grants).then(
+      (found) => {
+        const [first] = found;
+        if (options.all === true) done(null, [...found]);
+        else done(null, first?.address ?? "", first?.family);
+      },
+      (error: Error) => done(error, ""),
+    );
+  };
+  const connect = buildConnector({ ...tlsConnection(tls), lookup });
+  return new Agent({
+    ...AGENT_OPTIONS,
+    connect(options, done) {
+      connect({ ...options, ...given({ servername: serverNameIndication(tls?.serverName) }) }, (...[error, socket]) => {
+        if (!(socket instanceof Socket)) {
+          done(error ?? new Error("no connection"), null);
+          return;
+        }
+        const failure = socket instanceof TLSSocket ? pinFailure(socket, tls, url.host) : undefined;
+        if (failure === undefined) {
+          done(null, socket);
+          return;
+        }
+        socket.destroy();
+        done(failure, null);
+      });
+    },
+  });
+}
+
+function isAddress(url: URL): boolean {
+  return url.hostname.startsWith("[") || /^[\d.]+$/.test(url.hostname);
+}
+
+/** Asks; see `Fetch` in sdk/context.ts for how it rejects. The grants have allowed the URL as it is written. */
+export async function fetchWhole(
+  address: string,
+  options: FetchOptions,
+  signal: AbortSignal,
+  grants: Grants,
+): Promise<FetchResult> {
+  const loaded = await warmFetch();
+  const url = new URL(address);
+  const own = isAddress(url) && options.tls === undefined ? undefined : ownAgent(loaded, url, options.tls, grants);
+  const dispatcher = own ?? plain;
+  const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+  const ask = async (limited: AbortSignal): Promise<FetchResult> => {
+    try {
+      const response = await loaded.request(url, {
+        method: options.method ?? "GET",
+        headers: { ...options.headers },
+        body: options.body ?? null,
+        signal: limited,
+        ...given({ dispatcher }),
+      });
+      return {
+        status: response.statusCode,
+        headers: plainHeaders(response.headers),
+        text: await wholeText(response.body, address),
+      };
+    } catch (error) {
+      if (signal.aborted) throw signal.reason;
+      if (error instanceof AgentError || error instanceof PluginError) throw error;
+      if (limited.aborted)
+        throw new AgentError("generic", `${address} did not answer within ${timeoutMs} ms.`, {
+          systemCode: "ETIMEDOUT",
+        });
+      throw networkFailure(address, error);
+    }
+  };
+  try {
+    return await withDeadline(timeoutMs, ask, signal);
+  } finally {
+    own?.destroy().catch(() => undefined);
+  }
+}
+
+async function wholeText(body: AsyncIterable<unknown>, address: string): Promise<string> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of body) {
+    if (!(chunk instanceof Uint8Array)) continue;
+    size += chunk.length;
+    if (size > BODY_LIMIT_BYTES)
+      throw new AgentError("generic", `${address} answered with more than ${BODY_LIMIT_BYTES} bytes.`, {
+        systemCode: "EFBIG",
+      });
+    chunks.push(Buffer.from(chunk));
+  }
+  return Buffer.concat(chunks).toString("utf8");
+}

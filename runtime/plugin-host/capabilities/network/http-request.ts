@@ -1,0 +1,166 @@
+// One HTTP/1.1 request with streamed bodies, on a connection of its own. The host frames the message itself: a plugin cannot append a second request
+// to a body, nor turn the connection into a raw socket, and so reach what its URL grant does not cover.
+//
+// It uses node:http, since undici's parser asserts when a server closes the connection while a slow reader has paused the response.
+
+import { type ClientRequest, type IncomingMessage, request as startRequest } from "node:http";
+import type { Socket } from "node:net";
+import { httpRequests, httpUrl } from "../../../../sdk/grants/requests.ts";
+import { AgentError, type HeaderPairs, type HttpRequestOptions, type HttpResponse } from "../../../../sdk/mod.ts";
+import type { CallScope } from "../call-scope.ts";
+import type { PathGrants } from "../grants.ts";
+import { StreamReader } from "../stream-reader.ts";
+import { networkFailure } from "./network-failure.ts";
+import { dialTcp, dialUnix, handshake } from "./sockets.ts";
+
+const MAXIMUM_HEADER_BYTES = 64 * 1024;
+/** Fields about the connection and the framing. */
+const SET_BY_HOST = new Set(["host", "connection", "keep-alive", "content-length", "transfer-encoding", "expect"]);
+const METHODS_WITH_BODY = new Set(["POST", "PUT", "PATCH"]);
+
+function invalid(url: URL, why: string): AgentError {
+  return new AgentError("arguments", `The request to ${url.origin} is refused: ${why}.`, { systemCode: "EINVAL" });
+}
+
+/** The method, the header fields as a flat list, and the length of the body if it is known. Throws AgentError. */
+function requestHead(url: URL, { method: written = "GET", headers = [], body }: HttpRequestOptions) {
+  const method = written.toUpperCase();
+  const valuesOf = (field: string): string[] =>
+    headers.filter(([name]) => name.toLowerCase() === field).map(([, value]) => value);
+  if (method === "CONNECT" || valuesOf("upgrade").length > 0)
+    throw invalid(url, "CONNECT and Upgrade need a socket. Use ctx.tcp.connect");
+  const [host = url.host, ...moreHosts] = valuesOf("host");
+  const [declared, ...moreLengths] = valuesOf("content-length");
+  if (moreHosts.length + moreLengths.length > 0) throw invalid(url, "it repeats Host or Content-Length");
+  const actual = body === undefined ? 0 : body instanceof Uint8Array ? body.length : undefined;
+  if (declared !== undefined && (!/^\d{1,15}$/.test(declared) || Number(declared) !== (actual ?? Number(declared))))
+    throw invalid(url, "Content-Length is not the length of its body");
+  const lengthBytes = declared === undefined ? actual : Number(declared);
+  const fields = ["Host", host, ...headers.filter(([name]) => !SET_BY_HOST.has(name.toLowerCase())).flat()];
+  if (lengthBytes === undefined) fields.push("Transfer-Encoding", "chunked");
+  else if (lengthBytes > 0 || declared !== undefined || METHODS_WITH_BODY.has(method))
+    fields.push("Content-Length", `${lengthBytes}`);
+  return { method, fields: [...fields, "Connection", "close"], lengthBytes };
+}
+
+async function connectTo(
+  grants: PathGrants,
+  url: URL,
+  { socketPath, tls = {} }: HttpRequestOptions,
+  signal: AbortSignal,
+): Promise<Socket> {
+  const isSecure = url.protocol === "https:";
+  const port = url.port === "" ? (isSecure ? 443 : 80) : Number(url.port);
+  const socket = await (socketPath === undefined
+    ? dialTcp(grants, url.hostname, port, signal)
+    : dialUnix(grants, socketPath, signal));
+  return isSecure ? await handshake(socket, url.hostname, { ...tls, alpn: ["http/1.1"] }, signal) : socket;
+}
+
+async function sendBody(
+  request: ClientRequest,
+  url: URL,
+  body: HttpRequestOptions["body"],
+  lengthBytes: number | undefined,
+): Promise<void> {
+  let sentBytes = 0;
+  let resume = (): void => undefined;
+  request.on("drain", () => resume()).on("close", () => resume());
+  // The server may answer before a streamed body has its first bytes.
+  if (body !== undefined && !(body instanceof Uint8Array)) request.flushHeaders();
+  for await (const chunk of body instanceof Uint8Array ? [body] : (body ?? [])) {
+    if (request.destroyed) return;
+    if (!(chunk instanceof Uint8Array)) throw invalid(url, "its body is not bytes");
+    sentBytes += chunk.length;
+    if (sentBytes > (lengthBytes ?? sentBytes)) throw invalid(url, "its body is longer than Content-Length");
+    if (!request.write(chunk))
+      await new Promise<void>((resolve) => {
+        resume = resolve;
+      });
+  }
+  if (request.destroyed) return;
+  if (sentBytes < (lengthBytes ?? 0)) throw invalid(url, "its body is shorter than Content-Length");
+  request.end();
+}
+
+function headerPairs({ rawHeaders }: IncomingMessage): HeaderPairs {
+  return rawHeaders.flatMap((name, at) =>
+    at % 2 === 0 ? [[name.toLowerCase(), rawHeaders[at + 1] ?? ""] as const] : [],
+  );
+}
+
+function exchange(
+  grants: PathGrants,
+  scope: CallScope,
+  address: string,
+  options: HttpRequestOptions,
+): Promise<HttpResponse> {
+  return new Promise((resolve, reject) => {
+    const url = httpUrl(address);
+    const { method, fields, lengthBytes } = requestHead(url, options);
+    const { signal, socketPath: peer = address } = options;
+    signal?.throwIfAborted();
+    const reader = new StreamReader();
+    const closing = new AbortController();
+    let socket: Socket | undefined;
+    let request: ClientRequest | undefined;
+    const disconnect = (): void => {
+      signal?.removeEventListener("abort", onAbort);
+      closing.abort();
+      request?.destroy();
+      socket?.destroy();
+      release();
+    };
+    const abort = (reason?: unknown): void => {
+      reject(reason);
+      reader.abort(reason);
+      disconnect();
+    };
+    const onAbort = (): void => abort(signal?.reason);
+    const release = scope.add("fetch", abort);
+    signal?.addEventListener("abort", onAbort);
+    let answer: IncomingMessage | undefined;
+    const onResponse = (response: IncomingMessage): void => {
+      answer = response;
+      reader.attach(response, (error) => networkFailure(peer, error, "broke off its response"));
+      response.once("close", disconnect);
+      const [status, statusText] = [response.statusCode ?? 0, response.statusMessage ?? ""];
+      resolve({ status, statusText, headers: headerPairs(response), read: reader.read, close: async () => abort() });
+    };
+    const fail = (error: unknown): void => {
+      if (!closing.signal.aborted) abort(networkFailure(peer, error));
+    };
+    const send = async (): Promise<void> => {
+      const connected = await connectTo(grants, url, options, closing.signal);
+      socket = connected;
+      if (closing.signal.aborted) return disconnect();
+      const path = url.pathname + url.search;
+      request = startRequest({
+        method,
+        path,
+        headers: fields,
+        maxHeaderSize: MAXIMUM_HEADER_BYTES,
+        createConnection: () => connected,
+      });
+      request.once("response", onResponse);
+      // A complete response stays readable. Node would take one without a length for complete after a reset, too.
+      request.on("error", (error) => (answer?.complete === true ? undefined : fail(error)));
+      request.once("close", () => (answer !== undefined ? undefined : fail(new Error("it closed the connection"))));
+      await sendBody(request, url, options.body, lengthBytes);
+    };
+    send().catch(fail);
+  });
+}
+
+/** `ctx.http.request` under these grants. */
+export async function requestHttp(
+  grants: PathGrants,
+  scope: CallScope,
+  url: string,
+  options: HttpRequestOptions = {},
+): Promise<HttpResponse> {
+  // Over a Unix socket the URL names no peer: the socket's path is checked instead.
+  if (options.socketPath === undefined)
+    for (const request of httpRequests(url, options.headers ?? [], options.tls)) grants.check(request);
+  return await exchange(grants, scope, url, options);
+}

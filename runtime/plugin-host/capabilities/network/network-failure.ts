@@ -1,0 +1,19 @@
+// Failures of sockets and of TLS, as plugins see them.
+
+import { AgentError } from "../../../../sdk/errors.ts";
+import { errorText, systemCode } from "../../../os/errors.ts";
+import { PluginError } from "../../plugin-error.ts";
+
+/** What OpenSSL says when the server has only versions of TLS that Node.js refuses. */
+const OLD_TLS: ReadonlySet<string> = new Set(["ERR_SSL_UNSUPPORTED_PROTOCOL", "ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION"]);
+
+/** `peer`: a URL, `host:port` or a path. A denial stays what it is. */
+export function networkFailure(peer: string, error: unknown, what = "cannot be reached"): AgentError | PluginError {
+  if (error instanceof AgentError || error instanceof PluginError) return error;
+  const code = systemCode(error);
+  const host = /^https?:/i.test(peer) ? new URL(peer).host : peer;
+  const text = OLD_TLS.has(code)
+    ? `${host} does not offer TLS 1.2 or later, and older versions are refused (${code}).`
+    : `${peer} ${what} (${code || errorText(error)}).`;
+  return new AgentError("generic", text, { cause: error, systemCode: code || undefined });
+}

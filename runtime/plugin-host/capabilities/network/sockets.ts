@@ -1,0 +1,82 @@
+// Opens the stream sockets of plugins: TCP to a granted peer, a granted Unix socket, and TLS on top of either.
+
+import { once } from "node:events";
+import { connect, type NetConnectOpts, type Socket } from "node:net";
+import { connect as connectTls, type TLSSocket } from "node:tls";
+import { AgentError, type TlsOptions } from "../../../../sdk/mod.ts";
+import { given } from "../../../kernel/objects.ts";
+import { hold, holding, noDirectory, pinned } from "../files/paths.ts";
+import type { Grants, PathGrants } from "../grants.ts";
+import { resolveGranted } from "./names.ts";
+import { isReservedSocket } from "./reserved-sockets.ts";
+import { pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
+
+/** Waits for an event of a new socket, and destroys the socket if that fails. */
+async function established(socket: Socket, event: string, signal: AbortSignal): Promise<void> {
+  // Later errors are seen by the next read or write.
+  socket.on("error", () => undefined);
+  try {
+    await once(socket, event, { signal });
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  }
+}
+
+async function dial(target: NetConnectOpts, signal: AbortSignal): Promise<Socket> {
+  signal.throwIfAborted();
+  const socket = connect({ ...target, allowHalfOpen: true });
+  await established(socket, "connect", signal);
+  return socket;
+}
+
+/** Connects to a host that is granted as it is written, trying its addresses in turn. Rejects with the system's error, or a denial. */
+export async function dialTcp(grants: Grants, host: string, port: number, signal: AbortSignal): Promise<Socket> {
+  let failure: unknown;
+  for (const { address } of await resolveGranted(host, port, grants)) {
+    try {
+      return await dial({ host: address, port, noDelay: true }, signal);
+    } catch (error) {
+      failure ??= error;
+    }
+  }
+  throw failure ?? new AgentError("generic", `The name ${host} leads nowhere.`, { systemCode: "ENOTFOUND" });
+}
+
+/** Checks the path, and connects to the very socket that was checked. Rejects with the system's error, or a denial. */
+export async function dialUnix(grants: PathGrants, path: string, signal: AbortSignal): Promise<Socket> {
+  return await holding(
+    await hold(grants, { kind: "unix", path }, true),
+    (held) =>
+      pinned(held, async (name, status) => {
+        if (await isReservedSocket(status))
+          throw new AgentError(
+            "privileges",
+            `${path} is the control socket of a node. No permission opens it to a plugin.`,
+            { denied: true },
+          );
+        return await dial({ path: name }, signal);
+      }),
+    () => noDirectory("connect to", path),
+  );
+}
+
+/** The client's TLS handshake on an open socket, which is destroyed if it fails. `host`: what the certificate must name. */
+export async function handshake(plain: Socket, host: string, tls: TlsOptions, signal: AbortSignal): Promise<TLSSocket> {
+  try {
+    const bare = host.replace(/^\[|\]$/g, "");
+    const socket = connectTls({
+      ...{ socket: plain, host: bare, ...tlsConnection(tls) },
+      ...given({ servername: serverNameIndication(tls.serverName ?? bare), ALPNProtocols: tls.alpn && [...tls.alpn] }),
+    });
+    socket.once("close", () => plain.destroy());
+    await established(socket, "secureConnect", signal);
+    const failure = pinFailure(socket, tls, host);
+    if (failure === undefined) return socket;
+    socket.destroy();
+    throw failure;
+  } catch (error) {
+    plain.destroy();
+    throw error;
+  }
+}

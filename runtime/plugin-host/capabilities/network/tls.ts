@@ -1,0 +1,50 @@
+// A plugin's TLS options, for Node's TLS client.
+
+import { isIP } from "node:net";
+import { type ConnectionOptions, checkServerIdentity, type TLSSocket } from "node:tls";
+import { AgentError, type TlsOptions, type TlsSession } from "../../../../sdk/mod.ts";
+import { given } from "../../../kernel/objects.ts";
+
+type Proofs = Pick<
+  ConnectionOptions,
+  "ca" | "cert" | "key" | "passphrase" | "rejectUnauthorized" | "checkServerIdentity"
+>;
+
+/** How both sides prove who they are. With a pin, the server's certificate is the proof, whoever signed it. */
+export function tlsConnection({ ca, cert, key, passphrase, pinSha256, verify, serverName }: TlsOptions = {}): Proofs {
+  const proofs: Proofs = given({ ca, cert, key, passphrase });
+  if (pinSha256 !== undefined || verify === false) proofs.rejectUnauthorized = false;
+  if (serverName !== undefined) proofs.checkServerIdentity = (_, shown) => checkServerIdentity(serverName, shown);
+  return proofs;
+}
+
+/** SNI carries names only, no addresses. */
+export function serverNameIndication(host: string | undefined): string | undefined {
+  return host === undefined || isIP(host) !== 0 ? undefined : host;
+}
+
+/** Hexadecimal, without colons: `AB:CD` and `abcd` are the same fingerprint. */
+function fingerprint(written: string): string {
+  return written.replace(/[^0-9a-f]/gi, "").toLowerCase();
+}
+
+/** The error for a pinned server with another certificate; undefined if it has the right one. */
+export function pinFailure(socket: TLSSocket, tls: TlsOptions | undefined, peer: string): AgentError | undefined {
+  if (tls?.pinSha256 === undefined) return undefined;
+  const shown = socket.getPeerCertificate().fingerprint256 ?? "";
+  if (shown !== "" && fingerprint(shown) === fingerprint(tls.pinSha256)) return undefined;
+  return new AgentError(
+    "generic",
+    `${peer} shows a certificate with SHA-256 ${shown === "" ? "nothing" : shown}, which is not the one that was given.`,
+    { systemCode: "ERR_TLS_CERT_PIN_MISMATCH" },
+  );
+}
+
+/** Of a socket that has passed `pinFailure`. */
+export function tlsSession(socket: TLSSocket, tls: TlsOptions): TlsSession {
+  return {
+    protocol: socket.getProtocol() ?? "",
+    authorized: socket.authorized || tls.pinSha256 !== undefined,
+    ...given({ alpn: socket.alpnProtocol || undefined, certificate: socket.getPeerX509Certificate()?.toString() }),
+  };
+}

@@ -1,0 +1,161 @@
+// UDP for plugins: a thin layer over a socket, which checks each new destination once and never throws from `send`.
+
+import { createSocket, type Socket, type SocketOptions } from "node:dgram";
+import { isIP } from "node:net";
+import { AgentError } from "../../../../sdk/errors.ts";
+import type { Udp, UdpSocket } from "../../../../sdk/mod.ts";
+import { systemCode } from "../../../os/errors.ts";
+import type { Grants } from "../grants.ts";
+import { plainBytes } from "../plain-bytes.ts";
+import { resolveGranted } from "./names.ts";
+import { openReach, type Reach } from "./udp-reach.ts";
+
+/** Destinations whose grant is remembered; beyond that they are checked each time. */
+const REMEMBERED_DESTINATIONS = 1_024;
+/** For a burst of large messages while this thread is busy. The system caps it. */
+const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
+/** An unreachable network fails each datagram; one line in this time is enough. */
+const WARN_INTERVAL_MS = 10_000;
+
+/** `send` looks nothing up: a name goes through `resolve`, which checks where it leads. */
+const asItIs: NonNullable<SocketOptions["lookup"]> = (address, _options, done) => {
+  const family = isIP(address);
+  done(family === 0 ? new Error(`${address} is not an IP address`) : null, address, family);
+};
+
+function bindSocket(socket: Socket, address: string, port: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    socket.once("error", reject);
+    socket.bind({ address, port, exclusive: true }, () => {
+      socket.removeListener("error", reject);
+      resolve();
+    });
+  });
+}
+
+function bindError(address: string, port: number, cause: unknown): AgentError {
+  const code = systemCode(cause);
+  const where = `UDP ${address}:${port}`;
+  switch (code) {
+    case "EADDRINUSE":
+      return new AgentError(
+        "generic",
+        `${where} is used by another program (EADDRINUSE): stop it (\`ss -ulpn\` shows it), or configure another port.`,
+        { cause },
+      );
+    case "EADDRNOTAVAIL":
+      return new AgentError(
+        "generic",
+        `${where}: this machine does not have that address (EADDRNOTAVAIL): correct it, or configure the interface first.`,
+        { cause },
+      );
+    case "EACCES":
+      return new AgentError(
+        "privileges",
+        `${where} may not be bound by this user (EACCES): choose a port above 1023.`,
+        { cause },
+      );
+    default:
+      return new AgentError("generic", `${where} cannot be bound (${code || String(cause)}).`, { cause });
+  }
+}
+
+/** UDP under these grants. `warn` gets socket errors. */
+export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: string) => void): Required<Udp> {
+  /** Destinations that a granted name has led to. */
+  const resolved = new Set<string>();
+  return {
+    async resolve(host, port) {
+      signal.throwIfAborted();
+      grants.check({ kind: "net", address: host, port, protocol: "udp" });
+      const addresses = (await resolveGranted(host, port, grants, "udp")).map(({ address }) => address);
+      signal.throwIfAborted();
+      for (const address of addresses) if (resolved.size < REMEMBERED_DESTINATIONS) resolved.add(`${address} ${port}`);
+      return addresses;
+    },
+    async bind(local, receive) {
+      const { address, port } = local;
+      const family = isIP(address);
+      if (family === 0) throw new AgentError("arguments", `${address} is not an IP address.`);
+      grants.check({ kind: "net", address, port, protocol: "udp" });
+      for (const group of local.groups ?? [])
+        grants.check({ kind: "net", address: group.address, port, protocol: "udp" });
+      const socket = createSocket({ type: family === 6 ? "udp6" : "udp4", lookup: asItIs });
+      try {
+        await bindSocket(socket, address, port);
+      } catch (error) {
+        socket.close();
+        throw bindError(address, port, error);
+      }
+      if (signal.aborted) {
+        // The call ended meanwhile: nobody would close it.
+        socket.close();
+        signal.throwIfAborted();
+      }
+      try {
+        socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
+      } catch {
+        // The system's default then.
+      }
+      return openSocket(socket, { grants, resolved, signal, warn, reach: openReach(socket, local, warn) }, receive);
+    },
+  };
+}
+
+interface SocketParts {
+  readonly grants: Grants;
+  readonly resolved: ReadonlySet<string>;
+  readonly signal: AbortSignal;
+  readonly warn: (text: string) => void;
+  readonly reach: Reach;
+}
+
+function openSocket(
+  socket: Socket,
+  { grants, resolved, signal, warn, reach }: SocketParts,
+  receive: (bytes: Uint8Array, address: string, port: number) => void,
+): UdpSocket {
+  const granted = new Set<string>();
+  let closed: Promise<void> | undefined;
+  const close = (): Promise<void> => {
+    if (closed === undefined) reach.close();
+    closed ??= new Promise((resolve) => socket.close(() => resolve()));
+    return closed;
+  };
+  let errors = 0;
+  let warnedAtMs = Number.NEGATIVE_INFINITY;
+  const onError = (error: Error): void => {
+    errors += 1;
+    if (performance.now() - warnedAtMs < WARN_INTERVAL_MS) return;
+    warnedAtMs = performance.now();
+    warn(`UDP socket error, the ${errors}. so far; datagrams are being lost: ${error.message}`);
+  };
+  const allowed = (address: string, port: number): boolean => {
+    const destination = `${address} ${port}`;
+    if (granted.has(destination) || resolved.has(destination)) return true;
+    try {
+      grants.check({ kind: "net", address, port, protocol: "udp" });
+    } catch {
+      return false;
+    }
+    if (granted.size < REMEMBERED_DESTINATIONS) granted.add(destination);
+    return true;
+  };
+  socket.on("error", onError);
+  socket.on("message", (bytes, from) => {
+    if (closed === undefined) receive(plainBytes(bytes), from.address, from.port);
+  });
+  signal.addEventListener("abort", () => void close(), { once: true });
+  return {
+    port: socket.address().port,
+    send(bytes, address, port) {
+      if (closed !== undefined || !allowed(address, port)) return;
+      const target = reach.target(address);
+      if (target === undefined) return;
+      socket.send(bytes, port, target, (error) => {
+        if (error !== null && closed === undefined) onError(error);
+      });
+    },
+    close,
+  };
+}

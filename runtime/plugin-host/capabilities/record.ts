@@ -1,0 +1,58 @@
+// `ctx.record`: the text that the instances of a resource share. The node keeps it; here it is bounded, and its failures become an agent's errors.
+
+import { AgentError, type SharedRecord } from "../../../sdk/mod.ts";
+import { checkRecordValue } from "../../../sdk/record.ts";
+import { errorText } from "../../os/errors.ts";
+import type { PluginHostOptions } from "../types.ts";
+import { type Guard, viewOrRefuse } from "./cluster.ts";
+import type { InstanceLimits } from "./limits.ts";
+
+/** Where records are kept. */
+export type RecordStore = Pick<PluginHostOptions, "cluster" | "replaceRecord">;
+
+function noRecordHere(): AgentError {
+  return new AgentError("unimplemented", "No shared record is kept here.");
+}
+
+/** `ctx.record` of one instance. */
+export function grantedRecord(
+  { cluster, replaceRecord }: RecordStore,
+  resource: string,
+  limits: InstanceLimits,
+  guard: Guard,
+): SharedRecord {
+  return {
+    get: guard(async () => {
+      if (cluster?.record === undefined) throw noRecordHere();
+      limits.count("cluster");
+      return cluster.record(resource);
+    }),
+    replace: guard(async (expected, value) => {
+      if (replaceRecord === undefined) throw noRecordHere();
+      checkRecordValue(value);
+      limits.count("record");
+      return await replaceRecord(resource, expected, value).catch((error: unknown) => {
+        throw new AgentError("generic", errorText(error));
+      });
+    }),
+  };
+}
+
+/** A store that reads like the given one, and keeps changes to itself. */
+export function privateRecords({ cluster }: RecordStore): RecordStore {
+  const written = new Map<string, string>();
+  const record = (resource: string): string | undefined => written.get(resource) ?? cluster?.record?.(resource);
+  return {
+    cluster: {
+      nodes: () => viewOrRefuse(cluster).nodes(),
+      instances: (resource) => viewOrRefuse(cluster).instances(resource),
+      attribute: (node, name) => cluster?.attribute(node, name),
+      record,
+    },
+    async replaceRecord(resource, expected, value) {
+      if (record(resource) !== expected) return false;
+      written.set(resource, value);
+      return true;
+    },
+  };
+}

@@ -1,0 +1,42 @@
+// What the plugins of the release say of themselves, for commands that need no running node. They are a part of this program, so
+// they can be looked at in it.
+
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { PluginKind } from "../../../sdk/mod.ts";
+import { didYouMean } from "../../model/nearest.ts";
+import { KINDS, PLUGIN_KINDS, referenceOf } from "../../model/plugin-kinds.ts";
+import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
+import type { PluginReference } from "../types.ts";
+import { API_VERSIONS } from "./api-version.ts";
+import { checkManifest, type Manifest } from "./manifest.ts";
+import { summarize } from "./summary.ts";
+
+/** Files of the release's plugins of a kind, by name: `agents/dummy.ts`, `comms/udp.ts` or `comms/udp/mod.ts`. */
+export function bundledFiles(kind: PluginKind): Map<string, string> {
+  const { folder } = KINDS[kind];
+  const directory = releaseFile(`plugins/${folder}`, `plugins/${folder}`);
+  const files = new Map<string, string>();
+  const extension = FROM_SOURCE ? ".ts" : ".mjs";
+  for (const entry of existsSync(directory) ? readdirSync(directory, { withFileTypes: true }) : []) {
+    const path = join(directory, entry.name);
+    if (entry.isDirectory() && existsSync(join(path, `mod${extension}`)))
+      files.set(entry.name, join(path, `mod${extension}`));
+    else if (entry.name.endsWith(extension)) files.set(entry.name.slice(0, -extension.length), path);
+  }
+  return files;
+}
+
+/** The manifest of a plugin of the release; of any other, a sentence that says who knows more. */
+export async function bundledManifest({ kind, name }: PluginReference): Promise<Manifest | string> {
+  const files = bundledFiles(kind);
+  const file = files.get(name);
+  if (file === undefined) {
+    const hint = didYouMean(name, [...files.keys()]);
+    return `${referenceOf(kind, name)} is not a plugin of this release.${hint} A cluster may have others: "systole cib apply FILE --plan" asks it.`;
+  }
+  const loaded: unknown = await import(pathToFileURL(file).href);
+  const exported = typeof loaded === "object" && loaded !== null && "default" in loaded ? loaded.default : undefined;
+  return checkManifest(summarize(exported, PLUGIN_KINDS, API_VERSIONS), `plugins/${KINDS[kind].folder}/${name}`);
+}

@@ -1,0 +1,121 @@
+// Checks the devices of a configuration that are `fence_*` agents: whether the agent can prove a fence, its parameters, and its plug.
+
+import type { AgentParameter } from "../../compat/agent-metadata.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { agentRefusal, PLUG_PARAMETERS, plugArgument } from "../../model/fence-agents.ts";
+import { isFenceAgent } from "../../model/plugin-kinds.ts";
+import { foundNamed } from "../../model/validate/structure.ts";
+import { readHostMap } from "../../model/values/host-map.ts";
+import { sharedPlugWords } from "../../services/fence-coverage.ts";
+import { canFence, type FenceDevice, readDevices, readLevels } from "../../services/fencer/devices.ts";
+import { type FenceAgent, objectionTo } from "../classes/installed-fence-agents.ts";
+import { agentParameterComplaint } from "./agent-schema.ts";
+import { type Checking, checkParameters, ownersOf, type Used } from "./parameter-check.ts";
+
+/** The fence agent of that type on this machine, or why it cannot be asked. */
+export type FenceAgentLookup = (type: string) => Promise<FenceAgent | string>;
+
+/** Parameters that the cluster reads or fills in. */
+const OF_THE_CLUSTER = /^(pcmk_.*|priority|provides|stonith-timeout|action|nodename)$/;
+
+/** Notes the problems of all such devices. An agent that is not installed here may be on the nodes, so that is none. */
+export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, checking: Checking): Promise<void> {
+  const { survey, problems, pace } = checking;
+  const agents = new Map<string, FenceAgent | string>();
+  let devices: ReadonlyMap<string, FenceDevice> | undefined;
+  const nodes = foundNamed(survey, "node").flatMap(({ element }) => element.attributes["uname"] ?? []);
+  const served = new ServedNodes(cib, nodes, pace);
+  for (const found of foundNamed(survey, "primitive")) {
+    await pace();
+    const template = survey.byId.get(found.element.attributes["template"] ?? "")?.element;
+    const { class: agentClass, type = "" } = { ...template?.attributes, ...found.element.attributes };
+    if (agentClass !== "stonith" || !isFenceAgent(type)) continue;
+    devices ??= new Map(readDevices(cib).map((device) => [device.id, device]));
+    const looked = agents.get(type) ?? (await lookup(type));
+    agents.set(type, looked);
+    const agent = typeof looked === "string" ? undefined : looked;
+    const device = devices.get(found.element.attributes["id"] ?? "");
+    const settings = device?.settings ?? {};
+    const objection = agent === undefined ? agentRefusal(type) : objectionTo(agent, settings["pcmk_status_action"]);
+    if (objection !== undefined) {
+      problems.add("error", "fence-agent-refused", found.place, objection);
+      continue;
+    }
+    const declared = agent?.metadata.parameters.map(({ name }) => name) ?? PLUG_PARAMETERS;
+    const argument = plugArgument(settings, declared);
+    const several = device !== undefined && argument?.isFixed === true ? await served.several(device) : undefined;
+    if (argument !== undefined && several !== undefined)
+      problems.add("warning", "shared-plug", found.place, sharedPlugWords(argument.name, several));
+    if (agent === undefined || declared.length === 0) continue;
+    await checkParameters(found, ownersOf(found, template, survey), usedAgent(agent, argument?.aliases), checking);
+  }
+}
+
+/** Finds the nodes that a device would be used for. */
+class ServedNodes {
+  readonly #cib: Element;
+  readonly #nodes: readonly string[];
+  readonly #pace: Checking["pace"];
+  /** By node: the devices of its levels; empty without a topology. */
+  readonly #inLevels = new Map<string, readonly string[]>();
+
+  constructor(cib: Element, nodes: readonly string[], pace: Checking["pace"]) {
+    this.#cib = cib;
+    this.#nodes = nodes;
+    this.#pace = pace;
+  }
+
+  /** Two of them in words; undefined if there is at most one. A file may come without its nodes: then the device's lists name them. */
+  async several(device: FenceDevice): Promise<string | undefined> {
+    const { pcmk_host_list: list = "", pcmk_host_map: map = "" } = device.settings;
+    const listed = [...list.split(/[\s,;]+/), ...readHostMap(map).plugs.keys()].filter((name) => name !== "");
+    const candidates = new Set([...this.#nodes, ...listed].map((name) => name.toLowerCase()));
+    if (candidates.size === 0) return "every node";
+    const found: string[] = [];
+    for (const node of candidates) {
+      await this.#pace();
+      if (this.#serves(device, node) && found.push(node) === 2) return found.join(" and ");
+    }
+    return undefined;
+  }
+
+  #serves(device: FenceDevice, node: string): boolean {
+    const inLevels = this.#inLevels.get(node) ?? readLevels(this.#cib, node).flatMap(({ devices }) => devices);
+    this.#inLevels.set(node, inLevels);
+    return canFence(device, node) && (inLevels.length === 0 || inLevels.includes(device.id));
+  }
+}
+
+/** As with OCF agents, all findings are warnings: an agent ignores what it does not know. `plug`: the names that the cluster fills in. */
+function usedAgent({ type, metadata: { parameters } }: FenceAgent, plug: readonly string[] = []): Used {
+  // The library of fence-agents takes - and _ for the same.
+  const plain = (name: string): string => name.replaceAll("-", "_");
+  const names = new Map(parameters.map(({ name }) => [plain(name), name]));
+  for (const { name, obsoletes } of parameters) if (obsoletes !== undefined) names.set(plain(obsoletes), name);
+  const canonical = (name: string): string => names.get(plain(name)) ?? name;
+  const current = parameters.filter(({ name }) => canonical(name) === name);
+  const isOther = (name: string): boolean => OF_THE_CLUSTER.test(name) || plug.includes(name);
+  const isNeeded = ({ name, required, default: preset }: AgentParameter): boolean =>
+    required && !preset && !isOther(name) && !PLUG_PARAMETERS.includes(name);
+  return {
+    reference: type,
+    severity: "warning",
+    names: current.map(({ name }) => name),
+    canonical,
+    isOther,
+    complaint: (name, value) => {
+      const parameter = current.find((one) => one.name === name);
+      return parameter && complaintAbout(parameter, value);
+    },
+    missing: (given) => current.filter((one) => isNeeded(one) && !given.has(one.name)).map(({ name }) => name),
+  };
+}
+
+function complaintAbout(parameter: AgentParameter, value: string): string | undefined {
+  // Only each node knows what a reference to a secret stands for.
+  if (value.startsWith("secret:")) return undefined;
+  const { type } = parameter;
+  // Agents compare choices without regard to case.
+  if (type.includes("|") && type.toLowerCase().split("|").includes(value.toLowerCase())) return undefined;
+  return agentParameterComplaint(type === "second" ? { ...parameter, type: "integer" } : parameter, value);
+}

@@ -1,0 +1,332 @@
+// Finds plugins, has each looked at when it is first needed, and remembers what is wrong with those that cannot be used.
+//
+// Two sources: those of the release, whose file names are their names, so none is looked at before it is asked for; and
+// those that the node's configuration names, which have to be looked at to learn what they are. A module cannot be looked
+// at without running it: that happens in the sandbox (`evaluate`). Only a transport is then imported into this process.
+
+import { existsSync, realpathSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { basename, dirname, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { PluginKind } from "../../../sdk/mod.ts";
+import { didYouMean } from "../../model/nearest.ts";
+import { KINDS, PLUGIN_KINDS, referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
+import { errorText } from "../../os/errors.ts";
+import { knowReleased } from "../package/closed.ts";
+import type { PluginSource } from "../package/module-file.ts";
+import { FROM_SOURCE } from "../package/release-file.ts";
+import { PluginError } from "../plugin-error.ts";
+import { bundledFiles } from "./bundled.ts";
+import type { Trust } from "./description.ts";
+import { checkTransport, type Manifest } from "./manifest.ts";
+
+export type { PluginSource };
+
+/** A transport that has not finished loading by then never will, however busy the machine: it awaits something at its top level. */
+const IMPORT_TIMEOUT_MS = 60_000;
+
+/** A plugin whose process ended or was too slow is looked at again after this, when somebody asks for it. */
+const LOOK_AGAIN_MS = 5_000;
+
+/** A plugin that was found: usable, or with a problem. */
+export interface FoundPlugin {
+  readonly origin: "bundled" | "configured" | "agreed";
+  readonly file: string;
+  readonly kind: PluginKind | undefined;
+  /** What it calls itself; the name of its file where it could not be looked at. */
+  readonly name: string;
+  readonly trust: Trust;
+  /** The closed module that runs; undefined where there is none. */
+  readonly source?: PluginSource;
+  readonly manifest?: Manifest;
+  readonly problem?: PluginError;
+}
+
+/** Looks at a plugin by running it where it can do no harm. Rejects with PluginError. */
+export type Evaluate = (source: PluginSource) => Promise<{ readonly manifest: Manifest; readonly trust: Trust }>;
+
+/** Where to look. */
+export interface LoaderOptions {
+  /** Paths or package names, counted from `pluginsBase`. */
+  readonly plugins: readonly string[];
+  /** Likewise; these get full trust if they ask for it. */
+  readonly trustedPlugins?: readonly string[];
+  readonly pluginsBase: string;
+  /** Where bundles of plugins are kept. */
+  readonly bundleFolder: string;
+  readonly evaluate: Evaluate;
+}
+
+/** An entry of the configuration. */
+interface ConfiguredEntry {
+  readonly entry: string;
+  readonly base: string;
+  /** It stands in `trustedPlugins`. */
+  readonly isTrusted: boolean;
+}
+
+/** A plugin that can be used. */
+export type UsablePlugin = FoundPlugin & { readonly source: PluginSource; readonly manifest: Manifest };
+
+/** A plugin whose files were read again. */
+export interface Reloaded {
+  readonly kind: SandboxedKind;
+  readonly name: string;
+}
+
+/** Chooses plugins by what is known without running them. */
+export type PluginFilter = (plugin: Pick<FoundPlugin, "kind" | "name">) => boolean;
+
+/** Finds plugins by kind and name. */
+export interface Loader {
+  /** Throws PluginError: `plugin-not-found`, or what is wrong with the plugin. */
+  find(kind: PluginKind, name: string): Promise<UsablePlugin>;
+  /** Every plugin, usable or refused, by kind and name. Of the release's plugins, only those that are `wanted` are loaded. */
+  all(wanted?: PluginFilter): Promise<readonly FoundPlugin[]>;
+  /** Those that the node's configuration names. */
+  configured(): Promise<readonly FoundPlugin[]>;
+  /**
+   * Reads the entry of `trustedPlugins` that is this file or directory again. Throws PluginError if there is none, or if its present files cannot
+   * replace what was read before; that stays then.
+   */
+  reload(path: string): Promise<Reloaded>;
+}
+
+/** Imports a transport into this process: its host sees only its `ctx`, but nothing holds it back from more. */
+export async function importTransport({ shown, module }: PluginSource): Promise<ReturnType<typeof checkTransport>> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => {
+      const text = `${shown} did not finish loading within ${IMPORT_TIMEOUT_MS} ms: it waits for something at its top level.`;
+      reject(new PluginError("plugin-import", text));
+    }, IMPORT_TIMEOUT_MS);
+  });
+  try {
+    const loaded: unknown = await Promise.race([import(pathToFileURL(module).href), late]);
+    const exported: unknown =
+      typeof loaded === "object" && loaded !== null && "default" in loaded ? loaded.default : undefined;
+    return checkTransport(exported, shown);
+  } catch (error) {
+    if (error instanceof PluginError) throw error;
+    throw new PluginError("plugin-import", `${shown} failed while it was loaded: ${errorText(error)}.`);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** A file of the release: it must be what its name says. */
+async function loadBundled(kind: PluginKind, name: string, file: string, options: LoaderOptions): Promise<FoundPlugin> {
+  const shown = `plugins/${KINDS[kind].folder}/${name}`;
+  const found = { origin: "bundled", file, kind, name } as const;
+  try {
+    const imported = kind === "transport" || !FROM_SOURCE;
+    const entry = { entry: file, base: dirname(file), isTrusted: false };
+    const module = imported ? file : (await bundleLate(entry, options.bundleFolder)).module;
+    const bytes = await readFile(module);
+    if (module === file) knowReleased(bytes);
+    const source = { shown, module, text: bytes.toString("utf8") };
+    const { manifest, trust } = kind === "transport" ? await importedTransport(source) : await options.evaluate(source);
+    if (manifest.kind !== kind || manifest.name !== name) {
+      throw new PluginError(
+        "plugin-manifest",
+        `${shown} defines the ${manifest.kind} ${manifest.name}; its file's name and folder say otherwise.`,
+      );
+    }
+    return { ...found, trust: trustOf(kind, trust), source, manifest };
+  } catch (error) {
+    return { ...found, trust: trustOf(kind, "sandboxed"), problem: asPluginError(error, shown) };
+  }
+}
+
+/** A transport of the release is trusted before it is looked at. */
+async function importedTransport(source: PluginSource): ReturnType<Evaluate> {
+  const { manifest } = await importTransport(source);
+  return { manifest, trust: "in-process, trusted" };
+}
+
+/** Transports run in the pulse, wherever they were looked at. */
+export function trustOf(kind: PluginKind | undefined, trust: Trust): Trust {
+  return kind === "transport" && trust !== "full trust" ? "in-process, trusted" : trust;
+}
+
+function asPluginError(error: unknown, shown: string): PluginError {
+  return error instanceof PluginError
+    ? error
+    : new PluginError("plugin-import", `${shown} cannot be loaded: ${errorText(error)}.`);
+}
+
+/** What a plugin that says nothing itself is called: by its file, or by the folder when the file is the folder's entry. */
+function nameOfFile(entry: string): string {
+  const bare = basename(entry).replace(/\.[cm]?[jt]s$/, "");
+  return bare === "mod" || bare === "index" ? basename(dirname(entry)) : bare;
+}
+
+async function loadConfigured(configured: ConfiguredEntry, options: LoaderOptions): Promise<FoundPlugin> {
+  const { entry } = configured;
+  const shown = `Plugin ${entry}`;
+  try {
+    const bundled = await bundleLate(configured, options.bundleFolder);
+    const { manifest, trust } = await options.evaluate(bundled);
+    const { kind, name } = manifest;
+    const isInside = trustOf(kind, trust) === "in-process, trusted";
+    const source = isInside ? await bundleLate(configured, options.bundleFolder, true) : bundled;
+    return { origin: "configured", file: entry, kind, name, trust: trustOf(kind, trust), source, manifest };
+  } catch (error) {
+    return {
+      origin: "configured",
+      file: entry,
+      kind: undefined,
+      name: nameOfFile(entry),
+      trust: "sandboxed",
+      problem: asPluginError(error, shown),
+    };
+  }
+}
+
+/** Two plugins of one kind and name would be a guess: the first one stays, the other is refused. */
+function refuseDuplicates(
+  found: readonly FoundPlugin[],
+  bundled: (kind: PluginKind) => Map<string, string>,
+): FoundPlugin[] {
+  const seen = new Map<string, string>();
+  return found.map((one) => {
+    if (one.kind === undefined) return one;
+    const key = `${one.kind} ${one.name}`;
+    const other = bundled(one.kind).has(one.name) ? "the release itself" : seen.get(key);
+    seen.set(key, other ?? one.file);
+    if (other === undefined) return one;
+    const problem = new PluginError(
+      "plugin-duplicate",
+      `Plugin ${one.file} defines the ${one.kind} ${one.name}, which ${other} defines already.`,
+    );
+    return { origin: one.origin, file: one.file, kind: one.kind, name: one.name, trust: one.trust, problem };
+  });
+}
+
+/** Each plugin is looked at once; one whose trouble may have passed, again after a while. */
+class Looks {
+  readonly #found = new Map<string, Promise<FoundPlugin>>();
+
+  look(key: string, look: () => Promise<FoundPlugin>): Promise<FoundPlugin> {
+    const known = this.#found.get(key);
+    if (known !== undefined) return known;
+    const fresh = look();
+    this.#found.set(key, fresh);
+    fresh.then(({ problem }) => {
+      if (problem?.passing === true)
+        setTimeout(() => this.#found.get(key) === fresh && this.#found.delete(key), LOOK_AGAIN_MS).unref();
+    });
+    return fresh;
+  }
+
+  replace(key: string, found: FoundPlugin): void {
+    this.#found.set(key, Promise.resolve(found));
+  }
+}
+
+/** Bundles a plugin; what that takes is loaded when it is needed. */
+async function bundleLate(
+  { entry, base, isTrusted }: ConfiguredEntry,
+  folder: string,
+  realGlobals = false,
+): Promise<PluginSource> {
+  const { bundlePlugin } = await import("../package/configured.ts");
+  return await bundlePlugin(entry, base, folder, { isTrusted, realGlobals });
+}
+
+/** Each entry once. One that stands in both lists is trusted. */
+function entriesOf({ plugins, trustedPlugins = [], pluginsBase: base }: LoaderOptions): ConfiguredEntry[] {
+  const trusted = new Map(trustedPlugins.map((entry) => [resolve(base, entry), entry]));
+  const others = [...new Set(plugins)].filter((entry) => !trusted.has(resolve(base, entry)));
+  return [
+    ...others.map((entry) => ({ entry, base, isTrusted: false })),
+    ...[...trusted.values()].map((entry) => ({ entry, base, isTrusted: true })),
+  ];
+}
+
+/** The path only chooses among the entries: what is loaded is what the configuration names. */
+function grantedEntry(path: string, options: LoaderOptions): ConfiguredEntry {
+  const real = (one: string): string => (existsSync(one) ? realpathSync(one) : one);
+  const found = entriesOf(options).find(
+    ({ entry, base, isTrusted }) => isTrusted && real(resolve(base, entry)) === real(path),
+  );
+  if (found !== undefined) return found;
+  const text = `This node grants no full trust to ${path}. Add "trustedPlugins": [${JSON.stringify(path)}] to its configuration file, and restart it.`;
+  throw new PluginError("plugin-trust", text);
+}
+
+/** Resources keep their type, so a plugin keeps its kind and name. */
+function replacementOf(before: FoundPlugin, { kind, name, file, problem }: FoundPlugin): Reloaded {
+  if (problem !== undefined) throw problem;
+  if (
+    kind !== undefined &&
+    kind !== "transport" &&
+    (before.kind === undefined || (before.kind === kind && before.name === name))
+  )
+    return { kind, name };
+  const what = kind === "transport" ? "is a transport" : `was the ${before.kind} ${before.name}`;
+  throw new PluginError("plugin-kind", `Plugin ${file} ${what}, so only a restart of the node loads it again.`);
+}
+
+/** Of all that can be used. */
+function namesOf(kind: PluginKind, configured: readonly FoundPlugin[]): string[] {
+  const others = configured.filter((one) => one.kind === kind && one.problem === undefined);
+  return [...bundledFiles(kind).keys(), ...others.map(({ name }) => name)];
+}
+
+/** A loader over these sources. Nothing is loaded before something is asked for. */
+export function createLoader(options: LoaderOptions): Loader {
+  const bundled = new Map(PLUGIN_KINDS.map((kind) => [kind, bundledFiles(kind)]));
+  const filesOf = (kind: PluginKind): Map<string, string> => bundled.get(kind) ?? new Map();
+  const remembered = new Looks();
+  const loadOne = (kind: PluginKind, name: string, file: string): Promise<FoundPlugin> =>
+    remembered.look(file, () => loadBundled(kind, name, file, options));
+  const loadAllConfigured = async (): Promise<readonly FoundPlugin[]> => {
+    const found = entriesOf(options).map((one) => remembered.look(one.entry, () => loadConfigured(one, options)));
+    return refuseDuplicates(await Promise.all(found), filesOf);
+  };
+
+  return {
+    async find(kind, name) {
+      const file = filesOf(kind).get(name);
+      const others = file === undefined ? await loadAllConfigured() : [];
+      const found =
+        file === undefined
+          ? others.find((one) => one.kind === kind && one.name === name)
+          : await loadOne(kind, name, file);
+      if (found?.manifest !== undefined && found.source !== undefined)
+        return { ...found, manifest: found.manifest, source: found.source };
+      if (found?.problem !== undefined) throw found.problem;
+      // Named after its file, it is most likely the one that is meant.
+      const meant = others.find((one) => one.kind === undefined && one.name === name)?.problem;
+      if (meant !== undefined) throw meant;
+      const broken = others.filter((one) => one.problem !== undefined).map((one) => one.file);
+      const untrusted = others.find((one) => one.problem?.code === "plugin-trust")?.problem;
+      // Its name is not known, since nothing of it has run.
+      if (untrusted !== undefined && kind === "transport") throw untrusted;
+      const perhaps =
+        broken.length === 0 ? "" : ` It may be one of those that could not be loaded: ${broken.join(", ")}.`;
+      throw new PluginError(
+        "plugin-not-found",
+        `There is no ${kind} ${referenceOf(kind, name)} on this node.${didYouMean(name, namesOf(kind, others))}${perhaps}`,
+      );
+    },
+    configured: loadAllConfigured,
+    async reload(path) {
+      const granted = grantedEntry(path, options);
+      const before = await remembered.look(granted.entry, () => loadConfigured(granted, options));
+      const fresh = await loadConfigured(granted, options);
+      const reference = replacementOf(before, fresh);
+      remembered.replace(granted.entry, fresh);
+      return reference;
+    },
+    async all(wanted = () => true) {
+      const own = PLUGIN_KINDS.flatMap((kind) =>
+        [...filesOf(kind)].flatMap(([name, file]) => (wanted({ kind, name }) ? [loadOne(kind, name, file)] : [])),
+      );
+      const found = [...(await Promise.all(own)), ...(await loadAllConfigured()).filter(wanted)];
+      const order = (one: FoundPlugin): string => `${one.kind ?? "~"} ${one.name}`;
+      return found.sort((a, b) => (order(a) < order(b) ? -1 : 1));
+    },
+  };
+}

@@ -1,0 +1,73 @@
+// Checks the parameters that a configuration gives to an agent or device against those that it declares.
+
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { didYouMean } from "../../model/nearest.ts";
+import type { Place, Problem, Problems } from "../../model/validate/problem.ts";
+import type { Found, Survey } from "../../model/validate/structure.ts";
+
+/** One check of a configuration. */
+export interface Checking {
+  readonly survey: Survey;
+  readonly problems: Problems;
+  /** Awaited in every loop: a read-only user may send a configuration of any size. */
+  readonly pace: () => Promise<void>;
+}
+
+/** What is known of the parameters of an agent or device. */
+export interface Used {
+  readonly reference: string;
+  /** How bad it is when something is wrong with them. */
+  readonly severity: Problem["severity"];
+  readonly names: readonly string[];
+  /** The name in `names` that another spelling stands for. */
+  readonly canonical?: (name: string) => string;
+  /** Not for the agent, or not only. */
+  readonly isOther: (name: string) => boolean;
+  readonly complaint: (name: string, value: string) => string | undefined;
+  readonly missing: (given: ReadonlySet<string>) => readonly string[];
+}
+
+/** A primitive and its template: both can have parameters and operations. */
+export function ownersOf(found: Found, template: Element | undefined, survey: Survey): Found[] {
+  const inherited = template === undefined ? undefined : survey.byId.get(template.attributes["id"] ?? "");
+  return inherited === undefined ? [found] : [found, inherited];
+}
+
+/** Sets can be shared, and chosen by rules: each value is looked at by itself, and only what no set gives is missing. */
+export async function checkParameters(
+  { place }: Found,
+  owners: readonly Found[],
+  { reference, severity, names, canonical, isOther, complaint: complaintAbout, missing: missingOf }: Used,
+  { survey, problems, pace }: Checking,
+): Promise<void> {
+  const given = new Set<string>();
+  for (const owner of owners) {
+    for (const set of childrenNamed(owner.element, "instance_attributes")) {
+      const shared = survey.byId.get(set.attributes["id-ref"] ?? "");
+      const at = shared?.place ?? { parent: owner.place, name: set.name, id: set.attributes["id"] };
+      for (const pair of childrenNamed(shared?.element ?? set, "nvpair")) {
+        await pace();
+        const { name: written = "", value = "", id } = pair.attributes;
+        const name = canonical?.(written) ?? written;
+        const where: Place = { parent: at, name: "nvpair", id };
+        if (name === "" || isOther(name)) continue;
+        given.add(name);
+        if (!names.includes(name)) {
+          const hint = problems.full ? "" : didYouMean(name, names) || knownText(names);
+          problems.add(severity, "unknown-parameter", where, `${reference} has no parameter "${name}".${hint}`);
+          continue;
+        }
+        const complaint = complaintAbout(name, value);
+        if (complaint !== undefined) problems.add(severity, "invalid-parameter", where, `The ${complaint}.`);
+      }
+    }
+  }
+  const missing = missingOf(given);
+  if (missing.length === 0) return;
+  const text = `${reference} needs ${missing.join(" and ")}, and nothing gives ${missing.length === 1 ? "it" : "them"}.`;
+  problems.add(severity, "missing-parameter", place, text);
+}
+
+function knownText(names: readonly string[]): string {
+  return names.length === 0 ? " It has none." : ` It has ${[...names].sort().join(", ")}.`;
+}

@@ -1,0 +1,164 @@
+// Blots secrets out of texts, also where somebody has written them otherwise: in an address, in a header of a request, in JSON.
+
+import { inspect } from "node:util";
+import { BLOT } from "../../model/secrets.ts";
+
+/** Shorter pieces of a Base64 text could be anything. */
+const SHORTEST_PIECE = 6;
+
+/** The characters of a Base64 text that say these bytes, whatever stands before and behind: a name and a colon, as a rule. */
+function base64Pieces(secret: string): string[] {
+  const bytes = Buffer.from(secret, "utf8");
+  return [0, 1, 2].map((before) => {
+    const text = Buffer.concat([Buffer.alloc(before), bytes])
+      .toString("base64")
+      .replace(/=+$/, "");
+    // The first characters are made of what stands before as well, and the last one of what follows.
+    const from = Math.ceil((before * 8) / 6);
+    const until = Math.floor(((before + bytes.length) * 8) / 6);
+    return text.slice(from, until);
+  });
+}
+
+/** As percent signs in an address; everything that has to be, and everything that can be. */
+function inAddress(secret: string): string[] {
+  const all = Buffer.from(secret, "utf8").toString("hex").replace(/../g, "%$&");
+  // Half a surrogate pair has no form in an address.
+  const usual = encodeURIComponent(secret.replace(/\p{Cs}/gu, "\ufffd"));
+  return [
+    usual,
+    usual.replaceAll("%20", "+"),
+    usual.replace(/%../g, (sign) => sign.toLowerCase()),
+    all,
+    all.toUpperCase(),
+  ];
+}
+
+/** Each part of a URL escapes other characters. A `#` begins a fragment, which a request leaves out. */
+function inUrlParts(secret: string): string[] {
+  const origin = "http://host/";
+  const url = new URL(origin);
+  url.password = secret;
+  const written = [origin, `${origin}?`].map((start) => new URL(start + secret).href.slice(start.length));
+  const forms = [url.password, new URLSearchParams({ "": secret }).toString().slice(1), ...written];
+  return [...forms, ...written.map((form) => form.replace(/#.*/, ""))].filter(
+    (form) => form.length >= Math.min(secret.length, SHORTEST_PIECE),
+  );
+}
+
+/** Between the single quotes of a shell script, which a message may quote again. */
+function inScript(secret: string): string[] {
+  const quoted = secret.replaceAll("'", "'\\''");
+  return [quoted, JSON.stringify(quoted).slice(1, -1)];
+}
+
+/** A longer secret is a file, such as a private key. Nobody puts that into an address, and all its forms would take twenty times its size. */
+const LONGEST_ENCODED = 4_096;
+
+/** As `console.log` prints it within an object. */
+function inspected(secret: string): string {
+  return inspect(secret, { breakLength: Number.POSITIVE_INFINITY }).slice(1, -1);
+}
+
+function formsOf(secret: string): string[] {
+  if (secret.length > LONGEST_ENCODED) return [secret, JSON.stringify(secret).slice(1, -1)];
+  const pieces = base64Pieces(secret).filter((piece) => piece.length >= SHORTEST_PIECE);
+  const forAddress = pieces.map((piece) => piece.replaceAll("+", "-").replaceAll("/", "_"));
+  const hexadecimal = Buffer.from(secret, "utf8").toString("hex");
+  const others = [
+    ...inAddress(secret),
+    ...inUrlParts(secret),
+    ...inScript(secret),
+    JSON.stringify(secret).slice(1, -1),
+    inspected(secret),
+    ...pieces,
+    ...forAddress,
+  ];
+  return [secret, ...others, ...(hexadecimal.length >= SHORTEST_PIECE ? [hexadecimal, hexadecimal.toUpperCase()] : [])];
+}
+
+/** A long form is looked for in pieces of this length. That bounds the work at each place of a text, and finds a truncated secret, too. */
+const PIECE = 32;
+/** The characters by which the pieces that may begin at a place are found. */
+const PREFIX = 4;
+
+function piecesOf(form: string): string[] {
+  if (form.length <= PIECE) return [form];
+  const starts = Array.from({ length: Math.floor(form.length / PIECE) }, (_, at) => at * PIECE);
+  return [...starts.map((start) => form.slice(start, start + PIECE)), form.slice(-PIECE)];
+}
+
+function prefixAt(text: string, at: number): number {
+  let hash = 0;
+  for (let next = at; next < at + PREFIX; next += 1) hash = (hash * 131 + text.charCodeAt(next)) & 0x3fff_ffff;
+  return hash;
+}
+
+/** Redacts a growing set of secrets, in a time that is linear in the text and independent of their number. */
+export class Redactor {
+  readonly #secrets = new Set<string>();
+  readonly #pieces = new Set<string>();
+  /** By prefix: a bit for each length that a piece with it has, the lowest for length 1. */
+  readonly #lengths = new Map<number, number>();
+  /** The same for pieces that are shorter than a prefix. */
+  #shortLengths = 0;
+
+  get size(): number {
+    return this.#secrets.size;
+  }
+
+  add(secret: string): void {
+    if (secret === "" || this.#secrets.has(secret)) return;
+    this.#secrets.add(secret);
+    // Output is logged line by line.
+    const lines = secret.split(/\r?\n/).filter((line) => line.length >= SHORTEST_PIECE);
+    for (const form of new Set([...formsOf(secret), ...lines]))
+      for (const piece of piecesOf(form)) this.#addPiece(piece);
+  }
+
+  #addPiece(piece: string): void {
+    this.#pieces.add(piece);
+    const bit = 1 << (piece.length - 1);
+    const prefix = prefixAt(piece, 0);
+    if (piece.length < PREFIX) this.#shortLengths |= bit;
+    else this.#lengths.set(prefix, (this.#lengths.get(prefix) ?? 0) | bit);
+  }
+
+  /** Secrets that touch or overlap become one blot. */
+  redact(text: string): string {
+    if (this.#pieces.size === 0) return text;
+    let redacted = "";
+    let blottedUntil = -1;
+    for (let at = 0; at < text.length; at += 1) {
+      const length = this.#longestAt(text, at);
+      if (length === 0) continue;
+      if (at > blottedUntil) redacted += text.slice(Math.max(0, blottedUntil), at) + BLOT;
+      blottedUntil = Math.max(blottedUntil, at + length);
+    }
+    return redacted + text.slice(Math.max(0, blottedUntil));
+  }
+
+  #longestAt(text: string, at: number): number {
+    let lengths = this.#shortLengths | (this.#lengths.get(prefixAt(text, at)) ?? 0);
+    while (lengths !== 0) {
+      const length = PIECE - Math.clz32(lengths);
+      if (at + length <= text.length && this.#pieces.has(text.slice(at, at + length))) return length;
+      lengths ^= 1 << (length - 1);
+    }
+    return 0;
+  }
+}
+
+const redactors = new WeakMap<readonly string[], Redactor>();
+
+/** The text without the secrets, in whatever form. */
+export function redact(text: string, secrets: readonly string[]): string {
+  if (text === "" || secrets.length === 0) return text;
+  let redactor = redactors.get(secrets);
+  if (redactor === undefined) {
+    redactor = new Redactor();
+    for (const secret of secrets) redactor.add(secret);
+    redactors.set(secrets, redactor);
+  }
+  return redactor.redact(text);
+}

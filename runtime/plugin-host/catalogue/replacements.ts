@@ -1,0 +1,94 @@
+// What to use instead of agents and fence devices of Pacemaker and Heartbeat that cannot run here.
+
+import { referenceOf } from "../../model/plugin-kinds.ts";
+
+/** By name: several names, separated by blanks, share one value. */
+function table(rows: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
+  return new Map(Object.entries(rows).flatMap(([names, value]) => names.split(" ").map((name) => [name, value])));
+}
+
+/** Agents of the release that do what an OCF agent does. */
+const OWN_AGENTS = table({
+  "ocf:heartbeat:IPaddr2 ocf:heartbeat:IPaddr ocf:heartbeat:IPsrcaddr": "ip-address",
+  "ocf:heartbeat:Filesystem": "filesystem",
+  "ocf:heartbeat:nginx": "nginx",
+  "ocf:heartbeat:redis": "redis",
+  "ocf:heartbeat:pgsql": "postgresql",
+  "ocf:pacemaker:ping": "ping",
+  "ocf:heartbeat:Dummy ocf:pacemaker:Dummy": "dummy",
+  "ocf:pacemaker:Stateful": "stateful",
+  "ocf:heartbeat:anything": "process",
+});
+
+/** Installed or not, these need what only a cluster of Pacemaker has. By type: vendors ship them under several providers. */
+const NEED_PACEMAKER = table({
+  "controld dlm o2cb clvm clvmd cmirrord lvmlockd":
+    "it needs the daemons of Corosync and Pacemaker. Nothing replaces it, so GFS2, OCFS2 and shared volume groups are not available. Use a file system on one node at a time",
+  ClusterMon: 'it follows the daemons of Pacemaker. Use an alert: "systole alert"',
+  pingd: `it is a daemon of Pacemaker. Use ${referenceOf("resource-agent", "ping")}`,
+  SystemHealth: "it needs daemons of Pacemaker. Use ocf:pacemaker:HealthSMART or another health agent",
+  "booth-site": 'booth grants tickets through Pacemaker. Grant them with "systole ticket grant"',
+  "azure-events azure-events-az":
+    'it needs tools that only Pacemaker has. Before planned maintenance, run "systole standby"',
+});
+
+const device = (name: string): string => `Use the fence device ${name}: "systole fence-device create ID ${name}".`;
+const WITH_DISK =
+  'Use the fence device watchdog with the same disk: "systole fence-device create watchdog watchdog --param disk=DISK".';
+
+/** The plugins of cluster-glue, without `external/`. */
+const FENCE_DEVICES = table({
+  sbd: `${WITH_DISK} Disable the daemon sbd first.`,
+  "ipmi ipmi-soft ipmilan": device("ipmi"),
+  "riloe ribcl drac3 drac5 dracmc-telnet ibmrsa ibmrsa-telnet": `${device("redfish")} For an older BMC, use ipmi.`,
+  "rackpdu apcmastersnmp apcmaster": `${device("pdu")} For a model that it does not know, use fence_apc_snmp or fence_apc.`,
+  "libvirt xen0 xen0-ha": device("libvirt"),
+  "vcenter vmware": device("fence_vmware_rest"),
+  "wti_nps wti_mpc": device("fence_wti"),
+  "ibmhmc hmchttp": device("fence_lpar"),
+  bladehpi: device("fence_bladecenter"),
+  ec2: device("fence_aws"),
+  gcpstonith: device("fence_gce"),
+  meatware: 'Delete it. To confirm by hand that a node is off, run "systole fence confirm NODE".',
+  suicide: device("watchdog"),
+  "ssh null kdumpcheck stonith-helper":
+    "It cannot prove that a node is off. Use a device that switches power, or watchdog.",
+});
+
+/** Why the agent cannot run even where it is installed, in sentences; undefined if nothing is known against it. */
+export function needsPacemaker({
+  class: agentClass,
+  provider,
+  type = "",
+}: Readonly<Record<string, string | undefined>>): string | undefined {
+  const known = type.replace(/\.service$/, "");
+  // Unlike the OCF agent, the service lvmlockd also works with sanlock.
+  if (agentClass === "stonith" || provider === "systole" || (known === "lvmlockd" && agentClass !== "ocf"))
+    return undefined;
+  const why = NEED_PACEMAKER.get(known);
+  const name = [agentClass, provider, type].filter((part) => part !== undefined).join(":");
+  return why === undefined ? undefined : `The agent ${name} cannot run here: ${why}.`;
+}
+
+/** What replaces an agent or a fence device that is not there, in sentences; undefined if nothing is known. */
+export function replacementOf(agent: string): string | undefined {
+  const own = OWN_AGENTS.get(agent);
+  if (own !== undefined) return `${referenceOf("resource-agent", own)} does the same.`;
+  const [, agentClass, type = ""] = /^([^:]*):(.*)$/s.exec(agent) ?? [];
+  switch (agentClass) {
+    case "stonith":
+      return type.startsWith("rhcs/")
+        ? device(`fence_${type.slice("rhcs/".length)}`)
+        : FENCE_DEVICES.get(type.replace(/^external\//, ""));
+    case "upstart":
+      return `Use systemd:${type}.`;
+    case "nagios":
+      return `Use ${referenceOf("resource-agent", "http-check")}, or the monitor of the service's own agent.`;
+    case "heartbeat":
+      return type === "drbddisk"
+        ? "Use a promotable clone of ocf:linbit:drbd."
+        : `Use ocf:heartbeat:${type} if it exists, or an init script.`;
+    default:
+      return undefined;
+  }
+}

@@ -1,0 +1,83 @@
+// Which parameters hold secrets: the agents say it. Of an agent that cannot be asked, every parameter could be one.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
+import { valueWithoutMarked } from "../../model/secret-marks.ts";
+import { BLOT, soundsSecret } from "../../model/secrets.ts";
+import { pacer } from "../../os/turns.ts";
+import type { ArbiterSetting } from "../types.ts";
+import type { Manifest } from "./manifest.ts";
+import { describeParameters } from "./parameters.ts";
+import type { AgentLookup, Lookup } from "./use-check.ts";
+
+/** Who knows the agents. */
+export interface AgentSources {
+  readonly lookup: Lookup;
+  readonly installed: AgentLookup;
+}
+
+/** The elements that name an agent. */
+const USERS: ReadonlySet<string> = new Set(["primitive", "template", "alert"]);
+
+/** Names of all secret parameters that the agents, devices and alerts of this configuration have. */
+export async function secretNames(configuration: Element, sources: AgentSources): Promise<ReadonlySet<string>> {
+  const names = new Set<string>();
+  const asked = new Map<string, Promise<readonly string[] | undefined>>();
+  const pace = pacer(Number.POSITIVE_INFINITY);
+  let hidesAll = false;
+  const look = async (each: Element): Promise<void> => {
+    await pace();
+    if (!USERS.has(each.name)) {
+      for (const child of each.children) if (child.children.length > 0 || USERS.has(child.name)) await look(child);
+      return;
+    }
+    const agent = JSON.stringify([each.attributes["class"], each.attributes["provider"], each.attributes["type"]]);
+    const key = each.name === "alert" ? `alert ${each.attributes["path"]}` : agent;
+    if (!asked.has(key)) asked.set(key, secretsOf(each, sources));
+    const declared = await asked.get(key);
+    hidesAll ||= declared === undefined && isShared(each);
+    for (const name of declared ?? parameterNames(each)) names.add(name);
+  };
+  await look(configuration);
+  if (hidesAll) for (const name of parameterNames(configuration)) names.add(name);
+  return names;
+}
+
+/** Undefined when the agent cannot be asked. */
+async function secretsOf(user: Element, sources: AgentSources): Promise<readonly string[] | undefined> {
+  for (const kind of SANDBOXED_KINDS) {
+    const name = KINDS[kind].usedBy(user);
+    if (name !== undefined) return secretsIn(await sources.lookup({ kind, name }));
+  }
+  const { class: agentClass, provider, type } = user.attributes;
+  if (agentClass !== "ocf" || provider === undefined || type === undefined) return [];
+  const metadata = await sources.installed({ provider, type });
+  // Few agents say more than their names do, so what is missing here takes nothing away.
+  return typeof metadata === "string" ? [] : metadata.parameters.flatMap(({ name, secret }) => (secret ? [name] : []));
+}
+
+function secretsIn(manifest: Manifest | string): readonly string[] | undefined {
+  if (typeof manifest === "string") return undefined;
+  return describeParameters(manifest.parameters).flatMap(({ name, type }) => (type === "secret" ? [name] : []));
+}
+
+/** Whether parameters of the same agent can stand elsewhere. */
+function isShared({ name, attributes, children }: Element): boolean {
+  return name === "template" || attributes["id-ref"] !== undefined || children.some(isShared);
+}
+
+function parameterNames({ name, children }: Element): string[] {
+  if (name === "instance_attributes") return children.map(({ attributes }) => attributes["name"] ?? "");
+  return children.flatMap(parameterNames);
+}
+
+/** The arbiter of a node's own configuration without its secrets. */
+export async function shownArbiter(setting: ArbiterSetting, { lookup }: AgentSources): Promise<ArbiterSetting> {
+  const { plugin, parameters } = setting;
+  const secrets = secretsIn(await lookup({ kind: "arbiter", name: plugin })) ?? Object.keys(parameters);
+  const shown = Object.entries(parameters).map(([name, value]) => [
+    name,
+    secrets.includes(name) || soundsSecret(name) ? BLOT : valueWithoutMarked(value),
+  ]);
+  return { plugin, parameters: Object.fromEntries(shown) };
+}

@@ -1,0 +1,266 @@
+// Whether a configuration can run with the plugins that are here: before it is applied, because a resource whose parameter is
+// misspelt is stopped everywhere and started nowhere.
+
+import type { AgentMetadata } from "../../compat/agent-metadata.ts";
+import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { serviceNameProblem } from "../../model/agent-names.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { parametersByNode } from "../../model/cib/node-attributes.ts";
+import { agentOf, readParameters, readResource } from "../../model/cib/resources.ts";
+import { clonedIn, cloneMetaProblem, exclusiveProblem } from "../../model/clone-needs.ts";
+import { didYouMean } from "../../model/nearest.ts";
+import { isFenceAgent, KINDS, referenceOf, SANDBOXED_KINDS, type SandboxedKind } from "../../model/plugin-kinds.ts";
+import { type Place, type Problem, Problems } from "../../model/validate/problem.ts";
+import { type Found, foundNamed, surveyConfiguration } from "../../model/validate/structure.ts";
+import { WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import { pacer } from "../../os/turns.ts";
+import type { OcfName } from "../classes/installed-ocf-agents.ts";
+import type { PluginReference } from "../types.ts";
+import { agentParameterComplaint } from "./agent-schema.ts";
+import { checkFenceAgents, type FenceAgentLookup } from "./fence-agent-check.ts";
+import type { Manifest } from "./manifest.ts";
+import { type Checking, checkParameters, ownersOf, type Used } from "./parameter-check.ts";
+import { missingParameters, parameterComplaint } from "./parameters.ts";
+import { needsPacemaker, replacementOf } from "./replacements.ts";
+
+/** What a plugin says of itself, or why there is none, in a sentence. */
+export type Lookup = (reference: PluginReference) => Promise<Manifest | string>;
+
+/** What an OCF agent that is installed here says of itself, or why it cannot run, in a sentence. */
+export type AgentLookup = (agent: OcfName) => Promise<AgentMetadata | string>;
+
+/** What every agent has, whatever it says of itself, and what Pacemaker's configurations name besides. */
+const OPERATIONS = ["start", "stop", "monitor", "validate-all", "meta-data", "notify", "reload", "reload-agent"];
+const OF_GROUPS = ["promote", "demote", "migrate_to", "migrate_from"];
+
+const REMOTE = "ocf:pacemaker:remote";
+
+/** Elements that are read and planned with, and then nobody does them; and how bad that is. */
+const NOT_DONE: Readonly<Record<string, readonly [severity: Problem["severity"], text: string]>> = {
+  bundle: ["error", "Bundles cannot run here: no container is started. Run its service as an ordinary resource."],
+  acls: [
+    "warning",
+    'ACLs are not obeyed here. Put users into the group "systole" to let them read everything, or "systole-admin" to let them change everything (docs/access.md).',
+  ],
+};
+
+const REMOTE_TEXT = "Remote nodes cannot be used here: nothing connects to them.";
+const GUEST_TEXT =
+  "Guest nodes cannot be used here: nothing connects to them. Without the meta attribute remote-node, this is an ordinary resource.";
+
+/** All agents, devices, parameters and operations of a <configuration> that cannot run. */
+export async function checkUse(
+  configuration: Element,
+  lookup: Lookup,
+  installed: AgentLookup = async () => "It is not known which agents are installed here.",
+  fenceAgents: FenceAgentLookup = async () => "It is not known which fence agents are installed here.",
+): Promise<Problem[]> {
+  const problems = new Problems();
+  const above = { parent: undefined, name: "cib", id: undefined };
+  const survey = surveyConfiguration(configuration, above, new Problems("errors"));
+  const cib = { name: "cib", attributes: { "validate-with": "none" }, children: [configuration] };
+  const pace = pacer();
+  const checking = { survey, problems, pace };
+  for (const [name, [severity, text]] of Object.entries(NOT_DONE)) {
+    for (const { element, place } of foundNamed(survey, name)) {
+      if (element.children.length > 0) problems.add(severity, "not-done", place, text);
+    }
+  }
+  for (const found of foundNamed(survey, "primitive")) {
+    await pace();
+    await checkPrimitive(found, cib, { lookup, installed }, checking);
+  }
+  await checkFenceAgents(cib, fenceAgents, checking);
+  for (const { element, place } of foundNamed(survey, "alert")) {
+    await pace();
+    const name = KINDS.alert.usedBy(element);
+    const manifest = name === undefined ? undefined : await lookup({ kind: "alert", name });
+    if (typeof manifest === "string") problems.add("warning", "plugin-missing", place, manifest);
+  }
+  return problems.list();
+}
+
+async function checkPrimitive(
+  found: Found,
+  cib: Element,
+  { lookup, installed }: { readonly lookup: Lookup; readonly installed: AgentLookup },
+  checking: Checking,
+): Promise<void> {
+  const { survey, problems } = checking;
+  const { element, place } = found;
+  const resource = readResource(configurationAt(cib, momentNow()), element);
+  const template = survey.byId.get(element.attributes["template"] ?? "")?.element;
+  const whole: Element = { ...element, attributes: { ...template?.attributes, ...element.attributes } };
+  const agent = agentOf(resource);
+  const owners = ownersOf(found, template, survey);
+  if (agent === REMOTE) {
+    problems.add("error", "not-done", found.place, REMOTE_TEXT);
+    return;
+  }
+  if (resource.meta.has("remote-node")) problems.add("error", "not-done", found.place, GUEST_TEXT);
+  const obstacle = needsPacemaker(whole.attributes);
+  if (obstacle !== undefined) {
+    problems.add("warning", "agent-unsupported", place, obstacle);
+    return;
+  }
+  const kind = SANDBOXED_KINDS.find((one) => KINDS[one].usedBy(whole) !== undefined);
+  if (kind === undefined) {
+    // The nodes do its work themselves.
+    if (whole.attributes["type"] === WATCHDOG) {
+      checkWatchdog(found, cib, problems);
+      return;
+    }
+    // See checkFenceAgents.
+    if (whole.attributes["class"] === "stonith" && isFenceAgent(whole.attributes["type"] ?? "")) return;
+    const { class: agentClass, provider, type = "" } = whole.attributes;
+    // Which services its system has, only each node knows.
+    if (["systemd", "lsb", "service"].includes(agentClass ?? "")) {
+      const objection = serviceNameProblem(whole.attributes);
+      if (objection !== undefined) problems.add("error", "service-name", place, objection);
+      return;
+    }
+    if (agentClass === "ocf" && provider !== undefined) {
+      await checkInstalled(found, owners, { agent, metadata: await installed({ provider, type }) }, checking);
+      return;
+    }
+    const isOurs = agentClass === "stonith" && /^[a-z0-9-]+$/.test(type);
+    const ours = isOurs ? await lookup({ kind: "fence-device", name: type }) : "";
+    const next = typeof ours === "string" ? undefined : `Write type="systole:${ours.name}".`;
+    problems.add("warning", "agent-unsupported", place, foreignText(agent, next));
+    return;
+  }
+  const name = KINDS[kind].usedBy(whole) ?? "";
+  const manifest = await lookup({ kind, name });
+  if (typeof manifest === "string") {
+    problems.add("warning", "plugin-missing", place, manifest);
+    return;
+  }
+  await checkParameters(found, owners, usedPlugin(kind, manifest), checking);
+  if (kind !== "resource-agent") return;
+  for (const owner of owners) await checkOperations(owner, agent, checking);
+  checkClone(found, cib, manifest, problems);
+}
+
+function checkWatchdog({ element, place }: Found, cib: Element, problems: Problems): void {
+  const objection = watchdogUse(cib, momentNow())?.objection;
+  if (objection !== undefined) problems.add("warning", "watchdog-unusable", place, objection);
+  for (const set of childrenNamed(element, "instance_attributes")) {
+    for (const { attributes } of childrenNamed(set, "nvpair")) {
+      const { name = "", id } = attributes;
+      if (name === "disk" || name.startsWith("pcmk_")) continue;
+      const where: Place = {
+        parent: { parent: place, name: set.name, id: set.attributes["id"] },
+        name: "nvpair",
+        id,
+      };
+      problems.add("error", "unknown-parameter", where, `${WATCHDOG} has no parameter "${name}". It has disk.`);
+    }
+  }
+}
+
+/** Missing meta attributes are a warning, because configurations from before the agent declared them must still apply. */
+function checkClone({ element, place }: Found, cib: Element, manifest: Manifest, problems: Problems): void {
+  const { cloneMeta, exclusive } = manifest;
+  if (cloneMeta === undefined && exclusive === undefined) return;
+  const moment = momentNow();
+  const configuration = configurationAt(cib, moment);
+  const cloned = clonedIn(configuration).get(element.attributes["id"] ?? "");
+  if (cloned === undefined) return;
+  const lacking = cloneMetaProblem(cloned, cloneMeta);
+  if (lacking !== undefined) problems.add("warning", "clone-meta", place, lacking);
+  if (exclusive === undefined) return;
+  const defaults = Object.entries(manifest.parameters.properties).flatMap(([name, schema]) =>
+    "default" in schema ? [[name, String(schema.default)] as const] : [],
+  );
+  const byNode = [...(parametersByNode(cib, moment, cloned.primitive)?.values() ?? [])];
+  const written = byNode.length > 0 ? byNode : [readParameters(cloned.primitive, configuration.input)];
+  const refusal = exclusiveProblem(
+    cloned,
+    exclusive,
+    written.map((values) => new Map([...defaults, ...values])),
+  );
+  if (refusal !== undefined) problems.add("error", "exclusive-cloned", place, refusal);
+}
+
+/**
+ * An agent that others have written. It may do without what it calls required, and ignores what it does not know: a configuration that
+ * worked with it goes on working, so all of this is a warning.
+ */
+async function checkInstalled(
+  found: Found,
+  owners: readonly Found[],
+  { agent, metadata }: { readonly agent: string; readonly metadata: AgentMetadata | string },
+  checking: Checking,
+): Promise<void> {
+  if (typeof metadata === "string") {
+    checking.problems.add(
+      "warning",
+      "plugin-missing",
+      found.place,
+      `${metadata} ${replacementOf(agent) ?? ""}`.trimEnd(),
+    );
+    return;
+  }
+  const { parameters, actions } = metadata;
+  // It does not say what it is.
+  if (parameters.length === 0 && actions.length === 0) return;
+  const used: Used = {
+    reference: agent,
+    severity: "warning",
+    names: parameters.map(({ name }) => name),
+    // Every script that uses the usual helpers knows these.
+    isOther: (name) => name.startsWith("trace_") || name.startsWith("OCF_"),
+    complaint: (name, value) => {
+      const parameter = parameters.find((one) => one.name === name);
+      return parameter && agentParameterComplaint(parameter, value);
+    },
+    missing: (given) =>
+      parameters.filter((one) => one.required && !one.default && !given.has(one.name)).map(({ name }) => name),
+  };
+  await checkParameters(found, owners, used, checking);
+  const own = actions.map(({ name }) => name);
+  for (const owner of owners) await checkOperations(owner, agent, checking, own);
+}
+
+function foreignText(agent: string, hint: string | undefined): string {
+  const next = hint ?? replacementOf(agent) ?? '"systole plugin list" shows what there is.';
+  const kind = agent.startsWith("stonith:") ? "fence device" : "agent";
+  return `The ${kind} ${agent} cannot run here: there is no plugin for it. ${next}`;
+}
+
+function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): Used {
+  return {
+    reference: referenceOf(kind, own),
+    severity: "error",
+    names: Object.keys(parameters.properties),
+    isOther: (name) => kind === "fence-device" && (name.startsWith("pcmk_") || name === "priority"),
+    complaint: (name, value) => parameterComplaint(parameters, name, value),
+    missing: (given) => missingParameters(parameters, given),
+  };
+}
+
+/** One that nobody knows fails at its first run, and the resource with it. `own`: what an agent of others has besides. */
+async function checkOperations(
+  { element, place }: Found,
+  agent: string,
+  { problems, pace }: Checking,
+  own?: readonly string[],
+): Promise<void> {
+  const known = [...new Set([...OPERATIONS, ...OF_GROUPS, ...(own ?? [])])];
+  for (const section of childrenNamed(element, "operations")) {
+    for (const operation of childrenNamed(section, "op")) {
+      await pace();
+      const { name = "", id } = operation.attributes;
+      if (name === "" || known.includes(name)) continue;
+      const where = { parent: { parent: place, name: "operations", id: section.attributes["id"] }, name: "op", id };
+      const hint = problems.full ? "" : didYouMean(name, known) || ` There are ${known.join(", ")}.`;
+      problems.add(
+        own === undefined ? "error" : "warning",
+        "unknown-operation",
+        where,
+        `${agent} has no operation "${name}".${hint}`,
+      );
+    }
+  }
+}

@@ -1,0 +1,125 @@
+// Alert agents of Pacemaker: programs that are told of an alert by variables of their environment, the instance attributes among them under
+// their own names. They get no argument, and run as a user without rights where this node may choose one.
+// Source of the variables: Pacemaker Administration, "Alert Agents".
+
+import { readFile } from "node:fs/promises";
+import { type Alert, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
+import { given } from "../../kernel/objects.ts";
+import { type RunSurroundings, runCommand } from "../../os/programs/run.ts";
+import type { AlertSink } from "../../services/calls.ts";
+import { statusNumber } from "../../services/executor/history.ts";
+import { allowedProgram } from "./allowed-programs.ts";
+
+/** How programs are run on this node. */
+export interface AlertPrograms {
+  readonly folders: readonly string[];
+  /** Of Systole. */
+  readonly version: string;
+  /** Whom they run as where there is no user of Pacemaker. */
+  readonly nobody: number;
+}
+
+/** As whom Pacemaker runs them. */
+const PACEMAKER_USER = "hacluster";
+const PASSWD = "/etc/passwd";
+
+const EXIT_WORDS: Readonly<Record<number, string>> = {
+  0: "ok",
+  [OCF_EXIT_CODES.generic]: "error",
+  [OCF_EXIT_CODES.arguments]: "invalid parameter",
+  [OCF_EXIT_CODES.unimplemented]: "unimplemented",
+  [OCF_EXIT_CODES.privileges]: "insufficient privileges",
+  [OCF_EXIT_CODES["not-installed"]]: "not installed",
+  [OCF_EXIT_CODES["not-configured"]]: "not configured",
+  7: "not running",
+  8: "promoted",
+  9: "failed in promoted role",
+  190: "degraded",
+  191: "degraded while promoted",
+};
+
+const STATUS_WORDS = { timeout: "Timed Out", error: "Error", "not-installed": "Not installed" } as const;
+
+/** What each kind of alert says besides. */
+function factsOf(alert: Alert): Record<string, string> {
+  switch (alert.kind) {
+    case "node":
+      return { node: alert.node, nodeid: `${alert.nodeId}`, desc: alert.state };
+    case "fencing": {
+      const by = alert.by === undefined ? "" : ` by ${alert.by}`;
+      const desc = `Operation ${alert.action} of ${alert.node}${by} for systole@${alert.sender}: ${alert.ok ? "OK" : alert.reason}`;
+      return { node: alert.node, task: alert.action, desc, rc: alert.ok ? "0" : "1" };
+    }
+    case "resource": {
+      const { status, rc } = alert;
+      return {
+        node: alert.node,
+        rsc: alert.resource,
+        task: alert.operation,
+        interval: `${alert.intervalMs}`,
+        rc: `${rc}`,
+        target_rc: `${alert.targetRc}`,
+        status: `${statusNumber(status)}`,
+        exec_time: `${Math.round(alert.execTimeMs)}`,
+        desc:
+          alert.degraded === true ? alert.text : status === "done" ? (EXIT_WORDS[rc] ?? `${rc}`) : STATUS_WORDS[status],
+      };
+    }
+    case "attribute":
+      return {
+        node: alert.node,
+        nodeid: `${alert.nodeId}`,
+        attribute_name: alert.name,
+        attribute_value: alert.value ?? "",
+      };
+    case "dropped":
+      return { desc: alert.text };
+  }
+}
+
+/** The facts of an alert as Pacemaker's alert agents know them. */
+function alertVariables(alert: Alert, version: string): Readonly<Record<string, string>> {
+  const { kind, sequence, timestamp, epochMs, recipient } = alert;
+  const facts = {
+    kind,
+    version,
+    node_sequence: `${sequence}`,
+    timestamp,
+    timestamp_epoch: `${Math.floor(epochMs / 1000)}`,
+    timestamp_usec: `${epochMs % 1000}`.padStart(3, "0").padEnd(6, "0"),
+    // Set also where there is none: scripts look at it with `set -u`.
+    recipient: recipient ?? "",
+    ...factsOf(alert),
+  };
+  return Object.fromEntries(Object.entries(facts).map(([name, value]) => [`CRM_alert_${name}`, asVariable(value)]));
+}
+
+/** A variable ends at a zero byte. */
+function asVariable(text: string): string {
+  return text.replaceAll("\0", "\ufffd");
+}
+
+/** Runs the program for an alert; without one, only looks whether it could be. Rejects with what is wrong. */
+export async function runAlertProgram(
+  { id, path, parameters }: AlertSink,
+  alert: Alert | undefined,
+  { folders, nobody, version }: AlertPrograms,
+  around: RunSurroundings,
+): Promise<void> {
+  const text = `Programs for alerts come from ${folders.join(", ") || "nowhere"} ("alertFolders" in this node's configuration); plugins are written systole:NAME.`;
+  const program = await allowedProgram({ subject: id, path, settings: parameters }, { folders, text });
+  if (alert === undefined) return;
+  const user = await unprivileged(nobody);
+  const env = { HOME: "/", ...parameters, ...alertVariables(alert, version) };
+  await runCommand(program, [], { env }, { ...around, ...given({ user }) });
+}
+
+/** Pacemaker's own user, or nobody; undefined where this node is no root and can be nobody else. */
+async function unprivileged(nobody: number): Promise<{ uid: number; gid: number } | undefined> {
+  if (process.getuid?.() !== 0) return undefined;
+  const users = await readFile(PASSWD, "utf8").catch(() => "");
+  const line = users.split("\n").find((one) => one.startsWith(`${PACEMAKER_USER}:`));
+  const [, , uid, gid] = line?.split(":") ?? [];
+  const known = { uid: Number(uid), gid: Number(gid) };
+  return known.uid > 0 && known.gid > 0 ? known : { uid: nobody, gid: nobody };
+}

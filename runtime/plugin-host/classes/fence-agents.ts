@@ -1,0 +1,164 @@
+// Performs DeviceCalls of `stonith:fence_NAME`: runs the fence agent of that name that is installed on this node, as Pacemaker does.
+// It hears its options on stdin and answers with its exit code.
+//
+// Some agents switch no power but cut nodes off from their storage. A false "off" of theirs could come about in one more way: the storage has forgotten
+// who may use it, so everybody reads as cut off, and everybody may write. So their word counts only if this node, which asks, reads itself as let in.
+// Source: fence-agents, FenceAgentAPI.md; Pacemaker Explained, "Fencing".
+
+import { AgentError, type RunResult } from "../../../sdk/mod.ts";
+import { agentRefusal, plugArgument, switchesOutlets } from "../../model/fence-agents.ts";
+import { oneLine } from "../../model/one-line.ts";
+import { soundsSecret } from "../../model/secrets.ts";
+import { type RunSurroundings, runCommand } from "../../os/programs/run.ts";
+import type { DeviceCall, DeviceOutcome, OffTiming } from "../../services/calls.ts";
+import { canFence, PROVIDES, targetName, UNFENCING } from "../../services/fencer/devices.ts";
+import type { CallPlan } from "../calls/calls.ts";
+import { devicePlan } from "../calls/devices.ts";
+import { redact } from "../catalogue/redact.ts";
+import { resolveSecrets } from "../catalogue/secret-references.ts";
+import { endingWithHost } from "../sandbox/rights.ts";
+import { cutsOff, type FenceAgent, InstalledFenceAgents, objectionTo } from "./installed-fence-agents.ts";
+
+/** Of the cluster, not of the agent. */
+const NOT_TOLD = /^(pcmk_.*|priority|provides|stonith-timeout|action)$/;
+const IS_OFF = 2;
+
+/** The same as the bundled devices for outlets declare. */
+const OUTLET_TIMING: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
+
+/** Runs the fence agents in these folders. */
+export class FenceAgents {
+  readonly installed: InstalledFenceAgents;
+  readonly #nodeName: string;
+  /** Devices, by id, that have let this node in to its storage. */
+  readonly #letIn = new Set<string>();
+
+  /** `nodeName`: of this node. */
+  constructor(folders: readonly string[], nodeName: string) {
+    this.installed = new InstalledFenceAgents(folders);
+    this.#nodeName = nodeName;
+  }
+
+  /** Whether the agent switches no power and cuts nodes off from their storage. Rejects if it cannot be asked. */
+  async cutsOff(type: string, around: RunSurroundings): Promise<boolean> {
+    return cutsOff(await this.#usable({ id: type, type, parameters: {} }, around));
+  }
+
+  plan(call: DeviceCall, childEnvironment: RunSurroundings["childEnvironment"]): CallPlan<DeviceOutcome> {
+    return devicePlan(call, ({ signal }) => this.#perform(call, { signal, childEnvironment }));
+  }
+
+  async #perform(call: DeviceCall, around: RunSurroundings): Promise<DeviceOutcome> {
+    const { device: configured, verb, target } = call;
+    // No agent knows which machine it switches.
+    if (verb === "identity") return { outcome: "identity" };
+    const { given, secrets } = resolveSecrets(configured.parameters, configured.id);
+    const device = { ...configured, parameters: given };
+    const agent = await this.#usable(device, around);
+    const isCutting = cutsOff(agent);
+    if (isCutting && verb !== "check") mustBeKnownToCut(device);
+    // Such an agent has nothing to check before. The device is started anew when it has let this node in.
+    if (isCutting && verb === "check" && !this.#letIn.has(device.id)) return { outcome: "done" };
+    const action = actionOf(call);
+    // An "on" that outlives a crash of this node could undo a later fence, such as the one for that crash.
+    const prefix = verb === "setPower" && call.want === "on" ? await endingWithHost() : [];
+    const [program = agent.path, ...args] = [...prefix, agent.path];
+    const ask = (plug: string | undefined): Promise<RunResult> => {
+      const options = { ...optionsOf(device.parameters, plug, agent), action };
+      return runCommand(program, args, { input: linesOf(device.id, options), allowFailure: true }, around);
+    };
+    const result = await ask(target);
+    const failed = (): DeviceOutcome => ({ outcome: "error", reason: complaint(device, action, result, secrets) });
+    if (verb === "setPower" && call.want === "on" && result.code === 0) this.#letIn.add(device.id);
+    if (verb !== "power")
+      return result.code === 0 || (verb === "check" && isOff(result)) ? { outcome: "done" } : failed();
+    if (result.code === 0) return { outcome: "power", power: "on" };
+    if (!isOff(result)) return failed();
+    if (switchesOutlets(device.type)) return { outcome: "power", power: "off", timing: OUTLET_TIMING };
+    if (!isCutting) return { outcome: "power", power: "off" };
+    const own = this.#ownPlug(device);
+    if (own === target || (own !== undefined && (await ask(own)).code === 0)) return { outcome: "power", power: "off" };
+    const reason = `${device.id} says that ${target} is cut off from its storage, but not that ${this.#nodeName}, which asks, is let in. So this proves nothing: perhaps the storage has forgotten who may use it.`;
+    return { outcome: "error", reason };
+  }
+
+  /** What the device calls this node; undefined if it is not there for this node. */
+  #ownPlug({ parameters: settings }: DeviceCall["device"]): string | undefined {
+    return canFence({ settings }, this.#nodeName) ? targetName({ settings }, this.#nodeName) : undefined;
+  }
+
+  /** Rejects with an AgentError if the agent cannot be used. */
+  async #usable({ id, type, parameters }: DeviceCall["device"], around: RunSurroundings): Promise<FenceAgent> {
+    const refusal = agentRefusal(type);
+    if (refusal !== undefined) throw new AgentError("unimplemented", refusal);
+    const agent = await this.installed.load(id, type, around.childEnvironment);
+    const objection = objectionTo(agent, parameters["pcmk_status_action"]);
+    if (objection !== undefined) throw new AgentError("unimplemented", objection);
+    return agent;
+  }
+}
+
+/** The fencer must know it: it treats who was only cut off in another way than who has no power. */
+function mustBeKnownToCut({ id, type, parameters }: DeviceCall["device"]): void {
+  if (parameters[PROVIDES] === UNFENCING) return;
+  const reason = `${id}: ${type} switches no power. It cuts nodes off from their storage, and the configuration must say so: systole resource update ${id} --meta ${PROVIDES}=${UNFENCING}`;
+  throw new AgentError("not-configured", reason);
+}
+
+/** What becomes of `pcmk_off_action` and the like, the fencer has decided. */
+function actionOf({ device, verb, want = "off" }: DeviceCall): string {
+  if (verb === "setPower") return want;
+  const usual = verb === "power" ? "status" : "monitor";
+  return device.parameters[`pcmk_${usual}_action`] ?? usual;
+}
+
+/**
+ * An interpreter that cannot read its script ends with 2 as well, and the services of a running node would start elsewhere. So the word is
+ * wanted, too.
+ */
+function isOff({ code, stdout }: RunResult): boolean {
+  return code === IS_OFF && /\boff\b/i.test(stdout);
+}
+
+/** The plug goes where `pcmk_host_argument` says, or where the agent takes it, unless it is configured there. */
+function optionsOf(
+  parameters: Readonly<Record<string, string>>,
+  target: string | undefined,
+  { metadata }: FenceAgent,
+): Record<string, string> {
+  const options = Object.fromEntries(Object.entries(parameters).filter(([name]) => !NOT_TOLD.test(name)));
+  if (target === undefined) return options;
+  const declared = metadata.parameters.map(({ name }) => name);
+  const argument = plugArgument(parameters, declared);
+  if (argument === undefined) return { ...options, nodename: target };
+  // One line only for the plug: of two, the later one would win.
+  const others = Object.entries(options).filter(([name]) => !argument.aliases.includes(name));
+  const plug = (argument.isFixed ? options[argument.name] : undefined) ?? target;
+  return { ...Object.fromEntries(others), nodename: target, [argument.name]: plug };
+}
+
+function linesOf(id: string, options: Readonly<Record<string, string>>): string {
+  return Object.entries(options)
+    .map(([name, value]) => {
+      if (/[\r\n]/.test(name + value))
+        throw new AgentError(
+          "arguments",
+          `${id}: the parameter ${oneLine(name)} has a line break, which a fence agent cannot read.`,
+        );
+      return `${name}=${value}\n`;
+    })
+    .join("");
+}
+
+function complaint(
+  { type, parameters }: DeviceCall["device"],
+  action: string,
+  { code, stderr, stdout }: RunResult,
+  referred: readonly string[],
+): string {
+  const secrets = Object.entries(parameters).flatMap(([name, value]) =>
+    soundsSecret(name) && value !== "" ? [value] : [],
+  );
+  const said = oneLine(redact(stderr.trim() || stdout.trim(), [...secrets, ...referred]), 300);
+  return `${type} failed at "${action}" with exit code ${code}${said === "" ? " and said nothing" : `: ${said}`}`;
+}

@@ -1,0 +1,110 @@
+// The fence agents that are installed on this machine, such as /usr/sbin/fence_ipmilan: where they are, their metadata, and which of them
+// cannot prove a fence.
+
+import { existsSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { AgentError } from "../../../sdk/errors.ts";
+import { type AgentMetadata, readAgentMetadata } from "../../compat/agent-metadata.ts";
+import { agentRefusal, SBD_REFUSAL } from "../../model/fence-agents.ts";
+import { isFenceAgent } from "../../model/plugin-kinds.ts";
+import { withDeadline } from "../../os/deadline.ts";
+import { errorText } from "../../os/errors.ts";
+import { type RunSurroundings, runCommand } from "../../os/programs/run.ts";
+import { allowedProgram } from "./allowed-programs.ts";
+
+/** Agents for clouds load large libraries first. */
+const METADATA_TIMEOUT_MS = 20_000;
+
+/** Tools and daemons with the name of an agent. They ignore stdin, so a request for metadata would start them. */
+const NO_AGENTS: ReadonlySet<string> = new Set([
+  "fence_ack_manual",
+  "fence_kdump_send",
+  "fence_sanlockd",
+  "fence_virtd",
+]);
+
+/** An installed fence agent. */
+export interface FenceAgent {
+  readonly type: string;
+  /** Not the path behind a link: an agent can have several names, and each of them its own defaults. */
+  readonly path: string;
+  readonly metadata: AgentMetadata;
+}
+
+/** Finds fence agents, and caches their metadata until their file changes. */
+export class InstalledFenceAgents {
+  readonly #folders: readonly string[];
+  /** By path and time of the last change. */
+  readonly #metadata = new Map<string, Promise<AgentMetadata>>();
+
+  constructor(folders: readonly string[]) {
+    this.#folders = folders;
+  }
+
+  /** Rejects with an AgentError if it is missing, may not run, or has no metadata. `subject` begins the message. */
+  async load(subject: string, type: string, environment: RunSurroundings["childEnvironment"]): Promise<FenceAgent> {
+    if (!isFenceAgent(type) || NO_AGENTS.has(type))
+      throw new AgentError("unimplemented", `${type} is not a fence agent. Choose another type.`);
+    const path = this.#folders.map((folder) => join(folder, type)).find((one) => existsSync(one));
+    const text = `Fence agents come from ${this.#folders.join(", ") || "nowhere"} ("fenceFolders" in this node's configuration).`;
+    if (path === undefined) {
+      const begin = subject === type ? "The" : `${subject}: the`;
+      const reason = `${begin} fence agent ${type} is not installed on this node. Install the package that has it. ${text}`;
+      throw new AgentError("not-installed", reason);
+    }
+    await allowedProgram({ subject, path, settings: {} }, { folders: this.#folders, text });
+    const key = `${path} ${statSync(path).mtimeMs}`;
+    let metadata = this.#metadata.get(key);
+    if (metadata === undefined) {
+      metadata = readMetadata(type, path, environment);
+      this.#metadata.set(key, metadata);
+      // A failure may pass, and the next fence needs the agent.
+      metadata.catch(() => this.#metadata.delete(key));
+    }
+    return { type, path, metadata: await metadata };
+  }
+
+  /** The agent, or why it cannot be asked, in a sentence. Never rejects. */
+  look(type: string, environment: RunSurroundings["childEnvironment"] = {}): Promise<FenceAgent | string> {
+    return this.load(type, type, environment).catch(errorText);
+  }
+}
+
+async function readMetadata(
+  type: string,
+  path: string,
+  childEnvironment: RunSurroundings["childEnvironment"],
+): Promise<AgentMetadata> {
+  const { stdout } = await withDeadline(METADATA_TIMEOUT_MS, (signal) =>
+    runCommand(path, [], { input: "action=metadata\n" }, { signal, childEnvironment }),
+  ).catch((cause: unknown) => {
+    throw new AgentError("generic", `The metadata of ${type} cannot be read: ${errorText(cause)}`, { cause });
+  });
+  const metadata = readAgentMetadata(stdout);
+  if (metadata !== undefined) return metadata;
+  throw new AgentError("unimplemented", `${path} prints no metadata, so it is not a fence agent. Choose another type.`);
+}
+
+/** Whether the agent switches no power, and cuts nodes off from their storage instead. */
+export function cutsOff({ metadata }: FenceAgent): boolean {
+  return !metadata.actions.some(({ name }) => name === "reboot");
+}
+
+/** Why the agent cannot prove a fence, in sentences; undefined if it can. `statusAction`: `pcmk_status_action` of the device. */
+export function objectionTo(agent: FenceAgent, statusAction = "status"): string | undefined {
+  const { type, metadata } = agent;
+  // The second is fence_sbd under another name.
+  const refusal = agentRefusal(type) ?? (metadata.parameters.some(isSbdPath) ? SBD_REFUSAL : undefined);
+  if (refusal !== undefined) return refusal;
+  const actions = metadata.actions.map(({ name }) => name);
+  // Metadata of a hand-written agent that names only "reboot" is a stub, not a list of what is missing.
+  if (!cutsOff(agent) && actions.length === 1) return undefined;
+  // Without "on", a node that was cut off would never come back.
+  const needed = cutsOff(agent) ? ["off", "on", statusAction] : ["off", statusAction];
+  const missing = needed.filter((name) => !actions.includes(name)).join(" or ");
+  if (missing === "") return undefined;
+  const what = cutsOff(agent) ? "does not switch power, and has" : "has";
+  return `The fence agent ${type} ${what} no action ${missing}, so it cannot be used here: a node counts as off only when it is read as off. Choose another agent.`;
+}
+
+const isSbdPath = ({ name }: { readonly name: string }): boolean => name === "sbd_path";

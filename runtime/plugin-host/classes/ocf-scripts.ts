@@ -1,0 +1,72 @@
+// How an OCF agent is called: the action as its only argument, everything else in its environment.
+// Source: OCF Resource Agent API 1.1, and the environment of agents under Pacemaker 2.1.5.
+
+import type { RunResult } from "../../../sdk/mod.ts";
+import { type AgentMetadata, reloadAction, restartParameters } from "../../compat/agent-metadata.ts";
+import { given } from "../../kernel/objects.ts";
+import type { AgentCall, ParameterNotes } from "../../services/calls.ts";
+import { CRM_FEATURE_SET } from "../../services/executor/history.ts";
+import { actionOf } from "../../services/executor/ocf.ts";
+import type { OcfAgents } from "./installed-ocf-agents.ts";
+import type { ScriptCommand, ScriptKind } from "./script-agents.ts";
+
+const REASON_PREFIX = "ocf-exit-reason:";
+/** An attribute of the operation, which agents know by its own name. */
+const CHECK_LEVEL = "OCF_CHECK_LEVEL";
+
+/** Of the cluster, not of the agent. */
+const EXPECTED_RESULT = "op_target_rc";
+
+/** Good answers, which need no reason. */
+const NEED_NO_REASON = new Set([0, 7, 8]);
+
+/** OCF agents. `surroundings`: variables that all of them get. */
+export function ocfScripts(agents: OcfAgents, surroundings: Readonly<Record<string, string>>): ScriptKind {
+  return {
+    class: "ocf",
+    async command(call): Promise<ScriptCommand> {
+      const { id, provider = "", type } = call.resource;
+      const found = await agents.find(id, { provider, type });
+      const metadata = await agents.metadata(found);
+      const reload = metadata === undefined ? undefined : reloadAction(metadata);
+      const action = call.verb === "reload" && reload !== undefined ? reload : actionOf(call.verb);
+      const environment = { ...surroundings, OCF_ROOT: found.root, ...variablesOf(call) };
+      return { path: found.path, words: [action], environment, ...given({ notes: metadata && notesOf(metadata) }) };
+    },
+    answer: (result) => ({ code: result.code, reason: reasonOf(result) }),
+  };
+}
+
+function notesOf(metadata: AgentMetadata): ParameterNotes {
+  const secret = metadata.parameters.filter((parameter) => parameter.secret).map(({ name }) => name);
+  return { secret, ...given({ restart: restartParameters(metadata) }) };
+}
+
+/** What the agent hears of the resource and the operation. A variable ends at a zero byte. */
+function variablesOf({ resource, parameters, meta, timeoutMs, intervalMs }: AgentCall): Record<string, string> {
+  const variables: Record<string, string> = {
+    OCF_RA_VERSION_MAJOR: "1",
+    OCF_RA_VERSION_MINOR: "1",
+    OCF_EXIT_REASON_PREFIX: REASON_PREFIX,
+    OCF_OUTPUT_FORMAT: "text",
+    OCF_RESOURCE_INSTANCE: resource.id,
+    OCF_RESOURCE_TYPE: resource.type,
+    OCF_RESOURCE_PROVIDER: resource.provider ?? "",
+    OCF_RESKEY_crm_feature_set: CRM_FEATURE_SET,
+    OCF_RESKEY_CRM_meta_timeout: `${Math.round(timeoutMs)}`,
+  };
+  for (const [name, value] of Object.entries(parameters))
+    variables[name === CHECK_LEVEL ? name : `OCF_RESKEY_${name}`] = value;
+  for (const [name, value] of Object.entries(meta))
+    if (name !== EXPECTED_RESULT) variables[`OCF_RESKEY_CRM_meta_${name}`] = value;
+  if (intervalMs > 0) variables["OCF_RESKEY_CRM_meta_interval"] = `${intervalMs}`;
+  return Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, value.replaceAll("\0", "\ufffd")]));
+}
+
+/** The last reason that the agent gives; of one that gives none, the last thing that it has complained about. */
+function reasonOf({ code, stderr }: RunResult): string {
+  const lines = stderr.split("\n").filter((line) => line.trim() !== "");
+  const given = lines.findLast((line) => line.includes(REASON_PREFIX));
+  if (given !== undefined) return given.slice(given.indexOf(REASON_PREFIX) + REASON_PREFIX.length).trim();
+  return NEED_NO_REASON.has(code) ? "" : (lines.at(-1) ?? "").trim();
+}

@@ -1,0 +1,28 @@
+// Ends connections to a corosync daemon that hangs. Its libraries wait for an answer without any time limit, and a process cannot end while one of
+// its threads waits in there. Without the connection the call returns.
+
+import { readdirSync } from "node:fs";
+import { loadKoffi } from "../../os/native.ts";
+
+/** Names of the daemon's sockets: each service has one, in the abstract namespace. */
+const SERVICES: ReadonlySet<string> = new Set(["cpg", "quorum", "votequorum", "cmap"]);
+
+/** `struct sockaddr_un`: a family and 108 bytes. */
+const ADDRESS_BYTES = 110;
+const FAMILY_BYTES = 2;
+const BOTH_WAYS = 2;
+
+/** Cuts all connections of this process to the daemon, also those that are still being made. */
+export function cutConnections(): void {
+  const koffi = loadKoffi();
+  if ("problem" in koffi) return;
+  const c = koffi.load(null);
+  const peerName = c.func("int getpeername(int descriptor, void *address, uint32_t *length)");
+  const shutdown = c.func("int shutdown(int descriptor, int how)");
+  for (const descriptor of readdirSync("/proc/self/fd").map(Number)) {
+    const address = new Uint8Array(ADDRESS_BYTES);
+    if (peerName(descriptor, address, Uint32Array.of(ADDRESS_BYTES)) !== 0) continue;
+    const name = new TextDecoder().decode(address.subarray(FAMILY_BYTES)).replaceAll("\0", "");
+    if (SERVICES.has(name)) shutdown(descriptor, BOTH_WAYS);
+  }
+}

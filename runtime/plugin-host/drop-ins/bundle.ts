@@ -1,0 +1,142 @@
+// Bundles a drop-in. `systole plugin bundle` does it in a process of its own: the node's thread never waits for it, and the bytes are those
+// that `plugin add` and `plugin sign` get from the same files.
+
+import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
+import { copyFile, mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
+import { basename, join, relative } from "node:path";
+import * as Type from "typebox";
+import { Compile } from "typebox/schema";
+import { given } from "../../kernel/objects.ts";
+import { errorText } from "../../os/errors.ts";
+import { environmentFor } from "../../os/programs/environment.ts";
+import { startAs } from "../../os/scheduling-priority.ts";
+import { knowReleased } from "../package/closed.ts";
+import { ownershipProblem } from "../package/ownership.ts";
+import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
+import { signatureFile } from "./scan.ts";
+
+/** Bundling takes seconds. This only ends a process that hangs. */
+const BUNDLE_TIMEOUT_MS = 120_000;
+/** Of one drop-in, with its node_modules. */
+const MAX_FILES = 100_000;
+const MAX_FILE_BYTES = 64 * 1024 * 1024;
+const MAX_SIGNATURE_FILE_BYTES = 4_096;
+const MAX_SIGNATURES = 16;
+/** What can go into a bundle. */
+const INPUT = /\.([cm]?[jt]s|json|tgz|tar\.gz)$/;
+
+/** A drop-in as `plugin add` would have prepared it. */
+export interface DropInBundle {
+  readonly bytes: Uint8Array;
+  /** For the lock: its name and the digest of its files. Unlike that of the bytes, it is the same in every release. */
+  readonly source: string;
+  readonly version?: string;
+  readonly signatures: readonly string[];
+}
+
+/** Why a drop-in cannot be offered. */
+export class DropInRefusal extends Error {
+  override readonly name = "DropInRefusal";
+  /** It may be otherwise the next time, without a change that a scan would see. */
+  readonly passing: boolean;
+
+  constructor(message: string, passing = false) {
+    super(message);
+    this.passing = passing;
+  }
+}
+
+/** `scratch`: a directory of the node that is made and removed here. Rejects with DropInRefusal, or an error of the system. */
+export async function bundleDropIn(path: string, scratch: string, signal: AbortSignal): Promise<DropInBundle> {
+  const digest = await digestOfFiles(path, signal);
+  const signatures = await readSignatures(signatureFile(path));
+  await rm(scratch, { recursive: true, force: true });
+  await mkdir(join(scratch, "alone"), { recursive: true, mode: 0o700 });
+  try {
+    // A file is bundled apart from its neighbours, which are other plugins.
+    const input = (await stat(path)).isDirectory() ? path : join(scratch, "alone", basename(path));
+    if (input !== path) await copyFile(path, input);
+    const output = join(scratch, "bundle.mjs");
+    const answer = await runBundler(input, output, signal);
+    if ("error" in answer) throw new DropInRefusal(answer.error.message.replaceAll(input, path));
+    const bytes = await readFile(output);
+    // This release has just found them closed, and nobody else can write here.
+    knowReleased(bytes);
+    const source = `${basename(path)} (drop-in ${digest})`;
+    return { bytes, source, signatures, ...given({ version: answer.version }) };
+  } finally {
+    await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+/** Refuses files that other users can change. Links are left out: the bundler follows none that leads outside. */
+async function digestOfFiles(top: string, signal: AbortSignal): Promise<string> {
+  const hash = createHash("sha256");
+  const paths = [top];
+  for (const path of paths) {
+    signal.throwIfAborted();
+    const facts = await stat(path);
+    const problem = ownershipProblem(path, facts);
+    if (problem !== undefined) throw new DropInRefusal(`Others could change it: ${problem}.`, path !== top);
+    if (facts.isDirectory()) {
+      const inner = await readdir(path, { withFileTypes: true });
+      const taken = inner.filter((one) =>
+        one.isFile() ? INPUT.test(one.name) : one.isDirectory() && one.name !== ".git",
+      );
+      for (const name of taken.map((one) => one.name).sort()) paths.push(join(path, name));
+      if (paths.length > MAX_FILES) throw new DropInRefusal(`It has more than ${MAX_FILES} files.`);
+    } else {
+      if (facts.size > MAX_FILE_BYTES) throw new DropInRefusal(`${path} has more than ${MAX_FILE_BYTES} bytes.`);
+      // Off this thread.
+      const content = await crypto.subtle.digest("SHA-256", await readFile(path));
+      hash.update(`${relative(top, path)}\0`).update(new Uint8Array(content));
+    }
+  }
+  return hash.digest("hex").slice(0, 32);
+}
+
+/** One signature a line, as `systole plugin sign` writes it. */
+async function readSignatures(file: string): Promise<string[]> {
+  const facts = await stat(file).catch(() => undefined);
+  if (facts === undefined) return [];
+  const text = facts.isFile() && facts.size <= MAX_SIGNATURE_FILE_BYTES ? await readFile(file, "latin1") : "";
+  const lines = text.trim().split(/\s+/);
+  if (lines.length <= MAX_SIGNATURES && lines.every((line) => /^[A-Za-z0-9+/]{86}==$/.test(line))) return lines;
+  throw new DropInRefusal(`${file} is not a signature as "systole plugin sign" writes it.`);
+}
+
+const answerSchema = Type.Union([
+  Type.Object({ ok: Type.Literal(true), version: Type.Optional(Type.String()) }),
+  Type.Object({ error: Type.Object({ message: Type.String() }) }),
+]);
+
+async function runBundler(
+  input: string,
+  output: string,
+  signal: AbortSignal,
+): Promise<Type.Static<typeof answerSchema>> {
+  const loader = FROM_SOURCE ? ["--import", import.meta.resolve("tsx")] : [];
+  const args = [
+    ...loader,
+    releaseFile("runtime/cli/main.ts", "systole.mjs"),
+    "plugin",
+    "bundle",
+    input,
+    output,
+    "--json",
+  ];
+  const options = {
+    env: environmentFor({}),
+    cwd: "/",
+    timeout: BUNDLE_TIMEOUT_MS,
+    killSignal: "SIGKILL",
+    signal,
+  } as const;
+  const { error, stdout } = await new Promise<{ error: unknown; stdout: string }>((resolve) => {
+    startAs("service", () => execFile(process.execPath, args, options, (error, stdout) => resolve({ error, stdout })));
+  });
+  const answer: unknown = stdout.endsWith("}\n") ? JSON.parse(stdout) : undefined;
+  if (Compile(answerSchema).Check(answer)) return answer;
+  throw new DropInRefusal(`The bundler failed: ${errorText(error).slice(0, 300)}.`, true);
+}

@@ -1,0 +1,183 @@
+// The plugins in this node's drop-in directory. The node finds them and offers them; it never writes to the CIB for them. Only
+// `systole plugin approve` does, in the way of `plugin add` and `plugin update`. So a file needs no quorum, nodes with different files do
+// not overwrite each other, and a file that is changed or removed changes nothing that runs.
+//
+// The directory is polled: inotify misses the targets of links and network file systems, and its limits may be used up.
+
+import { isLockable, type LockedPlugin } from "../../model/records/plugin-lock.ts";
+import type { DropIn } from "../../model/status/schema.ts";
+import { errorText } from "../../os/errors.ts";
+import { bundledFiles } from "../catalogue/bundled.ts";
+import type { PluginSource } from "../catalogue/loader.ts";
+import { strayTimeout } from "../catalogue/manifest.ts";
+import { digestOf } from "../package/bundler.ts";
+import { PluginError } from "../plugin-error.ts";
+import type { RunningPlugin } from "../sandbox/residents.ts";
+import type { OwnPlugins } from "../trust/own-plugins.ts";
+import { judgeSignatures, type SignatureRules } from "../trust/signature.ts";
+import type { PluginEvent } from "../types.ts";
+import { bundleDropIn, DropInRefusal } from "./bundle.ts";
+import { type DropInEntry, scanDirectory } from "./scan.ts";
+import { type Examined, refusedDropIn, stateOf } from "./state.ts";
+
+const POLL_INTERVAL_MS = 3_000;
+/** A failure that may pass by itself is tried again after this time. */
+const RETRY_MS = 60_000;
+
+/** The states in which somebody has to act. */
+const NEEDS_ATTENTION: ReadonlySet<DropIn["state"]> = new Set(["pending", "changed", "refused"]);
+
+export interface DropInOptions {
+  /** There are no drop-ins without it. */
+  readonly directory: string | undefined;
+  /** A directory of the node for temporary files. */
+  readonly scratch: string;
+  readonly rules: SignatureRules | undefined;
+  /** Starts a sandboxed process for these bytes. Rejects with PluginError. */
+  readonly start: (source: PluginSource) => Promise<RunningPlugin>;
+  readonly locked: (kind: string, name: string) => LockedPlugin | undefined;
+  readonly own: Pick<OwnPlugins, "objection">;
+  readonly onEvent: (event: PluginEvent) => void;
+}
+
+type Outcome = Examined | { readonly problem: string; readonly retryAtMs?: number };
+
+/** The drop-ins of a node. */
+export class DropIns {
+  readonly #options: DropInOptions;
+  readonly #closing = new AbortController();
+  /** By path. */
+  readonly #known = new Map<string, { readonly stamp: string; readonly outcome: Outcome }>();
+  /** The stamps of the last scan, by path. */
+  #seen = new Map<string, string>();
+  /** The texts that were last sent as events. */
+  #announced = new Set<string>();
+  #work: Promise<void> = Promise.resolve();
+  /** A scan that was requested and has not begun. */
+  #requested: Promise<void> | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(options: DropInOptions) {
+    this.#options = options;
+    if (options.directory !== undefined) this.#pollSoon();
+  }
+
+  /** Those that wait for a person, as of the last scan. */
+  open(): DropIn[] {
+    return this.#all().filter(({ state }) => NEEDS_ATTENTION.has(state));
+  }
+
+  /** All of them, as they are now: a script may approve a file directly after it has copied it. */
+  async list(): Promise<DropIn[]> {
+    this.#requested ??= this.#inTurn(() => {
+      this.#requested = undefined;
+      return this.#scan("now");
+    });
+    await this.#requested;
+    return this.#all();
+  }
+
+  /** What `list` has described; undefined if that file is not offered. */
+  bundle(file: string): Examined | undefined {
+    const outcome = this.#known.get(file)?.outcome;
+    return outcome === undefined || "problem" in outcome ? undefined : outcome;
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    clearTimeout(this.#timer);
+    await this.#work;
+  }
+
+  #all(): DropIn[] {
+    const files = [...this.#known].sort(([a], [b]) => (a < b ? -1 : 1));
+    return files.map(([file, { outcome }]) => {
+      if ("problem" in outcome) return refusedDropIn(file, outcome.problem);
+      const { kind, name } = outcome.manifest;
+      const twin = files.find(([other]) => {
+        const manifest = this.bundle(other)?.manifest;
+        return other !== file && manifest?.kind === kind && manifest.name === name;
+      });
+      const state = stateOf(file, outcome, this.#options.locked(kind, name));
+      if (twin === undefined || !NEEDS_ATTENTION.has(state.state)) return state;
+      return { ...state, ...refusedDropIn(file, `${twin[0]} defines the ${kind} ${name} too. Remove one of the two.`) };
+    });
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    this.#work = this.#work.then(work);
+    return this.#work;
+  }
+
+  #pollSoon(): void {
+    if (this.#closing.signal.aborted) return;
+    const poll = (): void => void this.#inTurn(() => this.#scan("settled")).then(() => this.#pollSoon());
+    this.#timer = setTimeout(poll, POLL_INTERVAL_MS).unref();
+  }
+
+  /** `settled`: leaves alone what has changed since the last scan, as it may be half-written. Never rejects. */
+  async #scan(when: "now" | "settled"): Promise<void> {
+    const { directory } = this.#options;
+    if (directory === undefined) return;
+    const entries = await scanDirectory(directory);
+    const before = this.#seen;
+    this.#seen = new Map(entries.map(({ path, stamp }) => [path, stamp]));
+    for (const [path, { stamp }] of this.#known) if (this.#seen.get(path) !== stamp) this.#known.delete(path);
+    for (const entry of entries) {
+      const { path, stamp } = entry;
+      if (this.#closing.signal.aborted) return;
+      if (when === "settled" && before.get(path) !== stamp) continue;
+      if (isDue(this.#known.get(path)?.outcome, when))
+        this.#known.set(path, { stamp, outcome: await this.#examine(entry) });
+    }
+    if (!this.#closing.signal.aborted) this.#announce();
+  }
+
+  #announce(): void {
+    const open = this.open();
+    for (const { state, text } of open) {
+      if (this.#announced.has(text)) continue;
+      const severity = state === "refused" ? "warning" : "info";
+      this.#options.onEvent({ kind: "plugin", code: `drop-in-${state}`, text, severity });
+    }
+    this.#announced = new Set(open.map(({ text }) => text));
+  }
+
+  async #examine({ path, problem }: DropInEntry): Promise<Outcome> {
+    if (problem !== undefined) return { problem: `The reason: ${problem}.` };
+    try {
+      const bundle = await bundleDropIn(path, this.#options.scratch, this.#closing.signal);
+      const source = { shown: `Plugin ${path}`, module: "", text: Buffer.from(bundle.bytes).toString("utf8") };
+      const { manifest, resident } = await this.#options.start(source);
+      await resident.close();
+      const { kind, name, summary } = manifest;
+      const examined = { ...bundle, sha512: digestOf(bundle.bytes), manifest: { kind, name, summary } };
+      const taken = await this.#options.own.objection(manifest);
+      if (taken !== undefined) return { problem: `${taken} Give this one another name.` };
+      const objection = strayTimeout(manifest) ?? this.#objection(path, examined);
+      return objection === undefined ? examined : { problem: objection };
+    } catch (error) {
+      const isFinal = (error instanceof DropInRefusal || error instanceof PluginError) && !error.passing;
+      return { problem: errorText(error), ...(isFinal ? {} : { retryAtMs: performance.now() + RETRY_MS }) };
+    }
+  }
+
+  /** Why `plugin add` would refuse it. */
+  #objection(path: string, { manifest: { kind, name }, sha512, source, signatures }: Examined): string | undefined {
+    if (!isLockable(kind)) return `It is a ${kind}: name it under "plugins" in the configuration file of each node.`;
+    if (bundledFiles(kind).has(name)) return `The release has a ${kind} ${name}. Give this one another name.`;
+    const { rules, locked } = this.#options;
+    // After an upgrade the same files give other bytes, which nobody has signed. The signed ones go on.
+    if (rules?.policy !== "require" || locked(kind, name)?.current.source === source) return undefined;
+    const { problem, text } = judgeSignatures(name, sha512, signatures, rules);
+    return (
+      problem && `This node requires a signature (${text}): systole plugin sign ${path} --key KEY --out ${path}.sig`
+    );
+  }
+}
+
+function isDue(outcome: Outcome | undefined, when: "now" | "settled"): boolean {
+  if (outcome === undefined) return true;
+  if (!("problem" in outcome) || outcome.retryAtMs === undefined) return false;
+  return when === "now" || outcome.retryAtMs <= performance.now();
+}

@@ -1,0 +1,317 @@
+// The plugin host of a node: joins loader, instances and calls, and is what the node's driver talks to.
+
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { given } from "../kernel/objects.ts";
+import { didYouMean } from "../model/nearest.ts";
+import { isFenceAgent, KINDS } from "../model/plugin-kinds.ts";
+import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
+import { withDeadline } from "../os/deadline.ts";
+import type { AgentCall, DeviceCall } from "../services/calls.ts";
+import type { DeviceUse } from "../services/fencer/terms.ts";
+import { AgentCalls } from "./calls/agents.ts";
+import { AlertCalls } from "./calls/alert-sinks.ts";
+import { ArbiterCalls } from "./calls/arbiters.ts";
+import { Bmcs } from "./calls/bmcs.ts";
+import { createCalls, type Planners } from "./calls/calls.ts";
+import { planDeviceCall } from "./calls/devices.ts";
+import type { InstanceSurroundings } from "./calls/instance.ts";
+import { ReportPublisher } from "./calls/report-publisher.ts";
+import { StartedResources, withStartParameters } from "./calls/started.ts";
+import { deferringStartup } from "./calls/startup.ts";
+import { CallWatch } from "./calls/watch.ts";
+import { openDaemons } from "./capabilities/daemons.ts";
+import { openLimits } from "./capabilities/limits.ts";
+import { warmFetch } from "./capabilities/network/fetch.ts";
+import { openStateStore } from "./capabilities/state.ts";
+import { describePlugin } from "./catalogue/describe.ts";
+import { describeFenceAgent, describeInstalled } from "./catalogue/describe-installed.ts";
+import type { PluginDescription } from "./catalogue/description.ts";
+import type { FenceAgentLookup } from "./catalogue/fence-agent-check.ts";
+import type { FoundPlugin } from "./catalogue/loader.ts";
+import { strayTimeout } from "./catalogue/manifest.ts";
+import { type AgentSources, secretNames, shownArbiter } from "./catalogue/secret-names.ts";
+import { checkUse, type Lookup } from "./catalogue/use-check.ts";
+import { toolVariables } from "./classes/cluster-tools.ts";
+import { FenceAgents } from "./classes/fence-agents.ts";
+import { OcfAgents } from "./classes/installed-ocf-agents.ts";
+import { ocfScripts } from "./classes/ocf-scripts.ts";
+import { ScriptAgents, type ScriptKind } from "./classes/script-agents.ts";
+import { systemServices } from "./classes/system-services.ts";
+import { DropIns } from "./drop-ins/drop-ins.ts";
+import { PluginError } from "./plugin-error.ts";
+import { NOBODY } from "./sandbox/program.ts";
+import { openResidents, type Residents } from "./sandbox/residents.ts";
+import type { AgreedPlugins } from "./trust/agreed.ts";
+import { OwnPlugins } from "./trust/own-plugins.ts";
+import { Probes } from "./trust/probes.ts";
+import { openAgreed, withAgreed } from "./trust/with-agreed.ts";
+import type { PluginHost, PluginHostOptions } from "./types.ts";
+
+/** How long `close` waits for plugins to notice that their calls are over. */
+const CLOSE_GRACE_MS = 200;
+/** What the first request needs is loaded ahead of it, but not while the node starts: it takes the main thread's time. */
+const WARM_AFTER_MS = 10_000;
+/** How long `close` waits for daemons that are to be stopped. */
+const STOP_DAEMONS_MS = 15_000;
+
+/** Whether a plugin is what somebody calls `ocf:systole:NAME`, `systole:NAME` or NAME. */
+function isMeant(name: string, { name: own, kind }: Pick<FoundPlugin, "kind" | "name">): boolean {
+  return name === own || (kind !== undefined && KINDS[kind].prefixes.some((prefix) => name === `${prefix}${own}`));
+}
+
+function tellProblems(found: readonly FoundPlugin[], onEvent: PluginHostOptions["onEvent"]): void {
+  for (const { manifest, problem } of found) {
+    if (problem !== undefined)
+      onEvent({ kind: "plugin", code: problem.code, text: problem.message, severity: "error" });
+    const stray = manifest === undefined ? undefined : strayTimeout(manifest);
+    if (stray !== undefined) onEvent({ kind: "plugin", code: "plugin-manifest", text: stray, severity: "warning" });
+  }
+}
+
+let isWarming = false;
+
+/** Only where a plugin may need it: it takes memory. */
+function warmSoon(log: PluginHostOptions["log"]): void {
+  if (isWarming) return;
+  isWarming = true;
+  const fail = (error: unknown): void => log({ level: "error", text: `ctx.fetch is not available: ${String(error)}` });
+  setTimeout(() => void warmFetch().catch(fail), WARM_AFTER_MS).unref();
+}
+
+/** What a plugin of this node says of itself; it is started for that. */
+function lookupIn(plugins: Pick<Residents, "load">): Lookup {
+  return async ({ kind, name }) => {
+    try {
+      return (await plugins.load(kind, name)).manifest;
+    } catch (error) {
+      if (error instanceof PluginError) return error.message;
+      throw error;
+    }
+  };
+}
+
+/** The part of a host's options that its instances need. */
+export type SurroundingsOptions = Pick<
+  PluginHostOptions,
+  | "nodeName"
+  | "childEnvironment"
+  | "log"
+  | "onEvent"
+  | "onAttribute"
+  | "cluster"
+  | "audit"
+  | "replaceRecord"
+  | "onRecheck"
+>;
+
+/** What all instances of plugins on a node have around them. */
+export function openSurroundings(options: SurroundingsOptions, folder: string) {
+  const { nodeName, log, onEvent, onAttribute, cluster, replaceRecord, onRecheck } = options;
+  const childEnvironment = { ...options.childEnvironment, SYSTOLE_NODE: nodeName };
+  const states = openStateStore(join(folder, "state"));
+  const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment });
+  const { audit } = options;
+  const around: InstanceSurroundings = {
+    ...{ nodeName, states, daemons, childEnvironment, log, onEvent, onAttribute },
+    ...given({ cluster, replaceRecord, onRecheck }),
+    limits: openLimits(onEvent),
+    onNetworkUser: () => warmSoon(log),
+    ...(audit === undefined ? {} : { onUse: (use) => audit.write(use) }),
+  };
+  return { around, daemons };
+}
+
+/** In which a fence agent says what it is. */
+const ASK_AGENT_MS = 10_000;
+
+/** Plugins and fence agents of others are used in the same way. */
+function openDevices(
+  { fenceFolders = [], nodeName }: PluginHostOptions,
+  plugins: Pick<Residents, "load">,
+  around: InstanceSurroundings,
+) {
+  const agents = new FenceAgents(fenceFolders, nodeName);
+  const bmcs = new Bmcs(plugins);
+  const { childEnvironment } = around;
+  return {
+    plan(call: DeviceCall) {
+      const isAgent = isFenceAgent(call.device.type);
+      return bmcs.inTurn(call, isAgent ? agents.plan(call, childEnvironment) : planDeviceCall(call, plugins, around));
+    },
+    bmcs,
+    inUse: (uses: readonly DeviceUse[]) => void bmcs.reserve(uses),
+    cutsOff: (type: string) =>
+      withDeadline(ASK_AGENT_MS, (signal) => agents.cutsOff(type, { signal, childEnvironment })).catch(() => undefined),
+    agent: (type: string) => agents.installed.look(type, childEnvironment),
+  };
+}
+
+function openAlerts(options: PluginHostOptions, plugins: Pick<Residents, "load">, around: InstanceSurroundings) {
+  const { alertFolders: folders = [], version = "", sandbox } = options;
+  return new AlertCalls(plugins, around, { folders, version, nobody: sandbox.uid ?? NOBODY });
+}
+
+/** Everything that is run as a script. */
+function scriptKinds({ socket }: PluginHostOptions, installed: OcfAgents): readonly ScriptKind[] {
+  return [ocfScripts(installed, toolVariables(socket)), ...systemServices()];
+}
+
+/** Plugins and scripts are called in the same way, and know what the others have started. `onPlugin` hears of the calls of plugins. */
+function agentPlanner(
+  plugins: Pick<Residents, "load">,
+  kinds: readonly ScriptKind[],
+  around: InstanceSurroundings,
+  onPlugin: (call: AgentCall) => void,
+): Planners["resource-agent"] {
+  const started = new StartedResources(around.states);
+  const agents = new AgentCalls(plugins, around, started);
+  const scripts = new ScriptAgents(kinds, around, started);
+  return (asked) => {
+    const call = withStartParameters(asked, started);
+    if (scripts.answers(call)) return scripts.plan(call);
+    onPlugin(call);
+    return agents.plan(call);
+  };
+}
+
+/** Plugins of that name; or the installed agent that is called so. */
+async function describeNamed(
+  name: string,
+  plugins: Pick<Residents, "all">,
+  installed: OcfAgents,
+  fenceAgent: FenceAgentLookup,
+): Promise<readonly PluginDescription[]> {
+  const found = (await plugins.all((one) => isMeant(name, one))).map(describePlugin);
+  if (found.length > 0) return found;
+  return [...(await describeInstalled(name, installed)), ...(await describeFenceAgent(name, fenceAgent))];
+}
+
+/** " Did you mean …?" for a name that no plugin has. A prefix narrows it to the kinds that have it. No plugin of the release is loaded. */
+async function hintFor(reference: string, plugins: Pick<Residents, "all">): Promise<string> {
+  const name = reference.slice(reference.lastIndexOf(":") + 1);
+  const names: string[] = [];
+  await plugins.all((one) => {
+    if (isMeant(reference, { kind: one.kind, name })) names.push(one.name);
+    return false;
+  });
+  return didYouMean(name, names);
+}
+
+/** Agents that others have installed on this machine. */
+function openInstalled({ agentFolders = [], socket }: PluginHostOptions, around: InstanceSurroundings): OcfAgents {
+  return new OcfAgents(agentFolders, { ...around.childEnvironment, ...toolVariables(socket) });
+}
+
+function residentsOf(options: PluginHostOptions, folder: string): ReturnType<typeof openResidents> {
+  const { plugins, trustedPlugins, pluginsBase, sandbox: policy, apis, log, onEvent } = options;
+  const folders = { bundleFolder: join(folder, "bundles"), folder: join(folder, "empty") };
+  return openResidents({ plugins, pluginsBase, ...folders, policy, ...given({ apis, trustedPlugins }), log, onEvent });
+}
+
+function openDropIns(options: PluginHostOptions, folder: string, residents: Residents, agreed: AgreedPlugins): DropIns {
+  const { dropInDirectory: directory, signatures: rules, onEvent } = options;
+  const scratch = join(folder, "drop-in");
+  const own = new OwnPlugins(residents, options.nodeName);
+  const locked = (kind: string, name: string) => agreed.locked(kind, name);
+  return new DropIns({ directory, scratch, rules, start: residents.start, onEvent, locked, own });
+}
+
+function withDropIns(status: PluginsStatus, dropIns: DropIn[]): PluginsStatus {
+  return dropIns.length === 0 ? status : { ...status, dropIns };
+}
+
+/** The watch for `systole dev`, and the options with a log that it hears. */
+function withWatch(options: PluginHostOptions): { readonly options: PluginHostOptions; readonly watch: CallWatch } {
+  const watch = new CallWatch();
+  const log: PluginHostOptions["log"] = (line) => {
+    watch.log(line);
+    options.log(line);
+  };
+  return { options: { ...options, log }, watch };
+}
+
+/** The surroundings of real calls: their uses of `ctx` can be watched, and their reports are published. */
+function watched(around: InstanceSurroundings, watch: CallWatch, reports: ReportPublisher): InstanceSurroundings {
+  return {
+    ...around,
+    onWish: (wish) => watch.wish(wish),
+    looksOn: () => watch.looksOn,
+    onReport: (resource, report) => reports.publish(resource, report),
+  };
+}
+
+/**
+ * Opens the plugin host. Plugins that the configuration names are looked at in the background from now on, so that the log
+ * tells what is wrong with them.
+ */
+export function createPluginHost(settings: PluginHostOptions): PluginHost {
+  const { options, watch } = withWatch(settings);
+  const folder = join(options.stateDirectory, "plugins");
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const { onEvent } = options;
+  const { around: quiet, daemons } = openSurroundings(options, folder);
+  const reports = new ReportPublisher({
+    get: (name) => options.cluster?.attribute(options.nodeName, name),
+    set: options.onAttribute,
+  });
+  const around = watched(quiet, watch, reports);
+  const residents = residentsOf(options, folder);
+  const closing = new AbortController();
+  const inTurn: Bmcs["inTurn"] = (call, plan) => devices.bmcs.inTurn(call, plan);
+  const probes = new Probes({ around: quiet, inTurn, arbiter: options.arbiter, signal: closing.signal });
+  const agreed = openAgreed(options, residents, probes);
+  const plugins = withAgreed(residents, agreed);
+  const dropIns = openDropIns(options, folder, residents, agreed);
+  const installed = openInstalled(options, around);
+  const sources: AgentSources = { lookup: lookupIn(plugins), installed: (agent) => installed.look(agent) };
+  const alerts = openAlerts(options, plugins, around);
+  const devices = openDevices(options, plugins, around);
+  const arbiter = new ArbiterCalls(options.arbiter, plugins, around);
+  const named = options.arbiter === undefined ? [] : [{ kind: "arbiter", name: options.arbiter.plugin } as const];
+  const planners: Planners = {
+    "resource-agent": agentPlanner(plugins, scriptKinds(options, installed), around, (call) => probes.noteAgent(call)),
+    "fence-device": devices.plan,
+    alert: (call) => alerts.plan(call),
+    arbiter: (call) => arbiter.plan(call),
+  };
+  const deferring = deferringStartup(planners, plugins);
+  const calls = createCalls((resource, text) =>
+    onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning", resource }),
+  );
+
+  plugins.configured().then((found) => tellProblems(found, onEvent));
+
+  return {
+    call(kind, call, options) {
+      const plan = (options?.mayDefer ? deferring : planners)[kind](call);
+      return watch.follow(kind, call.verb, plan, calls.make(kind, call, plan));
+    },
+    callsAfter: (kind, name, after) => watch.after(kind, name, after),
+    abort: calls.abort,
+    cutsOff: devices.cutsOff,
+    devicesInUse: devices.inUse,
+    list: async () => (await plugins.all()).map(describePlugin),
+    describe: (name) => describeNamed(name, plugins, installed, devices.agent),
+    hintFor: (name) => hintFor(name, plugins),
+    check: (configuration) => checkUse(configuration, sources.lookup, sources.installed, devices.agent),
+    secretNames: (configuration) => secretNames(configuration, sources),
+    shownArbiter: (setting) => shownArbiter(setting, sources),
+    keepReady: (used) => plugins.keepReady([...used, ...named]),
+    inFlight: () => calls.inFlight(),
+    status: () => withDropIns(plugins.status(), dropIns.open()),
+    dropIns,
+    reloadTrusted: residents.reload,
+    trust: agreed,
+    async close({ stopDaemons = false } = {}) {
+      await calls.close(CLOSE_GRACE_MS);
+      reports.close();
+      closing.abort();
+      await dropIns.close();
+      await agreed.close();
+      await residents.close();
+      if (stopDaemons) await withDeadline(STOP_DAEMONS_MS, (signal) => daemons.stopAll(signal));
+      daemons.close();
+    },
+  };
+}

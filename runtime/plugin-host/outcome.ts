@@ -1,0 +1,15 @@
+// The calls of plugins that the node machine asks for, and their outcomes as its inputs.
+
+import type { CalledKind, PluginCall, PluginOutcome } from "../services/calls.ts";
+import type { PluginHost } from "./types.ts";
+
+/** Makes the call that the machine asks for. The reason goes on into the CIB, alerts and events, so it is redacted here. */
+export async function outcomeOf<Kind extends CalledKind>(
+  plugins: PluginHost,
+  { kind, call }: PluginCall<Kind>,
+  redact: (text: string) => string,
+): Promise<PluginOutcome<Kind>> {
+  const said = await plugins.call(kind, call, { mayDefer: true });
+  const outcome = "reason" in said && typeof said.reason === "string" ? { ...said, reason: redact(said.reason) } : said;
+  return { type: "plugin-outcome", kind, id: call.id, outcome };
+}

@@ -1,0 +1,173 @@
+// A package becomes one closed ES module. The same package gives the same bytes wherever it lies: nothing in them names a
+// folder, and no setting from outside the package has a say. The standard APIs are added only where the package uses them.
+
+import { createHash } from "node:crypto";
+import { basename } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { BuildOptions, BuildResult } from "esbuild";
+import { errorText } from "../../os/errors.ts";
+import { PluginError } from "../plugin-error.ts";
+import { cutSourceMap } from "../sandbox/debugging.ts";
+import { WEB_GLOBALS } from "../sandbox/guest/lockdown.ts";
+import { checkClosed } from "./closed-check.ts";
+import { buildProblem } from "./own-file.ts";
+import { PROVIDED } from "./provided.ts";
+import { ENTRY_FILE, isDependency, Resolver } from "./resolver.ts";
+import type { PackageSource } from "./source.ts";
+import { withSourceMap } from "./source-map.ts";
+import { INJECTED_GLOBALS } from "./standard-modules.ts";
+
+/** A bundle and its name: a plugin is its bytes. */
+export interface Bundle {
+  readonly bytes: Uint8Array;
+  /** `sha512-` and the digest in base64, as npm writes integrity. */
+  readonly sha512: string;
+  /** For a debugger: comments that go behind the bytes. */
+  readonly debugComments?: string;
+}
+
+export interface BundleOptions {
+  /** The named exports of the entry file are kept, for its tests. */
+  readonly allExports?: boolean;
+  /** Globals are not replaced: for a transport, which has those of the node. */
+  readonly realGlobals?: boolean;
+}
+
+/** What a package needs besides its own code. */
+interface Needs {
+  readonly standardApis: boolean;
+  readonly dollar: boolean;
+}
+
+const OUTPUT_FILE = "plugin.bundle.js";
+const GLOBAL_MARKER = "systoleGlobalMarker";
+const DEFINE = {
+  "process.env.NODE_ENV": '"production"',
+  "import.meta": JSON.stringify({ url: `file:///${OUTPUT_FILE}` }),
+  __dirname: '"/"',
+  __filename: `"/${OUTPUT_FILE}"`,
+};
+/** Loads by a name that is not fixed. Libraries do that for optional parts; in an author's own file it can only fail. */
+const OPEN_LOADS = { "unsupported-dynamic-import": "warning", "unsupported-require-call": "warning" } as const;
+/** Declared at the top: see sdk/standard/real-global.ts, and `missingModule` there. */
+const BANNER = `var systoleGlobal=globalThis,require=Object.assign((name)=>{throw Object.assign(new Error("Cannot find module '"+name+"'. A plugin has only the modules that it imports by a fixed name."),{code:"MODULE_NOT_FOUND"})},{resolve:(name)=>require(name),cache:{}});`;
+
+/** The debugger stops here when all files are loaded: only then can it set breakpoints in them. */
+const DEBUGGER_STOP = "// The plugin is loaded. Set breakpoints in its files now, then let it go on.\ndebugger;\n";
+
+/** The name of bytes. */
+export function digestOf(bytes: Uint8Array): string {
+  return `sha512-${createHash("sha512").update(bytes).digest("base64")}`;
+}
+
+/**
+ * Bundles a package. `forDebugger`: with a source map, and with a stop when it is loaded.
+ * Throws PluginError: `plugin-outside` (an input outside of the package's folder), `plugin-closed` (it could load something),
+ * `plugin-syntax`, `plugin-unreadable`.
+ */
+export async function bundlePackage(
+  source: PackageSource,
+  forDebugger = false,
+  options: BundleOptions = {},
+): Promise<Bundle> {
+  const needs = await survey(source, options);
+  const entry = `${forDebugger ? DEBUGGER_STOP : ""}${entryOf(source, needs, options)}`;
+  const { outputFiles = [] } = await build(source, new Resolver(source, false), entry, {
+    ...(needs.standardApis ? { banner: { js: BANNER } } : {}),
+    ...(needs.standardApis && options.realGlobals !== true ? { inject: [`${PROVIDED}:standard/globals.ts`] } : {}),
+    ...(forDebugger
+      ? { sourcemap: "inline", sourceRoot: pathToFileURL(`${source.folder}/`).href }
+      : { sourcemap: "external", minifySyntax: true }),
+  });
+  const [code = "", map = ""] = [OUTPUT_FILE, `${OUTPUT_FILE}.map`].map(
+    (name) => outputFiles.find(({ path }) => basename(path) === name)?.text,
+  );
+  if (!forDebugger) return await closedBundle(withSourceMap(code, map, source.folder), source);
+  const cut = cutSourceMap(code, source.folder);
+  return { ...(await closedBundle(cut.code, source)), debugComments: cut.comments };
+}
+
+/** Compiles the package's own code alone, to see what it refers to. */
+async function survey(source: PackageSource, options: BundleOptions): Promise<Needs> {
+  const resolver = new Resolver(source, true);
+  const watched = options.realGlobals === true ? [] : [...INJECTED_GLOBALS, ...WEB_GLOBALS];
+  const entry = entryOf(source, { standardApis: false, dollar: false }, options);
+  const { outputFiles, mangleCache, warnings } = await build(source, resolver, entry, {
+    define: { ...DEFINE, ...Object.fromEntries(watched.map((name) => [name, GLOBAL_MARKER])) },
+    // The cache lists the properties of this name that the code has.
+    ...{ mangleProps: /^\$$/, mangleQuoted: true, mangleCache: {} },
+    logOverride: OPEN_LOADS,
+  });
+  const open = warnings.find(({ id, location }) => id in OPEN_LOADS && !isDependency(location?.file ?? ""))?.location;
+  if (open) {
+    const text = `${open.file}:${open.line} loads a module by a name that is not fixed. Import it by its name.`;
+    throw new PluginError("plugin-closed", `Plugin ${source.shown} is refused: ${text}`);
+  }
+  const code = outputFiles?.[0]?.text ?? "";
+  const dollar = mangleCache?.["$"] !== undefined;
+  const requires = /\b__require\b(?!\((?:"systole:required\/|\)))(?!=)/.test(code);
+  return { dollar, standardApis: dollar || requires || resolver.usesStandardModule || code.includes(GLOBAL_MARKER) };
+}
+
+function entryOf(source: PackageSource, needs: Needs, { allExports }: BundleOptions): string {
+  const file = JSON.stringify(`./${source.entry}`);
+  const named = allExports === true ? `export * from ${file};` : "";
+  if (!needs.standardApis) return `export { default } from ${file};${named}`;
+  const dollar = `import { createDollar } from "${PROVIDED}:standard/zx/dollar.ts";`;
+  return `import { bindCalls } from "${PROVIDED}:standard/bind.ts";${needs.dollar ? dollar : ""}
+import plugin from ${file};${named}
+export default bindCalls(plugin${needs.dollar ? ", createDollar" : ""});`;
+}
+
+async function build(
+  source: PackageSource,
+  resolver: Resolver,
+  entry: string,
+  settings: BuildOptions,
+): Promise<BuildResult> {
+  try {
+    const esbuild = await import("esbuild");
+    return await esbuild.build({
+      stdin: { contents: entry, sourcefile: ENTRY_FILE, resolveDir: source.folder },
+      absWorkingDir: source.folder,
+      plugins: [resolver.plugin],
+      ...{ bundle: true, write: false, outfile: OUTPUT_FILE, format: "esm", platform: "node", target: "es2022" },
+      // Packages' ES modules shake better: the AWS SDK takes half the memory.
+      mainFields: ["module", "main"],
+      supported: { "dynamic-import": false },
+      // No comment is left, so none can decide whether the bundle loads.
+      ...{ minifyWhitespace: true, legalComments: "none", charset: "utf8" },
+      // Settings of folders above, or that differ from machine to machine, would make other bytes.
+      tsconfigRaw: {},
+      define: DEFINE,
+      logLevel: "silent",
+      ...settings,
+    });
+  } catch (error) {
+    throw resolver.refusal ?? buildFailure(source, error);
+  }
+}
+
+async function closedBundle(code: string, source: PackageSource): Promise<Bundle> {
+  const bytes = new TextEncoder().encode(code);
+  await checkClosed(bytes, `Plugin ${source.shown}`);
+  return { bytes, sha512: digestOf(bytes) };
+}
+
+function buildFailure({ shown }: PackageSource, error: unknown): PluginError {
+  const first = buildProblem(error);
+  if (first === undefined) {
+    return new PluginError("plugin-unreadable", `Plugin ${shown} cannot be bundled: ${errorText(error)}.`);
+  }
+  const { text } = first;
+  const place =
+    first.place === undefined ? "" : ` at ${basename(first.place.file)}:${first.place.line}:${first.place.column}`;
+  const missing = /^Could not resolve "([^"]+)"/.exec(text)?.[1];
+  if (missing === undefined || missing.startsWith(".")) {
+    return new PluginError("plugin-syntax", `Plugin ${shown} does not compile${place}: ${text}.`);
+  }
+  return new PluginError(
+    "plugin-outside",
+    `Plugin ${shown} does not compile${place}: there is no ${missing} in its own folder, and nothing is taken from elsewhere.`,
+  );
+}

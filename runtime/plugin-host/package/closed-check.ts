@@ -1,0 +1,26 @@
+// Checks that a bundle is closed without stalling the caller's thread. Parsing a cloud SDK takes seconds on a busy machine, and a node
+// whose main thread is silent for that long is fenced.
+
+import { once } from "node:events";
+import { isMainThread } from "node:worker_threads";
+import { errorText } from "../../os/errors.ts";
+import { startOrdinaryWorker } from "../../os/threads.ts";
+import { PluginError } from "../plugin-error.ts";
+import { isKnownClosed, knowReleased, refuseOpenBundle } from "./closed.ts";
+import type { Refusal } from "./closed-worker.ts";
+
+/** A smaller bundle is parsed in less time than a thread takes to start. */
+const LARGE_BYTES = 128 * 1024;
+
+/** Rejects as `refuseOpenBundle` throws. */
+export async function checkClosed(bytes: Uint8Array, shown: string): Promise<void> {
+  // Other threads check before they begin their work: the pulse its transport, a module hook its plugin.
+  if (bytes.length < LARGE_BYTES || !isMainThread) return refuseOpenBundle(bytes, shown);
+  if (isKnownClosed(bytes)) return;
+  const worker = startOrdinaryWorker("closed-check", { workerData: { bytes, shown } });
+  const [refusal]: Refusal[] = await once(worker, "message").catch((error: unknown) => {
+    throw new PluginError("plugin-import", `${shown} could not be checked: ${errorText(error)}.`, { passing: true });
+  });
+  if (refusal !== undefined) throw new PluginError(refusal.code, refusal.problem);
+  knowReleased(bytes);
+}

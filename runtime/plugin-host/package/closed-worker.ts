@@ -1,0 +1,21 @@
+// The thread that checks one large bundle: see closed-check.ts.
+
+import { parentPort, workerData } from "node:worker_threads";
+import { PLUGIN_ERRORS, type PluginErrorCode } from "../../../sdk/errors.ts";
+import { PluginError } from "../plugin-error.ts";
+import { refuseOpenBundle } from "./closed.ts";
+
+/** What the thread posts: nothing for a closed bundle. */
+export type Refusal = { readonly code: PluginErrorCode; readonly problem: string } | undefined;
+
+function refusalOf(bytes: Uint8Array, shown: string): Refusal {
+  try {
+    refuseOpenBundle(bytes, shown);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof PluginError)) throw error;
+    return { code: error.code, problem: error.message.replace(` ${PLUGIN_ERRORS[error.code]}`, "") };
+  }
+}
+
+parentPort?.postMessage(refusalOf(workerData.bytes, workerData.shown));

@@ -1,0 +1,37 @@
+// A plugin's module, and its file, which is named by its digest.
+
+import { createHash, randomUUID } from "node:crypto";
+import { mkdir, rename, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { errorText } from "../../os/errors.ts";
+import { PluginError } from "../plugin-error.ts";
+
+/** A plugin's bytes. */
+export interface PluginSource {
+  /** How messages call it: `plugins/agents/dummy`, `Plugin ./mine.ts`. */
+  readonly shown: string;
+  /** Where the module is. */
+  readonly module: string;
+  readonly text: string;
+  /** For a debugger: comments that go behind the text. */
+  readonly debugComments?: string;
+  /** It was granted full trust: `module` is not closed, and `text` only imports it. Set by trusted.ts alone. */
+  readonly fullTrust?: true;
+}
+
+/** Returns the path of the file. Throws PluginError `plugin-unreadable`. */
+export async function writeModule(folder: string, name: string, bytes: Uint8Array): Promise<string> {
+  const digest = createHash("sha512").update(bytes).digest("hex").slice(0, 16);
+  const file = join(folder, `${name.replace(/[^\w.-]/g, "_")}-${digest}.mjs`);
+  try {
+    await mkdir(folder, { recursive: true, mode: 0o700 });
+    // The pulse's thread may write the same module at the same time.
+    const fresh = `${file}.${randomUUID()}`;
+    await writeFile(fresh, bytes, { mode: 0o600 });
+    await rename(fresh, file);
+  } catch (error) {
+    const text = `The bundle of plugin ${name} cannot be written to ${folder}: ${errorText(error)}.`;
+    throw new PluginError("plugin-unreadable", text);
+  }
+  return file;
+}

@@ -1,0 +1,37 @@
+// Modules of this release as one text each, for bundles that are made of what others have written. Built with the release; made here when Systole
+// runs from its source.
+
+import { readFile } from "node:fs/promises";
+import { fileURLToPath } from "node:url";
+import { FROM_SOURCE, releaseFile } from "./release-file.ts";
+
+const made = new Map<string, Promise<string>>();
+
+/** The text of a module, the same in every process of a release. `source` counts from this project's root, `built` from dist. */
+export function releaseModule(source: string, built: string): Promise<string> {
+  const text = made.get(source) ?? (FROM_SOURCE ? fromSource(source) : readFile(releaseFile(source, built), "utf8"));
+  made.set(source, text);
+  return text;
+}
+
+/** `systole/sdk`. */
+export function sdkModule(): Promise<string> {
+  return releaseModule("sdk/mod.ts", "sdk.mjs");
+}
+
+/** With the settings of runtime/build.mjs. */
+async function fromSource(source: string): Promise<string> {
+  const esbuild = await import("esbuild");
+  const result = await esbuild.build({
+    entryPoints: [source],
+    absWorkingDir: fileURLToPath(new URL("../../../", import.meta.url)),
+    bundle: true,
+    write: false,
+    format: "esm",
+    platform: "neutral",
+    target: "es2022",
+    legalComments: "none",
+    logLevel: "silent",
+  });
+  return result.outputFiles[0]?.text ?? "";
+}

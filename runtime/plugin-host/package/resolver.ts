@@ -1,0 +1,165 @@
+// Decides what each import of a package means, before anything is read.
+
+import { relative, sep } from "node:path";
+import type { OnLoadArgs, OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
+import type { PluginErrorCode } from "../../../sdk/errors.ts";
+import { PluginError } from "../plugin-error.ts";
+import { ALLOWED_MODULES } from "./allowed-modules.ts";
+import { denoUse, jsrEquivalent } from "./deno-equivalents.ts";
+import { fitsRange, installedVersion, parseNpmSpecifier, versionIn } from "./npm-specifier.ts";
+import { readOwnFile } from "./own-file.ts";
+import { loadProvided, PROVIDED, provided, providedRelative, zxDirectory } from "./provided.ts";
+import type { PackageSource } from "./source.ts";
+import { builtinName, standardModule } from "./standard-modules.ts";
+
+/** zx as a plugin imports it, and as the standard APIs do. */
+const ZX: Readonly<Record<string, { readonly bound: string; readonly real: string }>> = {
+  zx: { bound: "standard/zx/zx.ts", real: "zx/build/index.js" },
+  "zx/core": { bound: "standard/zx/core.ts", real: "zx/build/core.js" },
+};
+
+/** esbuild would read the map that a file names, wherever that is. The last such comment counts. */
+const NO_SOURCE_MAP = "\n//# sourceMappingURL=none:";
+
+/** Marks a lookup of the resolver itself. */
+const DEFAULT_LOOKUP = Symbol("default lookup");
+
+/** Whether a path within a package is that of a dependency. */
+export function isDependency(path: string): boolean {
+  return path.split(sep).includes("node_modules");
+}
+
+/** The imports of one build. */
+export class Resolver {
+  /** The first refusal, as it is: esbuild would only hand on its text. */
+  refusal: PluginError | undefined;
+  /** The package imports a module that needs the standard APIs. */
+  usesStandardModule = false;
+  readonly #source: PackageSource;
+  readonly #providedAreExternal: boolean;
+
+  /** `providedAreExternal`: only the package's own code is wanted. */
+  constructor(source: PackageSource, providedAreExternal: boolean) {
+    this.#source = source;
+    this.#providedAreExternal = providedAreExternal;
+  }
+
+  get plugin(): Plugin {
+    return {
+      name: "systole-closed-folder",
+      setup: (build) => {
+        build.onResolve({ filter: /.*/ }, async (asked) => {
+          if (asked.pluginData === DEFAULT_LOOKUP) return undefined;
+          const found = await this.#resolve(asked, build);
+          if (found?.namespace !== PROVIDED || !this.#providedAreExternal) return found;
+          return { path: `${PROVIDED}:${found.path}`, external: true };
+        });
+        build.onLoad({ filter: /.*/, namespace: PROVIDED }, ({ path }) => loadProvided(path));
+        build.onLoad({ filter: /.*/, namespace: "file" }, (asked) => this.#load(asked));
+      },
+    };
+  }
+
+  #refuse(code: PluginErrorCode, clause: string): OnResolveResult & OnLoadResult {
+    this.refusal ??= new PluginError(code, `Plugin ${this.#source.shown} is refused: ${clause}`);
+    return { errors: [{ text: clause }] };
+  }
+
+  async #resolve(asked: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
+    const { path, importer, namespace } = asked;
+    const isOurs = namespace !== "file" || importer === "" || importer.endsWith(ENTRY_FILE);
+    if (path === "systole/sdk") return provided("sdk");
+    // A package can have a file with the entry's name.
+    if (isOurs && path.startsWith(`${PROVIDED}:`) && !path.includes(".."))
+      return provided(path.slice(PROVIDED.length + 1));
+    const builtin = builtinName(path);
+    if (builtin !== undefined) return this.#resolveBuiltin(builtin, asked);
+    if (Object.hasOwn(ZX, path)) {
+      this.usesStandardModule = true;
+      return provided(`${ZX[path]?.[namespace === PROVIDED ? "real" : "bound"]}`);
+    }
+    if (namespace === PROVIDED) return path.startsWith(".") ? providedRelative(importer, path) : this.#missing(path);
+    if (path.startsWith("npm:")) return await this.#resolveNpm(asked, build);
+    const isAddress = /^[A-Za-z][A-Za-z0-9+.-]*:/.test(path);
+    if (this.#isOptional(asked)) return isAddress ? this.#missing(path) : await this.#resolveOptional(asked, build);
+    if (!isAddress) return undefined;
+    const advice = path.startsWith("jsr:") ? jsrEquivalent(path) : "Put the module into the plugin's own folder";
+    return this.#refuse("plugin-closed", `${this.#shown(importer)} loads ${path}. ${advice}.`);
+  }
+
+  #shown(file: string): string {
+    return relative(this.#source.folder, file);
+  }
+
+  /** Libraries try for modules that may not be installed, and catch the error. */
+  #isOptional({ kind, importer }: OnResolveArgs): boolean {
+    return (kind === "require-call" || kind === "dynamic-import") && isDependency(this.#shown(importer));
+  }
+
+  #missing(path: string): OnResolveResult {
+    this.usesStandardModule = true;
+    return provided(`missing/${path}`);
+  }
+
+  async #resolveOptional(asked: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult> {
+    const found = await defaultLookup(asked.path, asked, build);
+    const isInside = found.path.startsWith(`${this.#source.folder}${sep}`);
+    if (found.errors.length > 0 || !isInside || found.path.endsWith(".node")) return this.#missing(asked.path);
+    return { path: found.path, sideEffects: found.sideEffects };
+  }
+
+  #resolveBuiltin(name: string, asked: OnResolveArgs): OnResolveResult {
+    const { kind, importer, namespace } = asked;
+    const isStandard = namespace === PROVIDED && importer.startsWith("standard/");
+    const found = isStandard && ALLOWED_MODULES.has(name) ? ({ is: "pure" } as const) : standardModule(name);
+    if (found === undefined) {
+      if (namespace === PROVIDED || this.#isOptional(asked)) return this.#missing(`node:${name}`);
+      return this.#refuse("plugin-closed", `${this.#shown(importer)} loads node:${name}; there is no such module.`);
+    }
+    if (found.is !== "pure") this.usesStandardModule = true;
+    if (found.is === "unavailable") return provided(`unavailable/${name}`);
+    // A closed bundle has static imports only.
+    if (kind === "require-call" || (kind === "dynamic-import" && found.is === "pure"))
+      return provided(`required/${name}`);
+    if (found.is === "layer") return provided(`standard/${found.file}`);
+    return { path: `node:${name}`, external: true, sideEffects: false };
+  }
+
+  async #resolveNpm(asked: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult> {
+    const loads = `${this.#shown(asked.importer)} loads ${asked.path}`;
+    const wanted = parseNpmSpecifier(asked.path);
+    if (wanted === undefined) return this.#refuse("plugin-closed", `${loads}, which names no npm package.`);
+    const { name, range, bare } = wanted;
+    if (Object.hasOwn(ZX, bare)) {
+      const own = `${versionIn(zxDirectory())}`;
+      if (fitsRange(own, range)) return (await this.#resolve({ ...asked, path: bare }, build)) ?? {};
+      return this.#refuse("plugin-outside", `${loads}, but plugins get Systole's zx, which is ${own}.`);
+    }
+    const version = installedVersion(name, asked.resolveDir, this.#source.folder);
+    if (version === undefined || !fitsRange(version, range)) {
+      const has = version === undefined ? `no ${name}` : `${name} ${version}`;
+      const install = `npm install "${name}${range === undefined ? "" : `@${range}`}"`;
+      return this.#refuse("plugin-outside", `${loads}, but its folder has ${has}. Run there: ${install}.`);
+    }
+    const { path, sideEffects, errors } = await defaultLookup(bare, asked, build);
+    return errors.length > 0 ? { errors } : { path, sideEffects };
+  }
+
+  async #load(asked: OnLoadArgs): Promise<OnLoadResult> {
+    const file = readOwnFile(asked.path, asked.with, this.#source.folder);
+    if ("problem" in file) return this.#refuse(file.isText ? "plugin-outside" : "plugin-syntax", file.problem);
+    const shown = this.#shown(asked.path);
+    if (file.loader === undefined || file.loader === "json") return file;
+    const text = String(file.contents);
+    const use = isDependency(shown) ? undefined : await denoUse(text, file.loader);
+    if (use !== undefined) return this.#refuse("plugin-closed", `${shown}:${use}.`);
+    return text.includes("sourceMappingURL") ? { ...file, contents: `${text}${NO_SOURCE_MAP}` } : file;
+  }
+}
+
+/** The name of the generated entry. */
+export const ENTRY_FILE = "systole:entry.js";
+
+function defaultLookup(path: string, { kind, importer, resolveDir }: OnResolveArgs, build: PluginBuild) {
+  return build.resolve(path, { kind, importer, resolveDir, pluginData: DEFAULT_LOOKUP });
+}

@@ -1,0 +1,131 @@
+// Compiles a plugin with full trust into one module. Only its own files and the SDK go in. Modules of Node.js, packages and native addons
+// stay where they are, and Node.js loads them as it would for any program.
+
+import { statSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { isBuiltin } from "node:module";
+import { basename, dirname, extname, join, relative, sep } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
+import { errorText } from "../../os/errors.ts";
+import { PluginError } from "../plugin-error.ts";
+import { type PluginSource, writeModule } from "./module-file.ts";
+import { buildProblem } from "./own-file.ts";
+import { ownershipProblem } from "./ownership.ts";
+import { sdkModule } from "./release-module.ts";
+import type { PackageSource } from "./source.ts";
+
+/** Marks the question that this file itself asks of esbuild. */
+const ASKED_HERE = "systole-trusted";
+
+/** What is known of a build besides its output. */
+interface Compiled {
+  readonly bytes: Uint8Array;
+  /** The plugin's own files, and the entry files of the packages that they import. */
+  readonly files: ReadonlySet<string>;
+}
+
+/**
+ * Compiles the plugin into `folder`; nothing of it runs. `checksOwners`: refuses files that other users can change.
+ * Throws PluginError.
+ */
+export async function trustedSource(
+  source: PackageSource,
+  folder: string,
+  { checksOwners }: { readonly checksOwners: boolean },
+): Promise<PluginSource> {
+  const shown = `Plugin ${source.shown}`;
+  if (source.isUnpacked === true) {
+    const text = `${shown} asks for full trust, so it runs from its own directory and cannot be a tarball. Unpack it.`;
+    throw new PluginError("plugin-package", text);
+  }
+  const { bytes, files } = await compile(source);
+  const problem = checksOwners ? firstOwnershipProblem(source.folder, files) : undefined;
+  if (problem !== undefined) throw new PluginError("plugin-writable", `${shown} gets no full trust: ${problem}.`);
+  const module = await writeModule(folder, basename(source.folder), bytes);
+  const text = `export { default } from ${JSON.stringify(pathToFileURL(module).href)};`;
+  return { shown, module, text, fullTrust: true };
+}
+
+/** Of the files, and of the directories between them and the plugin's. */
+function firstOwnershipProblem(folder: string, files: ReadonlySet<string>): string | undefined {
+  const paths = new Set([folder]);
+  for (const file of files) {
+    paths.add(file);
+    for (let above = dirname(file); above.startsWith(`${folder}${sep}`); above = dirname(above)) paths.add(above);
+  }
+  return [...paths].map((path) => ownershipProblem(path, statSync(path))).find((one) => one !== undefined);
+}
+
+async function compile(source: PackageSource): Promise<Compiled> {
+  const entry = join(source.folder, source.entry);
+  const files = new Set<string>();
+  const esbuild = await import("esbuild");
+  const require = `process.getBuiltinModule("node:module").createRequire(${JSON.stringify(entry)})`;
+  try {
+    const { outputFiles } = await esbuild.build({
+      entryPoints: [entry],
+      absWorkingDir: source.folder,
+      plugins: [ownFilesOnly(source.folder, await sdkModule(), files)],
+      banner: { js: `const require = ${require};` },
+      ...{ bundle: true, write: false, format: "esm", platform: "node", target: "node20.20", logLevel: "silent" },
+      // As Node.js resolves packages.
+      ...{ mainFields: ["main"], conditions: ["node-addons"], tsconfigRaw: {} },
+      ...{ sourcemap: "inline", sourcesContent: false, sourceRoot: pathToFileURL(`${source.folder}/`).href },
+    });
+    return { bytes: outputFiles[0]?.contents ?? new Uint8Array(), files };
+  } catch (error) {
+    const { text = errorText(error), place } = buildProblem(error) ?? {};
+    const at = place === undefined ? "" : ` at ${basename(place.file)}:${place.line}:${place.column}`;
+    throw new PluginError("plugin-syntax", `Plugin ${source.shown} does not compile${at}: ${text}.`);
+  }
+}
+
+function ownFilesOnly(folder: string, sdk: string, files: Set<string>): Plugin {
+  return {
+    name: ASKED_HERE,
+    setup(build) {
+      build.onResolve({ filter: /^systole\/sdk$/ }, ({ path }) => ({ path, namespace: "systole" }));
+      build.onLoad({ filter: /.*/, namespace: "systole" }, () => ({ contents: sdk, loader: "js" }));
+      build.onResolve({ filter: /.*/ }, (asked) => resolved(build, asked, folder, files));
+      build.onLoad({ filter: /\.[cm]?[jt]s$/, namespace: "file" }, ({ path }) => withOwnPlace(build, path));
+    },
+  };
+}
+
+/** What is not compiled is named by its absolute path, since the module is written elsewhere. */
+async function resolved(
+  build: PluginBuild,
+  { path, kind, resolveDir, pluginData }: OnResolveArgs,
+  folder: string,
+  files: Set<string>,
+): Promise<OnResolveResult | undefined> {
+  if (pluginData === ASKED_HERE || isBuiltin(path)) return undefined;
+  const found = await build.resolve(path.replace(/^npm:((?:@[^/]+\/)?[^@/]+)(?:@[^/]+)?/, "$1"), {
+    kind,
+    resolveDir,
+    pluginData: ASKED_HERE,
+  });
+  // esbuild reports it, or leaves it to the `try` around it.
+  if (found.errors.length > 0 || found.external) return undefined;
+  files.add(found.path);
+  const inside = relative(folder, found.path).split(sep);
+  const isOwn = inside[0] !== ".." && !inside.includes("node_modules") && extname(found.path) !== ".node";
+  if (isOwn || /\.([cm]?ts|json)$/.test(found.path)) return { path: found.path };
+  const isRequired = kind === "require-call" || kind === "require-resolve";
+  return { path: isRequired ? found.path : pathToFileURL(found.path).href, external: true };
+}
+
+/** A file keeps its own `import.meta.url` and `__dirname`: addons are found by them. */
+async function withOwnPlace({ esbuild }: PluginBuild, path: string): Promise<OnLoadResult> {
+  const [file, directory] = [JSON.stringify(path), JSON.stringify(dirname(path))];
+  const { code } = await esbuild.transform(await readFile(path), {
+    loader: path.endsWith("ts") ? "ts" : "js",
+    ...{ sourcefile: path, sourcemap: "inline", sourcesContent: false, target: "node20.20" },
+    define: {
+      "import.meta.url": JSON.stringify(pathToFileURL(path).href),
+      ...{ "import.meta.filename": file, "import.meta.dirname": directory, __filename: file, __dirname: directory },
+    },
+  });
+  return { contents: code, loader: "js" };
+}

@@ -1,0 +1,35 @@
+// Looks at a plugin by running it once in the sandbox, without a grant, and ending it again. One that has full trust already runs with that.
+
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { given } from "../../kernel/objects.ts";
+import type { Evaluate, PluginSource } from "../catalogue/loader.ts";
+import type { Manifest } from "../catalogue/manifest.ts";
+import { findDeno, guestProgram, NOBODY } from "./program.ts";
+import { Resident } from "./resident.ts";
+import { trustedProgram } from "./trusted-program.ts";
+
+/** What a plugin says of itself: its manifest, or PluginError with what is wrong. Nothing of it runs afterwards. */
+export const describeInSandbox: Evaluate = async ({ shown, text, module, fullTrust }: PluginSource) => {
+  const folder = await mkdtemp(join(tmpdir(), "systole-look-"));
+  const deno = findDeno();
+  const resident = new Resident(shown, text, {
+    program: (heapMiB) =>
+      fullTrust
+        ? trustedProgram(module, heapMiB)
+        : guestProgram(deno, { uid: NOBODY, gid: NOBODY, heapMiB, wall: true }),
+    ...given({ fullTrust }),
+    folder,
+    startTurn: (start) => start(),
+    log: () => undefined,
+    onEnded: () => undefined,
+  });
+  try {
+    const manifest: Manifest = await resident.describe();
+    return { manifest, trust: fullTrust ? "full trust" : deno === undefined ? "not sandboxed" : "sandboxed" };
+  } finally {
+    await resident.close();
+    await rm(folder, { recursive: true, force: true });
+  }
+};

@@ -1,0 +1,20 @@
+// Requests to the host, and the encoding of what they carry.
+
+import { AgentError } from "../../../../sdk/errors.ts";
+
+/** Makes the function that calls a method of the host, for one call. The request is sent before that function returns. */
+export type Ask = (method: string) => (...args: unknown[]) => Promise<unknown>;
+
+export function toBase64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("base64");
+}
+
+export function fromBase64(text: unknown): Uint8Array {
+  return new Uint8Array(Buffer.from(String(text), "base64"));
+}
+
+export function numberIn(value: unknown, name: string): number {
+  const found: unknown = typeof value === "object" && value !== null ? Reflect.get(value, name) : undefined;
+  if (typeof found !== "number") throw new AgentError("generic", `The host answered without ${name}.`);
+  return found;
+}

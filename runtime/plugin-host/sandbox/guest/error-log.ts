@@ -1,0 +1,110 @@
+// Logs where a plugin's errors come from. The reason in `status` stays one line; the position and the code go to the log.
+
+import { isAgentError } from "../../../../sdk/errors.ts";
+import type { Level } from "./console.ts";
+import type { Position, Stacks } from "./stack.ts";
+
+const MAX_CAUSES = 4;
+const MAX_SUMMARY_CHARACTERS = 4_096;
+const MAX_POSITIONS = 10;
+/** Failures that are remembered, so that they are not logged again. */
+const MAX_REMEMBERED = 1_000;
+
+/** An error as its author needs it. */
+interface Described {
+  /** `TypeError: x is not a function`. */
+  readonly summary: string;
+  /** The innermost position in the plugin's own files, else in a library. */
+  readonly at: string | undefined;
+  /** Positions, code frame and causes; every line begins with a line break. */
+  readonly details: string;
+  /** An AgentError or a denial: no bug, so its position is enough. */
+  readonly isExpected: boolean;
+}
+
+function summaryOf(error: unknown): string {
+  const text = isAgentError(error) ? error.message : String(error);
+  return text.slice(0, MAX_SUMMARY_CHARACTERS).replace(/\r?\n/g, " ");
+}
+
+function describe(error: unknown, stacks: Stacks): Described {
+  const chain = [error];
+  for (let last = error; last instanceof Error && last.cause !== undefined && chain.length <= MAX_CAUSES; ) {
+    last = last.cause;
+    chain.push(last);
+  }
+  const traces = chain.map((one) => (one instanceof Error ? stacks.positions(String(one.stack)) : []));
+  const isOwn = (position: Position): boolean => position.isOwn;
+  const trace = traces.find((positions) => positions.some(isOwn)) ?? traces.flat();
+  const own = trace.find(isOwn);
+  const shown = trace.filter((position, at) => at < MAX_POSITIONS || position === own);
+  const summary = summaryOf(error);
+  const causes = chain.slice(1).filter((cause) => !summary.includes(summaryOf(cause)));
+  const lines = [
+    ...shown.flatMap((one) => [`at ${one.text}`, ...(one === own ? one.frame().map((line) => `  ${line}`) : [])]),
+    ...causes.map((cause) => `caused by ${summaryOf(cause)}`),
+  ];
+  return {
+    summary,
+    at: (own ?? trace[0])?.text,
+    details: lines.map((line) => `\n  ${line}`).join(""),
+    isExpected:
+      isAgentError(error) || (error instanceof Error && isAgentError(error.cause) && error.cause.denied === true),
+  };
+}
+
+/** The log of one plugin's errors. A failure that repeats is logged once, and from then on as one line at the level debug. */
+export class ErrorLog {
+  readonly #stacks: Stacks;
+  readonly #write: (level: Level, text: string, call?: number) => void;
+  /** The position of the last failure, by what failed. */
+  readonly #last = new Map<string, string>();
+
+  constructor(stacks: Stacks, write: (level: Level, text: string, call?: number) => void) {
+    this.#stacks = stacks;
+    this.#write = write;
+  }
+
+  /** A function has thrown. Without a position there is nothing to add to its reason. */
+  callFailed(call: number, resource: string, member: string, error: unknown): void {
+    const { summary, at, details, isExpected } = this.#describe(error);
+    if (at === undefined) return;
+    const isNew = this.#isNew(`${resource} ${member}`, at);
+    if (isNew && !isExpected) this.#write("error", `${member} threw ${summary}${details}`, call);
+    else this.#write(isNew ? "warn" : "debug", `${member} failed at ${at}: ${summary}`, call);
+  }
+
+  callSucceeded(resource: string, member: string): void {
+    if (this.#last.size > 0) this.#last.delete(`${resource} ${member}`);
+  }
+
+  /** The module has thrown at its top level. Returns the position. */
+  loadFailed(error: unknown): string | undefined {
+    const { summary, at, details } = this.#describe(error);
+    if (at !== undefined) this.#write("error", `Loading threw ${summary}${details}`);
+    return at;
+  }
+
+  /** An error that belongs to no call. `what`: "Uncaught exception". */
+  uncaught(level: Level, what: string, error: unknown): void {
+    const { summary, at, details } = this.#describe(error);
+    if (this.#isNew(`${what} ${at ?? summary.slice(0, 100)}`, "")) this.#write(level, `${what}: ${summary}${details}`);
+    else this.#write("debug", `${what}${at === undefined ? "" : ` at ${at}`}: ${summary}`);
+  }
+
+  #isNew(key: string, at: string): boolean {
+    if (this.#last.get(key) === at) return false;
+    if (this.#last.size >= MAX_REMEMBERED) this.#last.clear();
+    this.#last.set(key, at);
+    return true;
+  }
+
+  /** Reading what a plugin threw may throw again. */
+  #describe(error: unknown): Described {
+    try {
+      return describe(error, this.#stacks);
+    } catch {
+      return { summary: "a value that cannot be read", at: undefined, details: "", isExpected: false };
+    }
+  }
+}

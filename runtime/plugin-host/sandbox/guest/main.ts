@@ -1,0 +1,304 @@
+// The program that a plugin runs in: a process of its own, in Deno without any grant or, where there is none, in Node. It
+// takes one plugin over standard input, runs its functions when the host asks, and hands every wish of theirs to the host.
+//
+// The module is loaded by a dynamic import of a `blob:` or `data:` address: Deno reads what is imported statically by the
+// main program without asking for a grant, but checks all that hangs on a dynamic import.
+
+import { AgentError, isAgentError } from "../../../../sdk/errors.ts";
+import { isRecord } from "../../../kernel/objects.ts";
+import { summarize } from "../../catalogue/summary.ts";
+import { splitMap } from "../../package/mappings.ts";
+import {
+  APPLICATION_ERROR,
+  type CallRequest,
+  LINE_LIMIT_BYTES,
+  type LoadRequest,
+  MAGIC,
+  PROTOCOL_VERSION,
+  type WireError,
+} from "../wire.ts";
+import { createConsole, formattersFor, type Level } from "./console.ts";
+import { guestContext, type HostLink, type Receive } from "./context.ts";
+import { ErrorLog } from "./error-log.ts";
+import { hasFullTrust } from "./full-trust.ts";
+import { hostError } from "./host-error.ts";
+import { sealGlobals } from "./lockdown.ts";
+import { openPipe } from "./pipe.ts";
+import { Stacks } from "./stack.ts";
+
+interface Waiting {
+  readonly call: number;
+  resolve(value: unknown): void;
+  reject(error: unknown): void;
+}
+
+/** Of Deno's global object; Node has another way. */
+declare function addEventListener(
+  type: "unhandledrejection" | "error",
+  listener: (event: { readonly reason?: unknown; readonly error?: unknown; preventDefault(): void }) => void,
+): void;
+
+const pipe = openPipe();
+const importModule = (address: string): Promise<unknown> => import(address);
+
+/** Questions to the host that have no answer yet. */
+const waiting = new Map<number, Waiting>();
+let lastQuestion = 0;
+/** Calls under way, by the host's number. */
+const calls = new Map<number, AbortController>();
+const sockets = new Map<number, { readonly call: number; readonly receive: Receive }>();
+
+let plugin: { readonly spec: unknown } | undefined;
+let stacks = new Stacks("");
+let errors = new ErrorLog(stacks, log);
+
+/** Makes a module importable: as a blob in Deno, as data in Node. `script`: what stack traces call it. Call it before sealing. */
+function createModule(code: string, comments: string): { readonly address: string; readonly script: string } {
+  if ("Deno" in globalThis) {
+    const address = URL.createObjectURL(new Blob([code, comments], { type: "text/javascript" }));
+    return { address, script: address };
+  }
+  // Without a name, each frame of a trace would hold the whole module.
+  const script = "plugin:bundle";
+  const source = `${code}\n${comments || `//# sourceURL=${script}`}`;
+  return { address: `data:text/javascript;base64,${Buffer.from(source).toString("base64")}`, script };
+}
+
+function send(message: Readonly<Record<string, unknown>>, when: "now" | "soon" = "now"): void {
+  const line = JSON.stringify({ jsonrpc: "2.0", ...message });
+  if (line.length * 3 > LINE_LIMIT_BYTES && new TextEncoder().encode(line).length >= LINE_LIMIT_BYTES) {
+    throw new AgentError("generic", `A message to the host may have at most ${LINE_LIMIT_BYTES} bytes.`);
+  }
+  if (when === "now") pipe.write(line);
+  else pipe.writeSoon(line);
+}
+
+const link: HostLink = {
+  ask(call, method, args) {
+    lastQuestion += 1;
+    const id = lastQuestion;
+    return new Promise((resolve, reject) => {
+      send({ id, method, params: { call, arguments: args } }, "soon");
+      waiting.set(id, { call, resolve, reject });
+    });
+  },
+  tell(method, params, when) {
+    const { text } = params;
+    // An author may log the stack of an error.
+    const isLog = method === "log" && typeof text === "string";
+    send({ method, params: isLog ? { ...params, text: stacks.translate(text) } : params }, when);
+  },
+  listen: (call, socket, receive) => void sockets.set(socket, { call, receive }),
+  forget: (socket) => void sockets.delete(socket),
+};
+
+const STACK_FRAMES = 30;
+const MAX_ERROR_CHARACTERS = 4_096;
+const MAX_POSITION_CHARACTERS = 500;
+const MAX_LOG_CHARACTERS = 16_384;
+
+/** Writes to the log, one entry for each line. Without `call`, the text belongs to no call. */
+function log(level: Level, text: string, call?: number): void {
+  const lines = stacks.translate(text).slice(0, MAX_LOG_CHARACTERS).split("\n");
+  for (const line of lines) link.tell("log", { call, level, text: line });
+}
+
+function errorText(error: unknown): string {
+  if (error instanceof Error) return String(error.message === "" ? error.name : error.message);
+  return String(error);
+}
+
+/** What a plugin throws is the plugin's: to read it may throw again, and yet the call is to have an answer. */
+function wireError(error: unknown, code?: string): WireError {
+  let message = "What the plugin threw cannot be read.";
+  let known = code;
+  try {
+    message = errorText(error).slice(0, MAX_ERROR_CHARACTERS);
+    known ??= isAgentError(error) ? error.code : undefined;
+  } catch {
+    // The sentence above says so.
+  }
+  const base = { code: APPLICATION_ERROR, message };
+  return known === undefined ? base : { ...base, data: { code: known } };
+}
+
+function isSyntaxError(error: unknown): boolean {
+  try {
+    return error instanceof SyntaxError;
+  } catch {
+    return false;
+  }
+}
+
+async function sha512(text: string): Promise<string> {
+  const bytes = await crypto.subtle.digest("SHA-512", new TextEncoder().encode(text));
+  return Array.from(new Uint8Array(bytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+async function load(id: number, request: LoadRequest): Promise<void> {
+  try {
+    const digest = await sha512(request.source);
+    const { code, map } = splitMap(request.source);
+    const { address, script } = createModule(code, request.debugComments ?? "");
+    stacks = new Stacks(script, map);
+    errors = new ErrorLog(stacks, log);
+    if (hasFullTrust) Object.assign(console, createConsole({ ...(await import("node:util")), write: log }));
+    else await sealGlobals(code, createConsole({ ...(await formattersFor(code)), write: log }));
+    const module = await importModule(address);
+    const exported = isRecord(module) ? module["default"] : undefined;
+    const summary = summarize(exported, request.kinds, request.apis);
+    const spec = isRecord(exported) && summary.spec !== undefined ? exported["spec"] : undefined;
+    plugin = { spec };
+    send({ id, result: { digest, summary } });
+  } catch (error) {
+    const failure = wireError(error, isSyntaxError(error) ? "plugin-syntax" : "plugin-import");
+    const at = errors.loadFailed(error)?.slice(-MAX_POSITION_CHARACTERS);
+    send({ id, error: at === undefined ? failure : { ...failure, message: `${failure.message} (at ${at})` } });
+  }
+}
+
+/** The function at a path of the specification, bound to what it is a member of. */
+function functionAt(spec: unknown, path: string): (...args: unknown[]) => unknown {
+  let owner: unknown;
+  let found = spec;
+  for (const name of path.split(".")) {
+    owner = found;
+    found = isRecord(owner) && Object.hasOwn(owner, name) ? owner[name] : undefined;
+  }
+  if (typeof found !== "function") throw new AgentError("unimplemented", `The plugin has no ${path}.`);
+  const perform = found;
+  return (...args) => Reflect.apply(perform, owner, args);
+}
+
+async function performCall(id: number, request: CallRequest): Promise<void> {
+  const controller = new AbortController();
+  calls.set(id, controller);
+  try {
+    const context = guestContext(id, request, link, controller.signal);
+    const args: unknown[] = [...request.arguments];
+    args.splice(request.contextAt, 0, context);
+    if (request.announce) send({ method: "begun", params: { call: id } });
+    const result = await functionAt(plugin?.spec, request.member)(...args);
+    send({ id, result: result ?? null }, "soon");
+    errors.callSucceeded(request.resource, request.member);
+  } catch (error) {
+    // After a cancellation, the error is only its consequence.
+    if (!controller.signal.aborted) errors.callFailed(id, request.resource, request.member, error);
+    send({ id, error: wireError(error) });
+  } finally {
+    calls.delete(id);
+    // The host closes them.
+    for (const [socket, { call }] of sockets) if (call === id) sockets.delete(socket);
+  }
+}
+
+/** Ends the questions of a call that is no longer wanted: nobody waits for the host any more. */
+function cancel(call: number, reason: string): void {
+  const error = new Error(reason);
+  calls.get(call)?.abort(error);
+  for (const [id, question] of waiting) {
+    if (question.call !== call) continue;
+    waiting.delete(id);
+    question.reject(error);
+  }
+}
+
+function answered(id: number, message: Record<string, unknown>): void {
+  const question = waiting.get(id);
+  if (question === undefined) return;
+  waiting.delete(id);
+  const { error } = message;
+  question.resolve(isRecord(error) ? rejectWithStack(error) : message["result"]);
+}
+
+/**
+ * The host's error, with the plugin's `await` in its stack trace. V8 finds that only for an error that is made in a function
+ * which the plugin already waits for: so wait until the promise of the question follows this one.
+ */
+async function rejectWithStack(error: Record<string, unknown>): Promise<never> {
+  await undefined;
+  await undefined;
+  throw hostError(error);
+}
+
+/** What the host tells without waiting for an answer. */
+function told(method: unknown, params: Record<string, unknown>): void {
+  if (method === "cancel") {
+    cancel(Number(params["call"]), String(params["reason"]));
+    return;
+  }
+  if (method === "ping") {
+    send({ method: "pong", params: { serial: params["serial"] } });
+    return;
+  }
+  if (method === "received") {
+    const bytes = new Uint8Array(Buffer.from(String(params["bytes"]), "base64"));
+    sockets.get(Number(params["socket"]))?.receive(bytes, String(params["address"]), Number(params["port"]));
+  }
+}
+
+/** The host is believed: it is what holds this process. */
+function onLine(line: string): void {
+  const message: Record<string, unknown> = JSON.parse(line);
+  const { id, method } = message;
+  if (method === undefined) {
+    answered(Number(id), message);
+    return;
+  }
+  if (typeof id !== "number") {
+    told(method, isRecord(message["params"]) ? message["params"] : {});
+    return;
+  }
+  if (method === "load") void load(id, loadRequest(message["params"]));
+  else void performCall(id, callRequest(message["params"]));
+}
+
+function loadRequest(params: unknown): LoadRequest {
+  const given = isRecord(params) ? params : {};
+  return {
+    name: String(given["name"]),
+    source: String(given["source"]),
+    debugComments: String(given["debugComments"] ?? ""),
+    kinds: Array.isArray(given["kinds"]) ? given["kinds"].map(String) : [],
+    apis: Array.isArray(given["apis"]) ? given["apis"].map(Number) : [],
+  };
+}
+
+function callRequest(params: unknown): CallRequest {
+  const given = isRecord(params) ? params : {};
+  return {
+    member: String(given["member"]),
+    arguments: Array.isArray(given["arguments"]) ? given["arguments"] : [],
+    contextAt: Number(given["contextAt"]),
+    params: isRecord(given["params"]) ? given["params"] : {},
+    node: String(given["node"]),
+    resource: String(given["resource"]),
+    announce: given["announce"] === true,
+    ...(typeof given["remainingMs"] === "number" ? { remainingMs: given["remainingMs"] } : {}),
+  };
+}
+
+/** The last resort for errors that no call has caught. They are logged: to end the process would fail every other call. */
+function catchUncaught(): void {
+  const rejected = (error: unknown): void => errors.uncaught("warn", "Unhandled promise rejection", error);
+  const thrown = (error: unknown): void => errors.uncaught("error", "Uncaught exception", error);
+  if (!("Deno" in globalThis)) {
+    process.on("unhandledRejection", rejected).on("uncaughtException", thrown);
+    return;
+  }
+  addEventListener("unhandledrejection", (event) => {
+    event.preventDefault();
+    rejected(event.reason);
+  });
+  addEventListener("error", (event) => {
+    event.preventDefault();
+    thrown(event.error);
+  });
+}
+
+// The author's frames come after those of the standard APIs and of libraries.
+Error.stackTraceLimit = STACK_FRAMES;
+catchUncaught();
+send({ method: "ready", params: { magic: MAGIC, protocol: PROTOCOL_VERSION, runtime: pipe.runtime } });
+// Without the host there is nothing left to do, also when reading fails.
+await pipe.read(onLine).finally(() => pipe.exit());

@@ -1,0 +1,99 @@
+// The guest's ends of a stream that the host holds under a handle.
+
+import { AgentError } from "../../../../sdk/errors.ts";
+import type { ByteReader, ByteWriter } from "../../../../sdk/mod.ts";
+import { PIECE_BYTES } from "../wire.ts";
+import { type Ask, fromBase64, toBase64 } from "./answers.ts";
+
+/** Requests of one writer that may be unanswered. The host holds their bytes meanwhile. */
+const WINDOW = 4;
+
+/** Throws for a string, which would otherwise fail in an obscure way. */
+export function checkBytes(bytes: unknown): asserts bytes is Uint8Array {
+  if (!(bytes instanceof Uint8Array))
+    throw new AgentError("generic", "Bytes must be a Uint8Array. Encode a text with TextEncoder.", {
+      systemCode: "EINVAL",
+    });
+}
+
+export class RemoteReader implements ByteReader {
+  readonly #next: () => Promise<Uint8Array | undefined>;
+  /** What was requested ahead of a read. */
+  readonly #ahead: Promise<Uint8Array | undefined>[] = [];
+  #isEnded = false;
+
+  /** `onEnd`: the host has nothing more. */
+  constructor(ask: Ask, id: number, part: "output" | "errors", onEnd?: () => void) {
+    this.#next = async () => {
+      if (this.#isEnded) return undefined;
+      const bytes = await ask("stream.read")(id, part);
+      if (bytes !== undefined) return fromBase64(bytes);
+      this.#isEnded = true;
+      onEnd?.();
+      return undefined;
+    };
+  }
+
+  readonly read = (): Promise<Uint8Array | undefined> => this.#ahead.shift() ?? this.#next();
+
+  /** Reads up to the end or to so many bytes, so that the host can free a stream that the plugin ignores. A failure is left to `read`. */
+  async readAhead(limitBytes: number): Promise<void> {
+    for (let readBytes = 0; !this.#isEnded && readBytes < limitBytes; ) {
+      const piece = this.#next();
+      this.#ahead.push(piece);
+      const bytes = await piece.catch(() => undefined);
+      if (bytes === undefined) return;
+      readBytes += bytes.length;
+    }
+  }
+
+  /** Further reads get the end. */
+  close(): void {
+    this.#isEnded = true;
+    this.#ahead.length = 0;
+  }
+}
+
+/** Keeps the order of writes, whether or not they are awaited. */
+export class RemoteWriter implements ByteWriter {
+  readonly #ask: Ask;
+  readonly #id: number;
+  readonly #queue: (() => void)[] = [];
+  #unanswered = 0;
+
+  constructor(ask: Ask, id: number) {
+    this.#ask = ask;
+    this.#id = id;
+  }
+
+  readonly write = async (bytes: Uint8Array): Promise<void> => {
+    checkBytes(bytes);
+    const pieces: Promise<unknown>[] = [];
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+      const piece = bytes.subarray(at, at + PIECE_BYTES);
+      pieces.push(this.inOrder(() => this.#ask("stream.write")(this.#id, toBase64(piece))));
+    }
+    await Promise.all(pieces);
+  };
+
+  readonly end = async (): Promise<void> => {
+    await this.inOrder(() => this.#ask("stream.end")(this.#id));
+  };
+
+  /** Sends a request after all that was written before it. */
+  inOrder(request: () => Promise<unknown>): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const send = (): void => {
+        this.#unanswered += 1;
+        void request()
+          .then(resolve, reject)
+          .finally(() => {
+            this.#unanswered -= 1;
+            this.#queue.shift()?.();
+          });
+      };
+      if (this.#unanswered < WINDOW) send();
+      else this.#queue.push(send);
+    });
+  }
+}

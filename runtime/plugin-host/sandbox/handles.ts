@@ -1,0 +1,95 @@
+// The streams that a guest has open, by the numbers that it has chosen for them. Each call has a table of its own, so a handle serves no other call.
+
+import {
+  AgentError,
+  type ByteReader,
+  type ByteWriter,
+  type Connection,
+  type Listener,
+  type Subprocess,
+} from "../../../sdk/mod.ts";
+import type { Lifetime } from "../lifetime.ts";
+
+/** Above the limits of an instance together. What has ended but is not read or closed counts too. */
+const MAXIMUM_HANDLES = 512;
+/** Of each, the host holds up to a whole file. */
+const MAXIMUM_UPLOADS = 16;
+
+/** What can be done with one handle. */
+export interface Handle {
+  output?: ByteReader;
+  readonly errors?: ByteReader;
+  readonly input?: ByteWriter;
+  readonly connection?: Connection;
+  readonly listener?: Listener;
+  readonly subprocess?: Subprocess;
+  /** The pieces of a file that is too long for one message. */
+  readonly upload?: Uint8Array[];
+  readonly close?: () => Promise<void>;
+}
+
+const tables = new WeakMap<Lifetime, Handles>();
+
+export class Handles {
+  readonly #open = new Map<number, Handle>();
+
+  /** The table of a call. Its handles are closed when the call ends. */
+  static of(call: Lifetime): Handles {
+    const known = tables.get(call);
+    if (known !== undefined) return known;
+    const table = new Handles();
+    tables.set(call, table);
+    call.onEnd(() => {
+      for (const id of table.#open.keys()) void table.close(id);
+    });
+    return table;
+  }
+
+  /** Throws AgentError when the call has too many. */
+  add(id: number, handle: Handle): void {
+    const tooMany = (what: string): AgentError =>
+      new AgentError("generic", `This call has ${what}.`, { systemCode: "EMFILE" });
+    if (this.#open.has(id)) throw new AgentError("generic", `The handle ${id} is in use.`);
+    if (this.#open.size >= MAXIMUM_HANDLES)
+      throw tooMany(`${MAXIMUM_HANDLES} streams open. Close those that it no longer needs`);
+    if (
+      handle.upload !== undefined &&
+      [...this.#open.values()].filter(({ upload }) => upload).length >= MAXIMUM_UPLOADS
+    )
+      throw tooMany(`${MAXIMUM_UPLOADS} large writes under way. Await each write`);
+    this.#open.set(id, handle);
+  }
+
+  /** Reserves the number first, so that nothing is opened beyond the limit. */
+  async open<Opened>(
+    id: number,
+    open: () => Promise<Opened>,
+    asHandle: (opened: NonNullable<Opened>) => Handle,
+  ): Promise<Opened> {
+    const reserved: Handle = {};
+    this.add(id, reserved);
+    let handle: Handle | undefined;
+    try {
+      const opened = await open();
+      handle = opened === undefined || opened === null ? undefined : asHandle(opened);
+      return opened;
+    } finally {
+      if (this.#open.get(id) !== reserved) void handle?.close?.();
+      else if (handle === undefined) this.#open.delete(id);
+      else this.#open.set(id, handle);
+    }
+  }
+
+  /** Throws AgentError when the handle is closed, or is something else. */
+  get<Part extends keyof Handle>(id: number, part: Part): NonNullable<Handle[Part]> {
+    const found = this.#open.get(id)?.[part];
+    if (found === undefined) throw new AgentError("generic", "This stream is closed (EPIPE).", { systemCode: "EPIPE" });
+    return found;
+  }
+
+  async close(id: number): Promise<void> {
+    const handle = this.#open.get(id);
+    this.#open.delete(id);
+    await handle?.close?.();
+  }
+}

@@ -1,0 +1,215 @@
+// What a guest may ask for: one row a method, with the form of its arguments and the capability that performs it. The
+// capability asks the grants (context.ts); here is only decided whether the question is one at all.
+
+import * as Type from "typebox";
+import { AgentError, type Permissions } from "../../../sdk/mod.ts";
+import type { HostContext } from "../capabilities/context.ts";
+import {
+  env,
+  fromBase64,
+  type GuestSockets,
+  type HostMethod,
+  method,
+  strict,
+  tlsOptions,
+  toBase64,
+} from "./host-method.ts";
+import { IO_METHODS } from "./stream-calls.ts";
+
+type Capability =
+  | "run"
+  | "daemon"
+  | "fetch"
+  | "udp"
+  | "attributes"
+  | "processes"
+  | "cluster"
+  | "record"
+  | "schedule"
+  | "promotionScore";
+
+/** The permission behind a capability of a context. */
+const PERMISSION_OF: Readonly<Record<Capability, keyof Permissions>> = {
+  run: "run",
+  daemon: "daemon",
+  fetch: "net",
+  udp: "net",
+  attributes: "attributes",
+  processes: "processes",
+  cluster: "cluster",
+  record: "record",
+  schedule: "schedule",
+  promotionScore: "promotionScore",
+};
+
+function undeclared(name: string): AgentError {
+  return new AgentError("privileges", `The plugin's manifest does not declare ctx.${name}.`);
+}
+
+/** What the manifest does not have, or was not granted, the context does not have either. `example`: what a line of the manifest would name. */
+function granted<Name extends Capability>(
+  context: HostContext,
+  name: Name,
+  example?: string,
+): NonNullable<HostContext[Name]> {
+  const capability = context[name];
+  if (capability !== undefined && capability !== null) return capability;
+  context.refuseWithheld(PERMISSION_OF[name], example);
+  throw undeclared(name);
+}
+
+const { Array: List, Boolean: Flag, Integer, Object: Form, Optional, Record: Dictionary, String: Text, Union } = Type;
+const words = List(Text());
+const identity = Form({ pid: Integer(), startTicks: Integer(), bootId: Text() }, strict);
+const identities = List(identity, { maxItems: 65_536 });
+
+const runOptions = Form(
+  { env, input: Optional(Text()), directory: Optional(Text()), allowFailure: Optional(Flag()), user: Optional(Text()) },
+  strict,
+);
+const daemonOptions = Form(
+  { env, directory: Optional(Text()), logFile: Optional(Text()), user: Optional(Text()) },
+  strict,
+);
+const daemonStop = Form(
+  {
+    signal: Optional(Text()),
+    to: Optional(Type.Enum(["group", "leader"])),
+    graceMs: Optional(Integer({ minimum: 0 })),
+  },
+  strict,
+);
+const attributeOptions = Form({ dampeningMs: Optional(Integer({ minimum: 0, maximum: 2_147_483_647 })) }, strict);
+const tls = Optional(tlsOptions);
+const fetchOptions = Form(
+  {
+    method: Optional(Text()),
+    headers: Optional(Dictionary(Text(), Text())),
+    body: Optional(Text()),
+    timeoutMs: Optional(Integer({ minimum: 1, maximum: 2_147_483_647 })),
+    tls,
+  },
+  strict,
+);
+const cipherArguments = Form({
+  cipher: Type.Enum(["des-cbc", "aes-128-cfb", "aes-192-cfb", "aes-256-cfb"]),
+  key: Text(),
+  iv: Text(),
+  bytes: Text(),
+});
+const processQuery = Union([Form({ marker: Text() }, strict), Form({ identities }, strict)]);
+const udpGroup = Form({ address: Text(), device: Text() }, strict);
+const bindAddress = Form(
+  {
+    address: Text(),
+    port: Integer({ minimum: 0, maximum: 65_535 }),
+    groups: Optional(List(udpGroup, { maxItems: 20 })),
+    device: Optional(Text()),
+    hops: Optional(Integer({ minimum: 0, maximum: 255 })),
+  },
+  strict,
+);
+
+const METHODS: readonly HostMethod[] = [
+  ...IO_METHODS,
+  method("state.get", Form({ key: Text() }), ({ state }, { key }) => state.get(key)),
+  method("state.set", Form({ key: Text(), value: Text() }), ({ state }, { key, value }) => state.set(key, value)),
+  method("state.remove", Form({ key: Text() }), ({ state }, { key }) => state.remove(key)),
+  method(
+    "run",
+    Form({ program: Text(), args: Optional(words), options: Optional(runOptions) }),
+    (context, { program, args, options }) => granted(context, "run", program)(program, args, options),
+  ),
+  method(
+    "daemon.start",
+    Form({ program: Text(), args: Optional(words), options: Optional(daemonOptions) }),
+    (context, { program, args, options }) => granted(context, "daemon", program).start(program, args, options),
+  ),
+  method("daemon.adopt", Form({}), (context) => granted(context, "daemon").adopt()),
+  method(
+    "daemon.signal",
+    Form({ signal: Type.Enum(["SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH"]) }),
+    (context, { signal }) => granted(context, "daemon").signal(signal),
+  ),
+  method("daemon.stop", Form({ options: Optional(daemonStop) }), (context, { options }) =>
+    granted(context, "daemon").stop(options),
+  ),
+  method("fetch", Form({ url: Text(), options: Optional(fetchOptions) }), (context, { url, options }) =>
+    granted(context, "fetch", url)(url, options),
+  ),
+  method("udp.bind", Form({ local: bindAddress }), async (context, { local }, sockets) => {
+    let number = 0;
+    const udp = granted(context, "udp", `${local.address}:${local.port}/udp`);
+    const socket = await udp.bind(local, (bytes, address, port) => {
+      sockets.received(number, bytes, address, port);
+    });
+    number = sockets.open(socket);
+    return { socket: number, port: socket.port };
+  }),
+  method(
+    "udp.resolve",
+    Form({ host: Text(), port: Integer({ minimum: 1, maximum: 65_535 }) }),
+    (context, { host, port }) => granted(context, "udp", `${host}:${port}/udp`).resolve(host, port),
+  ),
+  method("udp.close", Form({ socket: Integer() }), (_, { socket }, sockets) => sockets.close(socket)),
+  method("attributes.get", Form({ name: Text(), node: Optional(Text()) }), (context, { name, node }) =>
+    granted(context, "attributes", name).get(name, node),
+  ),
+  method(
+    "attributes.set",
+    Form({ name: Text(), value: Text(), options: Optional(attributeOptions) }),
+    (context, { name, value, options }) => granted(context, "attributes", name).set(name, value, options),
+  ),
+  method("attributes.remove", Form({ name: Text() }), (context, { name }) =>
+    granted(context, "attributes", name).remove(name),
+  ),
+  method("crypto.encrypt", cipherArguments, async ({ crypto }, { cipher, key, iv, bytes }) =>
+    toBase64(await crypto.encrypt(cipher, fromBase64(key), fromBase64(iv), fromBase64(bytes))),
+  ),
+  method("crypto.decrypt", cipherArguments, async ({ crypto }, { cipher, key, iv, bytes }) =>
+    toBase64(await crypto.decrypt(cipher, fromBase64(key), fromBase64(iv), fromBase64(bytes))),
+  ),
+  method("processes.bootId", Form({}), (context) => granted(context, "processes").bootId()),
+  method("processes.find", Form({ query: processQuery }), (context, { query }) =>
+    granted(context, "processes", "marker" in query ? query.marker : undefined).find(query),
+  ),
+  method("processes.kill", Form({ identities }), (context, { identities: victims }) =>
+    granted(context, "processes").kill(victims),
+  ),
+  method("cluster.nodes", Form({}), (context) => granted(context, "cluster").nodes()),
+  method("cluster.instances", Form({}), (context) => granted(context, "cluster").instances()),
+  method("record.get", Form({}), (context) => granted(context, "record").get()),
+  method("record.replace", Form({ expected: Optional(Text()), value: Text() }), (context, { expected, value }) =>
+    granted(context, "record").replace(expected, value),
+  ),
+  method("schedule.intervalMs", Form({}), (context) => granted(context, "schedule").intervalMs()),
+  method("schedule.recheck", Form({ afterMs: Type.Number() }), (context, { afterMs }) =>
+    granted(context, "schedule").recheck(afterMs),
+  ),
+  method("promotionScore", Form({ score: Optional(Type.Number()) }), (context, { score }) =>
+    granted(context, "promotionScore")(score),
+  ),
+];
+
+const BY_NAME: ReadonlyMap<string, HostMethod> = new Map(METHODS.map((one) => [one.name, one]));
+
+/** Answers a question. Rejects as the capability does; undefined: there is no such method, and an honest guest never asks. */
+export function answerQuestion(
+  name: string,
+  context: HostContext,
+  args: readonly unknown[],
+  sockets: GuestSockets,
+): Promise<unknown> | undefined {
+  const found = BY_NAME.get(name);
+  if (found === undefined) return undefined;
+  const answer = found.answer(context, args, sockets);
+  const { trace } = found;
+  if (trace !== "hidden")
+    context.tellWish?.(
+      name,
+      trace.args?.(args) ?? args,
+      trace.result ? answer.then(trace.result) : answer,
+      context.lifetime,
+    );
+  return answer;
+}

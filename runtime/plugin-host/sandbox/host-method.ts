@@ -1,0 +1,76 @@
+// The form of a method that a guest may call, and what several methods share.
+
+import type { Static, TObject } from "typebox";
+import * as Type from "typebox";
+import { Compile } from "typebox/compile";
+import { AgentError, type UdpSocket } from "../../../sdk/mod.ts";
+import type { HostContext } from "../capabilities/context.ts";
+
+/** UDP sockets of a call, by the numbers that the guest knows them by. */
+export interface GuestSockets {
+  open(socket: UdpSocket): number;
+  close(socket: number): Promise<void>;
+  /** Hands a datagram to the guest; loss is legal. */
+  received(socket: number, bytes: Uint8Array, address: string, port: number): void;
+}
+
+/** How the trace shows a call, where not as it went over the wire. */
+export interface Trace {
+  readonly args?: (args: readonly unknown[]) => readonly unknown[];
+  readonly result?: (result: unknown) => unknown;
+}
+
+export interface HostMethod {
+  readonly name: string;
+  /** Resolves with the result, as it goes over the wire. */
+  readonly answer: (context: HostContext, args: readonly unknown[], sockets: GuestSockets) => Promise<unknown>;
+  readonly trace: Trace | "hidden";
+}
+
+export function toBase64(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("base64");
+}
+
+export function fromBase64(text: string): Uint8Array {
+  return new Uint8Array(Buffer.from(text, "base64"));
+}
+
+/** A method: names and forms of its arguments, in their order, and what is done. */
+export function method<Schema extends TObject>(
+  name: string,
+  schema: Schema,
+  perform: (context: HostContext, args: Static<Schema>, sockets: GuestSockets) => Promise<unknown>,
+  trace: Trace | "hidden" = {},
+): HostMethod {
+  const check = Compile(schema);
+  const names = Object.keys(schema.properties);
+  const answer: HostMethod["answer"] = async (context, args, sockets) => {
+    const given: Record<string, unknown> = {};
+    for (const [index, argument] of args.slice(0, names.length).entries()) {
+      // JSON knows no undefined in a list.
+      if (argument !== null) given[names[index] ?? ""] = argument;
+    }
+    if (check.Check(given)) return await perform(context, given, sockets);
+    const [error] = check.Errors(given);
+    const where = `${error?.instancePath.slice(1).replaceAll("/", ".") ?? ""}`;
+    throw new AgentError(
+      "generic",
+      `ctx.${name}: ${where === "" ? "its arguments" : where} ${error?.message ?? "do not fit"}.`,
+      { systemCode: "EINVAL" },
+    );
+  };
+  return { name, answer, trace };
+}
+
+export const strict = { additionalProperties: false };
+export const env = Type.Optional(Type.Record(Type.String(), Type.String()));
+
+const text = Type.Optional(Type.String());
+export const tlsOptions = Type.Object(
+  {
+    ...{ ca: text, pinSha256: text, serverName: text, cert: text, key: text, passphrase: text },
+    verify: Type.Optional(Type.Boolean()),
+    alpn: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 255 }), { maxItems: 16 })),
+  },
+  strict,
+);

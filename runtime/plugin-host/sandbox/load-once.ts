@@ -1,0 +1,57 @@
+// Loads a module once in the sandbox, without any grant, and takes what it exports as data. For what people write and nobody calls: configurations.
+
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { isRecord } from "../../kernel/objects.ts";
+import { type Confinement, findDeno, guestProgram, NOBODY } from "./program.ts";
+import { GuestGone, GuestSession } from "./session.ts";
+import { watchGuest } from "./watch-guest.ts";
+
+const MEMORY_LIMIT_MIB = 256;
+/** So often it is tried because the machine gave it no time. */
+const MAXIMUM_LATE_STARTS = 5;
+
+/** What to load. */
+export interface OnceLoaded {
+  /** How messages call it. */
+  readonly name: string;
+  /** A closed module. It exports `{ kind, api: 1, spec }`. */
+  readonly source: string;
+  readonly kind: string;
+  /** Hears what the module writes to `console`. */
+  readonly log: (text: string) => void;
+}
+
+/** `spec` of what the module exports. Rejects with GuestFailure (its fault) or GuestGone (it took too long, or too much memory). */
+export async function loadOnce(module: OnceLoaded): Promise<{ readonly spec: unknown; readonly held: Confinement }> {
+  const folder = await mkdtemp(join(tmpdir(), "systole-read-"));
+  try {
+    for (let starts = 1; ; starts += 1) {
+      try {
+        return await load(module, folder);
+      } catch (error) {
+        if (!(error instanceof GuestGone && error.late) || starts >= MAXIMUM_LATE_STARTS) throw error;
+      }
+    }
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+async function load(
+  { name, source, kind, log }: OnceLoaded,
+  folder: string,
+): Promise<{ readonly spec: unknown; readonly held: Confinement }> {
+  const limits = { uid: NOBODY, gid: NOBODY, heapMiB: MEMORY_LIMIT_MIB, wall: true };
+  const program = await guestProgram(findDeno(), limits);
+  const session = new GuestSession(program, folder, { log: (_level, text) => log(text), ended: () => watch?.stop() });
+  const watch = watchGuest(session, MEMORY_LIMIT_MIB, () => true);
+  try {
+    const answer = await session.load({ name, source, kinds: [kind], apis: [1] });
+    const summary = isRecord(answer) ? answer["summary"] : undefined;
+    return { spec: isRecord(summary) ? summary["spec"] : undefined, held: program.confinement };
+  } finally {
+    await session.close();
+  }
+}

@@ -1,0 +1,56 @@
+// The body of an HTTP request on its way from a guest to the host's client.
+
+import { AgentError, type ByteWriter } from "../../../sdk/mod.ts";
+
+interface Piece {
+  /** Undefined: the end. */
+  readonly bytes: Uint8Array | undefined;
+  resolve(): void;
+  reject(error: unknown): void;
+}
+
+const closed = (): AgentError => new AgentError("generic", "The request is over (EPIPE).", { systemCode: "EPIPE" });
+
+/** A write resolves when the client has taken it, so the session's bound on open requests also bounds this queue. */
+export class RequestBody implements ByteWriter, AsyncIterable<Uint8Array> {
+  readonly #pieces: Piece[] = [];
+  #isClosed = false;
+  #wake = (): void => undefined;
+
+  write(bytes: Uint8Array | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#isClosed) throw closed();
+      this.#pieces.push({ bytes, resolve, reject });
+      this.#wake();
+    });
+  }
+
+  end(): Promise<void> {
+    return this.write(undefined);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { reject } of this.#pieces.splice(0)) reject(closed());
+    this.#wake();
+  }
+
+  async *[Symbol.asyncIterator](): AsyncIterator<Uint8Array> {
+    try {
+      // A body that was cut off must not look complete to the server.
+      while (!this.#isClosed) {
+        const piece = this.#pieces.shift();
+        piece?.resolve();
+        if (piece === undefined)
+          await new Promise<void>((resolve) => {
+            this.#wake = resolve;
+          });
+        else if (piece.bytes === undefined) return;
+        else yield piece.bytes;
+      }
+      throw closed();
+    } finally {
+      this.close();
+    }
+  }
+}

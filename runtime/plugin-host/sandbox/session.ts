@@ -1,0 +1,464 @@
+// The conversation with one guest, from its first line to its last: handshake, one plugin, then calls, during which the
+// guest asks back. The guest is taken for hostile: what it may say next is known at any time, and anything else ends it.
+//
+// A call is answered exactly once, also one that was cancelled; until then it is expected. A question must carry a number
+// larger than any before it, and belong to a call that this host has made.
+
+import { isAgentError, type UdpSocket } from "../../../sdk/mod.ts";
+import { given } from "../../kernel/objects.ts";
+import { oneLine } from "../../model/one-line.ts";
+import { errorText } from "../../os/errors.ts";
+import type { HostContext } from "../capabilities/context.ts";
+import { forPlugin } from "../capabilities/in-process.ts";
+import { GuestChild } from "./child.ts";
+import { type GuestLine, readGuestLine } from "./guest-lines.ts";
+import { answerQuestion } from "./host-calls.ts";
+import type { GuestSockets } from "./host-method.ts";
+import { activityOf, type GuestActivity, limitOwnTime, type OwnTimeLimit, slowdownOf } from "./own-time.ts";
+import type { GuestProgram } from "./program.ts";
+import { WAITING_METHODS } from "./stream-calls.ts";
+import { APPLICATION_ERROR, type CallRequest, type LoadRequest, type WireError } from "./wire.ts";
+
+/** Of the guest's own time (own-time.ts), from the start of the process to its first line. No plugin runs yet: this only catches a broken sandbox. */
+const START_LIMIT_MS = 60_000;
+/** Likewise, from being given the plugin to having loaded it. This and the next limit grow on a slow machine (`slowdownOf`). */
+const LOAD_LIMIT_MS = 2_000;
+/** Likewise, from a ping to its answer: whatever it does, a guest must turn, and who does not is in an endless loop. */
+const TURN_LIMIT_MS = 1_000;
+/** A call that is under way for so long is a reason to ask. */
+const LONG_CALL_MS = 2_000;
+/**
+ * Calls that were ended and whose function has not come back. With so many, after one more second of the guest's own time, it is
+ * started anew. Less than calls.ts lets hang of one resource: then that one could not be stopped any more.
+ */
+const MAXIMUM_HUNG_CALLS = 6;
+/** Questions under way. Beyond it the guest is not listened to until some are answered. */
+const MAXIMUM_QUESTIONS = 1_024;
+/** The same for what they are made of: it is held in memory until they are answered. */
+const MAXIMUM_QUESTION_CHARACTERS = 8 * 1024 * 1024;
+/** UDP sockets; streams are limited in capabilities/limits.ts. */
+const MAXIMUM_SOCKETS = 64;
+/** Lines for the log in a second; what is more is counted. */
+const MAXIMUM_LOG_LINES = 200;
+const LOG_WINDOW_MS = 1_000;
+const LOG_TEXT_LIMIT = 4_096;
+/** Kept of a line's indentation, for code frames and inspected objects. */
+const LOG_INDENT_LIMIT = 80;
+const CALL_IS_OVER = "This call is over. Its ctx, connections and programs cannot be used by another call.";
+
+/** The guest is gone, and with it what it was doing: nobody knows how far it came. */
+export class GuestGone extends Error {
+  override readonly name = "GuestGone";
+  /** The call may have been begun; false when it certainly was not. */
+  readonly begun: boolean;
+  /** It did nothing wrong: the machine gave it no time. */
+  readonly late: boolean;
+
+  constructor(message: string, { begun = true, late = false } = {}) {
+    super(message);
+    this.begun = begun;
+    this.late = late;
+  }
+}
+
+/** What the guest said when a function failed, or when its plugin could not be loaded. */
+export class GuestFailure extends Error {
+  override readonly name = "GuestFailure";
+  /** Of an AgentError, or `plugin-syntax`, `plugin-import`; "" for any other error. */
+  readonly code: string;
+
+  constructor(message: string, code: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** What the owner of a session hears. */
+export interface SessionListener {
+  /** A line of `console`, which belongs to no call. */
+  log(level: "debug" | "info" | "warn" | "error", text: string): void;
+  /** It has answered after it was asked whether it turns: see `answers`. */
+  turned?(): void;
+  /** Once. `why`: a clause, such as "sent a line of more than 1048576 bytes". */
+  ended(why: string): void;
+}
+
+/** A call or a load that the guest has to answer. */
+interface Expected {
+  readonly context: HostContext | undefined;
+  /** Whether the guest has begun it, or may have. */
+  begun: boolean;
+  cancelled: boolean;
+  resolve(result: unknown): void;
+  reject(error: Error): void;
+}
+
+/** A guest at work. */
+export class GuestSession {
+  readonly #child: GuestChild;
+  readonly #listener: SessionListener;
+  /** A guest in a debugger may stand still for any time. */
+  readonly #hasLimits: boolean;
+  readonly #expected = new Map<number, Expected>();
+  readonly #sockets = new Map<number, { readonly call: number; readonly socket: UdpSocket }>();
+  #lastCall = 0;
+  #lastQuestion = 0;
+  #lastSocket = 0;
+  #lastPing = 0;
+  #questions = 0;
+  #questionCharacters = 0;
+  #over: string | undefined;
+  #isLate = false;
+  #slowdown = 1;
+  /** Ends the limit on the answer to the last ping; undefined once it is there. */
+  #stopTurnLimit: (() => void) | undefined;
+  #stopHangLimit: (() => void) | undefined;
+  /** Runs while there are calls. */
+  #longCallTimer: NodeJS.Timeout | undefined;
+  #logWindow = { startedMs: 0, lines: 0 };
+  readonly #stopStartLimit: () => void;
+  #greeted: { resolve(): void; reject(error: Error): void } | undefined;
+  readonly #greeting: Promise<void>;
+
+  /** `folder`: an empty one, in which the process stands. */
+  constructor(program: GuestProgram, folder: string, listener: SessionListener) {
+    this.#listener = listener;
+    this.#hasLimits = program.debugging === undefined;
+    this.#greeting = new Promise((resolve, reject) => {
+      this.#greeted = { resolve, reject };
+    });
+    this.#greeting.catch(() => undefined);
+    this.#child = new GuestChild(program, folder, {
+      line: (text) => this.#take(text),
+      ended: (why) => this.#finish(why),
+    });
+    this.#stopStartLimit = this.#endAfter(START_LIMIT_MS, `did not answer within ${START_LIMIT_MS} ms`);
+  }
+
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
+  /** Whether calls can be given to it: it is there, and owes no proof that it turns. */
+  get answers(): boolean {
+    return this.#over === undefined && this.#stopTurnLimit === undefined;
+  }
+
+  /** Whether a call is under way. */
+  get busy(): boolean {
+    return this.#expected.size > 0;
+  }
+
+  /** Gives the guest its plugin, once. Rejects with GuestFailure (the plugin's fault) or GuestGone. */
+  async load(request: LoadRequest): Promise<unknown> {
+    await this.#greeting;
+    const limitMs = LOAD_LIMIT_MS * this.#slowdown;
+    const stopLimit = this.#endAfter(limitMs, `did not finish loading within ${limitMs} ms`);
+    try {
+      return await this.#ask("load", request).answer;
+    } finally {
+      stopLimit();
+    }
+  }
+
+  /** Runs a function of the plugin. Rejects with GuestFailure or GuestGone; the end of its context cancels it. */
+  async call(request: CallRequest, context: HostContext): Promise<unknown> {
+    const { id, answer } = this.#ask("call", request, context);
+    this.#watchLongCalls();
+    const { lifetime } = context;
+    lifetime.onEnd(() => this.#cancel(id, lifetime.reason));
+    try {
+      return await answer;
+    } finally {
+      for (const [number, { call }] of this.#sockets) if (call === id) void this.#closeSocket(number);
+    }
+  }
+
+  /** Asks the guest whether it still turns; it is ended when it had the time for an answer and gave none. */
+  check(): void {
+    if (this.#stopTurnLimit !== undefined || this.#over !== undefined) return;
+    this.#lastPing += 1;
+    this.#tell({ method: "ping", params: { serial: this.#lastPing } });
+    const limitMs = TURN_LIMIT_MS * this.#slowdown;
+    this.#stopTurnLimit = this.#endAfter(limitMs, `did not respond for ${limitMs} ms, as in an endless loop`);
+  }
+
+  /** Asks whenever a call has been under way since the last look: its deadline may be minutes away, and others wait. */
+  #watchLongCalls(): void {
+    if (this.#longCallTimer !== undefined) return;
+    let [oldest] = this.#expected.keys();
+    this.#longCallTimer = setInterval(() => {
+      const [now] = this.#expected.keys();
+      if (now === undefined) {
+        clearInterval(this.#longCallTimer);
+        this.#longCallTimer = undefined;
+      } else if (now === oldest) this.check();
+      oldest = now;
+    }, LONG_CALL_MS).unref();
+  }
+
+  /** Ends the guest when it has had so much time of its own. `why`: a clause. Returns what ends the limit. */
+  #endAfter(limitMs: number, why: string): () => void {
+    return this.#limit(limitMs, (how) => {
+      this.#isLate = how === "busy machine";
+      this.end(this.#isLate ? `${why}: this machine is too busy` : why);
+    });
+  }
+
+  #limit(limitMs: number, over: OwnTimeLimit["over"]): () => void {
+    if (!this.#hasLimits) return () => undefined;
+    const look = (): GuestActivity | undefined => {
+      // While it is not listened to, nobody can say that it is silent.
+      if (!this.#heeded) return { usedMs: 0, rests: false };
+      return this.pid === undefined ? undefined : activityOf(this.pid);
+    };
+    return limitOwnTime({ limitMs, look, over });
+  }
+
+  /** Ends the guest for what it did. `why`: a clause. */
+  end(why: string): void {
+    this.#child.kill(why);
+  }
+
+  /** Ends the guest in peace. */
+  async close(): Promise<void> {
+    await this.#child.close();
+  }
+
+  #ask(
+    method: "load" | "call",
+    params: LoadRequest | CallRequest,
+    context?: HostContext,
+  ): { readonly id: number; readonly answer: Promise<unknown> } {
+    if (this.#over !== undefined)
+      return { id: 0, answer: Promise.reject(new GuestGone(this.#over, { begun: false, late: this.#isLate })) };
+    this.#lastCall += 1;
+    const id = this.#lastCall;
+    const answer = new Promise((resolve, reject) => {
+      const begun = !("announce" in params && params.announce === true);
+      this.#expected.set(id, { context, begun, cancelled: false, resolve, reject });
+    });
+    this.#tell({ id, method, params });
+    return { id, answer };
+  }
+
+  #tell(message: Readonly<Record<string, unknown>>): void {
+    this.#child.write(JSON.stringify({ jsonrpc: "2.0", ...message }));
+  }
+
+  /** The call is over for whoever made it; the guest is told, and has to show that it turns. */
+  #cancel(id: number, reason: unknown): void {
+    const call = this.#expected.get(id);
+    if (call === undefined) return;
+    call.cancelled = true;
+    this.#tell({ method: "cancel", params: { call: id, reason: errorText(reason) } });
+    this.check();
+    if (!this.#hangs || this.#stopHangLimit !== undefined) return;
+    // Many calls may have ended at the same moment: each is to have its time to come back.
+    this.#stopHangLimit = this.#limit(TURN_LIMIT_MS * this.#slowdown, () => {
+      this.#stopHangLimit = undefined;
+      if (this.#hangs) this.end(`has ${MAXIMUM_HUNG_CALLS} calls that do not come back after their end`);
+    });
+  }
+
+  get #hangs(): boolean {
+    return [...this.#expected.values()].filter(({ cancelled }) => cancelled).length >= MAXIMUM_HUNG_CALLS;
+  }
+
+  #finish(why: string): void {
+    this.#over = why;
+    this.#stopStartLimit();
+    this.#stopTurnLimit?.();
+    this.#stopHangLimit?.();
+    clearInterval(this.#longCallTimer);
+    const late = this.#isLate;
+    this.#greeted?.reject(new GuestGone(why, { late }));
+    for (const number of [...this.#sockets.keys()]) void this.#closeSocket(number);
+    for (const { reject, begun } of this.#expected.values()) reject(new GuestGone(why, { begun, late }));
+    this.#expected.clear();
+    this.#listener.ended(why);
+  }
+
+  #take(text: string): void {
+    if (this.#over !== undefined) return;
+    const line = readGuestLine(text);
+    if (line === undefined) {
+      this.end("wrote a line that is not a message of a guest");
+      return;
+    }
+    if (this.#greeted !== undefined) {
+      if (line.kind !== "ready") {
+        this.end("did not begin with the handshake");
+        return;
+      }
+      this.#stopStartLimit();
+      this.#slowdown = slowdownOf(this.pid === undefined ? undefined : activityOf(this.pid));
+      this.#greeted.resolve();
+      this.#greeted = undefined;
+      return;
+    }
+    this.#understand(line, text.length);
+  }
+
+  #understand(line: GuestLine, characters: number): void {
+    switch (line.kind) {
+      case "ready":
+        this.end("began the handshake a second time");
+        return;
+      case "question":
+        this.#question(line.id, line.method, line.params.call, line.params.arguments, characters);
+        return;
+      case "result":
+        this.#answered(line.id)?.resolve(line.result);
+        return;
+      case "failure":
+        this.#answered(line.id)?.reject(new GuestFailure(line.error.message, line.error.data?.code ?? ""));
+        return;
+      case "log":
+        this.#log(line.level, line.text, line.call);
+        return;
+      case "datagram":
+        this.#datagram(line.call, line.socket, line.bytes, line.address, line.port);
+        return;
+      case "pong":
+        if (line.serial !== this.#lastPing || this.#stopTurnLimit === undefined) {
+          this.end("answered a ping that was not sent");
+          return;
+        }
+        this.#stopTurnLimit();
+        this.#stopTurnLimit = undefined;
+        this.#listener.turned?.();
+        return;
+      case "begun":
+        this.#hasBegun(line.call);
+    }
+  }
+
+  /** Of a call that is over, this may come late. */
+  #hasBegun(call: number): void {
+    const expected = this.#expected.get(call);
+    if (call > this.#lastCall || expected?.begun === true) this.end(`began a call that it could not begin (${call})`);
+    else if (expected !== undefined) expected.begun = true;
+  }
+
+  #answered(id: number): Expected | undefined {
+    const expected = this.#expected.get(id);
+    if (expected === undefined) this.end(`answered a call that is not under way (${id})`);
+    this.#expected.delete(id);
+    return expected;
+  }
+
+  #question(id: number, method: string, call: number, args: readonly unknown[], characters: number): void {
+    if (id <= this.#lastQuestion) {
+      this.end(`asked with a number that is not new (${id})`);
+      return;
+    }
+    this.#lastQuestion = id;
+    if (call > this.#lastCall) {
+      this.end(`asked for a call that was never made (${call})`);
+      return;
+    }
+    const context = this.#expected.get(call)?.context;
+    if (context === undefined) {
+      this.#refuse(id, { code: APPLICATION_ERROR, message: CALL_IS_OVER });
+      return;
+    }
+    const answer = answerQuestion(method, context, args, this.#socketsOf(call));
+    if (answer === undefined) {
+      this.end(`asked for ${JSON.stringify(method)}, which there is not`);
+      return;
+    }
+    const count = WAITING_METHODS.has(method) ? 0 : 1;
+    this.#weigh(count, characters);
+    answer
+      .then(
+        (result) => this.#tell({ id, result: result ?? null }),
+        (error: unknown) => this.#refuse(id, asWireError(error)),
+      )
+      .finally(() => this.#weigh(-count, -characters));
+  }
+
+  /** Counts questions under way; the guest is listened to as long as they are few and small. */
+  #weigh(questions: number, characters: number): void {
+    const wasHeard = this.#heeded;
+    this.#questions += questions;
+    this.#questionCharacters += characters;
+    if (this.#heeded !== wasHeard) this.#child.listen(this.#heeded);
+  }
+
+  get #heeded(): boolean {
+    return this.#questions < MAXIMUM_QUESTIONS && this.#questionCharacters < MAXIMUM_QUESTION_CHARACTERS;
+  }
+
+  #refuse(id: number, error: WireError): void {
+    this.#tell({ id, error });
+  }
+
+  #socketsOf(call: number): GuestSockets {
+    return {
+      open: (socket) => {
+        this.#lastSocket += 1;
+        if (this.#sockets.size >= MAXIMUM_SOCKETS) this.end(`opened more than ${MAXIMUM_SOCKETS} sockets`);
+        this.#sockets.set(this.#lastSocket, { call, socket });
+        return this.#lastSocket;
+      },
+      close: async (socket) => {
+        if (this.#sockets.get(socket)?.call === call) await this.#closeSocket(socket);
+      },
+      received: (socket, bytes, address, port) => {
+        if (this.#child.congested) return;
+        const params = { socket, bytes: Buffer.from(bytes).toString("base64"), address, port };
+        this.#tell({ method: "received", params });
+      },
+    };
+  }
+
+  async #closeSocket(number: number): Promise<void> {
+    const open = this.#sockets.get(number);
+    this.#sockets.delete(number);
+    await open?.socket.close();
+  }
+
+  /** A datagram to send; what cannot be sent is lost, as datagrams are. */
+  #datagram(call: number, number: number, bytes: string, address: string, port: number): void {
+    if (call > this.#lastCall || number > this.#lastSocket) {
+      this.end("sent a datagram by a socket that it never had");
+      return;
+    }
+    const open = this.#sockets.get(number);
+    if (open?.call === call) open.socket.send(Buffer.from(bytes, "base64"), address, port);
+  }
+
+  #log(level: "debug" | "info" | "warn" | "error", text: string, call: number | undefined): void {
+    if (call !== undefined && call > this.#lastCall) {
+      this.end(`wrote to the log for a call that was never made (${call})`);
+      return;
+    }
+    const nowMs = performance.now();
+    const window = this.#logWindow;
+    if (nowMs - window.startedMs >= LOG_WINDOW_MS) {
+      const lost = window.lines - MAXIMUM_LOG_LINES;
+      this.#logWindow = { startedMs: nowMs, lines: 0 };
+      if (lost > 0)
+        this.#listener.log(
+          "warn",
+          `${lost} lines of its log were left out: more than ${MAXIMUM_LOG_LINES} in a second.`,
+        );
+    }
+    this.#logWindow.lines += 1;
+    if (this.#logWindow.lines > MAXIMUM_LOG_LINES) return;
+    const context = call === undefined ? undefined : this.#expected.get(call)?.context;
+    const indent = /^ */.exec(text.slice(0, LOG_INDENT_LIMIT))?.[0] ?? "";
+    const short = indent + oneLine(text, LOG_TEXT_LIMIT - 1 - indent.length);
+    if (context === undefined) this.#listener.log(level, short);
+    else context.log[level](short);
+  }
+}
+
+/** An error of a capability as the guest hears it. */
+function asWireError(thrown: unknown): WireError {
+  const error = forPlugin(thrown);
+  const base = { code: APPLICATION_ERROR, message: errorText(error) };
+  if (!isAgentError(error)) return base;
+  return { ...base, data: { code: error.code, ...given({ systemCode: error.systemCode, denied: error.denied }) } };
+}

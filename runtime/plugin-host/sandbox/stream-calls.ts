@@ -1,0 +1,238 @@
+// The methods for files and streams that a guest may call. Bytes travel in base64, and the trace shows only how many there are.
+
+import * as Type from "typebox";
+import { AgentError, type Connection, type Listener, type Subprocess } from "../../../sdk/mod.ts";
+import { FILE_LIMIT_BYTES, tooLarge } from "../capabilities/files/files.ts";
+import { type Handle, Handles } from "./handles.ts";
+import { env, fromBase64, type HostMethod, method, strict, type Trace, tlsOptions, toBase64 } from "./host-method.ts";
+import { RequestBody } from "./request-body.ts";
+
+const { Array: List, Boolean: Flag, Integer, Object: Form, Optional, String: Text } = Type;
+const id = Integer({ minimum: 1 });
+const path = Text();
+const tls = Optional(tlsOptions);
+const programOptions = { env, directory: Optional(Text()), user: Optional(Text()) };
+const spawnOptions = Form({ ...programOptions, pipeline: Optional(List(List(Text()), { maxItems: 64 })) }, strict);
+const timeoutMs = Optional(Integer({ minimum: 1, maximum: 2_147_483_647 }));
+const peer = Form(
+  { host: Text({ maxLength: 255 }), port: Integer({ minimum: 1, maximum: 65_535 }), tls, timeoutMs },
+  strict,
+);
+const local = Form({ address: Text({ maxLength: 255 }), port: Integer({ minimum: 0, maximum: 65_535 }) }, strict);
+const writeOptions = Optional(
+  Form(
+    { mode: Optional(Integer()), append: Optional(Flag()), exclusive: Optional(Flag()), preserve: Optional(Flag()) },
+    strict,
+  ),
+);
+const headers = Optional(List(Type.Tuple([Text(), Text()])));
+const httpOptions = Form({ method: Optional(Text()), headers, tls, socketPath: Optional(Text()) }, strict);
+
+function size(base64: unknown): string | undefined {
+  return typeof base64 === "string" ? `${Buffer.byteLength(base64, "base64")} bytes` : undefined;
+}
+
+/** The author did not write the handles, which come first. */
+const OPENS: Trace = { args: (args) => args.slice(1) };
+
+function subprocessHandle(subprocess: Subprocess): Handle {
+  return { subprocess, input: subprocess.stdin, output: subprocess.stdout, errors: subprocess.stderr };
+}
+
+async function openConnection(
+  handles: Handles,
+  at: number,
+  open: () => Promise<Connection | undefined>,
+): Promise<unknown> {
+  const opened = await handles.open(at, open, (connection) => ({
+    connection,
+    input: connection,
+    output: connection,
+    close: connection.close,
+  }));
+  return opened && { local: opened.local, remote: opened.remote, tls: opened.tls };
+}
+
+const FILE_METHODS: readonly HostMethod[] = [
+  method("fs.readText", Form({ path }), ({ io }, { path }) => io().fs.readText(path)),
+  method(
+    "fs.readBytes",
+    Form({ path }),
+    async ({ io }, { path }) => {
+      const bytes = await io().fs.readBytes(path);
+      return bytes && toBase64(bytes);
+    },
+    { result: size },
+  ),
+  method("fs.list", Form({ path }), ({ io }, { path }) => io().fs.list(path)),
+  method(
+    "fs.stat",
+    Form({ path, options: Optional(Form({ followLinks: Optional(Flag()) }, strict)) }),
+    ({ io }, { path, options }) => io().fs.stat(path, options),
+  ),
+  method("fs.writeText", Form({ path, text: Text(), options: writeOptions }), ({ io }, { path, text, options }) =>
+    io().fs.writeText(path, text, options),
+  ),
+  method(
+    "fs.upload",
+    Form({ id, path, bytes: Text(), isFirst: Flag() }),
+    async ({ lifetime }, { id, path, bytes, isFirst }) => {
+      const handles = Handles.of(lifetime);
+      if (isFirst) handles.add(id, { upload: [] });
+      const pieces = handles.get(id, "upload");
+      const whole = Buffer.concat([...pieces.splice(0), fromBase64(bytes)]);
+      if (whole.length <= FILE_LIMIT_BYTES) return void pieces.push(whole);
+      await handles.close(id);
+      throw tooLarge(path);
+    },
+    "hidden",
+  ),
+  method(
+    "fs.writeBytes",
+    Form({ path, bytes: Text(), options: writeOptions, upload: Optional(id) }),
+    async ({ io, lifetime }, { path, bytes, options, upload }) => {
+      const before = upload === undefined ? [] : Handles.of(lifetime).get(upload, "upload");
+      try {
+        await io().fs.writeBytes(path, Buffer.concat([...before, fromBase64(bytes)]), options);
+      } finally {
+        if (upload !== undefined) await Handles.of(lifetime).close(upload);
+      }
+    },
+    { args: ([path, bytes, options, upload]) => [path, upload ? "many bytes" : size(bytes), options] },
+  ),
+  method("fs.remove", Form({ path }), ({ io }, { path }) => io().fs.remove(path)),
+  method(
+    "fs.makeDirectory",
+    Form({ path, options: Optional(Form({ mode: Optional(Integer()), recursive: Optional(Flag()) }, strict)) }),
+    ({ io }, { path, options }) => io().fs.makeDirectory(path, options),
+  ),
+  method("fs.removeDirectory", Form({ path }), ({ io }, { path }) => io().fs.removeDirectory(path)),
+  method("fs.rename", Form({ from: path, to: path }), ({ io }, { from, to }) => io().fs.rename(from, to)),
+  method("fs.chmod", Form({ path, mode: Integer() }), ({ io }, { path, mode }) => io().fs.chmod(path, mode)),
+];
+
+const PROGRAM_METHODS: readonly HostMethod[] = [
+  method(
+    "spawn",
+    Form({ id, program: Text(), args: Optional(List(Text())), options: Optional(spawnOptions) }),
+    async ({ io, lifetime }, { id, program, args, options }) => {
+      const { pid } = await Handles.of(lifetime).open(id, () => io().spawn(program, args, options), subprocessHandle);
+      return { pid };
+    },
+    OPENS,
+  ),
+  method(
+    "shell",
+    Form({ id, script: Text(), options: Optional(Form(programOptions, strict)) }),
+    async ({ io, lifetime }, { id, script, options }) => {
+      const { pid } = await Handles.of(lifetime).open(id, () => io().shell(script, options), subprocessHandle);
+      return { pid };
+    },
+    OPENS,
+  ),
+  // The pid is for the trace.
+  method(
+    "subprocess.wait",
+    Form({ id, pid: Integer() }),
+    ({ lifetime }, { id }) => Handles.of(lifetime).get(id, "subprocess").wait(),
+    OPENS,
+  ),
+  method(
+    "subprocess.kill",
+    Form({ id, pid: Integer(), signal: Optional(Text()) }),
+    ({ lifetime }, { id, signal }) => Handles.of(lifetime).get(id, "subprocess").kill(signal),
+    OPENS,
+  ),
+];
+
+const NETWORK_METHODS: readonly HostMethod[] = [
+  method(
+    "tcp.connect",
+    Form({ id, peer }),
+    ({ io, lifetime }, { id, peer }) => openConnection(Handles.of(lifetime), id, () => io().tcp.connect(peer)),
+    OPENS,
+  ),
+  method(
+    "unix.connect",
+    Form({ id, path }),
+    ({ io, lifetime }, { id, path }) => openConnection(Handles.of(lifetime), id, () => io().unix.connect(path)),
+    OPENS,
+  ),
+  method(
+    "connection.startTls",
+    Form({ id, tls }),
+    ({ lifetime }, { id, tls }) => Handles.of(lifetime).get(id, "connection").startTls(tls),
+    OPENS,
+  ),
+  method(
+    "tcp.listen",
+    Form({ id, local }),
+    async ({ io, lifetime }, { id, local }) => {
+      const asHandle = (listener: Listener): Handle => ({ listener, close: listener.close });
+      const { address, port } = await Handles.of(lifetime).open(id, () => io().tcp.listen(local), asHandle);
+      return { address, port };
+    },
+    OPENS,
+  ),
+  method(
+    "listener.accept",
+    Form({ id, listener: id }),
+    ({ lifetime }, { id, listener }) =>
+      openConnection(Handles.of(lifetime), id, Handles.of(lifetime).get(listener, "listener").accept),
+    { args: () => [] },
+  ),
+  // A short body comes with the request. Any other is `true` here, and is written to the handle while the request is under way.
+  method(
+    "http.request",
+    Form({ id, url: Text(), options: httpOptions, body: Optional(Type.Union([Text(), Type.Literal(true)])) }),
+    async ({ io, lifetime }, { id, url, options, body }) => {
+      const [handles, input, closing] = [Handles.of(lifetime), new RequestBody(), new AbortController()];
+      const close = async (): Promise<void> => {
+        closing.abort(new AgentError("generic", "The request was closed.", { systemCode: "ECANCELED" }));
+        input.close();
+      };
+      const handle: Handle = body === true ? { input, close } : { close };
+      handles.add(id, handle);
+      try {
+        const content = body === undefined ? {} : { body: body === true ? input : fromBase64(body) };
+        const response = await io().http.request(url, { ...options, ...content, signal: closing.signal });
+        handle.output = response;
+        return { status: response.status, statusText: response.statusText, headers: response.headers };
+      } catch (error) {
+        await handles.close(id);
+        throw error;
+      }
+    },
+    { args: ([, url, options, body]) => [url, options, body === true ? "a streamed body" : size(body)] },
+  ),
+];
+
+const STREAM_METHODS: readonly HostMethod[] = [
+  method(
+    "stream.read",
+    Form({ id, part: Type.Enum(["output", "errors"]) }),
+    async ({ lifetime }, { id, part }) => {
+      const bytes = await Handles.of(lifetime).get(id, part).read();
+      return bytes && toBase64(bytes);
+    },
+    "hidden",
+  ),
+  method(
+    "stream.write",
+    Form({ id, bytes: Text() }),
+    ({ lifetime }, { id, bytes }) => Handles.of(lifetime).get(id, "input").write(fromBase64(bytes)),
+    "hidden",
+  ),
+  method("stream.end", Form({ id }), ({ lifetime }, { id }) => Handles.of(lifetime).get(id, "input").end(), "hidden"),
+  method("stream.close", Form({ id }), ({ lifetime }, { id }) => Handles.of(lifetime).close(id), "hidden"),
+];
+
+/** These only wait for a stream. They cost the host nothing meanwhile, and may depend on later requests of the guest. */
+export const WAITING_METHODS: ReadonlySet<string> = new Set(["stream.read", "subprocess.wait", "listener.accept"]);
+
+export const IO_METHODS: readonly HostMethod[] = [
+  ...FILE_METHODS,
+  ...PROGRAM_METHODS,
+  ...NETWORK_METHODS,
+  ...STREAM_METHODS,
+];

@@ -1,0 +1,82 @@
+// One resource agent at work without a node and without a cluster: the same process, permissions and checks, and the same memory of what was started.
+
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { given } from "../kernel/objects.ts";
+import type { AgentCall, AgentOutcome } from "../services/calls.ts";
+import { AgentCalls } from "./calls/agents.ts";
+import { createCalls } from "./calls/calls.ts";
+import type { InstanceSurroundings } from "./calls/instance.ts";
+import { StartedResources } from "./calls/started.ts";
+import type { PluginWish } from "./capabilities/call-trace.ts";
+import type { PluginSource } from "./catalogue/loader.ts";
+import type { Manifest } from "./catalogue/manifest.ts";
+import { openSurroundings, type SurroundingsOptions } from "./host.ts";
+import type { Debugging } from "./sandbox/debugging.ts";
+import { openResidents } from "./sandbox/residents.ts";
+
+/** How long `close` waits for the agent to notice that its call is over. */
+const CLOSE_GRACE_MS = 200;
+
+/** What it has around it. */
+export interface LoneAgentOptions extends Omit<SurroundingsOptions, "audit" | "childEnvironment"> {
+  /** A folder of its own, where it is remembered what was started. */
+  readonly stateDirectory: string;
+  readonly onWish: (wish: PluginWish) => void;
+  readonly onReport: NonNullable<InstanceSurroundings["onReport"]>;
+  /** The process of the agent waits for a debugger. Its source must have `debugComments`. */
+  readonly debugging?: Debugging;
+}
+
+/** An agent in its process. */
+export interface LoneAgent {
+  readonly manifest: Manifest;
+  /** Whether the resource was started or found here, and not stopped since. */
+  mayRun(resource: string): boolean;
+  /** Never rejects, and takes no longer than the call's time. */
+  call(call: AgentCall): Promise<AgentOutcome>;
+  /** Ends the process of the agent. The services that it has started go on. */
+  close(): Promise<void>;
+}
+
+/** Starts the agent. Rejects with PluginError. */
+export async function openLoneAgent(source: PluginSource, options: LoneAgentOptions): Promise<LoneAgent> {
+  const folder = join(options.stateDirectory, "plugins");
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const { around, daemons } = openSurroundings({ ...options, childEnvironment: {} }, folder);
+  const residents = openResidents({
+    ...{ plugins: [], pluginsBase: folder, bundleFolder: folder, folder: join(folder, "empty") },
+    policy: { requireSandbox: false },
+    log: options.log,
+    onEvent: options.onEvent,
+    ...given({ debugging: options.debugging }),
+  });
+  const running = await residents.start(source).catch((error: unknown) => {
+    daemons.close();
+    throw error;
+  });
+  const started = new StartedResources(around.states);
+  const agents = new AgentCalls(
+    { load: async () => running },
+    { ...around, onWish: options.onWish, onReport: options.onReport },
+    started,
+  );
+  const calls = createCalls((_, text) =>
+    options.onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning" }),
+  );
+  return {
+    manifest: running.manifest,
+    mayRun: (resource) => started.of(resource).mayRun,
+    async call(call) {
+      // The outcome is printed, and the earlier parameters may contain secrets.
+      const { outdated: _outdated, ...outcome } = await calls.make("resource-agent", call, agents.plan(call));
+      return outcome;
+    },
+    async close() {
+      await calls.close(CLOSE_GRACE_MS);
+      await running.resident.close();
+      await residents.close();
+      daemons.close();
+    },
+  };
+}

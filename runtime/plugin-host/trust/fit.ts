@@ -1,0 +1,75 @@
+// Whether a version of a plugin accepts the parameters of all that use it. A monitor cannot show that: what runs is monitored and stopped
+// with whatever parameters are usable, and a stop that lacks one may fail and get the node fenced.
+
+import { PLUGIN_ERRORS } from "../../../sdk/errors.ts";
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { readSets } from "../../model/cib/attribute-sets.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { parametersByNode } from "../../model/cib/node-attributes.ts";
+import { isResource, primitivesOf, readParameters, readResource } from "../../model/cib/resources.ts";
+import { KINDS } from "../../model/plugin-kinds.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import { alertsSection } from "../../services/alerts/sinks.ts";
+import { ownParameters } from "../../services/fencer/devices.ts";
+import type { Manifest } from "../catalogue/manifest.ts";
+import { readParameters as validateParameters } from "../catalogue/parameters.ts";
+import { resolveSecrets } from "../catalogue/secret-references.ts";
+import { resourcesOf } from "../catalogue/used.ts";
+import { PluginError } from "../plugin-error.ts";
+
+/** A resource, device, recipient of alerts or arbiter, with one set of its parameters. */
+export interface Use {
+  readonly id: string;
+  /** Where rules make the parameters depend on the node. */
+  readonly node?: string;
+  readonly parameters: Readonly<Record<string, string>>;
+}
+
+/** All uses of a plugin in the configuration, also those that are disabled or in maintenance. */
+export function configuredUses(cib: Element, { kind, name }: Pick<Manifest, "kind" | "name">): Use[] {
+  const moment = momentNow();
+  const configuration = configurationAt(cib, moment);
+  const isUser = (element: Element): boolean => KINDS[kind].usedBy(element) === name;
+  const resources = (resourcesOf(cib)?.children ?? [])
+    .filter(isResource)
+    .flatMap((top) => primitivesOf(readResource(configuration, top)))
+    .filter(({ config }) => isUser(config))
+    .flatMap((resource): Use[] => {
+      const use = (values: ReadonlyMap<string, string>): Use => {
+        const all = Object.fromEntries(values);
+        const { type = "" } = resource.config.attributes;
+        return { id: resource.id, parameters: kind === "fence-device" ? ownParameters(type, all) : all };
+      };
+      const byNode = parametersByNode(cib, moment, resource);
+      if (byNode === undefined) return [use(readParameters(resource, configuration.input))];
+      return [...byNode].map(([node, values]) => ({ ...use(values), node }));
+    });
+  const alerts = childrenNamed(alertsSection(cib), "alert")
+    .filter(isUser)
+    .flatMap((alert) => {
+      const recipients = childrenNamed(alert, "recipient");
+      return (recipients.length === 0 ? [alert] : recipients).map((own): Use => {
+        const values = new Map<string, string>();
+        for (const owner of [own, alert]) readSets(owner, "instance_attributes", values, configuration.input);
+        return { id: own.attributes["id"] ?? "", parameters: Object.fromEntries(values) };
+      });
+    });
+  return [...resources, ...alerts];
+}
+
+/** The names of the cluster's nodes. */
+export function nodeNames(cib: Element): string[] {
+  const nodes = childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
+  return nodes.flatMap(({ attributes }) => attributes["uname"] ?? []);
+}
+
+/** Why this version refuses these parameters, as a sentence that begins with `who`; undefined if it accepts them. It quotes no value. */
+export function misfit(manifest: Manifest, { parameters }: Use, who: string): string | undefined {
+  try {
+    validateParameters(manifest.parameters, resolveSecrets(parameters).given, who);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof PluginError)) throw error;
+    return error.message.replace(PLUGIN_ERRORS[error.code], "").trimEnd();
+  }
+}

@@ -1,0 +1,150 @@
+// Messages between kernels and services as bytes. Used in the main thread.
+//
+// What goes to one node at a time is one message, or a bundle: an array of the bytes of several. Either may be packed: a byte string with
+// its bytes, deflated (RFC 1951). Each datagram costs both ends time, and a status shrinks to a tenth of them.
+//
+// A message itself is JSON, which Node.js reads and writes several times as fast as CBOR. It is CBOR for earlier releases, and between hosts, which send bytes.
+
+import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
+import type { Message } from "../services/messages.ts";
+import { decodeCbor, encodeCbor } from "./cbor.ts";
+import { type Codec, createCodec, type Decoded, type Rejection } from "./codec.ts";
+import { type AgentMessage, agentMessageSchemas } from "./peer/agent-requests.ts";
+import { type BundleMessage, bundleMessageSchemas } from "./peer/bundle.ts";
+import { MAX_ELEMENT_DEPTH } from "./peer/element.ts";
+import { type EventMessage, eventMessageSchemas } from "./peer/events.ts";
+import { type CheckupMessage, checkupMessageSchemas } from "./peer/health-check.ts";
+import { kernelMessageSchemas } from "./peer/kernel.ts";
+import { type AccountMessage, accountMessageSchemas } from "./peer/node-report.ts";
+import { type PowerMessage, powerMessageSchemas } from "./peer/power-status.ts";
+import { serviceMessageSchemas } from "./peer/services.ts";
+import { type SettingsMessage, settingsMessageSchemas } from "./peer/settings.ts";
+
+/** A whole CIB with its log must fit. Each element nests twice (the element, its children), each message a few levels more. */
+const BOUNDS = { maxBytes: 64 * 1024 * 1024, maxDepth: 2 * MAX_ELEMENT_DEPTH + 16, maxItems: 16_000_000 } as const;
+/** A bundle is an array of byte strings, far below what would be sent alone. */
+const BUNDLE_BOUNDS = { maxBytes: 1024 * 1024, maxDepth: 1, maxItems: 65_536 } as const;
+/** The first byte of an array in CBOR: major type 4. A message is a map. */
+const ARRAY = 4;
+const BYTE_STRING = 2;
+/** What is shorter fits into one datagram. */
+const PACKED_FROM_BYTES = 1_200;
+/** Nodes of an earlier level cannot unpack. */
+export const LEVEL_OF_PACKING = 3;
+const LEVEL_OF_JSON = 4;
+/** In CBOR, a text of more than 4 GiB would begin so. */
+const JSON_BEGINS = "{".charCodeAt(0);
+
+/** Everything that goes from main thread to main thread. */
+export type WireMessage = Message | HostMessage;
+
+/** What the hosts of two nodes say to one another, and not their machines. */
+export type HostMessage =
+  | AccountMessage
+  | AgentMessage
+  | BundleMessage
+  | CheckupMessage
+  | EventMessage
+  | PowerMessage
+  | SettingsMessage;
+
+const hostMessageSchemas = [
+  ...accountMessageSchemas,
+  ...agentMessageSchemas,
+  ...bundleMessageSchemas,
+  ...checkupMessageSchemas,
+  ...eventMessageSchemas,
+  ...powerMessageSchemas,
+  ...settingsMessageSchemas,
+];
+
+const HOST_TYPES: ReadonlySet<string> = new Set(hostMessageSchemas.map((schema) => schema.properties.type.const));
+
+/** Whether it is for the host, and not for the machine. */
+export function isHostMessage(message: WireMessage): message is HostMessage {
+  return HOST_TYPES.has(message.type);
+}
+
+/** The codec of messages. */
+export interface MessageCodec extends Pick<Codec<WireMessage>, "decode"> {
+  /** For a node of this feature level. Without one: for any. */
+  encode(message: WireMessage, featureLevel?: number): Uint8Array;
+  /** What a message or a bundle holds, in order; what is wrong in it does not touch the rest. Never throws. */
+  decodeAll(bytes: Uint8Array): readonly Decoded<WireMessage>[];
+}
+
+/** Bytes <-> messages. Encoding the message of the call before costs nothing: most messages go to several members. */
+export function createMessageCodec(): MessageCodec {
+  const codec = createCodec<WireMessage>(
+    [...kernelMessageSchemas, ...serviceMessageSchemas, ...hostMessageSchemas],
+    BOUNDS,
+  );
+  let last: { readonly message: WireMessage; readonly isJson: boolean; readonly bytes: Uint8Array } | undefined;
+  const decode = (bytes: Uint8Array): Decoded<WireMessage> => {
+    if (bytes[0] !== JSON_BEGINS) return codec.decode(bytes);
+    const parsed = parseJson(bytes);
+    return typeof parsed === "string" ? unusable(parsed) : codec.check(parsed.value);
+  };
+  return {
+    decode,
+    decodeAll(received) {
+      const bytes = (received[0] ?? 0) >> 5 === BYTE_STRING ? unpacked(received) : received;
+      if (typeof bytes === "string") return [unusable(bytes)];
+      if ((bytes[0] ?? 0) >> 5 !== ARRAY) return [decode(bytes)];
+      const decoded = decodeCbor(bytes, BUNDLE_BOUNDS);
+      if (typeof decoded === "string") return [unusable(decoded)];
+      const parts = Array.isArray(decoded.value) ? decoded.value : [];
+      return parts.map((part: unknown) => (part instanceof Uint8Array ? decode(part) : unusable("not-plain")));
+    },
+    encode(message, featureLevel = 1) {
+      const isJson = featureLevel >= LEVEL_OF_JSON && !isHostMessage(message);
+      if (last?.message !== message || last.isJson !== isJson)
+        last = { message, isJson, bytes: (isJson ? asJson(message) : undefined) ?? codec.encode(message) };
+      return last.bytes;
+    },
+  };
+}
+
+/** Undefined when it is too long: JSON doubles quotes and line ends, and the limit of a CIB does not count that. */
+function asJson(message: WireMessage): Uint8Array | undefined {
+  const bytes = Buffer.from(JSON.stringify(message));
+  return bytes.length > BOUNDS.maxBytes / 2 ? undefined : bytes;
+}
+
+function parseJson({ buffer, byteOffset, length }: Uint8Array): { readonly value: unknown } | Rejection["code"] {
+  if (length > BOUNDS.maxBytes) return "too-large";
+  try {
+    return { value: JSON.parse(Buffer.from(buffer, byteOffset, length).toString()) };
+  } catch {
+    return "invalid";
+  }
+}
+
+/** Several messages as one; one stays as it is. */
+export function bundle(messages: readonly Uint8Array[]): Uint8Array {
+  const [first] = messages;
+  return messages.length === 1 && first !== undefined ? first : encodeCbor(messages);
+}
+
+/** A message or a bundle in fewer bytes, where that pays. */
+export function packed(bytes: Uint8Array): Uint8Array {
+  if (bytes.length < PACKED_FROM_BYTES || bytes.length > BOUNDS.maxBytes) return bytes;
+  const short = encodeCbor(deflateRawSync(bytes, { level: constants.Z_BEST_SPEED }));
+  return short.length < bytes.length ? short : bytes;
+}
+
+function unpacked(bytes: Uint8Array): Uint8Array | Rejection["code"] {
+  const decoded = decodeCbor(bytes, BOUNDS);
+  if (typeof decoded === "string") return decoded;
+  if (!(decoded.value instanceof Uint8Array)) return "not-plain";
+  try {
+    const { buffer, byteOffset, length } = inflateRawSync(decoded.value, { maxOutputLength: BOUNDS.maxBytes });
+    return new Uint8Array(buffer, byteOffset, length);
+  } catch (error) {
+    return error instanceof RangeError ? "too-large" : "invalid";
+  }
+}
+
+function unusable(code: Rejection["code"]): { readonly rejection: Rejection } {
+  return { rejection: { code, text: `its bytes are unusable (${code})` } };
+}

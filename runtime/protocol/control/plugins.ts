@@ -1,0 +1,148 @@
+// What the control API says of plugins, as schemas.
+
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
+import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
+import { MAX_BUNDLE_BYTES } from "../../plugin-host/package/limits.ts";
+import type { PluginOffer, PluginProof, PluginVerification } from "../../plugin-host/trust/types.ts";
+import type { Proven, Same } from "../peer/type-equality.ts";
+
+const closed = { additionalProperties: false } as const;
+const texts = Type.Array(Type.String());
+
+/** A plugin that was found, usable or not; meaning as in runtime/plugin-host/catalogue/description.ts. */
+const pluginSchema = Type.Object(
+  {
+    kind: Type.Enum([...PLUGIN_KINDS, "unknown"]),
+    name: Type.String(),
+    reference: Type.String(),
+    summary: Type.String(),
+    file: Type.String(),
+    origin: Type.Enum(["bundled", "configured", "agreed", "installed"]),
+    trust: Type.Enum(["in-process, trusted", "sandboxed", "not sandboxed", "full trust"]),
+    api: Type.Optional(Type.Number()),
+    verbs: texts,
+    parameters: Type.Array(
+      Type.Object(
+        {
+          name: Type.String(),
+          description: Type.String(),
+          type: Type.String(),
+          required: Type.Boolean(),
+          default: Type.Optional(Type.String()),
+        },
+        closed,
+      ),
+    ),
+    permissions: Type.Record(Type.String(), texts),
+    timeouts: Type.Record(Type.String(), Type.String()),
+    cloneMeta: Type.Optional(Type.Record(Type.String(), Type.String())),
+    exclusive: Type.Optional(
+      Type.Object({ reason: Type.String(), unless: Type.Optional(Type.Record(Type.String(), texts)) }, closed),
+    ),
+    actions: Type.Optional(
+      Type.Array(
+        Type.Object({ name: Type.String(), summary: Type.String(), warning: Type.Optional(Type.String()) }, closed),
+      ),
+    ),
+    problem: Type.Optional(Type.Object({ code: Type.String(), text: Type.String() }, closed)),
+  },
+  closed,
+);
+export const plugins = Type.Object({ plugins: Type.Array(pluginSchema) }, closed);
+
+/** Room for the largest bundle in base64. */
+export const bundleBytes = Type.String({
+  maxLength: Math.ceil(MAX_BUNDLE_BYTES / 3) * 4,
+  pattern: "^[A-Za-z0-9+/]*={0,2}$",
+});
+export const sha512 = Type.String({ pattern: "^sha512-[A-Za-z0-9+/]{86}==$" });
+export const signature = Type.String({ pattern: "^[A-Za-z0-9+/]{86}==$" });
+
+export const offerSchema = Type.Object(
+  {
+    sha512: Type.String(),
+    plugin: pluginSchema,
+    signature: Type.Object(
+      {
+        signers: texts,
+        text: Type.String(),
+        problem: Type.Optional(Type.String()),
+        policy: Type.Union([Type.Literal("require"), Type.Literal("warn"), Type.Literal("off")]),
+      },
+      closed,
+    ),
+  },
+  closed,
+);
+
+export const verificationSchema = Type.Object(
+  {
+    kind: Type.String(),
+    name: Type.String(),
+    sha512: Type.String(),
+    good: Type.Boolean(),
+    findings: Type.Array(
+      Type.Object(
+        {
+          what: Type.Union([
+            Type.Literal("bytes"),
+            Type.Literal("manifest"),
+            Type.Literal("approval"),
+            Type.Literal("signature"),
+            Type.Literal("process"),
+          ]),
+          good: Type.Boolean(),
+          text: Type.String(),
+        },
+        closed,
+      ),
+    ),
+  },
+  closed,
+);
+
+export const proofSchema = Type.Object(
+  {
+    good: Type.Boolean(),
+    text: Type.String(),
+    comparisons: Type.Array(
+      Type.Object(
+        {
+          subject: Type.String(),
+          verb: Type.String(),
+          present: Type.String(),
+          candidate: Type.String(),
+          agree: Type.Boolean(),
+          reason: Type.Optional(Type.String()),
+        },
+        closed,
+      ),
+    ),
+  },
+  closed,
+);
+
+/** What another node said of a new version; `absent`: it is no member now, and compares by itself when it comes. */
+export const nodeProofSchema = Type.Object(
+  {
+    node: Type.String(),
+    state: Type.Union([
+      Type.Literal("proven"),
+      Type.Literal("refused"),
+      Type.Literal("silent"),
+      Type.Literal("absent"),
+    ]),
+    text: Type.String(),
+  },
+  closed,
+);
+
+/** The compiler's word that these schemas say what the types say. */
+export type PluginProofs = [
+  Proven<Same<Static<typeof pluginSchema>, PluginDescription>>,
+  Proven<Same<Static<typeof offerSchema>, PluginOffer>>,
+  Proven<Same<Static<typeof verificationSchema>, PluginVerification>>,
+  Proven<Same<Static<typeof proofSchema>, PluginProof>>,
+];

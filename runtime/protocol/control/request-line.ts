@@ -1,0 +1,70 @@
+// Parses and validates the lines that clients send.
+
+import type { Static } from "typebox";
+import { Check, Compile, type Validator } from "typebox/schema";
+import { SystoleError } from "../../os/errors.ts";
+import { API, type ApiMethod, type ApiParams, requestLineSchema } from "./schema.ts";
+
+export type RequestLine = Static<typeof requestLineSchema>;
+
+/** @throws SystoleError `request-invalid`, which ends the connection. */
+export function parseRequest(line: string): RequestLine {
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(line);
+  } catch {
+    throw new SystoleError(
+      "request-invalid",
+      "A line was not JSON, so the connection is closed. This is the control socket of a Systole node.",
+    );
+  }
+  if (Check(requestLineSchema, parsed)) return parsed;
+  throw new SystoleError(
+    "request-invalid",
+    `A line was not a request ({"id": …, "method": …, "params": …}), so the connection is closed.`,
+  );
+}
+
+export function isMethod(method: string): method is ApiMethod {
+  return Object.hasOwn(API, method);
+}
+
+const validators = new Map<string, Validator>();
+
+/** Compiled when a method is first asked for: most of them never are. */
+function validatorOf(method: ApiMethod): Validator {
+  const known = validators.get(method);
+  if (known !== undefined) return known;
+  const made = Compile(API[method].params);
+  validators.set(method, made);
+  return made;
+}
+
+export function isParams<Method extends ApiMethod>(method: Method, value: unknown): value is ApiParams<Method> {
+  return validatorOf(method).Check(value);
+}
+
+/** Saying where a request is wrong collects all its errors, which takes seconds for a large one. */
+const MAX_EXPLAINED_VALUES = 20_000;
+
+function hasFewValues(params: unknown): boolean {
+  const values = [params];
+  for (const value of values) {
+    if (typeof value !== "object" || value === null) continue;
+    const names = Array.isArray(value) ? value : Object.keys(value);
+    if (values.length + names.length > MAX_EXPLAINED_VALUES) return false;
+    values.push(...Object.values(value));
+  }
+  return true;
+}
+
+/** @throws SystoleError `request-invalid` */
+export function checked<Method extends ApiMethod>(method: Method, params: unknown): ApiParams<Method> {
+  if (isParams(method, params)) return params;
+  const [first] = hasFewValues(params) ? validatorOf(method).Errors(params)[1] : [];
+  const where = first === undefined || first.instancePath === "" ? "its parameters" : first.instancePath;
+  throw new SystoleError(
+    "request-invalid",
+    `The request "${method}" is not valid: ${where} ${first?.message ?? "do not fit the method"}. Nothing was done.`,
+  );
+}

@@ -1,0 +1,38 @@
+// The calls of a plugin as `systole dev` gets them from a node.
+
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import type { SeenCall } from "../../plugin-host/calls/watch.ts";
+import { count } from "../peer/kernel.ts";
+import type { Proven, Same } from "../peer/type-equality.ts";
+
+const closed = { additionalProperties: false } as const;
+
+/** What a plugin did in a call; meaning as in runtime/plugin-host/calls/watch.ts. */
+export const seenCallSchema = Type.Object(
+  {
+    ...{ subject: Type.String(), verb: Type.String(), tookMs: Type.Number({ minimum: 0 }), more: count },
+    ...{ outcome: Type.String(), reason: Type.Optional(Type.String()), good: Type.Boolean() },
+    deeds: Type.Array(
+      Type.Object(
+        {
+          ...{ text: Type.String(), tookMs: Type.Number({ minimum: 0 }), result: Type.Optional(Type.String()) },
+          failure: Type.Optional(Type.Object({ denied: Type.Boolean(), text: Type.String() }, closed)),
+        },
+        closed,
+      ),
+    ),
+    log: Type.Optional(
+      Type.Array(
+        Type.Object(
+          { level: Type.Enum(["debug", "info", "warn", "error"]), text: Type.String(), afterDeeds: count },
+          closed,
+        ),
+      ),
+    ),
+  },
+  closed,
+);
+
+/** The compiler's word that the schema says what the type says. */
+export type SeenCallProof = Proven<Same<Static<typeof seenCallSchema>, SeenCall>>;

@@ -1,0 +1,63 @@
+// The order for the fencer that a fencing action of the plan becomes, with its cause as far as the plan and the status know it.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import { oneLine } from "../../../model/one-line.ts";
+import { nodeState } from "../../attributes/edits.ts";
+import { LOST } from "../../fencer/causes.ts";
+import type { FenceAction, FenceOrder } from "../../fencer/terms.ts";
+import type { Cause, GraphAction } from "../../transition.ts";
+import { historyOf } from "../status/history.ts";
+import { INCARNATION } from "../status/node-states.ts";
+import { digestAttributes } from "../transition/cluster-actions.ts";
+import { metaOf } from "../transition/operations.ts";
+
+/** Of an agent's exit reason. */
+const MAX_REASON_CHARACTERS = 200;
+
+/** The scheduler's codes that say no more than that the node is no member. */
+const MERELY_LOST: ReadonlySet<string> = new Set([LOST, "manager-lost", "node-unseen", "node-unclean"]);
+
+export function fenceActionOf(action: GraphAction): FenceAction {
+  const meta = metaOf(action, "stonith_action");
+  return meta === "off" || meta === "on" ? meta : "reboot";
+}
+
+export function fenceOrderOf(action: GraphAction, timeoutMs: number, cib: Element): FenceOrder {
+  const wanted = fenceActionOf(action);
+  const { code, text } = causeOf(action, cib);
+  const life = Number(nodeState(cib, action.nodeId ?? "")?.attributes[INCARNATION] ?? 0);
+  return {
+    target: action.node ?? "",
+    action: wanted,
+    timeoutMs,
+    delayMs: Number(metaOf(action, "priority_fencing_delay") ?? 0) * 1000,
+    why: text,
+    code,
+    isDecided: action.priorityDecides === true,
+    ...(Number.isSafeInteger(life) && life > 0 ? { life } : {}),
+    ...(wanted === "on" ? { letInWith: digestAttributes(action) } : {}),
+  };
+}
+
+function causeOf(action: GraphAction, cib: Element): Cause {
+  const { cause, nodeId = "" } = action;
+  if (fenceActionOf(action) === "on") return { code: "unfencing", text: "resources there need that" };
+  if (cause === undefined || MERELY_LOST.has(cause.code)) return { code: LOST, text: "it was lost" };
+  if (cause.code === "requested") return { code: "operator", text: "its node attribute terminate was set" };
+  const failure = cause.code === "resource-failed" ? failureOf(cib, nodeId, cause.resource ?? "") : undefined;
+  return failure ?? cause;
+}
+
+/** Which operation failed, and what its agent said. An instance of an anonymous clone has its history under the plain id. */
+function failureOf(cib: Element, nodeId: string, resource: string): Cause | undefined {
+  const history = historyOf(cib, nodeId, resource) ?? historyOf(cib, nodeId, baseId(resource));
+  const entry = history?.children.find(({ attributes }) => attributes["id"]?.endsWith("_last_failure_0"));
+  if (entry === undefined) return undefined;
+  const { operation = "operation", "exit-reason": reason = "" } = entry.attributes;
+  const detail = reason === "" ? "" : ` (${oneLine(reason, MAX_REASON_CHARACTERS).replace(/\.$/, "")})`;
+  const text = `the ${operation} of ${history?.attributes["id"]} had failed there${detail}`;
+  return operation === "stop"
+    ? { code: "stop-failed", text }
+    : { code: "operation-failed", text: `${text}, with on-fail=fence` };
+}

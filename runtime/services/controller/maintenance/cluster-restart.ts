@@ -1,0 +1,42 @@
+// The way back from `systole cluster stop` (model/edits/standstill.ts), as far as nobody has to be there for it.
+
+import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { momentAt } from "../../../model/cib/moment.ts";
+import { forgetPlaces, releaseEdits } from "../../../model/edits/standstill.ts";
+import { pendingAttributes } from "../../../model/pending-attributes.ts";
+import { holdOf, isDueToStart } from "../../../model/records/cluster-stop.ts";
+import type { Desk } from "../effects.ts";
+
+/** Lets the services start when all nodes are back, if that was asked for. */
+export function startWhenAllAreBack(desk: Desk): void {
+  const { working } = desk.writer;
+  if (holdOf(working) === undefined || !isDueToStart(working, desk.lifeOf)) return;
+  const released = releaseEdits(working);
+  if ("refused" in released) return;
+  desk.writer.write(released.edits);
+  const text = "all nodes are back after the stop of the cluster, so the services start again";
+  desk.tell({ kind: "note", code: "cluster-starts", text, severity: "info" });
+  desk.replan("the cluster starts again");
+}
+
+/** Sections without such places: looked at with every plan, and seldom changed. */
+const withoutPlaces = new WeakSet<Element>();
+
+/** Nothing is left to be done, so every service is back where it was, or cannot be: from now on it may move as ever. */
+export function forgetOldPlaces(desk: Desk): void {
+  const { working } = desk.writer;
+  const constraints = childNamed(childNamed(working, "configuration"), "constraints");
+  if (!desk.primary || constraints === undefined || withoutPlaces.has(constraints) || holdOf(working) !== undefined)
+    return;
+  const edits = forgetPlaces(working);
+  if (edits.length === 0) {
+    withoutPlaces.add(constraints);
+    return;
+  }
+  // Services with a ping rule have yet to start. The first result causes the next plan.
+  const pending = pendingAttributes(working, momentAt(desk.epochMs, desk.config.timeZoneOffsetMinutes));
+  if (pending.some(({ source }) => source !== undefined)) return;
+  desk.writer.write(edits);
+  // The coordinator's own edits cause no plan.
+  if (desk.writer.working !== working) desk.replan("the services are no longer held where they were");
+}

@@ -1,0 +1,136 @@
+// Services that a node leaves running when it stops (`stop --keep-services`, maintenance) are probed when it returns, even where probes are disabled.
+// So are running services whose history a cleanup deletes.
+//
+// A new incarnation has no operation history, so without a probe its services would count as stopped and start a second time. While
+// enable-startup-probes or resource-discovery disable any probe, the coordinator therefore lists such services in an attribute of their node. That is
+// in the configuration because the status does not survive a restart of all nodes. The scheduler knows nothing of it: it is given a CIB in which
+// the probes are enabled, and those that nobody needs are taken out of its plan.
+
+import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
+import type { CibEdit } from "../../../kernel/messages.ts";
+import { faultPlanted } from "../../../kernel/planted-fault.ts";
+import { type Configuration, cachedPerConfiguration, configurationAt } from "../../../model/cib/configuration.ts";
+import { lastWritten } from "../../../model/cib/moment.ts";
+import { propertiesIn } from "../../../model/cib/properties.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import { KEPT_SERVICES, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
+import { sameText } from "../../../model/values/text.ts";
+import { nodeState } from "../../attributes/edits.ts";
+import type { Synapse, TransitionGraph } from "../../transition.ts";
+import { configurationOf, type Desk } from "../effects.ts";
+import { activeResources, lastCallId } from "../status/history.ts";
+import { type ConfiguredNode, isDown, isLeaving } from "../status/node-states.ts";
+import { isProbe } from "../transition/operations.ts";
+import { unmanagedServices } from "./unmanaged.ts";
+
+const STARTUP_PROBES = "enable-startup-probes";
+const DISCOVERY = "resource-discovery";
+
+/** Keeps each node's list up to date. A service stays on it until a later incarnation of the node has a result for it. */
+export function recordKeptServices(desk: Desk): void {
+  if (!desk.primary || faultPlanted(desk.config, "kept-services-not-probed")) return;
+  const configuration = configurationOf(desk);
+  for (const node of desk.config.nodes) {
+    const cib = desk.writer.working;
+    const id = `${node.id}`;
+    const listed = keptOn(cib, id);
+    const kept = skipsProbes(configuration) ? leftRunning(cib, configuration, id) : [];
+    const pending = desk.lifeOf(node.id) === undefined ? listed : unprobedOn(cib, id);
+    const wanted = [...new Set([...kept, ...pending])].sort().join(" ");
+    if (wanted !== listed.join(" ")) desk.writer.write(nodeRecordEdits(cib, id, KEPT_SERVICES, wanted || undefined));
+  }
+}
+
+/** The edits that have these running services of a member probed once their history is deleted. None where every probe is made anyway. */
+export function probeAgainEdits(desk: Desk, id: string, services: readonly string[]): CibEdit[] {
+  if (services.length === 0 || !skipsProbes(configurationOf(desk))) return [];
+  const cib = desk.writer.working;
+  return nodeRecordEdits(cib, id, KEPT_SERVICES, [...new Set([...keptOn(cib, id), ...services])].sort().join(" "));
+}
+
+/** Why a node cannot go into maintenance now: without quorum its services cannot be listed, so nothing would probe them later. */
+export function refusedKeeping(cib: Element, node: ConfiguredNode, isPrimary: boolean): string | undefined {
+  if (isPrimary || !skipsProbes(configurationAt(cib, lastWritten(cib)))) return undefined;
+  const listed = keptOn(cib, `${node.id}`);
+  const unlisted = activeResources(cib, `${node.id}`).filter((resource) => !listed.includes(resource));
+  if (unlisted.length === 0) return undefined;
+  return `${node.name} has no quorum and probes are disabled, so ${unlisted.join(", ")} could start a second time later. Restore quorum first, or stop ${node.name} with its services.`;
+}
+
+/** The CIB to plan from: one in which nothing prevents the probes of kept services. Usually the working CIB itself. */
+export function withKeptServicesProbed({ writer: { working: cib }, config, lifeOf }: Desk): Element {
+  const returning = config.nodes.filter(({ id }) => lifeOf(id) !== undefined && unprobedOn(cib, `${id}`).length > 0);
+  if (returning.length === 0) return cib;
+  const names = new Set(returning.flatMap(({ id }) => unprobedOn(cib, `${id}`)).flatMap((id) => lineage(cib, id)));
+  const hidesKept = (location: Element): boolean => {
+    const { node, rsc, [DISCOVERY]: discovery } = location.attributes;
+    const isThere = node === undefined || returning.some(({ name }) => sameText(name, node));
+    return discovery === "never" && isThere && (rsc === undefined || names.has(rsc));
+  };
+  const enable = (part: Element): Element => {
+    if (part.name === "rsc_location") return hidesKept(part) ? withAttributes(part, { [DISCOVERY]: undefined }) : part;
+    if (part.name === "nvpair" && part.attributes["name"] === STARTUP_PROBES)
+      return withAttributes(part, { value: "true" });
+    return HOLDS_PROBE_SETTINGS.has(part.name) ? withChildren(part, part.children.map(enable)) : part;
+  };
+  return enable(cib);
+}
+
+const HOLDS_PROBE_SETTINGS = new Set(["cib", "configuration", "crm_config", "cluster_property_set", "constraints"]);
+
+/** The plan of that CIB without the probes that enable-startup-probes=false forbids. They remain as steps that only order others. */
+export function withOnlyKeptProbes(graph: TransitionGraph, desk: Desk): TransitionGraph {
+  if (propertiesIn(configurationOf(desk)).startupProbes) return graph;
+  const cib = desk.writer.working;
+  const withoutProbe = (synapse: Synapse): Synapse => {
+    const { action } = synapse;
+    if (!isProbe(action) || keptOn(cib, action.nodeId ?? "").includes(action.primitive?.id ?? "")) return synapse;
+    return { ...synapse, action: { ...action, kind: "pseudo" } };
+  };
+  return { ...graph, synapses: graph.synapses.map(withoutProbe) };
+}
+
+function keptOn(cib: Element, id: string): readonly string[] {
+  return nodeRecord(cib, id, KEPT_SERVICES)?.split(" ") ?? [];
+}
+
+function unprobedOn(cib: Element, id: string): readonly string[] {
+  return keptOn(cib, id).filter((resource) => lastCallId(cib, id, resource) <= 0 && isConfigured(cib, resource));
+}
+
+/** Whether the configuration has this primitive, or the one that it is an instance of. */
+export function isConfigured(cib: Element, resource: string): boolean {
+  return lineage(cib, resource).length > 0;
+}
+
+/** Unmanaged services are listed before their node stops: the last nodes to leave have no quorum to write anything. */
+function leftRunning(cib: Element, configuration: Configuration, id: string): readonly string[] {
+  const state = nodeState(cib, id);
+  const isGoing = state !== undefined && (isLeaving(state) || isDown(state));
+  return isGoing ? activeResources(cib, id) : unmanagedServices(cib, configuration, id);
+}
+
+const skipsProbes = cachedPerConfiguration((configuration) => {
+  const locations = childrenNamed(childNamed(configuration.element, "constraints"), "rsc_location");
+  const hasNever = locations.some(({ attributes }) => attributes[DISCOVERY] === "never");
+  return hasNever || !propertiesIn(configuration).startupProbes;
+});
+
+/** By resources section. */
+const lineages = new WeakMap<Element, ReadonlyMap<string, readonly string[]>>();
+
+/** The ids of a primitive and of the groups and clones around it; none if it is not configured. */
+function lineage(cib: Element, instance: string): readonly string[] {
+  const resources = childNamed(childNamed(cib, "configuration"), "resources");
+  if (resources === undefined) return [];
+  const known = lineages.get(resources) ?? new Map(lineagesIn(resources, []));
+  lineages.set(resources, known);
+  return known.get(baseId(instance)) ?? [];
+}
+
+function lineagesIn(parent: Element, around: readonly string[]): [string, readonly string[]][] {
+  return parent.children.flatMap((child): [string, readonly string[]][] => {
+    const id = child.attributes["id"] ?? "";
+    return child.name === "primitive" ? [[id, [...around, id]]] : lineagesIn(child, [...around, id]);
+  });
+}

@@ -1,0 +1,34 @@
+// What a node that has left in maintenance goes on running. Its history stands in the status although the node is down.
+
+import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { primitivesIn } from "../../../model/cib/resources.ts";
+import { nodeState } from "../../attributes/edits.ts";
+import type { GraphAction } from "../../transition.ts";
+import { activeResources, isPromotedOn } from "../status/history.ts";
+import { type ConfiguredNode, isDown } from "../status/node-states.ts";
+
+/** The node that is away and still has what this action would make active a second time. */
+export function nodeWithLeftover(
+  cib: Element,
+  nodes: readonly ConfiguredNode[],
+  { primitive, operation }: GraphAction,
+): ConfiguredNode | undefined {
+  if (primitive === undefined) return undefined;
+  return nodes.find(({ id }) => {
+    const state = nodeState(cib, `${id}`);
+    if (state === undefined || !isDown(state) || !activeResources(cib, `${id}`).includes(primitive.id)) return false;
+    // Of a clone there may be one on each node, but not a promoted one more.
+    return operation === "promote" ? isPromotedOn(cib, `${id}`, primitive.id) : !isCloned(cib, primitive.id);
+  });
+}
+
+export function leftoverWords(resource: string, node: string): string {
+  const remedy = `Start ${node} again, or switch it off and run "systole fence confirm ${node}"`;
+  return `${resource} was left running on ${node}, which is away, so it is not started anywhere else. ${remedy}`;
+}
+
+function isCloned(cib: Element, id: string): boolean {
+  const holds = (parent: Element): boolean => primitivesIn(parent).some(({ attributes }) => attributes["id"] === id);
+  const resources = childNamed(childNamed(cib, "configuration"), "resources")?.children ?? [];
+  return resources.some((child) => ["clone", "master"].includes(child.name) && holds(child));
+}

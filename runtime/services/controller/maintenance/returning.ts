@@ -1,0 +1,129 @@
+// A node that leaves services running (`stop --keep-services`, maintenance) and returns must disturb nothing.
+//
+// Its new incarnation has neither transient attributes nor history, and a plan made from half of either would stop or move what runs there. So the
+// coordinator records both when it lets the node go: in the configuration, because the status does not survive a restart of all nodes. When the node
+// returns, it gets its attributes back, and only probes run there, or of anything related to its services, until all their results are committed.
+// The scheduler only reads that there is a record: while the node is away, its services satisfy order constraints.
+
+import { childNamed, type Element, sameElement } from "../../../kernel/cib/element.ts";
+import type { CibEdit } from "../../../kernel/messages.ts";
+import { given } from "../../../kernel/objects.ts";
+import { type KeptState, keptStateOf } from "../../../model/records/kept-state.ts";
+import { KEPT_STATE, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
+import { REPORT_PREFIX } from "../../../model/records/resource-report.ts";
+import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../../attributes/edits.ts";
+import type { GraphAction } from "../../transition.ts";
+import type { Desk } from "../effects.ts";
+import { Related } from "../planning/related.ts";
+import { activeResources, historyOf } from "../status/history.ts";
+import { type ConfiguredNode, INCARNATION, isLeaving, statusBoot } from "../status/node-states.ts";
+import { isProbe } from "../transition/operations.ts";
+
+/** The attribute of <node_state> that names the incarnation which has had its attributes back. */
+const RESTORED = "systole-restored";
+
+/** These were about the stop itself. */
+const OF_THE_STOP: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance"]);
+
+/** Each incarnation is unfenced ("#"), and its probes make their own reports. */
+function survives(name: string): boolean {
+  return !OF_THE_STOP.has(name) && !name.startsWith("#") && !name.startsWith(REPORT_PREFIX);
+}
+
+/** Keeps the record of each node that is leaving up to date, and removes that of a node that stays after all. */
+export function recordKeptStates({ primary, config, writer, lifeOf }: Desk): void {
+  if (!primary) return;
+  for (const node of config.nodes) {
+    const cib = writer.working;
+    const id = `${node.id}`;
+    const isGoing = isLeaving(nodeState(cib, id));
+    if (!isGoing && (lifeOf(node.id) === undefined || keptStateOf(cib, id)?.incarnation !== lifeOf(node.id))) continue;
+    const wanted = isGoing ? keptStateText(cib, id) : undefined;
+    if (wanted !== nodeRecord(cib, id, KEPT_STATE)) writer.write(nodeRecordEdits(cib, id, KEPT_STATE, wanted));
+  }
+}
+
+function keptStateText(cib: Element, id: string): string | undefined {
+  const services = activeResources(cib, id);
+  if (services.length === 0) return undefined;
+  const attributes = transientPairs(cib, id)
+    .map(({ attributes: { name = "", value = "" } }): [string, string] => [name, value])
+    .filter(([name]) => survives(name));
+  const incarnation = Number(nodeState(cib, id)?.attributes[INCARNATION] ?? 0);
+  const agents = services.map((service) => {
+    const { class: agentClass = "", provider, type = "" } = historyOf(cib, id, service)?.attributes ?? {};
+    return { id: service, class: agentClass, ...given({ provider }), type };
+  });
+  return JSON.stringify({ incarnation, boot: statusBoot(cib, id), services, agents, attributes } satisfies KeptState);
+}
+
+/** The record of a member that is a later incarnation. */
+function returnedWith(cib: Element, { id }: ConfiguredNode, { lifeOf }: Desk): KeptState | undefined {
+  const life = lifeOf(id);
+  const kept = life === undefined ? undefined : keptStateOf(cib, `${id}`);
+  return kept?.incarnation === life ? undefined : kept;
+}
+
+/** Gives returning nodes their attributes back: once, and before their agents say anything. A reboot has ended what they described. */
+export function restoreAttributes(desk: Desk): void {
+  for (const node of desk.config.nodes) {
+    const cib = desk.writer.working;
+    const id = `${node.id}`;
+    const kept = returnedWith(cib, node, desk);
+    const life = `${desk.lifeOf(node.id)}`;
+    if (kept === undefined || nodeState(cib, id)?.attributes[RESTORED] === life) continue;
+    const isValid = kept.boot === statusBoot(cib, id) && !hasHistory(cib, id);
+    const missing = isValid ? kept.attributes.filter(([name]) => transientAttribute(cib, id, name) === undefined) : [];
+    const edits = missing.flatMap(([name, value]) => attributeEdit(cib, id, name, value) ?? []);
+    const mark: CibEdit = { edit: "set", path: nodeStatePath(id), attributes: { [RESTORED]: life } };
+    // As a report it ends with the view: in the next one, this may be another incarnation.
+    desk.writer.report([...edits, mark], undefined);
+    if (edits.length > 0) desk.replan(`${node.name} has its attributes back`);
+  }
+}
+
+function hasHistory(cib: Element, id: string): boolean {
+  return (childNamed(childNamed(nodeState(cib, id), "lrm"), "lrm_resources")?.children.length ?? 0) > 0;
+}
+
+/**
+ * Which actions may start as far as returning nodes are concerned. Removes the record of a node whose probes are all in. The hold lasts until that is
+ * committed, and with it the attributes that the probes have set.
+ */
+export function despiteReturning(
+  desk: Desk,
+  isProbing: (node: ConfiguredNode) => boolean,
+): (action: GraphAction) => boolean {
+  const { writer } = desk;
+  const holds: ((action: GraphAction) => boolean)[] = [];
+  for (const node of desk.config.nodes) {
+    const kept = returnedWith(writer.lastCommitted, node, desk);
+    if (kept === undefined) continue;
+    const id = `${node.id}`;
+    const [committed, working] = [writer.lastCommitted, writer.working].map((cib) => nodeState(cib, id));
+    const isIn =
+      !isProbing(node) && committed !== undefined && working !== undefined && sameElement(committed, working);
+    const isRecorded = () => nodeRecord(writer.working, id, KEPT_STATE) !== undefined;
+    if (isIn && desk.primary && isRecorded()) writer.write(nodeRecordEdits(writer.working, id, KEPT_STATE, undefined));
+    if (isIn && isRecorded()) continue;
+    // Otherwise an attribute that a probe removes could be restored afterwards.
+    const holdsProbes = committed?.attributes[RESTORED] !== working?.attributes[RESTORED];
+    const isRelated = relatedTo(kept.services, writer.working);
+    holds.push((action) => {
+      const isThere = action.nodeId === id;
+      return isProbe(action) ? isThere && holdsProbes : isThere || isRelated(action.primitive?.id ?? "");
+    });
+  }
+  return (action) => action.kind === "cluster" || !holds.some((isHeld) => isHeld(action));
+}
+
+/** By configuration: it is needed after each result. */
+const relations = new WeakMap<Element, Related>();
+
+function relatedTo(services: readonly string[], cib: Element): (resource: string) => boolean {
+  const configuration = childNamed(cib, "configuration") ?? cib;
+  const related = relations.get(configuration) ?? new Related(cib);
+  relations.set(configuration, related);
+  const sets = new Set(services.map((service) => related.setOf(service)));
+  return (resource) => sets.has(related.setOf(resource));
+}

@@ -1,0 +1,27 @@
+// The services that keep running on a node whatever happens to the node or its quorum, because the cluster does not manage them.
+
+import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { type Configuration, cachedPerConfiguration } from "../../../model/cib/configuration.ts";
+import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
+import { propertiesIn } from "../../../model/cib/properties.ts";
+import { baseId, isResource, primitivesOf, readResource } from "../../../model/cib/resources.ts";
+import { isTrue, parseBoolean } from "../../../model/values/text.ts";
+import { nodeState } from "../../attributes/edits.ts";
+import { activeResources } from "../status/history.ts";
+
+const unmanagedIds = cachedPerConfiguration((configuration): ReadonlySet<string> => {
+  const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
+  const primitives = tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
+  const unmanaged = primitives.filter(
+    ({ meta }) => parseBoolean(meta.get("is-managed")) === false || isTrue(meta.get("maintenance")),
+  );
+  return new Set(unmanaged.map(({ id }) => id));
+});
+
+/** What is active on a node and in maintenance (of the cluster, the node or itself) or has is-managed=false. */
+export function unmanagedServices(cib: Element, configuration: Configuration, nodeId: string): string[] {
+  const ofNode = nodeAttributes(configuration, nodeId, nodeState(cib, nodeId)).get("maintenance");
+  if (propertiesIn(configuration).maintenance || isTrue(ofNode)) return activeResources(cib, nodeId);
+  const ids = unmanagedIds(configuration);
+  return ids.size === 0 ? [] : activeResources(cib, nodeId).filter((resource) => ids.has(baseId(resource)));
+}

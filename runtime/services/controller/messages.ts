@@ -1,0 +1,124 @@
+// What the controller does, in sentences: what happens, to what, because of what.
+
+import { ocfResultText } from "../../model/cib/ocf-codes.ts";
+import { isFoundActive } from "../executor/history.ts";
+import { OCF_OK, withoutDegradation } from "../executor/ocf.ts";
+import { isSurvivedReload } from "../executor/run.ts";
+import type { OperationResult } from "../messages.ts";
+import type { GraphAction, TransitionGraph } from "../transition.ts";
+import { isProbe } from "./transition/operations.ts";
+
+const VERBS: Readonly<Record<string, string>> = {
+  start: "starts",
+  stop: "stops",
+  promote: "is promoted",
+  demote: "is demoted",
+  migrate_to: "begins to move away",
+  migrate_from: "moves in",
+  "reload-agent": "reloads its parameters",
+  reload: "reloads its parameters",
+};
+
+const DONE: Readonly<Record<string, string>> = {
+  start: "runs",
+  stop: "has stopped",
+  promote: "is promoted",
+  demote: "is demoted",
+  migrate_to: "has left",
+  migrate_from: "has arrived",
+  "reload-agent": "has reloaded its parameters",
+  reload: "has reloaded its parameters",
+};
+
+/** What an action is about to do; undefined for probes, monitors and notifications, which nobody needs to read. */
+export function actionWords(action: GraphAction): string | undefined {
+  const verb = VERBS[action.operation];
+  if (verb === undefined || action.primitive === undefined) return undefined;
+  const subject = action.primitive.id;
+  return `${subject} ${verb} on ${action.node ?? "?"}${because(action)}`;
+}
+
+/** ", because ..." where a cause is known. */
+function because(action: GraphAction): string {
+  const text = action.cause?.text;
+  if (text === undefined || text === "") return "";
+  return /^(because|since|as|for)\b/i.test(text) ? ` ${text}` : ` because ${text}`;
+}
+
+/** What an operation has come to; undefined where that is not worth a line. */
+export function resultWords(result: OperationResult, node: string, failed: boolean): string | undefined {
+  const { operation } = result;
+  const subject = operation.resource.id;
+  const tookMs = Math.round(result.execTimeMs);
+  if (isSurvivedReload(result)) return `reload of ${subject} on ${node} failed, and it keeps running${detail(result)}`;
+  if (!failed) {
+    const done = DONE[operation.action];
+    return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;
+  }
+  if (isFoundActive(result)) return `A ${probeWords(result, node)}`;
+  if (operation.action === "monitor" && operation.intervalMs === 0) {
+    return `probe of ${subject} on ${node}: ${foundWords(result)}${detail(result)}`;
+  }
+  const what = result.status === "timeout" ? "was not done in time" : `failed: ${foundWords(result)}`;
+  return `${operation.action} of ${subject} on ${node} ${what}${detail(result)}`;
+}
+
+/** Why a result that the plan did not expect calls for a new plan. */
+export function surpriseWords(result: OperationResult, node: string): string {
+  const { action, resource } = result.operation;
+  return isFoundActive(result) ? `a ${probeWords(result, node)}` : `${action} of ${resource.id} on ${node} failed`;
+}
+
+function probeWords({ operation, rc }: OperationResult, node: string): string {
+  const state = withoutDegradation(rc) === OCF_OK ? "running" : "promoted";
+  return `probe found ${operation.resource.id} ${state} on ${node}`;
+}
+
+function foundWords(result: OperationResult): string {
+  return result.rc === 0 ? "running" : ocfResultText(result.rc);
+}
+
+function detail(result: OperationResult): string {
+  return result.reason === "" ? "" : ` (${result.reason})`;
+}
+
+/** A place in the CIB, `/cib/status/node_state[1]/transient_attributes[1]`, as people call it. */
+export function placeWords(path: string, nodeNameOf: (id: string) => string): string {
+  const [, , section = "", part = "", detail = ""] = path.split("/");
+  if (section === "configuration") return part === "" ? "the configuration" : `the configuration (${plain(part)})`;
+  const id = /\[(.*)\]/.exec(part)?.[1];
+  if (section !== "status" || id === undefined) return "the CIB";
+  const node = nodeNameOf(id);
+  if (plain(detail) === "transient_attributes") return `an attribute of ${node}`;
+  if (plain(detail) === "lrm") return `what ${node} has done`;
+  return `the state of ${node}`;
+}
+
+/** A step without its id. */
+function plain(step: string): string {
+  return step.replace(/\[.*\]/, "");
+}
+
+/** A node is about to end; `running`: the services that it does not stop. */
+export function leavingWords(name: string, running: readonly string[]): string {
+  return `${name} is leaving; ${keptWords(running)}`;
+}
+
+/** A node has ended. */
+export function leftWords(name: string, running: readonly string[]): string {
+  return `${name} has left${running.length === 0 ? " cleanly, or is off" : ""}; ${keptWords(running)}`;
+}
+
+function keptWords(running: readonly string[]): string {
+  const last = running.at(-1);
+  if (last === undefined) return "no service runs there";
+  const subject = running.length === 1 ? `${last} keeps` : `${running.slice(0, -1).join(", ")} and ${last} keep`;
+  return `${subject} running, unmanaged`;
+}
+
+/** The first line of a transition. Until its probes are in, its other actions are guesses, and are not counted. */
+export function transitionWords({ synapses }: TransitionGraph, number: number, reason: string): string {
+  const probes = synapses.filter(({ action }) => isProbe(action)).length;
+  const [count, noun] = probes > 0 ? [probes, "probe"] : [synapses.length, "action"];
+  return `transition ${number}: ${count} ${noun}${count === 1 ? "" : "s"}${probes > 0 ? " first" : ""}, because ${reason}`;
+}

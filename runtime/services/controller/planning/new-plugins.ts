@@ -1,0 +1,56 @@
+// A resource can stand in the configuration before its plugin does. Then each node has said that the agent is not installed, and is not
+// asked again. As soon as the cluster agrees on the plugin, or on another version of it, that is forgotten: the nodes look again, and the
+// resource starts by itself.
+
+import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { isPluginKind, KINDS } from "../../../model/plugin-kinds.ts";
+import { crmConfig, type LockedPlugin, readPluginLock } from "../../../model/records/plugin-lock.ts";
+import { OCF_NOT_INSTALLED } from "../../executor/ocf.ts";
+import type { Desk } from "../effects.ts";
+import { cleanUp } from "../requests.ts";
+import type { StatusWriter } from "../status/status-writer.ts";
+
+/** What the coordinator knows of the plugins that the cluster has agreed on. */
+export class NewPlugins {
+  #writer: StatusWriter | undefined;
+  #config: Element | undefined;
+  /** The bytes that may run, by kind and name. */
+  #known: ReadonlyMap<string, string> = new Map();
+
+  /** Has the nodes look again at what they could not run without the plugins that are new since the last time. */
+  welcome(desk: Desk): void {
+    const config = crmConfig(desk.writer.working);
+    if (config === this.#config && desk.writer === this.#writer) return;
+    const approved = readPluginLock(desk.writer.working).plugins.filter(({ current }) => current.grants !== undefined);
+    const before = this.#known;
+    this.#known = new Map(approved.map((plugin) => [keyOf(plugin), plugin.current.sha512]));
+    this.#config = config;
+    // To a coordinator that has just taken over, nothing is new.
+    const isNewHere = desk.writer !== this.#writer;
+    this.#writer = desk.writer;
+    if (isNewHere) return;
+    for (const plugin of approved) if (before.get(keyOf(plugin)) !== plugin.current.sha512) lookAgain(plugin, desk);
+  }
+}
+
+function keyOf({ kind, name }: LockedPlugin): string {
+  return `${kind} ${name}`;
+}
+
+function lookAgain({ kind, name }: LockedPlugin, desk: Desk): void {
+  if (!isPluginKind(kind)) return;
+  for (const state of childrenNamed(childNamed(desk.writer.working, "status"), "node_state")) {
+    const histories = childrenNamed(childNamed(childNamed(state, "lrm"), "lrm_resources"), "lrm_resource");
+    for (const history of histories) {
+      const { id: resource } = history.attributes;
+      const { uname: node } = state.attributes;
+      if (resource === undefined || node === undefined) continue;
+      if (KINDS[kind].usedBy(history) === name && wasNeverThere(history)) cleanUp({ resource, node }, desk, () => {});
+    }
+  }
+}
+
+/** All that the node has ever said of the resource is that its agent is not installed. */
+function wasNeverThere({ children }: Element): boolean {
+  return children.length > 0 && children.every(({ attributes }) => attributes["rc-code"] === `${OCF_NOT_INSTALLED}`);
+}

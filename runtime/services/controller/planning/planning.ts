@@ -1,0 +1,289 @@
+// From the wish for a plan to its first actions: has the plan made when it is due, here or aside, and hands it to the conductor.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { earliest } from "../../../kernel/machine.ts";
+import type { Properties } from "../../../model/cib/properties.ts";
+import { nodeState } from "../../attributes/edits.ts";
+import type { DisturbingPlan, Plan } from "../../messages.ts";
+import { admittedNodes } from "../../roster/admission.ts";
+import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
+import type { Desk } from "../effects.ts";
+import { forgetOldPlaces } from "../maintenance/cluster-restart.ts";
+import { withDeletedServicesProbed } from "../maintenance/deleted-services.ts";
+import { withKeptServicesProbed, withOnlyKeptProbes } from "../maintenance/kept-services.ts";
+import { despiteReturning } from "../maintenance/returning.ts";
+import { transitionWords } from "../messages.ts";
+import { isLeaving, stayEdits } from "../status/node-states.ts";
+import type { Conductor } from "../transition/engine.ts";
+import { progressOf, type TransitionStatus } from "../transition/moves.ts";
+import { isProbe } from "../transition/operations.ts";
+import { type Awaited, PlanAside, type Report } from "./background-plan.ts";
+import { PlanPace } from "./plan-throttle.ts";
+
+/** Plans made in one step; more are left to the next, so that a plan that fails at once cannot hold the node up. */
+export const MAX_PLANS_PER_STEP = 8;
+/** How soon the next plan is made after that. */
+export const PLAN_AGAIN_MS = 100;
+/** With so many operations under way, a surprising result waits for others. So it does when plans take this long. */
+const MANY_FLIGHTS = 8;
+const LONG_PLAN_MS = 100;
+/** Plans in a row that followed from nothing but the end of the one before; then it is a fault, and a change from outside is awaited. */
+export const MAX_FOLLOW_UP_PLANS = 20;
+/** The soonest a recheck asked for by the scheduler happens. */
+export const MIN_RECHECK_MS = 1000;
+
+/** What it needs of the controller. */
+export interface PlanningParts {
+  readonly conductor: Conductor;
+  /** Fences that people ask for take their time limit from the last plan. */
+  readonly fences: { timeoutMs: number };
+  readonly options: () => Properties;
+  /** Until then nodes that were never seen are waited for. */
+  readonly startupUntilMs: () => number;
+  /** Takes in what a member has reported. */
+  readonly hear: (report: Report) => void;
+}
+
+/** The plans of one coordinator. */
+export class Planning {
+  readonly #parts: PlanningParts;
+  readonly #pace = new PlanPace();
+  readonly #aside = new PlanAside();
+  #tookMs = 0;
+  #count = 0;
+  #followUps = 0;
+  #recheckAtMs: number | undefined;
+  #againMs: number | undefined;
+  #waitsForNodes = false;
+  #toldProblems = new Set<string>();
+  /** The present plan, until the first of its actions that stop something has begun. */
+  #unexplained: { readonly plan: DisturbingPlan; readonly actionIds: readonly number[] } | undefined;
+
+  constructor(parts: PlanningParts) {
+    this.#parts = parts;
+  }
+
+  /** The plan that is being carried out, or being made. */
+  get transition(): TransitionStatus | undefined {
+    const { walk } = this.#parts.conductor;
+    if (walk !== undefined) return progressOf(walk);
+    const { awaited } = this.#aside;
+    return awaited && { number: this.#count + 1, actions: 0, confirmed: 0, reason: awaited.reason, moves: [] };
+  }
+
+  deadlineMs(nowMs: number): number | undefined {
+    const planAt = this.#pace.reason === undefined ? undefined : (this.#againMs ?? this.#parts.startupUntilMs());
+    return this.#aside.deadlineMs ?? earliest(this.#parts.conductor.deadlineMs(nowMs), this.#recheckAtMs, planAt);
+  }
+
+  /** A plan is wanted now. */
+  atOnce(reason: string): void {
+    this.#pace.atOnce(reason);
+    this.#followUps = 0;
+  }
+
+  /** A plan is wanted, and may fail as the last one did. */
+  later(reason: string, nowMs: number): void {
+    this.atOnce(reason);
+    this.#pace.pausesUntilMs = nowMs + MIN_RECHECK_MS;
+  }
+
+  afterChange(reason: string, nowMs: number): void {
+    this.#pace.afterChange(reason, nowMs);
+    this.#followUps = 0;
+  }
+
+  /** A result was not the one that the plan expected. */
+  surprised(reason: string, nowMs: number): void {
+    const isFlood = this.#parts.conductor.flights.size >= (this.#pace.gathers ? 1 : MANY_FLIGHTS);
+    if (isFlood || this.#tookMs >= LONG_PLAN_MS) this.#pace.afterResult(reason, nowMs);
+    else this.#pace.atOnce(reason);
+    this.#followUps = 0;
+  }
+
+  report(report: Report): void {
+    if (this.#aside.awaited === undefined) this.#parts.hear(report);
+    else this.#aside.hold(report);
+  }
+
+  /** Something is about to happen that a plan which is being made does not know. What was reported before it comes first. */
+  interrupt(): void {
+    const { awaited } = this.#aside;
+    if (awaited === undefined) return;
+    this.#pace.atOnce(awaited.reason);
+    this.#hearHeld();
+  }
+
+  /** Another node is the coordinator. */
+  clear(): void {
+    this.#pace.clear();
+    this.#aside.settled();
+    this.#recheckAtMs = undefined;
+    this.#waitsForNodes = false;
+  }
+
+  tick(nowMs: number): void {
+    const { awaited, deadlineMs = Number.POSITIVE_INFINITY } = this.#aside;
+    if (awaited !== undefined) {
+      if (deadlineMs <= nowMs) this.planned(awaited.id, undefined, undefined);
+    } else if (this.#recheckAtMs !== undefined && this.#recheckAtMs <= nowMs) {
+      this.#recheckAtMs = undefined;
+      this.atOnce("a regular check was due");
+    }
+  }
+
+  /** The other thread has answered. There is no desk while a view forms. */
+  planned(id: number, plan: Plan | undefined, desk: Desk | undefined): void {
+    const { awaited } = this.#aside;
+    if (awaited?.id !== id) return;
+    const { conductor } = this.#parts;
+    this.#aside.awaited = undefined;
+    const isStale = this.#pace.reason !== undefined;
+    if (plan !== undefined && desk !== undefined && !isStale) {
+      this.#begin(plan, awaited, desk);
+      this.#carryOut(desk);
+    } else if (plan?.graph.synapses.length === 0 && conductor.walk === undefined) {
+      this.#pace.inVain(awaited.sinceMs, plan.tookMs ?? 0);
+    } else {
+      this.#aside.missed(plan);
+      this.#pace.atOnce(awaited.reason);
+    }
+    this.#hearHeld();
+  }
+
+  #hearHeld(): void {
+    for (const report of this.#aside.release()) this.#parts.hear(report);
+  }
+
+  /** Makes a plan if one is due, and starts what can be started. */
+  advance(desk: Desk, isTick: boolean): void {
+    const { conductor } = this.#parts;
+    // Nor is anything late meanwhile: its result may be held back.
+    if (this.#aside.awaited !== undefined) return;
+    conductor.dropLate(desk);
+    this.#againMs = undefined;
+    for (let plans = 0; plans < MAX_PLANS_PER_STEP; plans++) {
+      if (this.#pace.pausesUntilMs !== undefined && (!isTick || this.#pace.pausesUntilMs > desk.nowMs)) {
+        this.#againMs = this.#pace.pausesUntilMs;
+        if (this.#pace.gathers) this.#carryOut(desk, isProbe);
+        return;
+      }
+      if (this.#pace.reason !== undefined) this.#plan(this.#pace.reason, desk);
+      if (this.#aside.awaited !== undefined) return;
+      this.#carryOut(desk);
+      if (conductor.isOver) this.#finish(desk);
+      if (this.#pace.reason === undefined || this.#waitsForNodes) return;
+    }
+    this.#againMs = desk.nowMs + PLAN_AGAIN_MS;
+  }
+
+  #carryOut(desk: Desk, isWanted: (action: GraphAction) => boolean = () => true): void {
+    const { conductor } = this.#parts;
+    // A plan that is due may have further probes.
+    const mayStart = despiteReturning(desk, ({ id }) => this.#pace.reason !== undefined || conductor.isProbing(id));
+    conductor.advance(desk, (action) => isWanted(action) && mayStart(action));
+    this.#explainIfBegun(desk);
+  }
+
+  /** A plan that waits for probes takes what they look for as stopped. It is replaced if they find it running, and then has disturbed nothing. */
+  #explainIfBegun(desk: Desk): void {
+    const { walk } = this.#parts.conductor;
+    if (walk === undefined || !this.#unexplained?.actionIds.some((id) => walk.hasBegun(id))) return;
+    desk.emit(this.#unexplained.plan);
+    this.#unexplained = undefined;
+  }
+
+  /** Nodes that were never seen may run something: they get some time to appear before anything is decided about them. */
+  #missesUnseenNodes({ config, writer, nowMs, lifeOf }: Desk): boolean {
+    if (nowMs >= this.#parts.startupUntilMs()) return false;
+    const nodes = admittedNodes(writer.working, config);
+    return nodes.some(({ id }) => lifeOf(id) === undefined && nodeState(writer.working, `${id}`) === undefined);
+  }
+
+  #plan(reason: string, desk: Desk): void {
+    this.#waitsForNodes = this.#missesUnseenNodes(desk);
+    if (this.#waitsForNodes) return;
+    const { schedule, plansAside, md5Hex, timeZoneOffsetMinutes } = desk.config;
+    const cib = withKeptServicesProbed(desk);
+    const wanted = { cib, reason, sinceMs: desk.nowMs, epochMs: desk.epochMs };
+    const nowEpochSeconds = Math.floor(desk.epochMs / 1000);
+    if (this.#aside.isWorthIt && plansAside?.(cib) === true) {
+      this.#pace.clear();
+      desk.emit({ type: "plan", id: this.#aside.ask(wanted), cib, nowEpochSeconds });
+    } else this.#begin(schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes }), wanted, desk);
+  }
+
+  #begin(plan: Plan, { cib, reason, sinceMs, epochMs }: Omit<Awaited, "id">, desk: Desk): void {
+    this.#aside.settled();
+    this.#count += 1;
+    this.#tookMs = plan.tookMs ?? 0;
+    this.#pace.made(sinceMs, this.#tookMs);
+    const graph = withoutDone(withDeletedServicesProbed(withOnlyKeptProbes(plan.graph, desk), desk), cib);
+    this.#parts.fences.timeoutMs = graph.stonithTimeoutMs;
+    desk.writer.write(stayEdits(graph, cib, desk.config.nodes));
+    // Each probe that finds a service running leads to a new plan. The finding has its own line in the log.
+    const continuesProbing = [this.#parts.conductor.walk?.graph, graph].every(hasProbes);
+    this.#parts.conductor.begin(graph, this.#count, reason, desk);
+    this.#planRecheck(graph.recheckAtEpochSeconds, desk);
+    this.#tellProblems(plan.problems, desk);
+    if (graph.synapses.length === 0) forgetOldPlaces(desk);
+    else if (!continuesProbing) {
+      const text = transitionWords(graph, this.#count, reason);
+      desk.tell({ kind: "transition", code: "begins", text, severity: "info" });
+    }
+    const actionIds = disturbingActions(graph);
+    const disturbing = { type: "disturbing-plan", cib, epochMs: Math.round(epochMs) } as const;
+    this.#unexplained = actionIds.length === 0 ? undefined : { plan: disturbing, actionIds };
+  }
+
+  #planRecheck(atEpochSeconds: number | undefined, { nowMs, epochMs }: Desk): void {
+    const { recheckIntervalMs } = this.#parts.options();
+    const regular = recheckIntervalMs > 0 ? nowMs + recheckIntervalMs : undefined;
+    const asked =
+      atEpochSeconds === undefined ? undefined : nowMs + Math.max(atEpochSeconds * 1000 - epochMs, MIN_RECHECK_MS);
+    this.#recheckAtMs = earliest(regular, asked);
+  }
+
+  #tellProblems(problems: Plan["problems"], desk: Desk): void {
+    for (const { code, text, severity } of problems) {
+      if (!this.#toldProblems.has(text)) desk.tell({ kind: "note", code, text, severity });
+    }
+    this.#toldProblems = new Set(problems.map(({ text }) => text));
+  }
+
+  /** The plan is carried out as far as it goes. One look more shows whether that was all. */
+  #finish(desk: Desk): void {
+    const { conductor } = this.#parts;
+    const { walk } = conductor;
+    if (walk === undefined || this.#pace.reason !== undefined) return;
+    conductor.walk = undefined;
+    if (walk.size === 0) return;
+    if (this.#followUps >= MAX_FOLLOW_UP_PLANS) {
+      const text = `${MAX_FOLLOW_UP_PLANS} plans in a row have led to another one; waiting for a change. This is a fault of Systole: please report it with the CIB`;
+      desk.tell({ kind: "transition", code: "restless", text, severity: "error" });
+      return;
+    }
+    this.#followUps += 1;
+    this.#pace.reason = `transition ${walk.number} is done`;
+  }
+}
+
+function hasProbes(graph: TransitionGraph | undefined): boolean {
+  return graph?.synapses.some(({ action }) => isProbe(action)) === true;
+}
+
+/** A node that was let go stays in the plan until it is gone; when that is all, there is nothing to do. */
+function withoutDone(graph: TransitionGraph, cib: Element): TransitionGraph {
+  const isDone = ({ action }: Synapse) =>
+    action.kind === "pseudo" || (action.operation === "do_shutdown" && isLeaving(nodeState(cib, action.nodeId ?? "")));
+  return graph.synapses.every(isDone) ? { ...graph, synapses: [] } : graph;
+}
+
+/** The ids of the actions that stop something that runs. */
+function disturbingActions({ synapses }: TransitionGraph): number[] {
+  return synapses.flatMap(({ action }) =>
+    action.kind !== "pseudo" && DISTURBING.has(action.operation) ? action.id : [],
+  );
+}
+
+const DISTURBING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to", "stonith"]);

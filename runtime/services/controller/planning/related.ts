@@ -1,0 +1,75 @@
+// Which resources have to do with one another: those that constraints, groups and clones tie together, directly or through others.
+//
+// When a new plan is made while an operation of the old one still runs, what has nothing to do with it need not wait for it.
+
+import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { baseId, isResource } from "../../../model/cib/resources.ts";
+
+/** Gives each resource the name of the set it belongs to; equal names mean related. */
+export class Related {
+  readonly #parents = new Map<string, string>();
+  /** The members of each tag, template and resource set, by its id. They are related only if a constraint names it. */
+  readonly #members = new Map<string, string[]>();
+
+  constructor(cib: Element) {
+    const configuration = childNamed(cib, "configuration");
+    this.#addResources(childNamed(configuration, "resources"), undefined);
+    const constraints = childNamed(configuration, "constraints")?.children ?? [];
+    const sets = constraints.flatMap((constraint) => childrenNamed(constraint, "resource_set"));
+    for (const { attributes, children } of [...childrenNamed(childNamed(configuration, "tags"), "tag"), ...sets]) {
+      for (const member of children) this.#addMember(attributes["id"], member.attributes["id"]);
+    }
+    for (const constraint of constraints) this.#addConstraint(constraint);
+  }
+
+  /** Instances of a clone (`db:0`) belong to what they are instances of. */
+  setOf(resource: string): string {
+    return this.#find(baseId(resource));
+  }
+
+  #addResources(parent: Element | undefined, owner: string | undefined): void {
+    for (const child of parent?.children ?? []) {
+      const id = child.attributes["id"];
+      if (id === undefined || !isResource(child)) continue;
+      if (owner !== undefined) this.#join(owner, id);
+      this.#addMember(child.attributes["template"], id);
+      this.#addResources(child, id);
+    }
+  }
+
+  #addMember(owner: string | undefined, member: string | undefined): void {
+    if (owner === undefined || member === undefined) return;
+    const members = this.#members.get(owner);
+    if (members === undefined) this.#members.set(owner, [member]);
+    else members.push(member);
+  }
+
+  #addConstraint(constraint: Element): void {
+    // A location constraint ties nothing together.
+    if (constraint.name !== "rsc_colocation" && constraint.name !== "rsc_order") return;
+    const sets = childrenNamed(constraint, "resource_set");
+    const named = [
+      ...["rsc", "with-rsc", "first", "then"].map((name) => constraint.attributes[name]),
+      ...sets.map((set) => set.attributes["id-ref"]),
+      ...sets.flatMap((set) => set.children.map((reference) => reference.attributes["id"])),
+    ];
+    const names = new Set(named.filter((name) => name !== undefined));
+    const [first = ""] = names;
+    // The loop also visits what it adds: a set may hold a tag.
+    for (const name of names) {
+      this.#join(first, name);
+      for (const member of this.#members.get(name) ?? []) names.add(member);
+    }
+  }
+
+  #find(id: string): string {
+    let root = id;
+    for (let parent = this.#parents.get(root); parent !== undefined; parent = this.#parents.get(root)) root = parent;
+    return root;
+  }
+
+  #join(one: string, other: string): void {
+    const [a, b] = [this.#find(one), this.#find(other)];
+    if (a !== b) this.#parents.set(b, a);
+  }
+}

@@ -1,0 +1,150 @@
+// Did the CIB change in a way that the coordinator did not cause itself? Then its plan is out of date.
+//
+// Trees share what did not change, so only what differs from the tree before is looked at.
+
+import { type Element, sameKey } from "../../../kernel/cib/element.ts";
+import { hasPassiveAttributes, withoutPassiveAttributes } from "../../../model/passive-attributes.ts";
+
+/** Attributes of <cib> that count changes and say who did them. */
+const BOOKKEEPING = new Set([
+  "epoch",
+  "num_updates",
+  "cib-last-written",
+  "update-origin",
+  "update-client",
+  "update-user",
+  "crm_feature_set",
+  "dc-uuid",
+]);
+
+/** Cluster properties of Systole's own, and notes of people, begin so; no plan depends on them. */
+const OWN_PROPERTY = "systole-";
+const PROPERTIES = "cluster_property_set";
+
+/**
+ * Where `after` differs from `before` in another way than `expected` does, as a path of names and ids for people; undefined when
+ * nowhere. `expected` is `before` with one's own edits; what of those is not in `after` yet counts as no difference.
+ */
+export function unexpectedChange(before: Element, after: Element, expected: Element): string | undefined {
+  return differenceIn(before, after, expected, after);
+}
+
+/** A path from `after` on, itself included. `cib` is the root that `after` belongs to. */
+function differenceIn(before: Element, after: Element, expected: Element, cib: Element): string | undefined {
+  if (before === after || after === expected) return undefined;
+  if (hasOtherAttributes(before, after, expected, after === cib)) return `/${labelOf(after)}`;
+  if (before.children === after.children) return undefined;
+  if (after.name === "node_state" && [before, after].some((state) => hasPassiveAttributes(state, cib))) {
+    const without = (state: Element) => withoutPassiveAttributes(state, cib);
+    return differenceIn(without(before), without(after), without(expected), cib);
+  }
+  const count = alignedCount(before, after, expected);
+  const below =
+    differenceInPlace(before, after, expected, count, cib) ?? differenceFrom(before, after, expected, count, cib);
+  return below === undefined ? undefined : `/${labelOf(after)}${below}`;
+}
+
+function hasOtherAttributes(before: Element, after: Element, expected: Element, isRoot: boolean): boolean {
+  if (before.attributes === after.attributes) return false;
+  const differs = (name: string): boolean => {
+    const value = after.attributes[name];
+    if (value === before.attributes[name] || value === expected.attributes[name]) return false;
+    return !(isRoot && BOOKKEEPING.has(name));
+  };
+  for (const name in after.attributes) if (differs(name)) return true;
+  for (const name in before.attributes) if (differs(name)) return true;
+  return false;
+}
+
+/** How many children all three begin with, in the same order; nearly always all but those that were added. */
+function alignedCount(before: Element, after: Element, expected: Element): number {
+  const other = after.children.findIndex(
+    (child, at) => !sameKey(child, before.children[at]) || !sameKey(child, expected.children[at]),
+  );
+  return other < 0 ? after.children.length : other;
+}
+
+function differenceInPlace(
+  before: Element,
+  after: Element,
+  expected: Element,
+  count: number,
+  cib: Element,
+): string | undefined {
+  // After each change, among many siblings of which one has changed: nothing is made for those that have not.
+  for (let at = 0; at < count; at += 1) {
+    const child = after.children[at];
+    const old = before.children[at];
+    const wanted = expected.children[at];
+    if (child === undefined || old === undefined || wanted === undefined || old === child || wanted === child) continue;
+    if (after.name === PROPERTIES && isOwnProperty(old) && isOwnProperty(child)) continue;
+    const difference = differenceIn(old, child, wanted, cib);
+    if (difference !== undefined) return difference;
+  }
+  return undefined;
+}
+
+function differenceFrom(
+  before: Element,
+  after: Element,
+  expected: Element,
+  from: number,
+  cib: Element,
+): string | undefined {
+  if (before.children.length === from && after.children.length === from) return undefined;
+  const beforeChildren = indexed(before, from);
+  const afterChildren = indexed(after, from);
+  const expectedChildren = indexed(expected, from);
+  for (const [key, child] of afterChildren) {
+    const old = beforeChildren.get(key);
+    const wanted = expectedChildren.get(key);
+    if (old === child || wanted === child) continue;
+    if (after.name === PROPERTIES && isOwnProperty(old ?? child) && isOwnProperty(child)) continue;
+    if (old !== undefined) {
+      const difference = differenceIn(old, child, wanted ?? old, cib);
+      if (difference !== undefined) return difference;
+    } else if (wanted === undefined || !sameTree(child, wanted)) {
+      return `/${labelOf(child)}`;
+    }
+  }
+  for (const [key, child] of beforeChildren) {
+    if (after.name === PROPERTIES && isOwnProperty(child)) continue;
+    if (!afterChildren.has(key) && expectedChildren.has(key)) return `/${labelOf(child)}`;
+  }
+  return undefined;
+}
+
+function isOwnProperty(pair: Element): boolean {
+  return pair.name === "nvpair" && pair.attributes["name"]?.startsWith(OWN_PROPERTY) === true;
+}
+
+function sameTree(one: Element, other: Element): boolean {
+  if (one === other) return true;
+  const names = Object.keys(one.attributes);
+  if (one.name !== other.name || names.length !== Object.keys(other.attributes).length) return false;
+  if (!names.every((name) => one.attributes[name] === other.attributes[name])) return false;
+  if (one.children.length !== other.children.length) return false;
+  const others = indexed(other);
+  for (const [key, child] of indexed(one)) {
+    const match = others.get(key);
+    if (match === undefined || !sameTree(child, match)) return false;
+  }
+  return true;
+}
+
+/** Children by name and id; those without an id by their place among their like. */
+function indexed(parent: Element, from = 0): Map<string, Element> {
+  const map = new Map<string, Element>();
+  for (const child of parent.children.slice(from)) {
+    const key = labelOf(child);
+    let unique = key;
+    for (let copy = 2; map.has(unique); copy++) unique = `${key}#${copy}`;
+    map.set(unique, child);
+  }
+  return map;
+}
+
+function labelOf(one: Element): string {
+  const { id } = one.attributes;
+  return id === undefined ? one.name : `${one.name}[${id}]`;
+}

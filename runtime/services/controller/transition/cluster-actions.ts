@@ -1,0 +1,76 @@
+// Actions that the coordinator does itself by writing into the status section: clearing failures, letting a node go, and the like.
+
+import type { CibEdit } from "../../../kernel/messages.ts";
+import { given } from "../../../kernel/objects.ts";
+import { attributeEdit, nodeStatePath } from "../../attributes/edits.ts";
+import type { GraphAction } from "../../transition.ts";
+import type { Desk } from "../effects.ts";
+import { leavingWords } from "../messages.ts";
+import { activeResources } from "../status/history.ts";
+import type { ConfiguredNode } from "../status/node-states.ts";
+import { clearFailureEdits, forgetFailureEdits, forgetResourceEdits } from "../status/results.ts";
+import { metaOf } from "./operations.ts";
+
+/** Does an action of kind `cluster` that is not fencing. Its effect stands in the status at once, so it is done when this returns. */
+export function clusterAction(
+  action: GraphAction,
+  node: ConfiguredNode | undefined,
+  desk: Pick<Desk, "writer" | "tell">,
+): void {
+  const { writer } = desk;
+  const nodeId = node === undefined ? (action.nodeId ?? "") : `${node.id}`;
+  const resource = action.primitive?.id;
+  const edits: CibEdit[] = [];
+  switch (action.operation) {
+    case "clear_failcount":
+      if (resource === undefined) break;
+      edits.push(...clearFailureEdits(writer.working, nodeId, resource));
+      edits.push(...forgetFailureEdits(writer.working, nodeId, resource));
+      break;
+    case "lrm_delete":
+      if (resource !== undefined) edits.push(...forgetResourceEdits(writer.working, nodeId, resource));
+      break;
+    case "do_shutdown":
+      // The node sees this in the status, and leaves. Repeated in a later view, it could let the next incarnation go before that is probed.
+      writer.report([{ edit: "set", path: nodeStatePath(nodeId), attributes: { expected: "down" } }], undefined);
+      desk.tell({
+        kind: "view",
+        code: "may-leave",
+        text: leavingWords(action.node ?? nodeId, activeResources(writer.working, nodeId)),
+        severity: "info",
+        ...given({ node: action.node }),
+      });
+      break;
+    case "maintenance_nodes":
+      for (const { id, attributes } of action.maintenance ?? []) {
+        edits.push({ edit: "set", path: nodeStatePath(id), attributes });
+      }
+      break;
+    default:
+      desk.tell({
+        kind: "transition",
+        code: "unknown-action",
+        text: `The plan has an action "${action.operation}" that this release does not know; it counts as done`,
+        severity: "warning",
+      });
+  }
+  writer.write(edits);
+}
+
+/** With which parameters a node is let in to its storage: when they change, it is done again. */
+export function digestAttributes(action: GraphAction): Readonly<Record<string, string>> {
+  const [all, secure] = [metaOf(action, "digests_all"), metaOf(action, "digests_secure")];
+  return { ...given({ "#digests-all": all }), ...given({ "#digests-secure": secure }) };
+}
+
+/** Marks a node as unfenced, for resources that want that before they start. */
+export function unfencedEdits(
+  desk: Desk,
+  node: ConfiguredNode,
+  digests: Readonly<Record<string, string>> = {},
+): readonly CibEdit[] {
+  const seconds = Math.floor(desk.epochMs / 1000);
+  return Object.entries({ "#node-unfenced": `${seconds}`, ...digests }).flatMap(
+    ([name, value]) => attributeEdit(desk.writer.working, `${node.id}`, name, value) ?? [],
+  );
+}

@@ -1,0 +1,498 @@
+// The conductor carries a plan out: gives actions to the nodes as soon as nothing stands before them, and takes in what comes of them.
+//
+// When a new plan is made, operations of the old one may still run. What the new plan wants of resources that are related to such an
+// operation waits for it; everything else goes ahead, and fencing never waits. An operation that the new plan wants just like that is
+// taken over. When the last old operation of a set of related resources has ended, the plan is made again.
+
+import { earliest } from "../../../kernel/machine.ts";
+import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
+import type { NodeLife } from "../../../kernel/messages.ts";
+import { faultPlanted } from "../../../kernel/planted-fault.ts";
+import { isFailure, isFoundActive } from "../../executor/history.ts";
+import { isSurvivedReload } from "../../executor/run.ts";
+import type { FenceRecord } from "../../fencer/fencer.ts";
+import type { Operation, OperationResult } from "../../messages.ts";
+import { operationKey as keyOf, parseTransitionKey } from "../../scheduler/state/operation-key.ts";
+import type { GraphAction, TransitionGraph } from "../../transition.ts";
+import { type Desk, nodeName, nodeNamed } from "../effects.ts";
+import { fenceActionOf, fenceOrderOf } from "../fencing/fence-order.ts";
+import { FenceRetries } from "../fencing/fence-retries.ts";
+import { leftoverWords, nodeWithLeftover } from "../maintenance/left-running.ts";
+import { actionWords, resultWords, surpriseWords } from "../messages.ts";
+import { Related } from "../planning/related.ts";
+import { knowsOperation, lastCallId } from "../status/history.ts";
+import type { ConfiguredNode } from "../status/node-states.ts";
+import { Seen } from "../status/recorded-results.ts";
+import { cancelEdits, failureEdits, forgetPendingEdits, forgetResourceEdits, historyEdits } from "../status/results.ts";
+import { clusterAction } from "./cluster-actions.ts";
+import { OperationRetries } from "./operation-retries.ts";
+import { RollCall } from "./operation-sync.ts";
+import { isProbe, metaOf, operationOf } from "./operations.ts";
+import { type Flight, Flights, inheritedFlight, lateResult } from "./pending-operations.ts";
+import { Probes } from "./probes.ts";
+import { Walk } from "./run.ts";
+import { Announced, Unfinished } from "./unfinished.ts";
+
+/** Actions that only a primary view may do: they make something active. */
+const ACTIVATING = new Set(["start", "promote", "migrate_to", "migrate_from"]);
+
+type Wanted = (action: GraphAction) => boolean;
+
+/** Carries out transitions, one after the other. */
+export class Conductor {
+  readonly flights = new Flights();
+  walk: Walk | undefined;
+  #related = new Related({ name: "cib", attributes: {}, children: [] });
+  /** Actions that wait for a fence, by the victim's name. */
+  readonly #fences = new Map<string, { readonly id: number; readonly isOn: boolean }[]>();
+  readonly #retries = new FenceRetries();
+  readonly #operationRetries = new OperationRetries();
+  readonly #seen = new Seen();
+  /** The operations of other transitions that stand in the way of this one. */
+  #held = new Set<string>();
+  #toldWaiting = "";
+  #probes: Probes | undefined;
+  readonly #rollCall = new RollCall();
+  /** The operations that the plan's actions become, as far as they were needed yet, by the action's number. */
+  readonly #operations = new Map<number, Operation>();
+  readonly #unfinished = new Unfinished();
+  readonly #announced = new Announced();
+  #offsets = { start: "INFINITY", stop: "INFINITY" };
+
+  /** Begins with a new plan; what remains of the old one is dropped. */
+  begin(graph: TransitionGraph, number: number, reason: string, desk: Desk): void {
+    if (this.walk !== undefined) this.#unfinished.add(this.walk);
+    this.walk = new Walk(this.#retries.spareLeavers(graph), number, reason);
+    this.#operations.clear();
+    this.#fences.clear();
+    this.#offsets = {
+      start: graph.attributes["failed-start-offset"] ?? "INFINITY",
+      stop: graph.attributes["failed-stop-offset"] ?? "INFINITY",
+    };
+    this.#held.clear();
+    const hasProbes = graph.synapses.some(({ action }) => isProbe(action));
+    if (this.flights.size > 0 || hasProbes) this.#related = new Related(desk.writer.working);
+    this.#probes = hasProbes ? new Probes(this.walk, this.#related, desk) : undefined;
+  }
+
+  /** Another view: its members say what they do, and what was not noted before it is reported again and counts as new. */
+  viewChanged(members: readonly NodeLife[], nowMs: number): void {
+    this.flights.viewChanged();
+    this.#rollCall.begin(members, nowMs);
+    this.#seen.clear();
+    this.#retries.clear();
+    this.#announced.clear();
+  }
+
+  /** A fence has failed: other devices would make a difference. */
+  get waitsToFence(): boolean {
+    return this.#retries.isTroubled;
+  }
+
+  /** A person has changed something: what failed may work now. */
+  retryNow(): void {
+    this.#operationRetries.clear();
+  }
+
+  /** Other fence devices: a fence that failed with those before is tried again at once. */
+  fenceDevicesChanged(): void {
+    this.#retries.endPauses();
+  }
+
+  /** Forgets everything: another node is the coordinator. */
+  clear(): void {
+    this.walk = undefined;
+    this.flights.clear();
+    this.#fences.clear();
+    this.#retries.clear();
+    this.#rollCall.clear();
+    this.#seen.clear();
+    this.#held.clear();
+    this.#unfinished.clear();
+    this.#announced.clear();
+    this.#operationRetries.clear();
+  }
+
+  deadlineMs(nowMs: number): number | undefined {
+    const retryMs = this.isOver ? undefined : this.#operationRetries.deadlineMs(nowMs);
+    const fenceMs = this.#retries.deadlineMs(this.walk?.fenceTargets ?? [], nowMs);
+    return earliest(this.flights.deadlineMs(), this.#rollCall.deadlineMs, fenceMs, retryMs);
+  }
+
+  /** Starts everything that may start now, as far as it is wanted. */
+  advance(desk: Desk, isWanted: Wanted): void {
+    const { walk } = this;
+    if (walk === undefined) return;
+    if (this.#rollCall.isOver) this.#finishOld(desk);
+    this.#held = this.flights.setsOfOthers(walk.number, this.#related);
+    // Each round starts or confirms at least one action, so the size of the graph bounds the loop.
+    for (let round = 0; round <= walk.size; round++) if (!this.#startSome(walk, desk, isWanted)) return;
+  }
+
+  /** False when nothing could start. */
+  #startSome(walk: Walk, desk: Desk, isWanted: Wanted): boolean {
+    const members = desk.config.nodes.filter(({ id }) => desk.lifeOf(id) !== undefined).length;
+    let progress = false;
+    const attempt = (action: GraphAction): void => {
+      if (isWanted(action) && this.#tryStart(walk, action, members, desk)) progress = true;
+    };
+    // Fencing never waits.
+    for (const action of walk.clusterCandidates()) if (action.operation === "stonith") attempt(action);
+    if (!this.#rollCall.isOver) return progress;
+    for (const action of walk.candidates()) {
+      // Thousands may wait for their turn: they are not looked at for each result.
+      if (this.flights.isFull(walk.graph, members)) break;
+      attempt(action);
+    }
+    // What is taken over needs no room.
+    for (const { transition, operation } of this.#held.size > 0 ? this.flights.all : []) {
+      if (transition !== walk.number) for (const action of walk.candidatesOf(operation.resource.id)) attempt(action);
+    }
+    for (const action of walk.clusterCandidates()) attempt(action);
+    return progress;
+  }
+
+  /** Whether the plan is carried out, as far as it can be. */
+  get isOver(): boolean {
+    return this.walk?.isOver ?? true;
+  }
+
+  /** Whether a probe of the node is under way, or can be expected to begin. */
+  isProbing(node: NodeId): boolean {
+    const isItsProbe = ({ node: on, operation: { action, intervalMs } }: Flight) =>
+      on === node && action === "monitor" && intervalMs === 0;
+    return this.#probes?.areOwedBy(`${node}`) === true || this.flights.all.some(isItsProbe);
+  }
+
+  #tryStart(walk: Walk, action: GraphAction, members: number, desk: Desk): boolean {
+    if (action.kind === "cluster") return this.#tryCluster(walk, action, desk);
+    const node = nodeNamed(desk.config, action.routerNode ?? action.nodeId ?? action.node);
+    const life = node === undefined ? undefined : desk.lifeOf(node.id);
+    if (node === undefined || life === undefined || action.primitive === undefined) {
+      walk.start(action.id);
+      walk.fail(action.id);
+      const text = `${action.operationKey} cannot be done: ${action.node ?? "no node"} is not a member that runs operations`;
+      desk.tell({ kind: "operation", code: "no-such-member", text, severity: "warning" });
+      return true;
+    }
+    const resource = action.primitive.id;
+    const running = this.flights.on(node.id, resource);
+    if (running !== undefined) {
+      const wanted = running.transition === walk.number ? undefined : this.#operationOf(walk, action, desk);
+      const same = wanted === undefined ? undefined : this.flights.same(node.id, wanted);
+      if (same === undefined || same.holds === walk.number) return false;
+      this.#unfinished.ended(same, false);
+      same.transition = walk.number;
+      same.actionId = action.id;
+      walk.start(action.id);
+      this.#held = this.flights.setsOfOthers(walk.number, this.#related);
+      return true;
+    }
+    const { flights } = this;
+    if (this.#isHeld(resource) || flights.isFull(walk.graph, members)) return false;
+    if (flights.hasMigrations(walk.graph, action, node.id)) return false;
+    // The start of a fence device logs in to it. On a device that takes one login at a time, that would break the fence.
+    const logsIn = action.primitive.class === "stonith" && action.operation === "start";
+    if (logsIn && [...this.#fences.values()].flat().some(({ isOn }) => !isOn)) return false;
+    // Without quorum, stops are urgent.
+    if (desk.primary && this.#probes?.maySpare(action)) return false;
+    const mayActivate = desk.primary || faultPlanted(desk.config, "action-without-quorum");
+    if (ACTIVATING.has(action.operation)) {
+      if (!mayActivate || this.#probes?.lookFor(resource) || this.#runsElsewhere(action, desk)) return false;
+    }
+    const operation = this.#operationOf(walk, action, desk);
+    if (operation === undefined || this.#operationRetries.isPaused(node.id, operation, desk.nowMs)) return false;
+    walk.start(action.id);
+    if (this.#isDoneAtOnce(walk, action, node.id, desk)) return true;
+    this.#give(walk, action, operation, node, life, desk);
+    return true;
+  }
+
+  /** Notifications that transitions before this one still owe. */
+  #finishOld(desk: Desk): void {
+    for (const { walk, action } of this.#unfinished.candidates) {
+      const node = nodeNamed(desk.config, action.routerNode ?? action.nodeId ?? action.node);
+      const life = node === undefined ? undefined : desk.lifeOf(node.id);
+      const operation = operationOf(action, walk.number, desk.config.runId);
+      if (node !== undefined && this.flights.on(node.id, operation?.resource.id ?? "") !== undefined) continue;
+      walk.start(action.id);
+      if (node === undefined || life === undefined || operation === undefined) walk.fail(action.id);
+      else this.#give(walk, action, operation, node, life, desk);
+    }
+  }
+
+  #give(
+    walk: Walk,
+    action: GraphAction,
+    operation: Operation,
+    node: ConfiguredNode,
+    life: Incarnation,
+    desk: Desk,
+  ): void {
+    this.#announced.begins(operation);
+    const delayMs = operation.startDelayMs + operation.timeoutMs + walk.graph.clusterDelayMs;
+    this.flights.add({
+      operation,
+      node: node.id,
+      incarnation: life,
+      sinceMs: desk.nowMs,
+      deadlineMs: desk.nowMs + Math.max(delayMs, walk.graph.clusterDelayMs),
+      transition: walk.number,
+      actionId: action.id,
+      confirmed: true,
+    });
+    desk.emit({ type: "send", to: node.id, message: { type: "operation", operation } });
+    const text = actionWords(action);
+    const about = { node: node.name, resource: operation.resource.id };
+    if (text !== undefined) desk.tell({ kind: "operation", code: action.operation, text, severity: "info", ...about });
+  }
+
+  /** What cannot start yet is looked at again after every step, so its operation is made once. */
+  #operationOf(walk: Walk, action: GraphAction, desk: Desk): Operation | undefined {
+    const known = this.#operations.get(action.id);
+    if (known !== undefined) return known;
+    const operation = operationOf(action, walk.number, desk.config.runId);
+    if (operation !== undefined) this.#operations.set(action.id, operation);
+    return operation;
+  }
+
+  /** Something of an older transition runs that has to do with this resource. */
+  #isHeld(resource: string): boolean {
+    return this.#held.size > 0 && this.#held.has(this.#related.setOf(resource));
+  }
+
+  /**
+   * It was left running on a node that is away. The plan knows where there is fencing; without it nobody would have looked at that node.
+   */
+  #runsElsewhere(action: GraphAction, desk: Desk): boolean {
+    const left = nodeWithLeftover(desk.writer.working, desk.config.nodes, action);
+    if (left === undefined) return false;
+    const text = leftoverWords(action.primitive?.id ?? "", left.name);
+    if (text !== this.#toldWaiting)
+      desk.tell({ kind: "operation", code: "left-running", text, severity: "warning", node: left.name });
+    this.#toldWaiting = text;
+    return true;
+  }
+
+  /** The channel to a node keeps the order, so what only makes it forget something needs no answer. */
+  #isDoneAtOnce(walk: Walk, action: GraphAction, node: NodeId, desk: Desk): boolean {
+    const resource = action.primitive?.id ?? "";
+    const { writer } = desk;
+    if (action.operation === "cancel") {
+      const interval = metaOf(action, "interval") ?? "0";
+      const operationKey = keyOf(resource, metaOf(action, "operation") ?? "monitor", Number(interval));
+      const transitionKey = this.#operationOf(walk, action, desk)?.transitionKey ?? operationKey;
+      desk.emit({
+        type: "send",
+        to: node,
+        message: { type: "operation-cancel", transitionKey, resource, operationKey },
+      });
+      writer.write(cancelEdits(writer.working, `${node}`, resource, operationKey));
+    } else if (action.operation === "delete") {
+      desk.emit({ type: "send", to: node, message: { type: "history-clear", resource } });
+      writer.write(forgetResourceEdits(writer.working, `${node}`, resource));
+    } else if (action.operation !== "notify" || !this.#isAnnounced(walk, action, node, desk)) {
+      return false;
+    }
+    walk.confirm(action.id);
+    return true;
+  }
+
+  #isAnnounced(walk: Walk, action: GraphAction, node: NodeId, desk: Desk): boolean {
+    const operation = this.#operationOf(walk, action, desk);
+    return operation !== undefined && this.#announced.knows(node, operation);
+  }
+
+  #tryCluster(walk: Walk, action: GraphAction, desk: Desk): boolean {
+    if (action.operation === "stonith") return this.#tryFence(walk, action, desk);
+    if (action.primitive !== undefined && this.#isHeld(action.primitive.id)) return false;
+    const node = nodeNamed(desk.config, action.nodeId ?? action.node);
+    if (action.operation === "do_shutdown" && node !== undefined && !this.#mayLeave(walk, node)) return false;
+    walk.start(action.id);
+    clusterAction(action, node, desk);
+    walk.confirm(action.id);
+    return true;
+  }
+
+  /**
+   * What is managed on the node was stopped before, by the order of the plan. What is not (maintenance) runs on, and its history stays in the
+   * status. So the node may not go while it is being looked at: what is found there may run.
+   */
+  #mayLeave(walk: Walk, node: ConfiguredNode): boolean {
+    return !this.flights.othersOn(walk.number, node.id) && !walk.isBusyOn(`${node.id}`);
+  }
+
+  #tryFence(walk: Walk, action: GraphAction, desk: Desk): boolean {
+    const target = action.node ?? "";
+    if (this.#retries.isPaused(target, desk.nowMs)) return false;
+    const wanted = fenceActionOf(action);
+    // Outside of a primary view, the other one of two nodes may just have cut this one off, and counts on that.
+    if (wanted === "on" && !desk.primary) return false;
+    walk.start(action.id);
+    const waiting = { id: action.id, isOn: wanted === "on" };
+    if (faultPlanted(desk.config, "recovery-before-fence")) walk.confirm(action.id);
+    else this.#fences.set(target, [...(this.#fences.get(target) ?? []), waiting]);
+    if (this.#retries.ask(target, wanted))
+      desk.emit({ type: "fence", ...fenceOrderOf(action, walk.graph.stonithTimeoutMs, desk.writer.working) });
+    return true;
+  }
+
+  /** Whoever waits for it gets a new plan. */
+  fenceDropped(target: string): void {
+    this.#fences.delete(target);
+    this.#retries.dropped(target);
+  }
+
+  /** A fence has ended. The status was told already (see Controller). */
+  fenceEnded(record: FenceRecord, ok: boolean, desk: Desk): void {
+    const all = this.#fences.get(record.target) ?? [];
+    // That a node was read as on says nothing to who waits for it to be off.
+    const waiting = all.filter(({ isOn }) => isOn === (record.action === "on"));
+    this.#fences.set(
+      record.target,
+      all.filter((one) => !waiting.includes(one)),
+    );
+    if (ok) {
+      this.#retries.succeeded(record.target);
+      for (const { id } of waiting) this.walk?.confirm(id);
+      // A person's word, or a fence that a person asked for: what the plan had still before it is done.
+      if (waiting.length === 0) desk.replan(`${record.target} is off`);
+      return;
+    }
+    this.#retries.failed(record.target, desk.nowMs);
+    for (const { id } of waiting) this.walk?.fail(id);
+    desk.replan(`fencing of ${record.target} failed`);
+  }
+
+  /** A node reports how an operation ended. */
+  result(result: OperationResult, desk: Desk): void {
+    const { node, incarnation, callId, operation } = result;
+    if (desk.lifeOf(node) !== incarnation) return;
+    const note = () => {
+      // Once it is committed the node may have started again, and would forget a result of its own with that number.
+      if (desk.lifeOf(node) !== incarnation) return;
+      desk.emit({ type: "send", to: node, message: { type: "operation-noted", callId } });
+    };
+    const before = this.#seen.look(node, incarnation, callId);
+    if (before !== "new") {
+      if (before === "noted") note();
+      return;
+    }
+    const flight = this.flights.take(operation.transitionKey, node);
+    const receipt = () => {
+      this.#seen.noted(node, incarnation, callId);
+      note();
+    };
+    if (flight === undefined && operation.intervalMs > 0 && !knowsOperation(desk.writer.working, result)) {
+      desk.writer.report([], receipt);
+      return;
+    }
+    if (result.status === "cancelled") {
+      const { working } = desk.writer;
+      desk.writer.write(
+        forgetPendingEdits(working, `${node}`, operation.resource.id, operation.transitionKey),
+        receipt,
+      );
+      this.#settle(result, flight, true, desk);
+      return;
+    }
+    const failed = this.#record(result, flight, desk, receipt);
+    this.#settle(result, flight, failed, desk);
+  }
+
+  /** Writes the result down. Says whether it is a failure that changes the plan. */
+  #record(result: OperationResult, flight: Flight | undefined, desk: Desk, receipt: (() => void) | undefined): boolean {
+    const { writer, config } = desk;
+    const node = { id: result.node, name: nodeName(config, result.node) };
+    const ignored = flight?.operation.meta["on_fail"] === "ignore" || result.operation.action === "notify";
+    const failed = isFailure(result) && !ignored;
+    const isProbed = result.operation.action === "monitor" && result.operation.intervalMs === 0;
+    if (isFailure(result) && !isProbed) this.#operationRetries.failed(result, desk.nowMs);
+    const history = historyEdits(writer.working, node, result, config.digest);
+    const failure = failureEdits(writer.working, result, this.#offsets, {
+      ignored,
+      // Of what nobody here waits for any more: reported again after a view change, or asked for by the coordinator before.
+      inherited:
+        flight === undefined || parseTransitionKey(result.operation.transitionKey)?.coordinator !== config.runId,
+      nowEpochSeconds: Math.floor(desk.epochMs / 1000),
+    });
+    writer.report([...history, ...failure], receipt);
+    const text = resultWords(result, node.name, failed);
+    const { action, resource } = result.operation;
+    const isBad = (failed && !isFoundActive(result)) || isSurvivedReload(result);
+    const code = isBad ? `${action}-failed` : `${action}-done`;
+    const severity = isBad && !isProbed ? "warning" : "info";
+    const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
+    if (text !== undefined) desk.tell({ kind: "operation", code, text, severity, ...about });
+    return failed;
+  }
+
+  #settle(result: OperationResult, flight: Flight | undefined, failed: boolean, desk: Desk): void {
+    const { walk } = this;
+    const { action, resource } = result.operation;
+    if (!failed) this.#announced.ended(result.node, result.operation);
+    if (flight === undefined) {
+      desk.replan(`${action} of ${resource.id} on ${nodeName(desk.config, result.node)} reported something new`);
+    } else if (walk !== undefined && flight.transition === walk.number) {
+      if (failed && !faultPlanted(desk.config, "failed-action-confirmed")) {
+        walk.fail(flight.actionId);
+        desk.replan(surpriseWords(result, nodeName(desk.config, result.node)));
+      } else {
+        walk.confirm(flight.actionId);
+      }
+    } else {
+      this.#oldFlightEnded(flight, failed, desk);
+    }
+  }
+
+  /** The plan was made while this operation ran: when nothing related runs any more, it is made again. */
+  #oldFlightEnded(flight: Flight, failed: boolean, desk: Desk): void {
+    const { resource, action } = flight.operation;
+    this.#unfinished.ended(flight, !failed);
+    this.#finishOld(desk);
+    const stillHeld = this.flights.hold(this.walk?.number ?? 0, resource.id, this.#related);
+    if (failed || !stillHeld) desk.replan(`${action} of ${resource.id}, which was still running, has ended`);
+  }
+
+  /** The view has changed or a node was fenced: what was given to lives that are gone has no result any more. */
+  dropLost(desk: Desk): void {
+    for (const flight of this.flights.dropLost((id) => desk.lifeOf(id))) {
+      if (flight.transition === this.walk?.number) this.walk.fail(flight.actionId);
+      else this.#unfinished.ended(flight, false);
+      desk.replan(`${nodeName(desk.config, flight.node)} left while operations were running there`);
+    }
+  }
+
+  /**
+   * A member answers the roll call. What it was given and does not speak of never arrived there; what it does for another coordinator,
+   * which is gone or gave way to this one, counts as under way like what was asked for here.
+   */
+  heard(node: NodeId, operations: readonly Operation[], desk: Desk): void {
+    const life = desk.lifeOf(node);
+    this.#rollCall.heard(node);
+    if (life === undefined) return;
+    const known = new Set(operations.map((operation) => operation.transitionKey));
+    for (const flight of this.flights.dropUnknown(node, known)) {
+      const { operation, transition, actionId } = flight;
+      if (transition === this.walk?.number) this.walk.fail(actionId);
+      else this.#unfinished.ended(flight, false);
+      const what = `${operation.action} of ${operation.resource.id}`;
+      desk.replan(`${nodeName(desk.config, node)} has lost track of the ${what}`);
+    }
+    const others = operations.filter((operation) => !this.flights.has(operation.transitionKey));
+    for (const operation of others) this.flights.add(inheritedFlight(operation, node, life, desk.nowMs));
+    if (others.length > 0) this.#related = new Related(desk.writer.working);
+  }
+
+  /** An operation without a result in its time and more counts as one that timed out. */
+  dropLate(desk: Desk): void {
+    this.#rollCall.expire(desk.nowMs);
+    for (const flight of this.flights.dropLate(desk.nowMs)) {
+      // As young as what stands in the history, so that it is written, and older than whatever is reported still.
+      const callId = lastCallId(desk.writer.working, `${flight.node}`, flight.operation.resource.id);
+      const result = lateResult(flight, nodeName(desk.config, flight.node), callId, desk);
+      const failed = this.#record(result, flight, desk, undefined);
+      this.#settle(result, flight, failed, desk);
+    }
+  }
+}

@@ -1,0 +1,68 @@
+// How far a plan is, and with it what moves now: a resource that is stopped on one node and started on another one by the same plan.
+
+import type { GraphAction } from "../../transition.ts";
+import type { Walk } from "./run.ts";
+
+/** A resource on its way. */
+export interface ResourceMove {
+  readonly resource: string;
+  readonly from: string;
+  readonly to: string;
+  /** `migrating`: without a stop. */
+  readonly step: "waiting" | "stopping" | "stopped" | "starting" | "migrating";
+}
+
+/** Where a transition stands. */
+export interface TransitionStatus {
+  readonly number: number;
+  /** Actions in the plan, and those that are done. */
+  readonly actions: number;
+  readonly confirmed: number;
+  readonly reason: string;
+  readonly moves: readonly ResourceMove[];
+}
+
+/** Of a plan that is being carried out. */
+export function progressOf(walk: Walk): TransitionStatus {
+  const { number, size: actions, confirmed, reason } = walk;
+  return { number, actions, confirmed, reason, moves: movesOf(walk) };
+}
+
+/** What ends a resource in one place, and what begins it in another. */
+type Pair = readonly [end: GraphAction, begin: GraphAction];
+
+/** Asked for with every status. */
+const known = new WeakMap<Walk, readonly Pair[]>();
+
+function pairsOf(walk: Walk): readonly Pair[] {
+  const ending = new Map<string, GraphAction>();
+  for (const { action } of walk.graph.synapses) {
+    const { primitive, operation } = action;
+    const isLive = operation === "migrate_to";
+    // Of a live migration, the stop comes afterwards and only tidies up.
+    if (primitive !== undefined && (isLive || (operation === "stop" && !ending.has(primitive.id))))
+      ending.set(primitive.id, action);
+  }
+  return walk.graph.synapses.flatMap(({ action }): Pair[] => {
+    const end = ending.get(action.primitive?.id ?? "");
+    const begins = action.operation === (end?.operation === "migrate_to" ? "migrate_from" : "start");
+    return end !== undefined && begins ? [[end, action]] : [];
+  });
+}
+
+function movesOf(walk: Walk): ResourceMove[] {
+  const pairs = known.get(walk) ?? pairsOf(walk);
+  known.set(walk, pairs);
+  return pairs.flatMap(([end, action]): ResourceMove[] => {
+    const resource = action.primitive?.id ?? "";
+    const isLive = end.operation === "migrate_to";
+    const { node: from = "" } = end;
+    const { node: to = "" } = action;
+    const [ended, begun] = [walk.stateOf(end.id), walk.stateOf(action.id)];
+    if (from === to || begun === "confirmed" || begun === "failed" || ended === "failed") return [];
+    const isBusy = ended === "started" || begun === "started";
+    if (isLive) return [{ resource, from, to, step: isBusy || ended === "confirmed" ? "migrating" : "waiting" }];
+    const step = begun === "started" ? "starting" : ended === "confirmed" ? "stopped" : isBusy ? "stopping" : "waiting";
+    return [{ resource, from, to, step }];
+  });
+}

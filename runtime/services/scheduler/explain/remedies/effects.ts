@@ -1,0 +1,157 @@
+// What a change does besides what is wished for: the plan with it beside the plan without it. What happens anyway is no effect of it.
+
+import { given } from "../../../../kernel/objects.ts";
+import type { Schedule } from "../../result.ts";
+import { byPrimitive, type Goal, type PrimitivePlan } from "./goal.ts";
+
+/** What happens to a resource, or to a node ("fences"); "waits": it would have started, and has no node now. */
+export const EFFECTS = ["fences", "stops", "waits", "demotes", "restarts", "moves", "promotes", "starts"] as const;
+export type EffectKind = (typeof EFFECTS)[number];
+
+/** One thing that a change does besides. */
+export interface Effect {
+  readonly effect: EffectKind;
+  /** The primitive; absent when a node is fenced. */
+  readonly resource?: string;
+  /** Where it happens; where it runs now, for a move. */
+  readonly node: string;
+  /** Where a resource moves to. */
+  readonly to?: string;
+}
+
+/** What is wished for is no effect of its own. */
+export interface Wish {
+  readonly primitives: readonly string[];
+  readonly node: string;
+  readonly goal: Goal;
+}
+
+/** How much each is to be avoided. To start or promote something more is hardly a harm. */
+const HARM: Readonly<Record<EffectKind, number>> = {
+  ...{ fences: 50, stops: 12, waits: 8, demotes: 6, restarts: 4, moves: 2, promotes: 1, starts: 0 },
+};
+
+/** What a plan makes of a primitive on a node. */
+type Fate = "kept" | "restarted" | "gone" | "started" | "absent";
+
+interface Fates {
+  readonly runs: Map<string, Fate>;
+  /** Nodes where it is promoted when the plan is done. */
+  readonly promoted: Set<string>;
+  /** Nodes where it is promoted now. */
+  readonly promotedNow: Set<string>;
+}
+
+const KNOWN_FATES = new WeakMap<Schedule, ReadonlyMap<string, Fates>>();
+
+/** The nodes that a plan switches off or restarts: everything there is gone afterwards, also what could not be stopped. */
+export function fencedBy(plan: Schedule): ReadonlySet<string> {
+  const fences = plan.graph.synapses.filter(({ action }) => action.operation === "stonith" && action.downed);
+  return new Set(fences.flatMap(({ action }) => action.node ?? []));
+}
+
+function fatesOf(plan: Schedule): ReadonlyMap<string, Fates> {
+  const known = KNOWN_FATES.get(plan);
+  if (known !== undefined) return known;
+  const fenced = fencedBy(plan);
+  const list = new Map<string, Fates>();
+  for (const [id, one] of byPrimitive(plan)) list.set(id, fatesIn(one, fenced));
+  KNOWN_FATES.set(plan, list);
+  return list;
+}
+
+function fatesIn({ placements, actions }: PrimitivePlan, fenced: ReadonlySet<string>): Fates {
+  const fates = { runs: new Map<string, Fate>(), promoted: new Set<string>(), promotedNow: new Set<string>() };
+  const does = (node: string, ...names: string[]) =>
+    actions.some((action) => action.node === node && names.includes(action.operation));
+  const stops = (node: string) => fenced.has(node) || does(node, "stop", "migrate_to");
+  const starts = (node: string) => does(node, "start", "migrate_from");
+  for (const place of placements) {
+    for (const node of place.activeOn) {
+      fates.runs.set(node, stops(node) ? (place.node === node && starts(node) ? "restarted" : "gone") : "kept");
+      if (place.promotedNow) fates.promotedNow.add(node);
+      if (place.promotedNow && !does(node, "demote") && !stops(node)) fates.promoted.add(node);
+    }
+    const { node } = place;
+    if (node === undefined || place.role === "Stopped") continue;
+    if (!place.activeOn.includes(node) && starts(node)) fates.runs.set(node, "started");
+    if (place.role === "Promoted" && does(node, "promote")) fates.promoted.add(node);
+  }
+  return fates;
+}
+
+const NONE: Fates = { runs: new Map(), promoted: new Set(), promotedNow: new Set() };
+
+/** What the change does besides the wish, the worst first. */
+export function effectsOf(before: Schedule, after: Schedule, wish?: Wish): Effect[] {
+  const [old, next] = [fatesOf(before), fatesOf(after)];
+  const list: Effect[] = [];
+  for (const id of new Set([...old.keys(), ...next.keys()])) {
+    const found = ofPrimitive(id, old.get(id) ?? NONE, next.get(id) ?? NONE);
+    list.push(...(wish?.primitives.includes(id) ? found.filter((effect) => !isWished(effect, wish)) : found));
+  }
+  const known = fencedBy(before);
+  for (const node of fencedBy(after)) if (!known.has(node)) list.push({ effect: "fences", node });
+  return list.sort((one, other) => HARM[other.effect] - HARM[one.effect]);
+}
+
+function isWished({ effect, node, to }: Effect, wish: Wish): boolean {
+  if (wish.goal === "absent") return node === wish.node && effect !== "fences" && effect !== "restarts";
+  return to === wish.node || (node === wish.node && effect !== "stops");
+}
+
+function ofPrimitive(resource: string, old: Fates, next: Fates): Effect[] {
+  const list: Effect[] = [];
+  const nodes = new Set([...old.runs.keys(), ...next.runs.keys()]);
+  const was = (node: string) => old.runs.get(node) ?? "absent";
+  const is = (node: string) => next.runs.get(node) ?? "absent";
+  const runs = (fate: Fate) => fate !== "gone" && fate !== "absent";
+  const gained = [...nodes].filter((node) => !runs(was(node)) && runs(is(node)));
+  for (const node of nodes) {
+    if (is(node) === "restarted" && was(node) === "kept") list.push({ effect: "restarts", resource, node });
+    if (!runs(was(node)) || runs(is(node))) continue;
+    const to = gained.shift();
+    // What does not run yet only starts somewhere else.
+    if (was(node) === "started") {
+      if (to === undefined) list.push({ effect: "waits", resource, node });
+    } else list.push({ effect: to === undefined ? "stops" : "moves", resource, node, ...given({ to }) });
+  }
+  for (const node of gained) list.push({ effect: "starts", resource, node });
+  const raised = [...next.promoted].filter((node) => !old.promoted.has(node));
+  for (const node of old.promoted) {
+    if (next.promoted.has(node)) continue;
+    const to = raised.shift();
+    const stays = old.promotedNow.has(node) && runs(is(node));
+    // Where it stops or moves, that says enough.
+    if (to === undefined && stays) list.push({ effect: "demotes", resource, node });
+    if (to !== undefined) list.push({ effect: "promotes", resource, node: to });
+  }
+  for (const node of raised) list.push({ effect: "promotes", resource, node });
+  return list;
+}
+
+/** How much a change is to be avoided for what it does besides. */
+export function harmOf(effects: readonly Effect[]): number {
+  return effects.reduce((sum, { effect }) => sum + HARM[effect], 0);
+}
+
+/** So many are named; the rest is counted. */
+const MAX_NAMED = 4;
+
+const WORDS: Readonly<Record<EffectKind, (resource: string, node: string, to: string) => string>> = {
+  fences: (_resource, node) => `${node} is fenced`,
+  stops: (resource, node) => `${resource} stops on ${node}`,
+  waits: (resource) => `${resource} is left without a node`,
+  demotes: (resource, node) => `${resource} is demoted on ${node}`,
+  restarts: (resource, node) => `${resource} restarts on ${node}`,
+  moves: (resource, node, to) => `${resource} moves from ${node} to ${to}`,
+  promotes: (resource, node) => `${resource} is promoted on ${node}`,
+  starts: (resource, node) => `${resource} starts on ${node}`,
+};
+
+/** "vm1 is left without a node; db restarts on n1". */
+export function effectsText(effects: readonly Effect[]): string {
+  const words = effects.map(({ effect, resource = "", node, to = "" }) => WORDS[effect](resource, node, to));
+  if (words.length <= MAX_NAMED + 1) return words.join("; ");
+  return `${words.slice(0, MAX_NAMED).join("; ")}; and ${words.length - MAX_NAMED} more resources stop, start or move`;
+}

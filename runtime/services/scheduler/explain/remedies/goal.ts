@@ -1,0 +1,87 @@
+// What may be wished for a resource, and whether a plan does it.
+
+import { childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
+import { findResource } from "../../../../model/edits/plan.ts";
+import { isTrue } from "../../../../model/values/text.ts";
+import type { GraphAction } from "../../../transition.ts";
+import type { Placement, Schedule } from "../../result.ts";
+import { stripInstance } from "../../state/tree.ts";
+
+/** What may be wished for: that a resource runs on a node, is promoted there, or is not there. */
+export type Goal = "runs" | "promoted" | "absent";
+
+/** What a plan does with one primitive, all its instances together. */
+export interface PrimitivePlan {
+  readonly placements: readonly Placement[];
+  readonly actions: readonly GraphAction[];
+}
+
+const KNOWN_PLANS = new WeakMap<Schedule, ReadonlyMap<string, PrimitivePlan>>();
+
+/** What a plan does, by primitive. */
+export function byPrimitive(plan: Schedule): ReadonlyMap<string, PrimitivePlan> {
+  const known = KNOWN_PLANS.get(plan);
+  if (known !== undefined) return known;
+  const list = new Map<string, { placements: Placement[]; actions: GraphAction[] }>();
+  const entry = (id: string) => {
+    const own = list.get(id) ?? { placements: [], actions: [] };
+    list.set(id, own);
+    return own;
+  };
+  for (const placement of plan.placements) entry(stripInstance(placement.resource)).placements.push(placement);
+  for (const { action } of plan.graph.synapses) {
+    const id = action.primitive?.longId ?? action.primitive?.id;
+    if (id !== undefined) entry(stripInstance(id)).actions.push(action);
+  }
+  KNOWN_PLANS.set(plan, list);
+  return list;
+}
+
+/** Whether a plan does with the resource (all primitives of it, one instance each) what is wished for on the node. */
+export function isReached(cib: Element, resource: string, node: string, goal: Goal, plan: Schedule): boolean {
+  const place = findResource(cib, resource);
+  const primitives = "refused" in place ? [] : primitiveIds(place.element);
+  const plans = byPrimitive(plan);
+  return primitives.length > 0 && primitives.every((id) => primitiveReached(plans.get(id), node, goal));
+}
+
+/** The same for running there. */
+export function runsThere(cib: Element, resource: string, node: string, plan: Schedule): boolean {
+  return isReached(cib, resource, node, "runs", plan);
+}
+
+/** The primitives that a resource consists of. */
+export function primitiveIds(resource: Element): string[] {
+  if (resource.name === "primitive") return [resource.attributes["id"] ?? ""];
+  return resource.children.flatMap(primitiveIds);
+}
+
+/** Whether a resource has a promoted role. */
+export function isPromotable(cib: Element, instance: string): boolean {
+  const place = findResource(cib, stripInstance(instance));
+  const layers = "refused" in place ? [] : [place.element, ...place.parents];
+  return layers.some(
+    (part) =>
+      part.name === "master" ||
+      childrenNamed(part, "meta_attributes").some((set) =>
+        set.children.some(({ attributes }) => attributes["name"] === "promotable" && isTrue(attributes["value"])),
+      ) ||
+      part.children.some((child) => Number(child.attributes["promoted-max"] ?? child.attributes["masters"] ?? 0) > 0),
+  );
+}
+
+function primitiveReached(plan: PrimitivePlan | undefined, node: string, goal: Goal): boolean {
+  const does = (...names: string[]) =>
+    plan?.actions.some((action) => action.node === node && names.includes(action.operation)) === true;
+  const own = plan?.placements ?? [];
+  if (goal === "absent") {
+    return own.every((place) => place.node !== node && (!place.activeOn.includes(node) || does("stop", "migrate_to")));
+  }
+  const running = own.filter((place) => place.node === node && place.role !== "Stopped");
+  const starts = does("start", "migrate_from");
+  const here = running.filter((place) => starts || (place.activeOn.includes(node) && !does("stop")));
+  if (goal === "runs") return here.length > 0;
+  return here.some(
+    (place) => place.role === "Promoted" && (does("promote") || (place.promotedNow === true && !does("demote"))),
+  );
+}

@@ -1,0 +1,95 @@
+// Obstacles that must not be configured away: a missing fence device, and a rule that waits for a ping result. The search offers no change
+// for them, but a sentence that says what to do.
+
+import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
+import { type Configuration, configurationAt } from "../../../../model/cib/configuration.ts";
+import { lastWritten } from "../../../../model/cib/moment.ts";
+import { nodeAttributes } from "../../../../model/cib/node-attributes.ts";
+import { propertiesIn } from "../../../../model/cib/properties.ts";
+import {
+  fenceDevicesOf,
+  isResource,
+  primitivesOf,
+  readParameters,
+  readResource,
+} from "../../../../model/cib/resources.ts";
+import { commandLine } from "../../../../model/command-line.ts";
+import { findAnyNode } from "../../../../model/edits/plan.ts";
+import { NO_FENCE_DEVICE } from "../../../../model/status/words.ts";
+import type { Reason, Schedule } from "../../result.ts";
+import { byPrimitive } from "./goal.ts";
+
+/** The codes of these reasons. Their texts are whole sentences. */
+export const OBSTACLES: ReadonlySet<string> = new Set([
+  "fence-device-needed",
+  "ping-failed",
+  "ping-pending",
+  "ping-stopped",
+]);
+
+/** Undefined when there is a device, or fencing is disabled. */
+export function missingFenceDevice(cib: Element): Reason | undefined {
+  const configuration = configurationAt(cib, lastWritten(cib));
+  const { fencingEnabled, haveWatchdog } = propertiesIn(configuration);
+  if (!fencingEnabled || haveWatchdog || fenceDevicesOf(configuration).length > 0) return undefined;
+  return { code: "fence-device-needed", text: NO_FENCE_DEVICE };
+}
+
+/** A change that was found for a resource on a node. */
+export interface FoundChange {
+  readonly resource: string;
+  readonly node: string;
+  /** Ids of the constraints that it deletes. */
+  readonly deleted: readonly string[];
+}
+
+/** Undefined when the change deletes no rule about a ping result. */
+export function pingObstacle(
+  cib: Element,
+  plan: Schedule,
+  { resource, node, deleted }: FoundChange,
+): Reason | undefined {
+  const configuration = configurationAt(cib, lastWritten(cib));
+  const place = findAnyNode(cib, node);
+  if (deleted.length === 0 || "refused" in place) return undefined;
+  const pings = pingResources(configuration);
+  const values = nodeAttributes(configuration, place.id, childNamed(childNamed(cib, "status"), "node_state", place.id));
+  for (const constraint of deleted) {
+    const location = childNamed(childNamed(configuration.element, "constraints"), "rsc_location", constraint);
+    const attribute = attributesIn(location).find((name) => pings.has(name));
+    const ping = pings.get(attribute ?? "");
+    if (attribute === undefined || ping === undefined) continue;
+    const about = { constraint, node, resource: ping };
+    const value = values.get(attribute);
+    if (value !== undefined) {
+      const text = `${resource} needs a better ping result on ${node} (${attribute} is ${value}). Check the network of ${node}.`;
+      return { code: "ping-failed", text, ...about };
+    }
+    const placements = byPrimitive(plan).get(ping)?.placements ?? [];
+    if (placements.some((one) => one.node === node && one.role !== "Stopped"))
+      return {
+        code: "ping-pending",
+        text: `${resource} is waiting for the first ping result (${attribute}).`,
+        ...about,
+      };
+    const text = `${resource} needs a ping result (${attribute}), but ${ping} does not run on ${node}. See why: ${commandLine("resource", "why", ping)}`;
+    return { code: "ping-stopped", text, ...about };
+  }
+  return undefined;
+}
+
+/** The ids of the ping resources, by the attribute that each writes. */
+function pingResources(configuration: Configuration): Map<string, string> {
+  const written = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
+  const pings = written
+    .flatMap((top) => primitivesOf(readResource(configuration, top)))
+    .filter(({ config }) => ["ping", "pingd"].includes(config.attributes["type"] ?? ""));
+  return new Map(pings.map((ping) => [readParameters(ping, configuration.input).get("name") ?? "pingd", ping.id]));
+}
+
+/** The node attributes that the rules of a constraint read. */
+function attributesIn(part: Element | undefined): string[] {
+  if (part === undefined) return [];
+  const own = part.attributes["attribute"] ?? part.attributes["score-attribute"];
+  return [...(own === undefined ? [] : [own]), ...part.children.flatMap(attributesIn)];
+}

@@ -1,0 +1,293 @@
+// The smallest change that would bring a resource to a node: searched by trying. Each trial changes the CIB and schedules anew, so
+// what is found is true by construction; no part of it suffices by itself, because that was tried as well. Of several, the one is
+// taken that people give up least by: what it changes weighs, and what it stops, moves or restarts besides.
+
+import { applyEdits } from "../../../../kernel/cib/edits.ts";
+import { childNamed, childrenNamed, type Element } from "../../../../kernel/cib/element.ts";
+import { formatPath } from "../../../../kernel/cib/version.ts";
+import type { CibEdit } from "../../../../kernel/messages.ts";
+import { given } from "../../../../kernel/objects.ts";
+import { lastWritten } from "../../../../model/cib/moment.ts";
+import { propertiesOf } from "../../../../model/cib/properties.ts";
+import { stepTo } from "../../../../model/edits/plan.ts";
+import { isTrue } from "../../../../model/values/text.ts";
+import type { Reason, Schedule } from "../../result.ts";
+import { stripInstance } from "../../state/tree.ts";
+import type { Candidate } from "./candidate.ts";
+import { candidatesFor } from "./candidates.ts";
+import type { Effect } from "./effects.ts";
+import { Excerpts } from "./excerpt.ts";
+import { type Goal, isReached, primitiveIds } from "./goal.ts";
+import { neighboursOf } from "./neighbours.ts";
+import { missingFenceDevice, pingObstacle } from "./obstacles.ts";
+import { editsOf, type Planner, Trials, weightOf } from "./trials.ts";
+
+/** Changes of more parts are nothing that a person would call small. */
+const MAX_PARTS = 5;
+/** So many plans are made in one search, when nobody says otherwise. */
+const DEFAULT_TRIALS = 600;
+/** Kept for making sure that what was found is the smallest. */
+const RESERVED_TRIALS = 64;
+/** What costs no more than this is taken without a look at changes of several parts. */
+const LIGHT = 5;
+
+/** What is searched for, and with what. */
+export interface ChangeSearch {
+  readonly cib: Element;
+  /** A resource of the configuration, or an instance of it. */
+  readonly resource: string;
+  /** Node name. */
+  readonly node: string;
+  /** What is wished for; to run there, when nothing is said. */
+  readonly goal?: Goal;
+  readonly schedule: Planner;
+  /** Of the same CIB, where they are known already. */
+  readonly excerpts?: Excerpts;
+  /** The plan of the CIB, where it is known already. */
+  readonly plan?: Schedule;
+  readonly maxTrials?: number;
+  /** Look at what else all resources would do, also where that takes a plan of the whole. */
+  readonly thorough?: boolean;
+}
+
+/** One thing that a person does. */
+export interface ChangePart {
+  readonly text: string;
+  readonly command?: string;
+  /** Id of the constraint that it deletes. */
+  readonly deletes?: string;
+  readonly edits: readonly CibEdit[];
+}
+
+/** A change that helps, and of whose parts none can be left out. */
+export interface SmallestChange {
+  readonly edits: readonly CibEdit[];
+  /** The same in parts that people can do, one after the other. */
+  readonly parts: readonly ChangePart[];
+  /** What else happens then, the worst first. */
+  readonly effects: readonly Effect[];
+  /** Resources that nothing ties to this one may move as well; which ones was not looked at. */
+  readonly moreMayMove?: true;
+}
+
+/** What a search came to. */
+export interface SearchResult {
+  readonly change?: SmallestChange;
+  /** Why there is none; absent also when it is so already. */
+  readonly none?: Reason;
+}
+
+/** Neither a change nor a cause of there being none: it is so already. */
+export function smallestChange(search: ChangeSearch): SearchResult {
+  const { cib, resource, node, goal = "runs", schedule, maxTrials = DEFAULT_TRIALS } = search;
+  const plan = search.plan ?? schedule(cib);
+  if (isReached(cib, resource, node, goal, plan)) return {};
+  const refused = noChanges(cib);
+  if (refused !== undefined) return { none: refused };
+  const excerpt = (search.excerpts ?? new Excerpts(cib)).of(resource);
+  const neighbours = neighboursOf(excerpt.cib, resource);
+  const [own] = neighbours;
+  const primitives = own === undefined ? [] : primitiveIds(own.place.element);
+  const nodes = childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
+  const asked = {
+    resource,
+    wish: { primitives, node, goal },
+    nodes: nodes.map(({ attributes }) => attributes["uname"] ?? attributes["id"] ?? ""),
+  };
+  const trials = new Trials(cib, excerpt, asked, schedule, maxTrials - 1);
+  const candidates = candidatesFor(excerpt.cib, neighbours, node, goal);
+  const unfenced = candidates.length === 0 ? undefined : missingFenceDevice(cib);
+  if (unfenced !== undefined) return { none: unfenced };
+  const found = findBest(trials, candidates);
+  if (found === undefined) return { none: whyNone({ ...search, cib: excerpt.cib }, trials, candidates) };
+  const change = told(search, trials, found, plan, excerpt.whole);
+  const deleted = change.parts.flatMap(({ deletes }) => deletes ?? []);
+  const ping = pingObstacle(cib, plan, { resource, node, deleted });
+  return ping === undefined ? { change } : { none: ping };
+}
+
+/** Nobody can change anything in a partition without quorum. */
+function noChanges(cib: Element): Reason | undefined {
+  const policy = propertiesOf(cib, lastWritten(cib)).noQuorumPolicy;
+  if (isTrue(cib.attributes["have-quorum"]) || policy === "ignore") return undefined;
+  const text = "this partition has no quorum, and without it nothing can be changed. Start the nodes that are missing";
+  return { code: "no-quorum", text };
+}
+
+function told(
+  search: ChangeSearch,
+  trials: Trials,
+  found: readonly Candidate[],
+  plan: Schedule,
+  whole: boolean,
+): SmallestChange {
+  const far = !whole && search.thorough !== false;
+  // Where the rest of the resources really is, less may do.
+  const onWhole = (list: readonly Candidate[]) => trials.onWhole(editsOf(list), plan);
+  const needed = far ? (smallestPart(found, (part) => onWhole(part) !== undefined) ?? found) : found;
+  const edits = editsOf(needed);
+  const parts = needed.map(({ text, command, deletes, edits: own }) => ({
+    text,
+    ...given({ command, deletes }),
+    edits: own,
+  }));
+  const everywhere = far ? onWhole(needed) : undefined;
+  const effects = everywhere ?? trials.effects(edits) ?? [];
+  return { edits, parts, effects, ...(whole || everywhere !== undefined ? {} : { moreMayMove: true }) };
+}
+
+/** Why nothing was found: the search ended too early, or something stands in the way that none of this changes. */
+function whyNone(search: ChangeSearch, trials: Trials, candidates: readonly Candidate[]): Reason {
+  const { cib, resource, node, goal, schedule } = search;
+  if (candidates.length === 0)
+    return { code: "nothing-known", text: "there is nothing that could be changed for that" };
+  if (trials.left <= 0) {
+    return { code: "search-ended", text: "the search ended early; ask for this resource and this node alone" };
+  }
+  const [all = candidates] = unions(candidates);
+  const changed = applyEdits(cib, editsOf(all));
+  const plan = changed.ok ? schedule(changed.cib, { explain: true }) : undefined;
+  const own =
+    plan?.explanation?.instances.filter((one) => stripInstance(one.resource) === stripInstance(resource)) ?? [];
+  const blocked = own.flatMap(({ actions }) => actions).find(({ state }) => state === "blocked")?.because[0];
+  // A promoted instance runs there already, as a rule.
+  const unpromoted = goal === "promoted" ? own.find((one) => one.node === node)?.because : undefined;
+  const promotion = unpromoted?.find(({ code }) => /promotion|promoted|target-role/.test(code));
+  const excluded = promotion ?? own.flatMap(({ nodes }) => nodes).find((one) => one.node === node)?.excluded;
+  const what = `all ${candidates.length} changes that come into question do not suffice together`;
+  const left = blocked ?? excluded;
+  if (left === undefined) return { code: "nothing-helps", text: what };
+  return { ...left, code: "nothing-helps", text: `${what}, because still ${left.text}` };
+}
+
+/** The change that costs least of those that were tried. */
+class Best {
+  candidates: readonly Candidate[] | undefined;
+  cost = Number.POSITIVE_INFINITY;
+  readonly #trials: Trials;
+
+  constructor(trials: Trials) {
+    this.#trials = trials;
+  }
+
+  /** Tries it, unless it weighs more by itself than the best costs with all that it does. */
+  offer(list: readonly Candidate[]): void {
+    if (list.length === 0 || list.length > MAX_PARTS || weightOf(list) >= this.cost) return;
+    const cost = this.#trials.cost(list) ?? Number.POSITIVE_INFINITY;
+    if (cost >= this.cost) return;
+    this.candidates = list;
+    this.cost = cost;
+  }
+}
+
+/** Single changes first, then those of several parts, where they can be lighter. */
+function findBest(trials: Trials, candidates: readonly Candidate[]): readonly Candidate[] | undefined {
+  const best = new Best(trials);
+  const sorted = [...candidates].sort((one, other) => one.weight - other.weight);
+  for (const candidate of sorted) best.offer([candidate]);
+  if (best.cost <= LIGHT) return best.candidates;
+  const lighter = sorted.filter(({ weight }) => weight < best.cost);
+  const together = fromUnions(trials, lighter);
+  if (together !== undefined) best.offer(together);
+  const limit = Math.min(MAX_PARTS, together === undefined ? 2 : together.length - 1);
+  for (let size = 2; size <= limit; size += 1) combine(trials, best, lighter, size);
+  return best.candidates === undefined || trials.left < 2 ** best.candidates.length
+    ? undefined
+    : smallestPart(best.candidates, (part) => helps(trials, part));
+}
+
+/** The path of what an edit is about. */
+function target(edit: CibEdit): string {
+  if (edit.edit === "put") return formatPath([...edit.parent, stepTo(edit.element)]);
+  return edit.edit === "replace-configuration" ? "" : formatPath(edit.path);
+}
+
+/** What an edit makes or deletes, it makes or deletes whole. */
+function covers(edit: CibEdit, other: CibEdit): boolean {
+  return edit.edit !== "set" && target(other).startsWith(`${target(edit)}/`);
+}
+
+/** Two edits of the same element, except those that set different attributes of it. */
+function collide(one: CibEdit, other: CibEdit): boolean {
+  if (target(one) !== target(other)) return covers(one, other) || covers(other, one);
+  if (one.edit !== "set" || other.edit !== "set") return true;
+  return Object.keys(one.attributes).some((name) => name in other.attributes);
+}
+
+/** What is changed by one of them is changed by the other too, so they cannot be done together. */
+function exclude(one: Candidate, other: Candidate): boolean {
+  if (one.instead !== undefined && one.instead === other.instead) return true;
+  return one.edits.some((mine) => other.edits.some((its) => collide(mine, its)));
+}
+
+/** Of those that exclude one another, the first. */
+function compatible(candidates: readonly Candidate[]): Candidate[] {
+  const kept: Candidate[] = [];
+  for (const candidate of candidates) if (!kept.some((other) => exclude(candidate, other))) kept.push(candidate);
+  return kept;
+}
+
+/** All that can be done at once, in the ways that differ: the gentler or the harsher of what excludes each other, room last. */
+function unions(candidates: readonly Candidate[]): (readonly Candidate[])[] {
+  const harsh = new Set(compatible([...candidates].reverse()));
+  const lists = [compatible(candidates), candidates.filter((candidate) => harsh.has(candidate))];
+  return [...lists.map((list) => list.filter(({ widens }) => widens !== true)), ...lists];
+}
+
+/** The lightest of what is left of the unions that help. */
+function fromUnions(trials: Trials, candidates: readonly Candidate[]): readonly Candidate[] | undefined {
+  let best: readonly Candidate[] | undefined;
+  const tried = new Set<string>();
+  for (const union of unions(candidates)) {
+    const key = union.map((candidate) => candidates.indexOf(candidate)).join(" ");
+    if (tried.has(key)) continue;
+    tried.add(key);
+    const found = fromAll(trials, union);
+    if (found !== undefined && weightOf(found) < (best === undefined ? Number.POSITIVE_INFINITY : weightOf(best)))
+      best = found;
+  }
+  return best;
+}
+
+const helps = (trials: Trials, list: readonly Candidate[]) => trials.effects(editsOf(list)) !== undefined;
+
+/** Everything at once, and then whatever can go taken out again, the heaviest first. */
+function fromAll(trials: Trials, candidates: readonly Candidate[]): readonly Candidate[] | undefined {
+  let kept = candidates;
+  if (!helps(trials, kept)) return undefined;
+  for (const candidate of [...candidates].reverse()) {
+    const fewer = kept.filter((each) => each !== candidate);
+    if (helps(trials, fewer)) kept = fewer;
+  }
+  return kept;
+}
+
+/** Offers each combination of that many. */
+function combine(
+  trials: Trials,
+  best: Best,
+  candidates: readonly Candidate[],
+  size: number,
+  chosen: readonly Candidate[] = [],
+  from = 0,
+): void {
+  if (size === 0) best.offer(chosen);
+  if (size === 0) return;
+  for (let i = from; i <= candidates.length - size && trials.left > RESERVED_TRIALS; i += 1) {
+    const next = candidates[i];
+    if (next === undefined || chosen.some((other) => exclude(other, next))) continue;
+    combine(trials, best, candidates, size - 1, [...chosen, next], i + 1);
+  }
+}
+
+/** The fewest of these that help. */
+function smallestPart(
+  candidates: readonly Candidate[],
+  help: (part: readonly Candidate[]) => boolean,
+): readonly Candidate[] | undefined {
+  const subsets = Array.from({ length: 2 ** candidates.length - 1 }, (_, i) =>
+    candidates.filter((_candidate, k) => ((i + 1) >> k) & 1),
+  );
+  subsets.sort((one, other) => one.length - other.length || weightOf(one) - weightOf(other));
+  return subsets.find(help);
+}

@@ -1,0 +1,69 @@
+// What the faces of known agents share: where the device is, and who logs in.
+
+import { lookup } from "node:dns/promises";
+import { AgentError } from "../../../../sdk/mod.ts";
+import { withDeadline } from "../../../os/deadline.ts";
+import { runCommand } from "../../../os/programs/run.ts";
+import type { AgentOption, Values } from "../options.ts";
+
+/** Address and login. */
+export function accessOptions(port: string): readonly AgentOption[] {
+  return [
+    { name: "ip", before: "ipaddr", short: "a", type: "string", text: "Address or name of the device" },
+    { name: "ipport", short: "u", type: "integer", preset: port, text: "Its port" },
+    { name: "username", before: "login", short: "l", type: "string", text: "User of the device" },
+    { name: "password", before: "passwd", short: "p", type: "string", text: "Password of that user" },
+    {
+      ...{ name: "password_script", before: "passwd_script", short: "S", type: "string" },
+      text: "A command that prints the password",
+    },
+  ];
+}
+
+/** With `port_as_ip` the plug is the address. */
+export const PORT_AS_IP: AgentOption = {
+  name: "port_as_ip",
+  type: "boolean",
+  text: "The plug is the address of the device",
+};
+
+/** The address as it was given. */
+export function addressOf(values: Values): string {
+  const plug = values.flag(PORT_AS_IP.name) ? values.text("plug") : undefined;
+  // An IPv6 address can stand in brackets, as in a URL.
+  const address = (plug ?? values.text("ip"))?.replace(/^\[(.*)\]$/, "$1");
+  if (address === undefined)
+    throw new AgentError("not-configured", "The option ip is missing: the address of the device.");
+  return address;
+}
+
+/** The same as numbers; where nobody may be asked, as it was given. */
+export async function resolvedAddress(values: Values, { mayAsk }: { readonly mayAsk: boolean }): Promise<string> {
+  const name = addressOf(values);
+  if (!mayAsk) return name;
+  try {
+    return (await lookup(name)).address;
+  } catch {
+    throw new AgentError("generic", `The name ${name} cannot be resolved. Write the IP address of the device.`);
+  }
+}
+
+/** What a secret is: given, or printed by a program. */
+export async function secretOf(values: Values, name: string, script: string): Promise<string | undefined> {
+  const command = values.text(script);
+  if (command === undefined) return values.text(name);
+  const { stdout } = await withDeadline(SCRIPT_TIMEOUT_MS, (signal) =>
+    runCommand("/bin/sh", ["-c", command], {}, { signal, childEnvironment: {} }),
+  );
+  return stdout.trim();
+}
+
+/** A password script must leave most of the caller's default of 60 s to the fence. */
+const SCRIPT_TIMEOUT_MS = 10_000;
+
+/** Parameters without those that are not there. */
+export function present(parameters: Readonly<Record<string, string | undefined>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(parameters).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
+  );
+}

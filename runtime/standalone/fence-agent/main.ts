@@ -1,0 +1,251 @@
+// The program that `systole export fence` writes: a fence device of Systole as a fence agent of Pacemaker. The device itself is a part of
+// the file, as text; everything that it does in the world is done here, as a node does it.
+
+import { setTimeout as wait } from "node:timers/promises";
+import { AgentError } from "../../../sdk/mod.ts";
+import { MAX_CREDENTIAL_BYTES, readStreamBounded } from "../../os/bounded-read.ts";
+import { errorText } from "../../os/errors.ts";
+import { createInstance, type InstanceSurroundings, ownContext } from "../../plugin-host/calls/instance.ts";
+import type { InProcessContext } from "../../plugin-host/capabilities/in-process.ts";
+import { openLimits } from "../../plugin-host/capabilities/limits.ts";
+import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
+import { Lifetime } from "../../plugin-host/lifetime.ts";
+import { type LoadedDevice, loadDevice } from "./device.ts";
+import { allOptions, type Face, ownFace } from "./face.ts";
+import { FACES } from "./faces/all.ts";
+import { metadataText } from "./metadata.ts";
+import { type AgentOption, readArguments, readLines, Values } from "./options.ts";
+import { type Device, inTime, type Patience, reboot, switchOff, switchOn, together } from "./power.ts";
+
+/** What the exported file says of itself. */
+export interface Exported {
+  /** The name under which it was written: a file can be renamed, and links have other names. */
+  readonly name: string;
+  /** Of the Systole that has written it. */
+  readonly version: string;
+  /** The bundle of the device, an ES module, in base64. */
+  readonly device: string;
+}
+
+const EXIT = { ok: 0, failed: 1, off: 2 } as const;
+/** Whatever the caller's time is, it ends the program then. */
+const NO_LIMIT_MS = 2_000_000_000;
+const WITHOUT_DEVICE: ReadonlySet<string> = new Set(["metadata", "meta-data", "manpage"]);
+
+/** Runs one command line, or what comes on standard input, and ends the process: a device may still wait for an answer that nobody needs. */
+export async function runAgent(exported: Exported): Promise<never> {
+  // Should nothing be left to wait for, Node.js ends the process: then nothing was done.
+  process.exitCode = EXIT.failed;
+  try {
+    const { plugin, manifest } = await loadDevice(exported.name, exported.device);
+    process.exit(await perform(exported, plugin, manifest, process.argv.slice(2)));
+  } catch (error) {
+    process.stderr.write(`${exported.name}: ${errorText(error)}\n`);
+    process.exit(EXIT.failed);
+  }
+}
+
+/** The exit code. */
+async function perform(
+  { name, version }: Exported,
+  plugin: LoadedDevice["plugin"],
+  manifest: Manifest,
+  words: readonly string[],
+): Promise<number> {
+  const face = FACES.find(({ names }) => names.includes(name)) ?? ownFace(manifest);
+  const options = allOptions(face);
+  const given = words.length > 0 ? readArguments(words, options) : readLines(await standardInput());
+  const values = new Values(given, options);
+  const action = (given.get("action") ?? values.text("action") ?? "").toLowerCase();
+  if (values.flag("version")) await say(version);
+  else if (values.flag("help")) await say(helpText(name, manifest, options));
+  else if (WITHOUT_DEVICE.has(action)) {
+    const canList = manifest.functions.includes("list");
+    await say(metadataText({ name, summary: manifest.summary, options, canList }).trimEnd());
+  } else return await withDevice({ name, face, values, action }, plugin, manifest);
+  return EXIT.ok;
+}
+
+async function standardInput(): Promise<string> {
+  try {
+    return (await readStreamBounded(process.stdin, MAX_CREDENTIAL_BYTES)).toString();
+  } catch (error) {
+    throw new AgentError("arguments", `The options on standard input cannot be read: ${errorText(error)}`);
+  }
+}
+
+/** An answer that was not written in full, to a full disk or a closed pipe, is a failure. */
+async function say(text: string): Promise<void> {
+  await new Promise<void>((resolve, reject) => {
+    process.stdout.once("error", reject);
+    process.stdout.write(`${text}\n`, (error) => (error ? reject(error) : resolve()));
+  });
+}
+
+/** One action on one device. */
+interface Task {
+  readonly name: string;
+  readonly face: Face;
+  readonly values: Values;
+  readonly action: string;
+}
+
+async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: Manifest): Promise<number> {
+  const { face, values, action, name } = task;
+  const patience = patienceOf(values, manifest);
+  const { parameters, targets = [] } = await face.wanted(values, { mayAsk: action !== "validate-all" });
+  const instance = createInstance(manifest, name, parameters, surroundings(name, values.flag("verbose")));
+  const call = async <Result>(
+    signal: AbortSignal,
+    perform: (context: InProcessContext) => Promise<Result> | Result,
+  ) => {
+    const lifetime = Lifetime.until(signal);
+    try {
+      return await perform(ownContext(instance.caller(lifetime)));
+    } finally {
+      lifetime.end(new Error("The call has ended."));
+    }
+  };
+  const { spec } = plugin;
+  const [target] = targets;
+  const device: Device = {
+    power: (of, signal) => call(signal, (context) => spec.power(of, context)),
+    setPower: (of, want, signal) => call(signal, (context) => spec.setPower(of, want, context)),
+    check: (signal) => call(signal, (context) => spec.check?.(context)),
+    list: async (signal) => (await call(signal, (context) => spec.list?.(context))) ?? [],
+  };
+  const warn = (text: string): void => void process.stderr.write(`${name}: ${instance.redact(text)}\n`);
+  try {
+    switch (action) {
+      case "validate-all":
+        if (face.needsPlug && target === undefined) throw noPlug();
+        return EXIT.ok;
+      case "monitor":
+        await inTime(patience.answerMs, (signal) => device.check(signal));
+        return EXIT.ok;
+      case "list":
+      case "list-status": {
+        const lines = await inTime(patience.answerMs, (signal) => listed(device, task, signal));
+        if (lines.length > 0) await say(lines.join("\n"));
+        return EXIT.ok;
+      }
+      default:
+        if (target === undefined) throw noPlug();
+        return await withTarget(
+          { ...task, warn },
+          targets.length > 1 ? { ...device, ...together(device, targets) } : device,
+          target,
+          patience,
+        );
+    }
+  } catch (error) {
+    throw new Error(inOptions(instance.redact(errorText(error)), face));
+  }
+}
+
+const noPlug = () => new AgentError("not-configured", "The option plug is missing: what to switch.");
+
+/** Devices speak of their parameters; whoever reads it has given options. */
+function inOptions(text: string, { calls = {} }: Face): string {
+  return text.replace(/\w+/g, (word) => calls[word] ?? word);
+}
+
+async function listed(device: Device, { values, action }: Task, signal: AbortSignal): Promise<string[]> {
+  const separator = values.text("separator") ?? ",";
+  const lines: string[] = [];
+  for (const { target, name = "" } of await device.list(signal)) {
+    const power = action === "list" ? [] : [(await device.power(target, signal)).toUpperCase()];
+    lines.push([target, name, ...power].join(separator));
+  }
+  return lines;
+}
+
+async function withTarget(
+  { action, warn }: Task & { readonly warn: (text: string) => void },
+  device: Device,
+  target: string,
+  patience: Patience,
+) {
+  const power = async () => await inTime(patience.answerMs, (signal) => device.power(target, signal));
+  const done = async (text: string): Promise<number> => {
+    // It is done, whoever hears it.
+    await say(`Success: ${text}`).catch(() => undefined);
+    return EXIT.ok;
+  };
+  if (["off", "reboot"].includes(action)) await wait(patience.delayMs);
+  switch (action) {
+    case "status": {
+      const is = await power();
+      if (is === "unknown") throw new AgentError("generic", "The device does not know the power.");
+      await say(`Status: ${is.toUpperCase()}`);
+      return is === "on" ? EXIT.ok : EXIT.off;
+    }
+    case "off":
+      await switchOff(device, target, patience);
+      return await done("Powered OFF");
+    case "on":
+      await switchOn(device, target, patience);
+      return await done("Powered ON");
+    case "reboot": {
+      const complaint = await reboot(device, target, patience);
+      if (complaint !== undefined) warn(complaint);
+      return await done("Rebooted");
+    }
+    default:
+      throw new AgentError("unimplemented", `Unsupported action "${action}".`);
+  }
+}
+
+/** Pacemaker ends an agent itself when its time is over, and that time is configured there. */
+function patienceOf(values: Values, { device }: Manifest): Patience {
+  const isOpen =
+    values.text("disable_timeout")?.toLowerCase() ?? `${process.env["PCMK_service"] === "pacemaker-fenced"}`;
+  const limit = (ms: number): number => (/^(1|yes|on|true)$/.test(isOpen) ? NO_LIMIT_MS : ms);
+  const timeMs = (name: string, declaredMs = 0): number =>
+    values.text(name) === undefined ? declaredMs : values.milliseconds(name);
+  return {
+    delayMs: values.milliseconds("delay"),
+    changeMs: limit(values.milliseconds("power_timeout")),
+    waitMs: values.milliseconds("power_wait"),
+    timing: { settleMs: timeMs("settle_time", device?.settleMs), minOffMs: timeMs("min_off_time", device?.minOffMs) },
+    // Never without a limit: Pacemaker recovers nothing before the reboot has returned.
+    refusalsMs: values.milliseconds("power_timeout"),
+    pauseMs: values.milliseconds("stonith_status_sleep"),
+    answerMs: limit(values.milliseconds("login_timeout") + values.milliseconds("shell_timeout")),
+    retriesOn: values.number("retry_on"),
+  };
+}
+
+/** There is no node and no cluster here: nothing is remembered, and nobody is told. */
+function surroundings(nodeName: string, isVerbose: boolean): InstanceSurroundings {
+  const state = { get: () => undefined, set: () => undefined, remove: () => undefined };
+  const noDaemon = (): never => {
+    throw new AgentError("unimplemented", "A fence agent cannot start a daemon.");
+  };
+  return {
+    nodeName,
+    states: { of: () => state, instances: () => [] },
+    daemons: { of: noDaemon, has: () => false, stopAll: async () => undefined, close: () => undefined },
+    limits: openLimits(() => undefined),
+    childEnvironment: {},
+    log: ({ text }) => void (isVerbose && process.stderr.write(`${text}\n`)),
+    onEvent: () => undefined,
+    onAttribute: () => undefined,
+  };
+}
+
+function helpText(name: string, { summary }: Manifest, options: readonly AgentOption[]): string {
+  const lines = options.map(({ name: option, short, long, type, text }) => {
+    const written = `--${long ?? option.replaceAll("_", "-")}${type === "boolean" ? "" : " VALUE"}`;
+    return `  ${short === undefined ? "   " : `-${short},`} ${written.padEnd(32)} ${text}`;
+  });
+  const usage = `${name} --action=off|on|reboot|status|monitor|metadata ...`;
+  return [
+    `${name}: ${summary}`,
+    "",
+    usage,
+    "Without options it reads NAME=VALUE lines from standard input.",
+    "",
+    ...lines,
+  ].join("\n");
+}

@@ -1,0 +1,167 @@
+// The options of a fence agent: how they are called, and how they are read from standard input and from the command line.
+// Source: fence-agents, FenceAgentAPI.md; the metadata of the agents themselves.
+
+import { AgentError } from "../../../sdk/mod.ts";
+
+/** One option. */
+export interface AgentOption {
+  /** On standard input; on the command line with hyphens. */
+  readonly name: string;
+  /** The name that it had before. It is still taken. */
+  readonly before?: string;
+  /** Of one letter, on the command line. */
+  readonly short?: string;
+  /** On the command line, where it is not the name. */
+  readonly long?: string;
+  readonly type: "string" | "boolean" | "integer" | "second";
+  readonly choices?: readonly string[];
+  readonly preset?: string;
+  readonly required?: boolean;
+  readonly text: string;
+}
+
+/** Whom to switch, where a device has several targets. */
+export const PLUG: AgentOption = {
+  ...{ name: "plug", before: "port", short: "n", type: "string" },
+  text: "What to switch: the target, as the device calls it",
+};
+
+/** An option of the agents that people have, for which there is nothing to do here. */
+export function unused(
+  name: string,
+  type: "string" | "boolean" = "string",
+  more: Pick<AgentOption, "before" | "short"> = {},
+): AgentOption {
+  return { name, type, ...more, text: "Taken for the sake of older configurations, without effect" };
+}
+
+/** Options that every agent has. */
+export const COMMON: readonly AgentOption[] = [
+  { name: "action", short: "o", type: "string", preset: "reboot", required: true, text: "What to do" },
+  { name: "delay", type: "second", preset: "0", text: "Seconds to wait before off and reboot" },
+  { name: "power_timeout", type: "second", preset: "20", text: "Seconds until the power must have changed" },
+  { name: "power_wait", type: "second", preset: "0", text: "Seconds to wait after each on and off" },
+  { name: "settle_time", type: "second", text: "Seconds until off counts; without it, what the device declares" },
+  {
+    name: "min_off_time",
+    type: "second",
+    text: "Seconds without power in a reboot; without it, what the device declares",
+  },
+  { name: "stonith_status_sleep", type: "second", preset: "1", text: "Seconds between two readings of the power" },
+  { name: "login_timeout", type: "second", preset: "5", text: "Seconds to log in" },
+  { name: "shell_timeout", type: "second", preset: "3", text: "Seconds to answer, besides login_timeout" },
+  {
+    ...{ name: "disable_timeout", type: "string" },
+    text: "true: the time is limited by the caller alone (the default under Pacemaker)",
+  },
+  { name: "retry_on", type: "integer", preset: "1", text: "How often on is tried again" },
+  { name: "plug_separator", type: "string", preset: ",", text: "What stands between several plugs" },
+  { name: "separator", short: "C", type: "string", preset: ",", text: "What stands between the columns of a list" },
+  unused("quiet", "boolean", { short: "q" }),
+  unused("verbose_level"),
+  unused("debug_file", "string", { before: "debug", short: "D" }),
+  { name: "verbose", short: "v", type: "boolean", text: "Say what is done, on standard error" },
+  { name: "version", short: "V", type: "boolean", text: "Print the version" },
+  { name: "help", short: "h", type: "boolean", text: "Print the options" },
+];
+
+const YES = /^(1|yes|on|true)$/i;
+
+function refuse(text: string): never {
+  throw new AgentError("arguments", text);
+}
+
+/** What was given, with the defaults. Its functions refuse a value that is no number, or not one of the choices. */
+export class Values {
+  readonly #given: ReadonlyMap<string, string>;
+  readonly #options: ReadonlyMap<string, AgentOption>;
+
+  constructor(given: ReadonlyMap<string, string>, options: readonly AgentOption[]) {
+    const known = new Map(options.flatMap(({ name, before }) => [name, before].map((one) => [one, name] as const)));
+    this.#given = new Map(
+      [...given].flatMap(([name, value]) => {
+        const option = known.get(name);
+        // Pacemaker passes everything that is configured.
+        return option === undefined ? [] : [[option, value] as const];
+      }),
+    );
+    this.#options = new Map(options.map((option) => [option.name, option]));
+  }
+
+  /** Undefined for an empty one as well. */
+  text(name: string): string | undefined {
+    const { preset, choices } = this.#options.get(name) ?? {};
+    const value = this.#given.get(name) || preset || undefined;
+    if (value !== undefined && choices?.some((one) => one.toLowerCase() === value.toLowerCase()) === false)
+      refuse(`The option ${name} must be one of ${choices.join(", ")}, not "${value}".`);
+    return value;
+  }
+
+  flag(name: string): boolean {
+    return YES.test(this.text(name) ?? "");
+  }
+
+  number(name: string): number {
+    const value = this.text(name) ?? "0";
+    const number = Number(value);
+    if (!Number.isFinite(number) || number < 0) refuse(`The option ${name} must be a number, not "${value}".`);
+    return number;
+  }
+
+  milliseconds(name: string): number {
+    return this.number(name) * 1_000;
+  }
+}
+
+/** A line is `NAME=VALUE`. A name can have hyphens; a value can be in double quotes as a whole. */
+export function readLines(text: string): Map<string, string> {
+  const given = new Map<string, string>();
+  for (const line of text.split("\n").map((one) => one.trim())) {
+    if (line === "" || line.startsWith("#")) continue;
+    const at = line.includes("=") ? line.indexOf("=") : line.length;
+    const value = line.slice(at + 1);
+    given.set(line.slice(0, at).replaceAll("-", "_"), /^"(.*)"$/.exec(value)?.[1] ?? value);
+  }
+  return given;
+}
+
+/**
+ * The command line, without node and program. An option may be shortened while only one begins so, and a value may begin with a hyphen,
+ * as everywhere with getopt; `parseArgs` of Node.js knows neither. Whatever is no option is refused: it may be a slip in the action, and
+ * without an action the machine is switched off.
+ */
+export function readArguments(words: readonly string[], options: readonly AgentOption[]): Map<string, string> {
+  const given = new Map<string, string>();
+  const left = [...words];
+  const take = ({ name, type }: AgentOption, shown: string, attached: string | undefined): void => {
+    if (type === "boolean" && attached !== undefined) refuse(`The option ${shown} takes no value.`);
+    given.set(
+      name,
+      type === "boolean" ? "1" : (attached ?? left.shift() ?? refuse(`The option ${shown} needs a value.`)),
+    );
+  };
+  for (let word = left.shift(); word !== undefined; word = left.shift()) {
+    if (word.startsWith("--") && word !== "--") {
+      const [shown = "", ...value] = word.split("=");
+      take(longOption(shown, options), shown, value.length === 0 ? undefined : value.join("="));
+    } else if (/^-[^-]/.test(word)) {
+      for (let letters = word.slice(1); letters !== ""; ) {
+        const shown = `-${letters[0]}`;
+        const option = options.find(({ short }) => short === letters[0]) ?? refuse(`There is no option ${shown}.`);
+        letters = letters.slice(1);
+        take(option, shown, option.type === "boolean" ? undefined : letters || undefined);
+        if (option.type !== "boolean") break;
+      }
+    } else refuse(`"${word}" is no option. Options begin with a hyphen, and --help shows them.`);
+  }
+  return given;
+}
+
+function longOption(shown: string, options: readonly AgentOption[]): AgentOption {
+  const called = ({ name, long }: AgentOption): string => `--${long ?? name.replaceAll("_", "-")}`;
+  const exact = options.find((option) => called(option) === shown);
+  const similar = options.filter((option) => called(option).startsWith(shown));
+  if (exact === undefined && similar.length > 1)
+    refuse(`The option ${shown} can be ${similar.map(called).join(" or ")}. Write it in full.`);
+  return exact ?? similar[0] ?? refuse(`There is no option ${shown}. --help shows them all.`);
+}

@@ -1,0 +1,141 @@
+// Switches a power and believes only what was read afterwards: "off" is a success when the power reads "off".
+
+import { setTimeout as wait } from "node:timers/promises";
+import { type FenceTarget, isAgentError, type Power, powerOfAll } from "../../../sdk/mod.ts";
+import { withDeadline } from "../../os/deadline.ts";
+import { errorText } from "../../os/errors.ts";
+
+/** What switches. */
+export interface Switch {
+  power(target: string, signal: AbortSignal): Promise<Power>;
+  setPower(target: string, want: "on" | "off", signal: AbortSignal): Promise<void>;
+}
+
+/** A fence device with its parameters. */
+export interface Device extends Switch {
+  check(signal: AbortSignal): Promise<void>;
+  list(signal: AbortSignal): Promise<readonly FenceTarget[]>;
+}
+
+/** How long things may take. */
+export interface Patience {
+  /** Before off and reboot. */
+  readonly delayMs: number;
+  /** Until the power has changed. */
+  readonly changeMs: number;
+  /** After each switching. */
+  readonly waitMs: number;
+  /** From the moment the power reads "off": until that counts, and until a reboot switches on. */
+  readonly timing: { readonly settleMs: number; readonly minOffMs: number };
+  /** In which an "on" that the device refuses is sent again. */
+  readonly refusalsMs: number;
+  /** Between two readings. */
+  readonly pauseMs: number;
+  /** For a question that changes nothing. */
+  readonly answerMs: number;
+  /** How often on is tried again. */
+  readonly retriesOn: number;
+}
+
+/** The first readings come quickly after one another: most devices have switched at once. */
+const FIRST_PAUSE_MS = 20;
+/** So many readings may fail in a row: a device that has just switched may be busy. */
+const FAILED_READINGS = 3;
+
+/**
+ * Work with a time; what is late says so with "timed out", by which Pacemaker knows it. Nobody waits for work that goes on after the
+ * signal: it may never end.
+ */
+export async function inTime<Result>(timeMs: number, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+  const text = `timed out after ${timeMs / 1_000} s. The device did not do it, or did not answer. Check its address, user and password.`;
+  return await withDeadline(timeMs, async (signal) => {
+    const late = new Promise<never>((_, reject) => {
+      signal.addEventListener("abort", () => reject(new Error(text)));
+    });
+    return await Promise.race([late, work(signal)]);
+  });
+}
+
+/** Several targets as one: off when all are off. */
+export function together(device: Switch, targets: readonly string[]): Switch {
+  return {
+    async power(_all, signal) {
+      const powers: Power[] = [];
+      for (const target of targets) powers.push(await device.power(target, signal));
+      return powerOfAll(powers);
+    },
+    async setPower(_all, want, signal) {
+      for (const target of targets) await device.setPower(target, want, signal);
+    },
+  };
+}
+
+/** Switches, and reads until the power is as wanted. */
+async function change(device: Switch, target: string, want: "on" | "off", patience: Patience): Promise<void> {
+  const { changeMs, waitMs, answerMs } = patience;
+  await inTime(Math.max(changeMs, answerMs) + waitMs, async (signal) => {
+    await device.setPower(target, want, signal);
+    await wait(waitMs, undefined, { signal });
+    let failed = 0;
+    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, patience.pauseMs)) {
+      try {
+        if ((await device.power(target, signal)) === want) return;
+        failed = 0;
+      } catch (error) {
+        failed += 1;
+        if (failed === FAILED_READINGS) throw error;
+      }
+      await wait(pauseMs, undefined, { signal });
+    }
+  });
+}
+
+/** Succeeds when the power has read "off", and still does after the settle time. */
+export async function switchOff(device: Switch, target: string, patience: Patience): Promise<void> {
+  await change(device, target, "off", patience);
+  if (patience.timing.settleMs === 0) return;
+  await wait(patience.timing.settleMs);
+  const power = await inTime(patience.answerMs, (signal) => device.power(target, signal));
+  if (power !== "off") throw new Error(`The power read "off", but "${power}" when the settle time was over.`);
+}
+
+/** A BMC may refuse "on" for a while after "off". */
+function insisting(device: Switch, { refusalsMs, pauseMs }: Patience): Switch {
+  const untilMs = performance.now() + refusalsMs;
+  return {
+    power: device.power,
+    async setPower(target, want, signal) {
+      for (;;) {
+        try {
+          return await device.setPower(target, want, signal);
+        } catch (error) {
+          const isPermanent = isAgentError(error) && error.code !== "generic";
+          if (isPermanent || performance.now() + 2 * pauseMs >= untilMs) throw error;
+        }
+        await wait(Math.max(pauseMs, FIRST_PAUSE_MS), undefined, { signal });
+      }
+    },
+  };
+}
+
+export async function switchOn(device: Switch, target: string, patience: Patience): Promise<void> {
+  for (let left = patience.retriesOn; ; left -= 1) {
+    try {
+      return await change(device, target, "on", patience);
+    } catch (error) {
+      if (left <= 0) throw error;
+    }
+  }
+}
+
+/** The node is fenced when it was seen off; that it does not come back is no failure of that. Then it says why. */
+export async function reboot(device: Switch, target: string, patience: Patience): Promise<string | undefined> {
+  await switchOff(device, target, patience);
+  await wait(Math.max(0, patience.timing.minOffMs - patience.timing.settleMs));
+  try {
+    await switchOn(insisting(device, patience), target, { ...patience, retriesOn: patience.retriesOn - 1 });
+    return undefined;
+  } catch (error) {
+    return `It is off, and does not come on again: ${errorText(error)}`;
+  }
+}

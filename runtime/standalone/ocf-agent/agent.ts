@@ -1,0 +1,35 @@
+// The resource agent in an exported file: its bundle, loaded into this process.
+
+import { AgentError } from "../../../sdk/mod.ts";
+import { isRecord } from "../../kernel/objects.ts";
+import type { AgentSource } from "../../plugin-host/calls/agents.ts";
+import { ownContext } from "../../plugin-host/calls/instance.ts";
+import { API_VERSIONS } from "../../plugin-host/catalogue/api-version.ts";
+import { checkManifest } from "../../plugin-host/catalogue/manifest.ts";
+import { summarize } from "../../plugin-host/catalogue/summary.ts";
+
+/** An agent, and what it says of itself. */
+export type LoadedAgent = Awaited<ReturnType<AgentSource["load"]>>;
+
+/** `shown` begins the sentence of a refusal; `bundle`: an ES module in base64. Throws PluginError for what is no resource agent. */
+export async function loadAgent(shown: string, bundle: string): Promise<LoadedAgent> {
+  const module: unknown = await import(`data:text/javascript;base64,${bundle}`);
+  const plugin = isRecord(module) ? module["default"] : undefined;
+  const manifest = checkManifest(summarize(plugin, ["resource-agent"], API_VERSIONS), shown);
+  const spec = isRecord(plugin) ? plugin["spec"] : undefined;
+  return {
+    manifest,
+    resident: {
+      async call(member, args, contextAt, caller) {
+        const path = member.split(".");
+        const owner = path.slice(0, -1).reduce<unknown>((at, name) => (isRecord(at) ? at[name] : undefined), spec);
+        const method = isRecord(owner) ? owner[path.at(-1) ?? ""] : undefined;
+        if (typeof method !== "function") throw new AgentError("unimplemented", `${shown} has no ${member}.`);
+        const all = [...args];
+        all.splice(contextAt, 0, ownContext(caller));
+        const said: unknown = await Reflect.apply(method, owner, all);
+        return said;
+      },
+    },
+  };
+}

@@ -1,0 +1,139 @@
+// The program that `systole export ocf` writes: a resource agent of Systole as an OCF agent, which Pacemaker runs. The agent itself is a part of the
+// file, as text. It is called as a node of Systole calls it: a start is looked at until the service runs.
+// Source: OCF Resource Agent API 1.1.
+
+import { randomUUID } from "node:crypto";
+import { mkdirSync } from "node:fs";
+import { hostname } from "node:os";
+import { join } from "node:path";
+import { OCF_EXIT_CODES } from "../../../sdk/mod.ts";
+import { withDeadline } from "../../os/deadline.ts";
+import { errorText } from "../../os/errors.ts";
+import { AgentCalls } from "../../plugin-host/calls/agents.ts";
+import type { InstanceSurroundings } from "../../plugin-host/calls/instance.ts";
+import { openDaemons } from "../../plugin-host/capabilities/daemons.ts";
+import { openLimits } from "../../plugin-host/capabilities/limits.ts";
+import { openStateStore } from "../../plugin-host/capabilities/state.ts";
+import { readParameters } from "../../plugin-host/catalogue/parameters.ts";
+import { Lifetime } from "../../plugin-host/lifetime.ts";
+import { carryOut } from "../../plugin-host/standalone-operation.ts";
+import { OCF_OK, verbOf } from "../../services/executor/ocf.ts";
+import type { Operation } from "../../services/messages.ts";
+import { type LoadedAgent, loadAgent } from "./agent.ts";
+import { clusterOfPacemaker } from "./cluster.ts";
+import { metadataText } from "./metadata.ts";
+import { openRecord } from "./record.ts";
+
+/** What the exported file says of itself. */
+export interface Exported {
+  readonly name: string;
+  /** The bundle of the agent, an ES module, in base64. */
+  readonly agent: string;
+}
+
+const PARAMETER = "OCF_RESKEY_";
+const META = "OCF_RESKEY_CRM_meta_";
+/** Pacemaker ends an agent itself when its time is over; who tries one by hand waits no longer. */
+const LONGEST_MS = 3_600_000;
+const DEFAULT_FOLDER = "/var/lib/pacemaker";
+const WITHOUT_CHECK: ReadonlySet<string> = new Set(["reload", "status"]);
+
+/** Performs the action of the command line and ends the process. */
+export async function runAgent(exported: Exported): Promise<never> {
+  process.exitCode = OCF_EXIT_CODES.generic;
+  try {
+    process.exit(await perform(exported, process.argv[2] ?? ""));
+  } catch (error) {
+    complain(errorText(error));
+    process.exit(OCF_EXIT_CODES.generic);
+  }
+}
+
+/** The last line of this kind is what people see in Pacemaker's status. */
+function complain(reason: string): void {
+  if (reason !== "") process.stderr.write(`${process.env["OCF_EXIT_REASON_PREFIX"] ?? "ocf-exit-reason:"}${reason}\n`);
+}
+
+async function perform({ name, agent }: Exported, wanted: string): Promise<number> {
+  const loaded = await loadAgent(name, agent);
+  const action = WITHOUT_CHECK.has(wanted) ? (wanted === "status" ? "monitor" : "reload-agent") : wanted;
+  if (action === "meta-data") {
+    await new Promise((resolve) => process.stdout.write(metadataText(loaded.manifest), resolve));
+    return OCF_OK;
+  }
+  const parameters = valuesOf(PARAMETER, (key) => !key.startsWith(META) && key !== "OCF_RESKEY_crm_feature_set");
+  if (action === "validate-all") return validate(loaded, parameters);
+  if (verbOf(action) === undefined) {
+    complain(`${name} has no action "${wanted}".`);
+    return OCF_EXIT_CODES.unimplemented;
+  }
+  const meta = valuesOf(META);
+  const { around, daemons } = surroundings(name, meta["on_node"] ?? hostname());
+  const calls = new AgentCalls({ load: async () => loaded }, around);
+  const operation = operationOf(name, action, parameters, meta);
+  // Whether it was promoted, the agent says with each look.
+  const ending = await carryOut(operation, false, async (call) => {
+    const plan = calls.plan(call);
+    return await withDeadline(call.timeoutMs, (signal) => plan.perform(Lifetime.until(signal))).catch(
+      (error: unknown) => plan.failed(error),
+    );
+  });
+  daemons.close();
+  complain(ending.rc === OCF_OK ? "" : ending.reason);
+  return ending.rc;
+}
+
+function validate({ manifest }: LoadedAgent, parameters: Readonly<Record<string, string>>): number {
+  try {
+    readParameters(manifest.parameters, parameters, manifest.name);
+    return OCF_OK;
+  } catch (error) {
+    complain(errorText(error));
+    return OCF_EXIT_CODES["not-configured"];
+  }
+}
+
+function valuesOf(prefix: string, isMeant: (key: string) => boolean = () => true): Record<string, string> {
+  const found = Object.entries(process.env).filter(([key]) => key.startsWith(prefix) && isMeant(key));
+  return Object.fromEntries(found.map(([key, value = ""]) => [key.slice(prefix.length), value]));
+}
+
+function operationOf(
+  name: string,
+  action: string,
+  parameters: Readonly<Record<string, string>>,
+  meta: Readonly<Record<string, string>>,
+): Operation {
+  const id = process.env["OCF_RESOURCE_INSTANCE"] ?? name;
+  const intervalMs = Number(meta["interval"] ?? 0) || 0;
+  return {
+    transitionKey: `1:1:0:${randomUUID()}`,
+    operationKey: `${id}_${action}_${intervalMs}`,
+    resource: { id, class: "ocf", provider: "systole", type: name },
+    ...{ action, intervalMs, startDelayMs: 0, parameters, meta },
+    // Pacemaker counts from the start of this process.
+    timeoutMs: Math.max(1, (Number(meta["timeout"]) || LONGEST_MS) - Math.ceil(performance.now())),
+  };
+}
+
+/** Its state outlives a boot, as on a node of Systole: a database must still know whose data it has. */
+function surroundings(name: string, nodeName: string) {
+  const folder = join(process.env["HA_VARLIB"] ?? DEFAULT_FOLDER, `systole-${name}`);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const states = openStateStore(join(folder, "state"));
+  const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
+  const say = (text: string): void => void process.stderr.write(`${text}\n`);
+  const record = openRecord(join(folder, `record-${encodeURIComponent(process.env["OCF_RESOURCE_INSTANCE"] ?? "")}`));
+  const cluster = { ...clusterOfPacemaker(), record: record.read };
+  const around: InstanceSurroundings = {
+    ...{ nodeName, states, daemons, cluster, childEnvironment: {} },
+    limits: openLimits(() => undefined),
+    log: ({ level, text }) => (level === "debug" ? undefined : say(text)),
+    onEvent: ({ text }) => say(text),
+    onAttribute: cluster.setAttribute,
+    replaceRecord: record.replace,
+    // Pacemaker has no place for a report, and takes no request for an earlier monitor.
+    onReport: (_, report) => (report?.degraded === undefined ? undefined : say(`degraded: ${report.degraded}`)),
+  };
+  return { around, daemons };
+}

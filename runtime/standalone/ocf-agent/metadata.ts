@@ -1,0 +1,58 @@
+// What an exported agent says of itself, as the XML of OCF agents. The document type satisfies the old tests, which know less than the standard of
+// today.
+// Source: OCF Resource Agent API 1.1; ra-api-1.dtd.
+
+import { escapeXml } from "../../compat/xml.ts";
+import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
+import { describeParameters } from "../../plugin-host/catalogue/parameters.ts";
+
+const DOCUMENT_TYPE = `<!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd" [
+ <!ATTLIST parameter unique-group CDATA #IMPLIED reloadable (1|0) #IMPLIED>
+ <!ATTLIST action name CDATA #REQUIRED> ]>`;
+const DEFAULT_TIMEOUT = "20s";
+/** By the function of the agent. */
+const ACTIONS: Readonly<Record<string, readonly string[]>> = {
+  "promotion.promote": ["promote", "demote"],
+  "migration.to": ["migrate_to", "migrate_from"],
+  notify: ["notify"],
+  reload: ["reload-agent"],
+};
+
+export function metadataText(manifest: Manifest): string {
+  const { name, summary, functions, timeouts } = manifest;
+  const canReload = functions.includes("reload");
+  const about = escapeXml(summary);
+  const more = Object.entries(ACTIONS).flatMap(([needed, actions]) => (functions.includes(needed) ? actions : []));
+  const action = (one: string, extra = ""): string =>
+    `    <action name="${one}" timeout="${escapeXml(timeouts[one] ?? DEFAULT_TIMEOUT)}"${extra}/>`;
+  return `<?xml version="1.0"?>
+${DOCUMENT_TYPE}
+<resource-agent name="${escapeXml(name)}">
+  <version>1.1</version>
+  <longdesc lang="en">${about}</longdesc>
+  <shortdesc lang="en">${about}</shortdesc>
+  <parameters>
+${describeParameters(manifest.parameters)
+  .map((parameter) => parameterText(parameter, canReload))
+  .join("\n")}
+  </parameters>
+  <actions>
+${["start", "stop", ...more, "meta-data", "validate-all"].map((one) => action(one)).join("\n")}
+${action("monitor", ' interval="10s" depth="0"')}
+  </actions>
+</resource-agent>
+`;
+}
+
+function parameterText(
+  { name, description, type, required, default: preset }: ReturnType<typeof describeParameters>[number],
+  canReload: boolean,
+): string {
+  const kind = type === "integer" || type === "boolean" ? type : "string";
+  const text = escapeXml(description);
+  return `    <parameter name="${escapeXml(name)}" unique="0" required="${required ? "1" : "0"}"${canReload ? ' reloadable="1"' : ""}>
+      <longdesc lang="en">${text}</longdesc>
+      <shortdesc lang="en">${text}</shortdesc>
+      <content type="${kind}"${preset === undefined ? "" : ` default="${escapeXml(preset)}"`}/>
+    </parameter>`;
+}

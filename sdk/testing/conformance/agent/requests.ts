@@ -1,0 +1,63 @@
+// What operators ask of an agent: whether a switchover may begin, and its actions.
+
+import { Broken } from "../finding.ts";
+import type { AgentBench } from "./harness.ts";
+import type { AgentRule, Scenario } from "./setup.ts";
+
+function isSentence(answer: unknown): boolean {
+  return typeof answer === "string" && answer.trim() !== "";
+}
+
+/** Everything that a veto could change, by the name that a finding gives it. */
+function snapshot({ bench: { world, state }, truth }: AgentBench): Map<string, string> {
+  const parts = {
+    "the service": [world.daemon(), world.signals, truth?.state()],
+    "a file": [...world.files],
+    "`ctx.state`": [...state],
+    "the record": [world.record.value],
+    "an attribute": [...world.attributes],
+    "the promotion score": [world.promotionScores.at(-1)],
+  };
+  return new Map(Object.entries(parts).map(([name, part]) => [name, JSON.stringify(part)]));
+}
+
+/** For an agent with `promotion.veto`. */
+export const VETO_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+  async "veto-changes-nothing"({ enter }) {
+    const agent = await enter();
+    const { promotion } = agent.spec;
+    const work = promotion?.veto;
+    if (work === undefined) return;
+    await agent.run();
+    await agent.succeeds("promote-works", "promote");
+    for (const target of ["node2", undefined]) {
+      const before = snapshot(agent);
+      const { outcome } = await agent.bench.call("veto", work, (ctx) =>
+        promotion?.veto?.(ctx, { target, isPreview: true }),
+      );
+      const [changed] = [...snapshot(agent)].find(([name, part]) => before.get(name) !== part) ?? [];
+      if (changed !== undefined) throw new Broken("veto-changes-nothing", `\`veto\` changed ${changed}`, { work });
+      if (outcome.answer !== undefined && !isSentence(outcome.answer))
+        throw new Broken("veto-changes-nothing", `\`veto\` answered ${JSON.stringify(outcome.answer)}`, { work });
+    }
+    await agent.shows("veto-changes-nothing", "promoted", "after `veto`");
+  },
+};
+
+/** For an agent with operator actions. An action may refuse: the kit does not know what it needs. */
+export const ACTION_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
+  async "actions-answer"({ enter }) {
+    for (const [name, action] of Object.entries((await enter()).spec.actions ?? {})) {
+      const agent = await enter();
+      const called = `actions.${name}`;
+      await agent.run();
+      const { outcome } = await agent.bench.call(called, action.run, (ctx) => action.run(ctx));
+      if (!("error" in outcome) && !isSentence(outcome.answer)) {
+        const answer = JSON.stringify(outcome.answer) ?? "nothing";
+        throw new Broken("actions-answer", `\`${called}\` answered ${answer}`, { work: action.run });
+      }
+      await agent.succeeds("actions-answer", "stop", ` after \`${called}\``);
+      await agent.shows("actions-answer", "stopped", `after \`${called}\` and \`stop\``);
+    }
+  },
+};

@@ -1,0 +1,78 @@
+// More checks of a transport: order, the bytes of the sender, and bytes that nobody can read. What each transport may never do is seen in all checks (transport-watch.ts).
+
+import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
+import type { TransportConnection, TransportPeer } from "../../../transport.ts";
+import type { TransportWatch } from "./observer.ts";
+
+/** What these checks need of a network with three nodes. */
+export interface OpenNodes {
+  readonly nodes: readonly TransportPeer[];
+  readonly connection: (index: number) => TransportConnection;
+  readonly arrivals: {
+    readonly at: string;
+    readonly from: string;
+    readonly link: number;
+    readonly bytes: Uint8Array;
+  }[];
+  readonly network: { forge(bytes: Uint8Array, from: string, to: string): void };
+  readonly watch: TransportWatch;
+}
+
+/** Proves one rule. `settle`: lets everything that is under way arrive. */
+type Law = (nodes: OpenNodes, settle: () => Promise<void>) => Promise<void>;
+
+const MANY = 40;
+
+/** For every transport. */
+export const COMMON_LAWS: Readonly<Record<string, Law>> = {
+  "leaves-the-bytes": async ({ connection, nodes }, settle) => {
+    const bytes = Uint8Array.from({ length: 200 }, (_, index) => index);
+    const before = Uint8Array.from(bytes);
+    for (const { id } of nodes.slice(1)) connection(0).send(id, 0, bytes);
+    await settle();
+    assert.ok(isDeepStrictEqual(bytes, before), "the bytes that `send` got have changed");
+  },
+  "errors-are-log-lines": async ({ network, nodes }, settle) => {
+    const [first, second] = nodes;
+    for (const link of first?.addresses.keys() ?? []) {
+      const [to = "", from = ""] = [first?.addresses[link], second?.addresses[link]];
+      network.forge(new Uint8Array(), from, to);
+      for (let byte = 0; byte < 256; byte += 1) {
+        network.forge(Uint8Array.of(byte), from, to);
+        network.forge(Uint8Array.of(byte, 0xff, 0x7b, 0x00), from, to);
+      }
+    }
+    await settle();
+  },
+};
+
+/** For one that promises order. */
+export const ORDER_LAWS: Readonly<Record<string, Law>> = {
+  "keeps-order": async ({ connection, nodes, arrivals, watch }, settle) => {
+    const to = nodes[1]?.id ?? "";
+    for (const disorder of [false, true]) {
+      watch.disorder = disorder;
+      for (let link = 0; link < connection(0).links; link += 1) {
+        arrivals.length = 0;
+        // Long and short ones: who sends in pieces may overtake itself.
+        for (let count = 0; count < MANY; count += 1)
+          connection(0).send(to, link, new Uint8Array(count % 2 === 0 ? 500 : 1).fill(count));
+        await settle();
+        const came = arrivals.map(({ bytes }) => bytes[0] ?? 0);
+        const late = came.findIndex((count, index) => count < (came[index - 1] ?? 0));
+        const where = disorder ? "a network that changes the order" : "a network that keeps the order";
+        assert.ok(late < 0, `over ${where}, datagram ${came[late]} arrived after datagram ${came[late - 1]}`);
+      }
+    }
+  },
+};
+
+const untilViewsAreThere: Law = async (_, settle) => await settle();
+
+/** For one with views of its own. Each view is looked at when it comes. */
+export const VIEW_LAWS: Readonly<Record<string, Law>> = {
+  "is-in-its-views": untilViewsAreThere,
+  "names-rings-once": untilViewsAreThere,
+  "one-quorum": untilViewsAreThere,
+};

@@ -1,0 +1,248 @@
+// TCP in memory for the transport kit, and the checks of a transport that uses it. Like real TCP, it cuts and joins what is written, and
+// it accepts connections and buffers bytes for a process that does not read.
+
+import assert from "node:assert/strict";
+import { AgentError } from "../../../errors.ts";
+import { findGrant } from "../../../grants/matcher.ts";
+import { allowedBy, describeRequest, type GrantRequest } from "../../../grants/requests.ts";
+import type { Permissions } from "../../../permissions.ts";
+import type { Connection, Endpoint, Listener, TcpClient, TcpServer } from "../../../streams.ts";
+import type { TransportConnection, TransportPeer } from "../../../transport.ts";
+import { NotChecked, type Rule } from "../finding.ts";
+
+/** The sizes of the reads on a connection, in turn. */
+const CHUNK_BYTES = [1, 2, 7, 1_500, 65_536];
+
+/** Items in order, for one reader. */
+class Mailbox<Item> {
+  readonly items: Item[] = [];
+  isEnded = false;
+  #wake = (): void => undefined;
+
+  put(item: Item): void {
+    this.items.push(item);
+    this.#wake();
+  }
+
+  end(): void {
+    this.isEnded = true;
+    this.#wake();
+  }
+
+  /** Resolves when there is an item, or the end. */
+  async ready(): Promise<void> {
+    while (this.items.length === 0 && !this.isEnded) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+  }
+}
+
+function failure(text: string, systemCode: string): AgentError {
+  return new AgentError("generic", `${text} (${systemCode}).`, { systemCode });
+}
+
+const nameOf = ({ address, port }: Endpoint): string => `${address.replace(/^\[|\]$/g, "")}:${port}`;
+
+/** The TCP of all machines of one check. */
+export class FakeStreams {
+  readonly #listeners = new Map<string, (remote: Endpoint, awake: () => Promise<void>) => Connection>();
+  /** By node: resolves when it runs again. */
+  readonly #frozen = new Map<string, Promise<void>>();
+
+  /** `ctx.tcp` of a node whose connections come from `address`. */
+  machine(node: string, address: string): TcpClient & TcpServer {
+    const awake = async (): Promise<void> => await this.#frozen.get(node);
+    return {
+      connect: async ({ host, port }) => {
+        const name = nameOf({ address: host, port });
+        const connect = this.#listeners.get(name);
+        if (connect === undefined) throw failure(`${name} cannot be reached`, "ECONNREFUSED");
+        return connect({ address, port: 50_000 }, awake);
+      },
+      listen: async (local) => this.#listen(local, awake),
+    };
+  }
+
+  /** The node reads and accepts nothing until the returned function is called. */
+  freeze(node: string): () => void {
+    let thaw = (): void => undefined;
+    this.#frozen.set(
+      node,
+      new Promise((resolve) => {
+        thaw = resolve;
+      }),
+    );
+    return () => thaw();
+  }
+
+  /** A connection that sends these bytes and ends, if somebody listens there. */
+  forge(bytes: Uint8Array, from: Endpoint, to: Endpoint): void {
+    const connection = this.#listeners.get(nameOf(to))?.(from, async () => undefined);
+    connection?.write(bytes).then(connection.end, () => undefined);
+  }
+
+  #listen(local: Endpoint, awake: () => Promise<void>): Listener {
+    const name = nameOf(local);
+    if (this.#listeners.has(name)) throw failure(`TCP ${name} is used by another program`, "EADDRINUSE");
+    const backlog = new Mailbox<Connection>();
+    this.#listeners.set(name, (remote, remoteAwake) => {
+      const [there, back] = [new Mailbox<Uint8Array>(), new Mailbox<Uint8Array>()];
+      backlog.put({ ...connectionOf(there, back, awake), local, remote });
+      return { ...connectionOf(back, there, remoteAwake), local: remote, remote: local };
+    });
+    return {
+      ...local,
+      async accept() {
+        await backlog.ready();
+        await awake();
+        return backlog.items.shift();
+      },
+      close: async () => {
+        if (!backlog.isEnded) this.#listeners.delete(name);
+        backlog.end();
+        for (const connection of backlog.items.splice(0)) await connection.close();
+      },
+    };
+  }
+}
+
+function connectionOf(
+  incoming: Mailbox<Uint8Array>,
+  outgoing: Mailbox<Uint8Array>,
+  awake: () => Promise<void>,
+): Connection {
+  let reads = 0;
+  return {
+    async read() {
+      await incoming.ready();
+      await awake();
+      const pieces: Uint8Array[] = [];
+      for (let room = CHUNK_BYTES[reads++ % CHUNK_BYTES.length] ?? 1; room > 0; ) {
+        const first = incoming.items.shift();
+        if (first === undefined) break;
+        pieces.push(first.subarray(0, room));
+        if (first.length > room) incoming.items.unshift(first.subarray(room));
+        room -= first.length;
+      }
+      return pieces.length === 0 ? undefined : new Uint8Array(Buffer.concat(pieces));
+    },
+    async write(bytes) {
+      if (outgoing.isEnded) throw failure("The connection is closed", "EPIPE");
+      if (bytes.length > 0) outgoing.put(Uint8Array.from(bytes));
+    },
+    end: async () => outgoing.end(),
+    async close() {
+      incoming.items.length = 0;
+      incoming.end();
+      outgoing.end();
+    },
+    startTls: () => Promise.reject(failure("The kit's network has no TLS", "ENOTSUP")),
+  };
+}
+
+/** Denies what the permissions do not allow, as a node does. `onDenied` hears why. */
+export function withGrants(
+  tcp: TcpClient & TcpServer,
+  permissions: Permissions,
+  values: Readonly<Record<string, unknown>>,
+  onDenied: (text: string) => void,
+): TcpClient & TcpServer {
+  const check = (request: GrantRequest): void => {
+    if (findGrant(permissions, request, values) !== undefined) return;
+    const text = `it may not ${describeRequest(request).action}. ${allowedBy(request)}`;
+    onDenied(text);
+    throw new AgentError("privileges", text);
+  };
+  return {
+    async connect(peer) {
+      check({ kind: "net", address: peer.host, port: peer.port, protocol: "tcp" });
+      return await tcp.connect(peer);
+    },
+    async listen(local) {
+      check({ kind: "listen", ...local });
+      return await tcp.listen(local);
+    },
+  };
+}
+
+/** What the checks below need of a network with three nodes. */
+interface StreamBench {
+  readonly streams: FakeStreams;
+  readonly nodes: readonly TransportPeer[];
+  readonly arrivals: { readonly at: string; readonly bytes: Uint8Array }[];
+  readonly connection: (index: number) => TransportConnection;
+  readonly open: (self: TransportPeer) => Promise<TransportConnection>;
+  readonly settle: () => Promise<void>;
+}
+
+/** More rules for a transport with `permissions.listen`. */
+export const STREAM_RULES = {
+  reconnects: {
+    law: "After a peer has restarted, datagrams must reach it again within 5 seconds.",
+    why: "The node could never join the cluster again.",
+  },
+  "drops-backlog": {
+    law: "At most 1 MiB may wait for a peer that does not read, and the other peers must not wait for it.",
+    why: "Memory would grow without bound, and the peer would have to read old heartbeats before any new one.",
+  },
+} as const satisfies Record<string, Rule>;
+
+/** A backoff takes real time. */
+const [PROBES, PROBE_INTERVAL_MS] = [250, 20];
+const [FLOOD_DATAGRAMS, FLOOD_BYTES, MAX_BACKLOG_BYTES] = [8_192, 512, 1024 * 1024];
+
+/** Sends a datagram of one byte from the first node until one arrives. */
+async function reaches(
+  { connection, arrivals, settle }: StreamBench,
+  to: string,
+  mark: number,
+  probes = PROBES,
+): Promise<boolean> {
+  for (let probe = 0; probe < probes; probe += 1) {
+    connection(0).send(to, 0, Uint8Array.of(mark));
+    await settle();
+    if (arrivals.some(({ at, bytes }) => at === to && bytes.length === 1 && bytes[0] === mark)) return true;
+    await new Promise((resolve) => setTimeout(resolve, PROBE_INTERVAL_MS));
+  }
+  return false;
+}
+
+/** Another rule says that the first datagram must arrive. */
+async function connect(bench: StreamBench, to: string): Promise<void> {
+  if (!(await reaches(bench, to, 1, 1))) throw new NotChecked("The first datagram did not arrive.");
+}
+
+/** What proves each of STREAM_RULES. */
+export const STREAM_LAWS: Readonly<Record<keyof typeof STREAM_RULES, (bench: StreamBench) => Promise<void>>> = {
+  async reconnects(bench) {
+    const [, peer] = bench.nodes;
+    assert.ok(peer);
+    await connect(bench, peer.id);
+    await bench.connection(1).close();
+    for (let count = 0; count < 3; count += 1) {
+      bench.connection(0).send(peer.id, 0, Uint8Array.of(2));
+      await bench.settle();
+    }
+    const again = await bench.open(peer);
+    const isReached = await reaches(bench, peer.id, 3);
+    await again.close();
+    assert.ok(isReached, `nothing arrived at ${peer.id} after its restart`);
+  },
+  async "drops-backlog"(bench) {
+    const [, frozen, other] = bench.nodes;
+    assert.ok(frozen && other);
+    await connect(bench, frozen.id);
+    const thaw = bench.streams.freeze(frozen.id);
+    for (let count = 0; count < FLOOD_DATAGRAMS; count += 1) {
+      bench.connection(0).send(frozen.id, 0, new Uint8Array(FLOOD_BYTES));
+      if (count % 64 === 0) await bench.settle();
+    }
+    assert.ok(await reaches(bench, other.id, 2), `nothing arrived at ${other.id} while ${frozen.id} was frozen`);
+    thaw();
+    assert.ok(await reaches(bench, frozen.id, 3), `nothing new arrived at ${frozen.id} when it ran again`);
+    const oldBytes = bench.arrivals.filter(({ bytes }) => bytes.length === FLOOD_BYTES).length * FLOOD_BYTES;
+    assert.ok(oldBytes <= MAX_BACKLOG_BYTES, `${frozen.id} got ${oldBytes} old bytes when it ran again`);
+  },
+};

@@ -1,0 +1,148 @@
+// The planner's thread, its copy of the CIB, and what a node prepares for a failover.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { Worker } from "node:worker_threads";
+import fc from "fast-check";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { undigested } from "../../../../runtime/kernel/cib/digest.ts";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
+import { type Element, element, withAttributes } from "../../../../runtime/kernel/cib/element.ts";
+import { undecided } from "../../../../runtime/kernel/cib/formation.ts";
+import { statusOf } from "../../../../runtime/kernel/cib/version.ts";
+import { Copy, copySteps } from "../../../../runtime/node/planner/copy.ts";
+import { sha256Hex } from "../../../../runtime/node/planner/digests.ts";
+import { ANSWER_TIMEOUT_MS, BROKEN_MS, Planner } from "../../../../runtime/node/planner/planner.ts";
+import { BUILD, optionsAt, reasonsOf } from "../../../../runtime/node/planner/plans.ts";
+import { Readiness } from "../../../../runtime/node/planner/readiness.ts";
+import { startWorker } from "../../../../runtime/os/threads.ts";
+import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
+import { scaleCib } from "../../../bench/scale-cib.ts";
+
+const NOW = 1_700_000_000;
+const LARGE = parseXml(scaleCib(4, 600));
+
+test("a copy follows any row of versions, with elements that are shared, moved, or cannot be told apart", () => {
+  const recipe = fc.tuple(
+    fc.constantFrom("a", "b"),
+    fc.constantFrom("1", "2", undefined),
+    fc.array(fc.nat(), { maxLength: 3 }),
+  );
+  fc.assert(
+    fc.property(fc.array(recipe, { minLength: 4, maxLength: 12 }), (recipes) => {
+      const made: Element[] = [];
+      const copy = new Copy();
+      for (const [name, id, picks] of recipes) {
+        const next = element(
+          name,
+          { id },
+          picks.flatMap((pick) => made[pick % made.length] ?? []),
+        );
+        for (const step of copySteps(made.at(-1), next)) copy.take(step);
+        assert.deepEqual(copy.root, next);
+        made.push(next);
+      }
+    }),
+    { seed: 1, numRuns: 500 },
+  );
+});
+
+test("what two versions share is not sent", () => {
+  assert.deepEqual([...copySteps(LARGE, withAttributes(LARGE, { epoch: "9" }))].slice(1), [0, 1, null]);
+});
+
+test("the thread makes the same plans and finds the same reasons, also after a change and after a rest", async (t) => {
+  let starts = 0;
+  const planner = new Planner(assert.fail, () => {
+    starts += 1;
+    return startWorker("planner", { workerData: BUILD });
+  });
+  t.after(() => planner.rest());
+  const isSame = async (cib: Element): Promise<number> => {
+    const { never: _, ...graph } = schedule(cib, optionsAt(NOW)).graph;
+    assert.equal(JSON.stringify((await planner.plan(cib, NOW))?.graph.synapses), JSON.stringify(graph.synapses));
+    return graph.synapses.length;
+  };
+  await isSame(parseXml(scaleCib(3, 30)));
+  assert.equal(starts, 0, "a small cluster has no such thread");
+  const path = [{ name: "status" }, { name: "node_state", id: "1" }, { name: "lrm", id: "1" }];
+  const changed = applyEdits(LARGE, [{ edit: "delete", path }]);
+  assert.ok(changed.ok);
+  const [first, second] = await Promise.all([isSame(LARGE), isSame(changed.cib)]);
+  assert.ok(second > 1_000 && second !== first, "it comes in pieces");
+  await planner.rest();
+  assert.deepEqual(await planner.explain(LARGE, NOW), reasonsOf(LARGE, NOW));
+  assert.equal(starts, 2);
+});
+
+test("when the thread fails, that is said once, and plans are made without it", async () => {
+  const warnings: string[] = [];
+  const planner = new Planner(
+    (text) => warnings.push(text),
+    () => startWorker("planner", { workerData: "another" }),
+  );
+  assert.deepEqual(await Promise.all([planner.plan(LARGE, NOW), planner.plan(LARGE, NOW)]), [undefined, undefined]);
+  assert.equal(warnings.length, 1);
+  assert.match(String(warnings), /another release was installed/);
+  assert.equal(planner.takes(LARGE), false);
+});
+
+test("a silent thread is ended, and later another one is tried", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const listens = `const { parentPort } = require("node:worker_threads");
+    parentPort.on("message", ({ type }) => type === "plan" && console.log("asked"));`;
+  const silent = new Worker(listens, { eval: true, stdout: true, execArgv: [] });
+  const planner = new Planner(
+    () => {},
+    () => silent,
+  );
+  const plan = planner.plan(LARGE, NOW);
+  await once(silent.stdout, "data");
+  t.mock.timers.tick(ANSWER_TIMEOUT_MS);
+  await once(silent, "exit");
+  assert.deepEqual([await plan, planner.takes(LARGE)], [undefined, false]);
+  t.mock.timers.tick(BROKEN_MS);
+  assert.equal(planner.takes(LARGE), true);
+});
+
+test("a quiet node has its digests; the coordinator and its heir have planned once for the death of the other", async () => {
+  const members = [1, 2, 3].map((id) => ({ id, incarnation: 1, featureLevel: 4, primaryNumber: 1, seniority: 1 }));
+  const standing = { ...undecided({ id: { number: 1, proposer: 1 }, members, departures: [] }, 1), established: true };
+  for (const [self, wanted] of [
+    [1, ["2"]],
+    [2, ["1"]],
+    [3, ["rest", "rest"]],
+  ] as const) {
+    const machine = { cib: parseXml(scaleCib(3, 3)), standing };
+    const done: unknown[] = [];
+    const due: (() => void)[] = [];
+    const lostIn = (cib: Element) => statusOf(cib).children.find(({ attributes }) => attributes["in_ccm"] === "false");
+    const planner = {
+      plan: async (cib: Element) => void done.push(lostIn(cib)?.attributes["id"]),
+      rest: async () => void done.push("rest"),
+    };
+    const after = (_: number, call: () => void) => {
+      due.push(call);
+      return () => {};
+    };
+    const readiness = new Readiness({ self, machine, planner, timers: { after }, onBug: assert.ifError });
+    const change = (epoch: string): void => {
+      machine.cib = withAttributes(machine.cib, { epoch });
+      readiness.changed();
+    };
+    const look = async (): Promise<void> => {
+      due.shift()?.();
+      await nextTurn();
+    };
+    change("1");
+    change("2");
+    await look();
+    assert.deepEqual([done, [...undigested(sha256Hex, machine.cib)]], [[], []], "it is not quiet yet");
+    await look();
+    change("3");
+    await look();
+    assert.deepEqual([done, due], [wanted, []]);
+  }
+});

@@ -1,0 +1,34 @@
+// A node's files on a disk that gets full.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { newKey, writeKeyFile } from "../../../runtime/node/config/key.ts";
+import { replaceFile } from "../../../runtime/os/atomic-file.ts";
+
+/** Does something while no file of this process may get longer, as on a disk that gets full. */
+function withRoomFor(bytes: number, work: () => void): void {
+  const limit = (size: string) => spawnSync("prlimit", [`--pid=${process.pid}`, `--fsize=${size}:`]).status;
+  assert.equal(limit(`${bytes}`), 0);
+  try {
+    work();
+  } finally {
+    limit("unlimited");
+  }
+}
+
+test("a full disk leaves the old file whole, and no part of a new one", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "systole-replace-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "node.json");
+  writeFileSync(file, "old");
+  withRoomFor(50, () => {
+    assert.throws(() => replaceFile(file, "x".repeat(51)), /EFBIG/);
+    assert.throws(() => writeKeyFile(join(folder, "key"), newKey()), /EFBIG/);
+  });
+  assert.equal(readFileSync(file, "utf8"), "old");
+  assert.deepEqual(readdirSync(folder), ["node.json"]);
+});

@@ -1,0 +1,51 @@
+// The log never holds the node up: not while it runs, and not when it ends.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { openLog } from "../../../runtime/os/log.ts";
+import { eventually } from "../../eventually.ts";
+
+const LOG = new URL("../../../runtime/os/log.ts", import.meta.url).href;
+
+/** Says more than a pipe holds, and its last words; then there is nothing more to do. */
+const TALKER = `
+  const { openLog } = await import(${JSON.stringify(LOG)});
+  const log = openLog({ node: "n1", level: "info", format: "json" });
+  for (let line = 0; line < 2000; line += 1) log.write("info", "x".repeat(500));
+  await new Promise((resolve) => setTimeout(resolve, 50));
+  log.flush();
+  log.write("info", "a word after the last ones");
+  console.log("all is said");
+`;
+
+test("a process ends although nobody reads what it says", async (t) => {
+  const command = `{ node --import tsx --input-type=module -e "$0" >&3; echo "ended with $?" >&3; } 2>&1 | sleep 1000`;
+  const child = spawn("sh", ["-c", command, TALKER], { detached: true, stdio: ["ignore", "ignore", "ignore", "pipe"] });
+  t.after(() => child.pid !== undefined && process.kill(-child.pid, "SIGKILL"));
+  const said = child.stdio[3];
+  assert.ok(said);
+  let text = "";
+  while (!text.includes("ended")) text += String((await once(said, "data"))[0]);
+  assert.equal(text, "all is said\nended with 0\n");
+});
+
+test("a log file that was renamed is begun anew", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "systole-log-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "log");
+  const log = openLog({ node: "n1", level: "info", format: "json", file });
+  const holds = async (name: string, word: string): Promise<void> => {
+    await eventually(() => existsSync(name) && readFileSync(name, "utf8").includes(word), "the line is written");
+  };
+  log.write("info", "before");
+  await holds(file, "before");
+  renameSync(file, `${file}.1`);
+  log.reopen();
+  log.write("info", "after");
+  await holds(file, "after");
+});

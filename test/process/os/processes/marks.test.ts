@@ -1,0 +1,75 @@
+// The mark by which a node's processes are known: inherited, renewed where it was taken away.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { test } from "node:test";
+import { claimNode, markOf, newMark, nodeOf, nodesWith, startMarked } from "../../../../runtime/os/processes/marks.ts";
+import { findService, TOKEN_NAME } from "../../../../runtime/os/processes/service-search.ts";
+import { startAs, takePrecedence } from "../../../../runtime/os/scheduling-priority.ts";
+import { eventually } from "../../../eventually.ts";
+
+process.env["SYSTOLE_TEST_NODE"] = `${process.pid}`;
+const node = claimNode();
+const skip = node === undefined ? "missing: Linux with the package koffi" : false;
+
+test("a node is found by the environment that it was started with", { skip }, () => {
+  assert.equal(nodeOf(markOf("self") ?? 0), node);
+  assert.deepEqual([...nodesWith(`SYSTOLE_TEST_NODE=${process.pid}`)], [node]);
+  assert.equal(nodesWith("SYSTOLE_TEST_NODE=another").size, 0);
+});
+
+test("a service has a number of its own, from its first moment and for all that it starts", { skip }, async () => {
+  const mark = newMark();
+  const child = startMarked(mark, () =>
+    spawn("sh", ["-c", "env -i setsid sleep 1000 & echo $!; exec sleep 1000"], {
+      detached: true,
+      stdio: ["ignore", "pipe", "ignore"],
+    }),
+  );
+  const inner = Number(String((await once(child.stdout, "data"))[0]));
+  try {
+    assert.deepEqual([markOf(child.pid ?? 0), markOf(inner)], [mark, mark]);
+    assert.equal(nodeOf(mark ?? 0), node);
+    assert.notEqual(markOf("self"), mark);
+  } finally {
+    child.kill("SIGKILL");
+    process.kill(inner, "SIGKILL");
+  }
+});
+
+const first = takePrecedence().processor === "real-time";
+const noUser = !first ? "missing: root" : existsSync("/usr/sbin/runuser") ? skip : "missing: runuser";
+
+test("what a program starts through runuser, which resets all limits, is marked again", { skip: noUser }, async () => {
+  const hidden = "runuser -u root -- setsid env -i sh -c 'echo $$; exec sleep 1000' & read end";
+  const program = startAs("program", () =>
+    spawn("sh", ["-c", hidden], { detached: true, stdio: ["pipe", "pipe", "ignore"] }),
+  );
+  const service = Number(String((await once(program.stdout, "data"))[0]));
+  program.stdin.end();
+  try {
+    await eventually(() => markOf(service) !== undefined, "the service is marked");
+    assert.equal(nodeOf(markOf(service) ?? 0), node);
+  } finally {
+    process.kill(service, "SIGKILL");
+  }
+});
+
+test("services that are looked for at the same time are told apart, again and again", { skip }, async (t) => {
+  const services = ["a", "b", "c"].map((name) => {
+    const signs = { token: `${name}${process.pid}`, mark: newMark() };
+    const env = name === "c" ? process.env : { ...process.env, [TOKEN_NAME]: signs.token };
+    const child = startMarked(signs.mark, () => spawn("sleep", ["1000"], { env, stdio: "ignore" }));
+    t.after(() => child.kill("SIGKILL"));
+    return { signs, child };
+  });
+  const found = () => Promise.all(services.map(async ({ signs }) => (await findService(signs))?.pid));
+  const [first, second, third] = services.map(({ child }) => child);
+  assert.ok(first && second && third);
+  assert.deepEqual(await found(), [first.pid, second.pid, third.pid]);
+  first.kill("SIGKILL");
+  await once(first, "exit");
+  assert.deepEqual(await found(), [undefined, second.pid, third.pid]);
+});

@@ -1,0 +1,47 @@
+// Programs that run as another user: user, groups and variables change, and nothing else.
+
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { test } from "node:test";
+import { runCommand } from "../../../../runtime/os/programs/run.ts";
+import { startAsUser } from "../../../../runtime/os/programs/user.ts";
+
+const around = { signal: new AbortController().signal, childEnvironment: { MARK: "n1" } };
+const isRoot = process.getuid?.() === 0;
+const skip = isRoot && existsSync("/usr/bin/setpriv") ? false : "missing: root and setpriv";
+const start = { program: "id", args: [], directory: "/" };
+const same = (variables: Readonly<Record<string, string>>) => ({ PATH: process.env["PATH"] ?? "", ...variables });
+
+test("a program has the user, its groups and its variables, and keeps the node's mark", { skip }, async () => {
+  const script = 'echo "$(id -un) $(id -gn) $(id -Gn) $HOME $USER $LOGNAME $MARK"';
+  const { stdout } = await runCommand("sh", ["-c", script], { user: "daemon" }, around);
+  assert.match(stdout, /^daemon daemon daemon \/usr\/sbin daemon daemon n1\n$/);
+});
+
+test("a program that is not there is not installed, for every user", { skip }, async () => {
+  for (const program of ["no-such-program", "/no/such/program"])
+    await assert.rejects(runCommand(program, [], { user: "daemon" }, around), { code: "not-installed" });
+  await assert.rejects(runCommand("true", [], { user: "daemon", directory: "/no/such" }, around), {
+    code: "arguments",
+  });
+});
+
+test("who is no user of this node is refused, also with more of the line of one", async () => {
+  for (const user of ["no-such-user", "root:x", "", "-x", "0", "daemon\nroot"])
+    await assert.rejects(runCommand("true", [], { user }, around), { code: "not-installed", message: /has no user/ });
+});
+
+test("a node that is not root runs nothing as somebody else", (t) => {
+  const { getuid } = process;
+  t.after(() => {
+    if (getuid !== undefined) process.getuid = getuid;
+  });
+  process.getuid = () => 12_345;
+  assert.throws(() => startAsUser("root", start, same), { code: "privileges", message: /does not run as root/ });
+});
+
+test("the node's own user needs no change", () => {
+  const own = isRoot ? "root" : (process.env["USER"] ?? "");
+  if (own !== "") assert.equal(startAsUser(own, start, same).file, "id");
+  assert.deepEqual(startAsUser(undefined, start, same), { file: "id", args: [], env: same({}) });
+});

@@ -1,0 +1,76 @@
+// Lines to systemd arrive whole: at a path, in the abstract namespace, and through systemd-notify where there are no native calls.
+
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { type TestContext, test } from "node:test";
+import { takeServiceManager, throughProgram } from "../../../runtime/os/sd-notify.ts";
+
+/** Node.js has no unix datagram sockets. Prints each datagram as a line of JSON, after one that says that it listens. */
+const RECEIVER = `import json, socket, sys
+path = sys.argv[1]
+receiver = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+receiver.bind("\\0" + path[1:] if path[0] == "@" else path)
+print(json.dumps("listens"), flush=True)
+while True:
+    print(json.dumps(receiver.recv(4096).decode()), flush=True)
+`;
+
+const missing = (program: string) =>
+  spawnSync(program, ["--version"], { stdio: "ignore" }).status === 0 ? false : `missing: ${program}`;
+
+async function receive(t: TestContext, path: string): Promise<() => Promise<unknown>> {
+  const child = spawn("python3", ["-c", RECEIVER, path], { stdio: ["ignore", "pipe", "inherit"] });
+  t.after(() => child.kill("SIGKILL"));
+  const lines = createInterface({ input: child.stdout });
+  const next = async (): Promise<unknown> => JSON.parse(String((await once(lines, "line"))[0]));
+  assert.equal(await next(), "listens");
+  return next;
+}
+
+function place(t: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), "systole-notify-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  return join(folder, "notify");
+}
+
+test("lines arrive as one datagram, at a path and in the abstract namespace", {
+  skip: missing("python3"),
+}, async (t) => {
+  for (const path of [place(t), `@systole-test-${process.pid}`]) {
+    const next = await receive(t, path);
+    const heard = next();
+    const manager = takeServiceManager({ NOTIFY_SOCKET: path });
+    assert.equal(await manager?.tell(["READY=1", "STATUS=é"]), true);
+    assert.equal(await heard, "READY=1\nSTATUS=é");
+  }
+});
+
+test("without native calls systemd-notify says the same", { skip: missing("systemd-notify") }, async (t) => {
+  const path = place(t);
+  const next = await receive(t, path);
+  const heard = next();
+  const told = throughProgram(path, ["READY=1", "STATUS=member, 1 of 1 nodes"]);
+  assert.equal(await heard, "READY=1\nSTATUS=member, 1 of 1 nodes");
+  assert.equal(await told, true);
+});
+
+test("the variables are for this process alone, and only where systemd wants to hear", () => {
+  const env = { NOTIFY_SOCKET: "/none", WATCHDOG_USEC: "60000000", WATCHDOG_PID: `${process.pid}`, PATH: "/bin" };
+  assert.equal(takeServiceManager(env)?.watchdogMs, 60_000);
+  assert.deepEqual(env, { PATH: "/bin" });
+  assert.equal(
+    takeServiceManager({ NOTIFY_SOCKET: "/none", WATCHDOG_USEC: "9", WATCHDOG_PID: "1" })?.watchdogMs,
+    undefined,
+  );
+  assert.equal(takeServiceManager({}), undefined);
+  assert.equal(takeServiceManager({ NOTIFY_SOCKET: "vsock:2:1" }), undefined);
+});
+
+test("a manager that has gone is an answer, not an error", async () => {
+  assert.equal(await takeServiceManager({ NOTIFY_SOCKET: "/none/notify" })?.tell(["READY=1"]), false);
+});

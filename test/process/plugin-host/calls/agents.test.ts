@@ -1,0 +1,253 @@
+// What runs is stopped as it was started: after its configuration changed, after it was deleted, and in the node's next life.
+
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
+import type { PluginHost } from "../../../../runtime/plugin-host/types.ts";
+import type { AgentOutcome, AgentVerb } from "../../../../runtime/services/calls.ts";
+
+const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-agents-")));
+const lives: PluginHost[] = [];
+const said: string[] = [];
+after(async () => {
+  for (const life of lives) await life.close({ stopDaemons: true });
+  rmSync(folder, { recursive: true, force: true });
+});
+
+/** What a plugin may wish without declaring it, and the line that is missing. */
+const WISHES = {
+  'ctx.run("ip")': 'run: ["ip"]',
+  "ctx.daemon.adopt()": 'daemon: ["..."]',
+  'ctx.daemon.start("redis-server")': 'daemon: ["redis-server"]',
+  'ctx.fetch("http://127.0.0.1/x")': 'net: ["http://127.0.0.1/x"]',
+  'ctx.tcp.connect({ host: "db", port: 5432 })': 'net: ["db:5432/tcp"]',
+  'ctx.udp.bind({ address: "127.0.0.1", port: 9 }, () => {})': 'net: ["127.0.0.1:9/udp"]',
+  'ctx.attributes.set("colour", "red")': 'attributes: ["colour"]',
+  'ctx.attributes.get("colour", "n2")': 'attributes: ["colour"]',
+  "ctx.cluster.instances()": "cluster: true",
+  'ctx.processes.find({ marker: "A=b" })': 'processes: ["A=b"]',
+  "ctx.promotionScore(5)": "promotionScore: true",
+  'ctx.fs.readText("/etc/hostname")': 'read: ["/etc/hostname"]',
+};
+
+/** Keeps a marker file, says what it finds in its state, and can be told to ask for what it does not declare. */
+const marker = (name: string): string => `import { defineResourceAgent, Type } from "systole/sdk";
+const wishes: Record<string, (ctx: any) => unknown> = {
+  ${Object.keys(WISHES)
+    .map((wish) => `${JSON.stringify(wish)}: (ctx) => ${wish},`)
+    .join("\n  ")}
+};
+export default defineResourceAgent({
+  name: ${JSON.stringify(name)}, summary: "Keeps a file", permissions: { read: ["{file}"], write: ["{file}"] },
+  parameters: Type.Object({
+    file: Type.String({ pattern: "^/" }), text: Type.String({ default: "x" }), does: Type.Optional(Type.String()),
+  }),
+  async monitor(ctx) {
+    const { fs, log, params, state } = ctx;
+    log.info("state of " + (await state.get("who")));
+    if (params.does !== undefined) await wishes[params.does]?.(ctx);
+    if ((await fs.readText(params.file)) === undefined) return "stopped";
+    return (await state.get("promoted")) === undefined ? "running" : "promoted";
+  },
+  async start(ctx) {
+    const { fs, params, state } = ctx;
+    if (params.does !== undefined) await wishes[params.does]?.(ctx);
+    await state.set("who", ${JSON.stringify(name)});
+    await fs.writeText(params.file, params.text);
+  },
+  async stop(ctx) {
+    const { fs, params } = ctx;
+    if (params.does !== undefined) await wishes[params.does]?.(ctx);
+    await fs.remove(params.file);
+  },
+  promotion: {
+    async promote({ state }) { await state.set("promoted", "yes"); },
+    async demote({ state }) { await state.remove("promoted"); },
+  },
+});`;
+writeFileSync(join(folder, "marker.ts"), marker("marker"));
+writeFileSync(join(folder, "other.ts"), marker("other"));
+const reload = "async reload({ fs, params }) { await fs.writeText(params.file, params.text); },";
+writeFileSync(join(folder, "fluid.ts"), marker("fluid").replace("promotion: {", `${reload}\n  promotion: {`));
+
+const PLUGINS = ["./marker.ts", "./other.ts", "./fluid.ts"];
+
+function newLife(stateDirectory = join(folder, "state"), plugins = PLUGINS): PluginHost {
+  const life = createPluginHost({
+    nodeName: "n1",
+    stateDirectory,
+    plugins,
+    pluginsBase: folder,
+    childEnvironment: {},
+    sandbox: { requireSandbox: true },
+    log: ({ text }) => said.push(text),
+    onEvent: () => undefined,
+    onAttribute: () => undefined,
+  });
+  lives.push(life);
+  return life;
+}
+
+let host = newLife();
+let nextId = 0;
+
+type Parameters = Readonly<Record<string, string>>;
+
+function call(verb: AgentVerb, id: string, parameters: Parameters, type = "marker"): Promise<AgentOutcome> {
+  nextId += 1;
+  const resource = { id, class: "ocf", provider: "systole", type };
+  return host.call("resource-agent", {
+    id: nextId,
+    resource,
+    verb,
+    parameters,
+    meta: {},
+    timeoutMs: 120_000,
+    intervalMs: 0,
+  });
+}
+
+async function stateOf(id: string, parameters: Parameters, type?: string): Promise<string> {
+  const outcome = await call("monitor", id, parameters, type);
+  assert.equal(outcome.outcome, "state", JSON.stringify(outcome));
+  return "state" in outcome ? [outcome.state, outcome.reason].filter(Boolean).join(": ") : "";
+}
+
+const done = { outcome: "done" };
+
+test("a resource whose parameters were changed is stopped with the old ones, and started with the new ones", async () => {
+  const [old, fresh] = [{ file: join(folder, "old") }, { file: join(folder, "fresh") }];
+  assert.deepEqual(await call("start", "a", old), done);
+  assert.equal(
+    await stateOf("a", fresh),
+    "failed: It runs as it was started, and file changed since: it has to be restarted.",
+  );
+  assert.deepEqual((await call("monitor", "a", fresh)).outdated, { parameters: old, state: "running" });
+  assert.equal(await stateOf("a", { file: `${folder}/old`, text: "x" }), "running", "the default, written out");
+  assert.deepEqual(await call("stop", "a", fresh), done);
+  assert.equal(existsSync(old.file), false);
+  assert.equal(await stateOf("a", fresh), "stopped");
+  assert.deepEqual(await call("start", "a", fresh), done);
+  assert.equal(await stateOf("a", fresh), "running");
+});
+
+test("an agent that can reload says so, and then counts as started with the new parameters", async () => {
+  const [old, fresh] = ["old", "fresh"].map((text) => ({ file: join(folder, "fluid"), text }));
+  assert.ok(old && fresh);
+  const reloads = { ...done, notes: { restart: [] } };
+  assert.deepEqual(await call("start", "f", old, "fluid"), reloads);
+  assert.deepEqual(await call("reload", "f", fresh, "fluid"), reloads);
+  assert.equal(readFileSync(fresh.file, "utf8"), "fresh");
+  assert.equal(await stateOf("f", fresh, "fluid"), "running");
+});
+
+test("a promoted one that was changed or deleted is demoted, and read as such", async () => {
+  const parameters = { file: join(folder, "promoted"), text: "old" };
+  assert.deepEqual(await call("start", "p", parameters), done);
+  for (const configured of [{ ...parameters, text: "new" }, { file: parameters.file }, {}]) {
+    assert.deepEqual(await call("promote", "p", parameters), done);
+    assert.deepEqual(await call("demote", "p", configured), done);
+    assert.equal(await stateOf("p", configured), "running", "the end of the demotion");
+  }
+  assert.match(await stateOf("p", { ...parameters, text: "new" }), /text changed since/, "a look at the resource");
+});
+
+test("what was deleted, or configured wrongly, is stopped; by the next life of the node too", async () => {
+  for (const [id, configured] of Object.entries({ deleted: {}, wrong: { file: "relative", fiel: "x" } })) {
+    const parameters = { file: join(folder, id) };
+    assert.deepEqual(await call("start", id, parameters), done);
+    host = newLife();
+    assert.equal(await stateOf(id, configured), "running");
+    host = newLife();
+    assert.deepEqual(await call("stop", id, configured), done);
+    assert.equal(existsSync(parameters.file), false);
+    assert.equal(await stateOf(id, configured), "stopped");
+  }
+});
+
+test("a resource of another agent now is stopped by the one that started it, and its state is not handed on", async () => {
+  const parameters = { file: join(folder, "changed") };
+  assert.deepEqual(await call("start", "c", parameters), done);
+  assert.equal(await stateOf("c", parameters), "running");
+  assert.equal(said.at(-1), "state of marker");
+  assert.match(await stateOf("c", parameters, "other"), /its agent is now other, no longer marker/);
+  assert.deepEqual(await call("stop", "c", parameters, "other"), done);
+  assert.equal(await stateOf("c", parameters, "other"), "stopped", "the one that stopped it reads it back");
+  assert.equal(await stateOf("c", parameters, "other"), "stopped");
+  assert.equal(said.at(-1), "state of undefined");
+  assert.deepEqual(await call("start", "c", parameters, "other"), done);
+  assert.deepEqual(await call("stop", "c", parameters, "other"), done);
+  assert.equal(await stateOf("c", parameters, "other"), "stopped");
+  assert.equal(said.at(-1), "state of other");
+  assert.equal(await stateOf("c", parameters), "stopped", "and as the former agent");
+  assert.equal(said.at(-1), "state of undefined");
+});
+
+test("a probe that is refused is not running, and a start that was allowed nothing leaves nothing to stop", async () => {
+  const denied = { file: join(folder, "denied"), does: 'ctx.run("ip")' };
+  const probe = await call("monitor", "d", denied);
+  assert.ok(probe.outcome === "error" && probe.code === "arguments", "not running, and not allowed here");
+  const wrong = await call("monitor", "d", {});
+  assert.ok(wrong.outcome === "error" && wrong.code === "arguments", JSON.stringify(wrong));
+  const start = await call("start", "d", denied);
+  assert.ok(start.outcome === "error" && start.code === "privileges");
+  const stop = await call("stop", "d", denied);
+  assert.ok(stop.outcome === "state" && stop.state === "stopped", JSON.stringify(stop));
+});
+
+test("a start that was refused for a parameter leaves nothing to stop, whatever the agent makes of its lack", async () => {
+  const wrong = { file: "relative" };
+  assert.equal((await call("start", "w", wrong)).outcome, "error");
+  const stop = await call("stop", "w", wrong);
+  assert.ok(stop.outcome === "state" && stop.state === "stopped", JSON.stringify(stop));
+});
+
+test("what the manifest does not declare is denied with the line that is missing", async () => {
+  for (const [does, line] of Object.entries(WISHES)) {
+    const outcome = await call("monitor", "u", { file: join(folder, "u"), does });
+    assert.ok(
+      "reason" in outcome && outcome.reason?.includes(`permissions: { ${line} }`),
+      `${does}: ${JSON.stringify(outcome)}`,
+    );
+  }
+});
+
+test("a full state directory makes no stop fail", async () => {
+  const stateDirectory = join(folder, "full");
+  host = newLife(stateDirectory);
+  const parameters = { file: join(folder, "f") };
+  assert.deepEqual(await call("start", "f", parameters), done);
+  // Nothing can be written in the place of the file any more.
+  mkdirSync(join(stateDirectory, "plugins/state/f.json.new"));
+  assert.deepEqual(await call("stop", "f", parameters), done);
+  assert.equal(await stateOf("f", parameters), "stopped");
+});
+
+test("what was left running does not count as stopped when its plugin is gone, until the machine has rebooted", async () => {
+  const directory = join(folder, "left-running");
+  const parameters = { file: join(folder, "left") };
+  const stateFile = join(directory, "plugins/state/left.json");
+  const codeAfterRestart = async (id: string, verb: AgentVerb = "monitor") => {
+    host = newLife(directory, []);
+    const outcome = await call(verb, id, parameters);
+    return outcome.outcome === "error" ? outcome.code : outcome.outcome;
+  };
+  const setBoot = (boot?: string) =>
+    writeFileSync(
+      stateFile,
+      JSON.stringify({ ...JSON.parse(readFileSync(stateFile, "utf8")), "host:started-boot": boot }),
+    );
+  host = newLife(directory);
+  assert.deepEqual(await call("start", "left", parameters), done);
+  assert.equal(await codeAfterRestart("left"), "generic");
+  assert.equal(await codeAfterRestart("left", "stop"), "generic");
+  assert.equal(await codeAfterRestart("never-started"), "not-installed");
+  setBoot(undefined);
+  assert.equal(await codeAfterRestart("left"), "generic", "as an earlier release recorded it");
+  assert.ok(readFileSync(stateFile, "utf8").includes("host:started-boot"));
+  setBoot("an earlier boot");
+  assert.equal(await codeAfterRestart("left"), "not-installed");
+});

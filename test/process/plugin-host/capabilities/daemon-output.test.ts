@@ -1,0 +1,89 @@
+// What daemons print cannot fill a disk, be it the host's own file, one that was renamed or deleted, or one that the operator chose.
+
+import assert from "node:assert/strict";
+import {
+  appendFileSync,
+  closeSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, describe, test } from "node:test";
+import { cutOutput, openOutput } from "../../../../runtime/plugin-host/capabilities/daemon-output.ts";
+import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
+import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
+import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
+import { eventually } from "../../../eventually.ts";
+
+const MEBIBYTE = 1024 * 1024;
+const folder = mkdtempSync(join(tmpdir(), "systole-output-"));
+after(() => rmSync(folder, { recursive: true, force: true }));
+
+function longFile(name: string, mebibytes: number): string {
+  const path = join(folder, name);
+  writeFileSync(path, `${"x".repeat(1023)}\n`.repeat(1024 * mebibytes));
+  appendFileSync(path, "last words\n");
+  return path;
+}
+
+test("a file of the host is cut to its end", () => {
+  const path = longFile("own", 2);
+  assert.ok((cutOutput({ path, pid: 0, named: false }) ?? MEBIBYTE) < MEBIBYTE / 8);
+  const text = readFileSync(path, "utf8");
+  assert.match(text, /^\[Systole cut this file: it had grown to 2 MiB\. This is its end\.\]\nx{1023}\n/);
+  assert.ok(text.endsWith("\nlast words\n"));
+});
+
+test("a file that the operator chose is cut when the disk is nearly full", () => {
+  const path = longFile("named", 65);
+  const printed = { path, pid: 0, named: true };
+  assert.ok((cutOutput(printed, () => 0.5) ?? 0) > 65 * MEBIBYTE);
+  assert.ok((cutOutput(printed, () => 0.05) ?? MEBIBYTE) < MEBIBYTE);
+});
+
+test("what is not a file of its own is left alone", () => {
+  assert.equal(cutOutput({ path: "/dev/null", pid: 0, named: true }), undefined);
+  const path = longFile("other", 2);
+  assert.equal(cutOutput({ path, file: "1:1", pid: process.pid, named: false }), undefined);
+  assert.ok(statSync(path).size > 2 * MEBIBYTE);
+});
+
+describe("a daemon that prints without end", {
+  skip: process.platform === "linux" ? false : "missing: Linux (/proc)",
+}, () => {
+  test("is held, also when its file was renamed", async () => {
+    const states = openStateStore(join(folder, "state"));
+    const outputFolder = join(folder, "output");
+    const daemons = openDaemons({ states, outputFolder, childEnvironment: {} });
+    const daemon = daemons.of("chatty", new Lifetime());
+    const path = join(outputFolder, "chatty.log");
+    const wasCut = (file: string) => readFileSync(file, "latin1").startsWith("[Systole cut this file");
+    try {
+      // 4 MiB a second at most: enough to be cut soon, and no load.
+      await daemon.start("sh", ["-c", "while :; do head -c 400000 /dev/zero | tr '\\0' '\\n'; sleep 0.1; done"]);
+      await eventually(() => wasCut(path), "the output is truncated");
+      renameSync(path, `${path}.1`);
+      writeFileSync(path, "");
+      const { size } = statSync(`${path}.1`);
+      await eventually(() => statSync(`${path}.1`).size > size, "the renamed file grows");
+      await eventually(() => statSync(`${path}.1`).size <= MEBIBYTE / 2, "the renamed file is truncated");
+      assert.equal(statSync(path).size, 0);
+    } finally {
+      await daemon.stop({ graceMs: 0 });
+      daemons.close();
+    }
+  });
+});
+
+test("a file is opened to append, and known by more than its name", () => {
+  const path = join(folder, "fresh");
+  const { descriptor, file } = openOutput(path, true);
+  closeSync(descriptor);
+  const { dev, ino } = statSync(path);
+  assert.equal(file, `${dev}:${ino}`);
+});

@@ -1,0 +1,30 @@
+// A node that dies while it starts a service: `dying-host.ts FOLDER COUNT SECONDS` starts `sleep SECONDS`, which loses its environment,
+// and kills itself before it writes its state for the COUNTth time (0: the first), or after all when it writes less often.
+
+import { join } from "node:path";
+import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
+import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
+import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
+
+const [folder = "", count = "0", seconds = "1"] = process.argv.slice(2);
+let written = 0;
+const die = (): void => void process.kill(process.pid, "SIGKILL");
+
+const store = openStateStore(join(folder, "state"));
+const states = {
+  ...store,
+  of(instance: string) {
+    const state = store.of(instance);
+    return {
+      ...state,
+      set(key: string, value: string) {
+        if (written === Number(count)) die();
+        written += 1;
+        state.set(key, value);
+      },
+    };
+  },
+};
+const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
+await daemons.of("a", new Lifetime()).start("env", ["-i", "sleep", seconds]);
+die();

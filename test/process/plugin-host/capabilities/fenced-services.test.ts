@@ -1,0 +1,138 @@
+// process-power against real programs that overwrite their environment: when it reads "off", nothing of the victim lives.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { setTimeout as wait } from "node:timers/promises";
+import processPower from "../../../../plugins/fence/process-power.ts";
+import { bootId, findProcesses, lives, signalProcess } from "../../../../runtime/os/processes/find.ts";
+import { markOf, nodeOf } from "../../../../runtime/os/processes/marks.ts";
+import { allPids, type ProcessFacts, processFacts } from "../../../../runtime/os/processes/proc.ts";
+import type { ProcessIdentity } from "../../../../sdk/mod.ts";
+import { createFakeWorld } from "../../../../sdk/testing/mod.ts";
+import { eventually } from "../../../eventually.ts";
+
+const HOST = join(import.meta.dirname, "victim-host.ts");
+
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const address = server.address();
+  server.close();
+  return typeof address === "object" && address !== null ? address.port : 0;
+}
+
+/** Whether something listens there. */
+async function answers(port: number): Promise<boolean> {
+  const socket = connect(port, "127.0.0.1");
+  try {
+    await once(socket, "connect");
+    return true;
+  } catch {
+    return false;
+  } finally {
+    socket.destroy();
+  }
+}
+
+/** A program with settings for a folder and a port on loopback. */
+interface Service {
+  readonly program: string;
+  readonly args: (folder: string, port: number) => readonly string[];
+}
+
+const REDIS: Service = {
+  program: "/usr/bin/redis-server",
+  args: (folder, port) => ["--bind", "127.0.0.1", "--port", `${port}`, "--dir", folder, "--save", ""],
+};
+
+const NGINX: Service = {
+  program: "/usr/sbin/nginx",
+  args(folder, port) {
+    const text = `pid ${folder}/pid; error_log ${folder}/errors; events {}
+      http { access_log off; client_body_temp_path ${folder}/b; proxy_temp_path ${folder}/p; fastcgi_temp_path ${folder}/f;
+      uwsgi_temp_path ${folder}/u; scgi_temp_path ${folder}/s; server { listen 127.0.0.1:${port}; } }`;
+    writeFileSync(join(folder, "nginx.conf"), text);
+    return ["-c", join(folder, "nginx.conf"), "-g", "daemon off; master_process on; worker_processes 2;"];
+  },
+};
+
+/** The device with the real processes of this machine. */
+function contextFor(victim: string) {
+  const params = { marker: "SYSTOLE_TEST_VICTIM", value: "{node}", onArguments: [] };
+  const processes = {
+    bootId: async () => bootId() ?? "",
+    find: findProcesses,
+    kill: async (identities: readonly ProcessIdentity[]) => {
+      for (const identity of identities) signalProcess(identity, "SIGKILL");
+    },
+  };
+  const ctx = { ...createFakeWorld().context(params), processes, sleep: async (ms: number) => await wait(ms) };
+  return {
+    power: () => processPower.spec.power(victim, ctx),
+    off: () => processPower.spec.setPower(victim, "off", ctx),
+  };
+}
+
+/** Processes that bear the same node's number as one of them. */
+function fellowsOf(pid: number): ProcessFacts[] {
+  const node = nodeOf(markOf(pid) ?? 0);
+  const living = allPids().flatMap((one) => (nodeOf(markOf(one) ?? 0) === node ? (processFacts(one) ?? []) : []));
+  return node === 0 ? [] : living.filter(({ ended }) => !ended);
+}
+
+describe("fencing", { skip: process.platform === "linux" ? false : "missing: Linux (/proc)" }, () => {
+  for (const service of [REDIS, NGINX]) {
+    const skip = existsSync(service.program) ? false : `missing: ${service.program}`;
+    test(`kills ${service.program} of a node that died, and what hid itself`, { skip }, async () => {
+      const folder = mkdtempSync(join(tmpdir(), "systole-victim-"));
+      const victim = randomUUID();
+      const port = await freePort();
+      const command = ["--import", "tsx", HOST, folder, service.program, ...service.args(folder, port)];
+      const env = { ...process.env, SYSTOLE_TEST_VICTIM: victim };
+      const node = spawn(process.execPath, command, { env, stdio: ["ignore", "pipe", "inherit"] });
+      const device = contextFor(victim);
+      try {
+        await once(node.stdout, "data");
+        await eventually(() => answers(port), "the service answers");
+        const fellows = fellowsOf(node.pid ?? 0);
+        assert.ok(
+          fellows.some(({ session, pid, parent }) => session === pid && parent !== node.pid),
+          "one is hidden",
+        );
+        node.kill("SIGKILL");
+        await once(node, "exit");
+        assert.equal(await device.power(), "on", "the services live on");
+        await device.off();
+        assert.equal(await device.power(), "off");
+        assert.equal(await answers(port), false);
+        const left = fellows.filter(({ pid, startTicks }) => lives({ pid, startTicks, bootId: bootId() ?? "" }));
+        assert.deepEqual(left, []);
+      } finally {
+        node.kill("SIGKILL");
+        await device.off();
+        rmSync(folder, { recursive: true, force: true });
+      }
+    });
+  }
+
+  test("a victim that something starts again at once was off", async () => {
+    const victim = randomUUID();
+    const device = contextFor(victim);
+    const start = () =>
+      spawn("sleep", ["100000"], { env: { SYSTOLE_TEST_VICTIM: victim, PATH: process.env["PATH"] }, stdio: "ignore" });
+    start();
+    assert.equal(await device.power(), "on");
+    await device.off();
+    start();
+    assert.equal(await device.power(), "off", "it was seen off after the order");
+    assert.equal(await device.power(), "on", "the new one");
+    await device.off();
+  });
+});

@@ -1,0 +1,64 @@
+// The context of a transport or an exported agent, which runs in the host's own process.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createContext } from "../../../../runtime/plugin-host/capabilities/context.ts";
+import { createGrants } from "../../../../runtime/plugin-host/capabilities/grants.ts";
+import { inProcessContext } from "../../../../runtime/plugin-host/capabilities/in-process.ts";
+import { openLimits } from "../../../../runtime/plugin-host/capabilities/limits.ts";
+import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
+import type { Permissions } from "../../../../sdk/mod.ts";
+
+function open(permissions: Permissions, lifetime: Lifetime) {
+  const quiet = (): void => undefined;
+  const parts = {
+    ...{ node: "n1", resource: "r", params: {}, permissions, childEnvironment: {}, redact: String },
+    grants: createGrants("comms/x", "r", permissions, { self: ["127.0.0.1"], peers: ["127.0.0.1"] }, quiet),
+    log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
+    state: { get: () => undefined, set: quiet, remove: quiet },
+    daemons: { of: () => assert.fail(), has: () => false, stopAll: async () => undefined, close: quiet },
+    limits: openLimits(quiet).of("comms/x", "r"),
+    ...{ onAttribute: quiet, onPromotionScore: quiet },
+  };
+  return inProcessContext(createContext(parts, { lifetime }));
+}
+
+test("what is not declared is there, and denies with the manifest line", async () => {
+  const { spawn, fs, unix } = open({}, new Lifetime());
+  const denial = (message: RegExp) => ({ name: "AgentError", code: "privileges", denied: true, message });
+  await assert.rejects(spawn("true"), denial(/run: \["true"\]/));
+  await assert.rejects(fs.stat("/x"), denial(/read: \["\/x"\]/));
+  await assert.rejects(unix.connect("/x"), denial(/unix: \["\/x"\]/));
+});
+
+test("connections that come and go use up no limit, and the rest ends with the context", async () => {
+  const lifetime = new Lifetime();
+  const { tcp } = open({ listen: ["{self}:0/tcp"], net: ["{peers}:*/tcp"] }, lifetime);
+  const listener = await tcp.listen({ address: "127.0.0.1", port: 0 });
+  const peer = { host: "127.0.0.1", port: listener.port };
+  for (let count = 0; count < 140; count += 1) {
+    const [outgoing, incoming] = await Promise.all([tcp.connect(peer), listener.accept()]);
+    await Promise.all([outgoing.close(), incoming?.close()]);
+  }
+  const reading = (await tcp.connect(peer)).read();
+  const reason = new Error("The node stops.");
+  lifetime.end(reason);
+  await assert.rejects(reading, reason);
+  assert.equal(await listener.accept(), undefined);
+  await assert.rejects(open({ net: ["{peers}:*/tcp"] }, new Lifetime()).tcp.connect(peer), {
+    systemCode: "ECONNREFUSED",
+  });
+});
+
+test("an unread program is held back", async () => {
+  const lifetime = new Lifetime();
+  const { spawn } = open({ run: ["head"] }, lifetime);
+  const flood = await spawn("head", ["-c", "20000000", "/dev/zero"]);
+  await flood.stdout.read();
+  // This one has had all the time that the first would need.
+  const other = await spawn("head", ["-c", "20000000", "/dev/zero"]);
+  while ((await other.stdout.read()) !== undefined);
+  await flood.kill();
+  assert.equal((await flood.wait()).signal, "SIGTERM");
+  lifetime.end(new Error("over"));
+});

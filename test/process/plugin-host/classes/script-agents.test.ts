@@ -1,0 +1,192 @@
+// OCF agents as small scripts: what they hear, what is made of their answers, and what happens to what they start.
+
+import assert from "node:assert/strict";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { StartedResources } from "../../../../runtime/plugin-host/calls/started.ts";
+import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
+import { OcfAgents } from "../../../../runtime/plugin-host/classes/installed-ocf-agents.ts";
+import { ocfScripts } from "../../../../runtime/plugin-host/classes/ocf-scripts.ts";
+import { ScriptAgents } from "../../../../runtime/plugin-host/classes/script-agents.ts";
+import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
+import type { PluginLogLine } from "../../../../runtime/plugin-host/types.ts";
+import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
+import { eventually } from "../../../eventually.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "systole-scripts-"));
+const agents = join(folder, "resource.d");
+mkdirSync(join(agents, "lab"), { recursive: true });
+const left: number[] = [];
+after(() => {
+  for (const pid of left) process.kill(pid, "SIGKILL");
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const logged: PluginLogLine[] = [];
+const around = { childEnvironment: { SYSTOLE_NODE: "n1" }, log: (line: PluginLogLine) => logged.push(line) };
+
+/** A new life of the node, which knows what it has started. */
+function life(): ScriptAgents {
+  const installed = new OcfAgents([agents], {});
+  const started = new StartedResources(openStateStore(join(folder, "state")));
+  return new ScriptAgents([ocfScripts(installed, { HA_SBIN_DIR: "/tools" })], around, started);
+}
+
+function install(type: string, body: string, metadata = ""): void {
+  const path = join(agents, "lab", type);
+  const about = `<resource-agent name="${type}"><version>1.1</version>${metadata}</resource-agent>`;
+  writeFileSync(path, `#!/bin/sh\nif [ "$1" = meta-data ]; then echo '${about}'; exit 0; fi\n${body}\n`);
+  chmodSync(path, 0o755);
+}
+
+let calls = 0;
+
+function callOf(type: string, verb: AgentCall["verb"], more: Partial<AgentCall> = {}): AgentCall {
+  calls += 1;
+  const resource = { id: `r-${type}`, class: "ocf", provider: "lab", type };
+  return { id: calls, resource, verb, parameters: {}, meta: {}, timeoutMs: 10_000, intervalMs: 0, ...more };
+}
+
+async function call(on: ScriptAgents, wanted: AgentCall, signal = new AbortController().signal): Promise<AgentOutcome> {
+  const plan = on.plan(wanted);
+  return await plan.perform(Lifetime.until(signal)).catch((error: unknown) => plan.failed(error));
+}
+
+test("an agent hears the action, the parameters under their names, and what surrounds the operation", async () => {
+  install("heard", `env > ${folder}/heard; echo "$*" >> ${folder}/heard`);
+  const parameters = { ip: "a b=c", OCF_CHECK_LEVEL: "10" };
+  const meta = { timeout: "7000", on_node: "n1", op_target_rc: "7", notify_type: "post" };
+  assert.deepEqual(await call(life(), callOf("heard", "migrateFrom", { parameters, meta, intervalMs: 5000 })), {
+    outcome: "exit",
+    code: 0,
+    reason: "",
+    notes: { secret: [] },
+  });
+  const heard = readFileSync(join(folder, "heard"), "utf8").split("\n");
+  for (const line of [
+    "migrate_from",
+    "OCF_RESKEY_ip=a b=c",
+    "OCF_CHECK_LEVEL=10",
+    "OCF_RESKEY_CRM_meta_timeout=7000",
+    "OCF_RESKEY_CRM_meta_interval=5000",
+    "OCF_RESKEY_CRM_meta_on_node=n1",
+    "OCF_RESKEY_CRM_meta_notify_type=post",
+    "OCF_RESOURCE_INSTANCE=r-heard",
+    "OCF_RESOURCE_PROVIDER=lab",
+    "OCF_RA_VERSION_MAJOR=1",
+    "HA_SBIN_DIR=/tools",
+    "SYSTOLE_NODE=n1",
+  ])
+    assert.ok(heard.includes(line), line);
+  assert.ok(!heard.some((line) => line.includes("op_target_rc")));
+});
+
+test("the exit code is the answer, with the last reason that the agent gives and without its secrets", async () => {
+  const secret = `<parameters><parameter name="key" private="1"/></parameters>`;
+  install(
+    "says",
+    `echo "ocf-exit-reason:first" >&2; echo "x ocf-exit-reason:bad key $OCF_RESKEY_key" >&2; exit $OCF_RESKEY_code`,
+    secret,
+  );
+  install("tells", 'echo "command failed: mysql --password=$OCF_RESKEY_replication_passwd" >&2; exit 1');
+  install("mumbles", "echo first >&2; echo 'no such disk' >&2; exit 5");
+  const parameters = { code: "190", key: "hunter2" };
+  const said = await call(life(), callOf("says", "monitor", { parameters }));
+  assert.deepEqual(said, { outcome: "exit", code: 190, reason: "bad key ******", notes: { secret: ["key"] } });
+  const told = await call(life(), callOf("tells", "start", { parameters: { replication_passwd: "hunter2" } }));
+  assert.equal(told.reason, "command failed: mysql --password=******", "a password, though the agent does not say so");
+  assert.ok(!JSON.stringify(logged).includes("hunter2"));
+  const mumbled = await call(life(), callOf("mumbles", "start"));
+  assert.deepEqual(mumbled, { outcome: "exit", code: 5, reason: "no such disk", notes: { secret: [] } });
+});
+
+test("what runs is stopped as it was started, in the node's next life, too", async () => {
+  install("kept", `echo "$1 $OCF_RESKEY_port" >> ${folder}/kept`);
+  await call(life(), callOf("kept", "start", { parameters: { port: "1" } }));
+  const next = life();
+  const changed = { parameters: { port: "2" } };
+  const other = {
+    ...callOf("kept", "stop", changed),
+    resource: { id: "r-kept", class: "ocf", provider: "systole", type: "dummy" },
+  };
+  assert.ok(next.answers(other), "also when another agent is configured by now");
+  await call(next, callOf("kept", "monitor", changed));
+  await call(next, other);
+  await call(next, callOf("kept", "stop", changed));
+  assert.deepEqual(readFileSync(join(folder, "kept"), "utf8").trim().split("\n"), [
+    "start 1",
+    "monitor 2",
+    "stop 1",
+    "stop 2",
+  ]);
+  assert.ok(!next.answers(other));
+});
+
+test("a probe finds what was started with other parameters, and names them", async () => {
+  const file = `${folder}/address-$OCF_RESKEY_ip`;
+  install("address", `case $1 in start) touch ${file};; stop) rm ${file};; *) [ -e ${file} ] || exit 7;; esac`);
+  const secret = join(folder, "secret");
+  writeFileSync(secret, "one");
+  const parameters = { ip: "1", key: `secret:file:${secret}` };
+  const probe = async (more: Partial<AgentCall>) => {
+    const outcome = await call(life(), callOf("address", "monitor", more));
+    return ["code" in outcome && outcome.code, outcome.outdated];
+  };
+  await call(life(), callOf("address", "start", { parameters }));
+  writeFileSync(secret, "two");
+  assert.deepEqual(await probe({ parameters }), [0, undefined], "a new secret is no change");
+  assert.deepEqual(await probe({ parameters: { ...parameters, more: "x" } }), [0, { parameters }]);
+  rmSync(secret);
+  assert.deepEqual(await probe({ parameters: { ip: "2" } }), [0, { parameters }], "another address");
+  await call(life(), callOf("address", "stop", { parameters: { ip: "2" } }));
+  assert.deepEqual(await probe({ parameters: { ip: "2" } }), [7, undefined]);
+});
+
+test("a late agent is killed with all that it has started; what a start leaves behind lives on", async () => {
+  const pids = join(folder, "pids");
+  install("slow", `sleep 1000 & echo $! > ${pids}; echo "still waiting" >&2; sleep 1000`);
+  const controller = new AbortController();
+  const outcome = call(life(), callOf("slow", "start"), controller.signal);
+  await eventually(() => existsSync(pids) && readFileSync(pids, "utf8") !== "", "the agent writes its pids");
+  controller.abort(new Error("late"));
+  assert.equal((await outcome).outcome, "unknown");
+  const isThere = (pid: number): boolean => !/^State:\tZ/m.test(readStatus(pid));
+  assert.ok(!isThere(Number(readFileSync(pids, "utf8"))));
+  assert.ok(logged.some(({ text, level }) => text.includes("still waiting") && level === "warn"));
+  install("leaves", `setsid sleep 1000 > /dev/null 2>&1 & echo $! > ${pids}`);
+  assert.equal((await call(life(), callOf("leaves", "start"))).outcome, "exit");
+  const service = Number(readFileSync(pids, "utf8"));
+  left.push(service);
+  assert.ok(isThere(service));
+});
+
+function readStatus(pid: number): string {
+  try {
+    return readFileSync(`/proc/${pid}/status`, "utf8");
+  } catch {
+    return "State:\tZ";
+  }
+}
+
+test("an agent that is missing is not installed, and was not to be stopped if it was never started", async () => {
+  install("there", "exit 0");
+  const outcome = await call(life(), callOf("ther", "monitor"));
+  assert.ok(outcome.outcome === "error" && outcome.code === "not-installed");
+  assert.match(outcome.reason, /ocf:lab:ther is not installed on this node\. Did you mean "there"\? .*agentFolders/);
+  assert.equal((await call(life(), callOf("ther", "stop"))).outcome, "state");
+  const outside = callOf("..", "start");
+  assert.equal((await call(life(), outside)).outcome, "error");
+  chmodSync(join(agents, "lab", "there"), 0o777);
+  const writable = await call(life(), callOf("there", "start"));
+  assert.ok(writable.outcome === "error" && writable.code === "privileges");
+});
+
+test("changed parameters are reloaded by the action that the agent has for it", async () => {
+  const reloadable = `<parameters><parameter name="a" reloadable="1"/><parameter name="b"/></parameters>`;
+  install("new", `echo "$1" > ${folder}/reloaded`, `${reloadable}<actions><action name="reload-agent"/></actions>`);
+  const outcome = await call(life(), callOf("new", "reload"));
+  assert.deepEqual(outcome.notes, { secret: [], restart: ["b"] });
+  assert.equal(readFileSync(join(folder, "reloaded"), "utf8"), "reload-agent\n");
+});

@@ -1,0 +1,117 @@
+// Init scripts and units of systemd, with small programs in their place.
+
+import assert from "node:assert/strict";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { StartedResources } from "../../../../runtime/plugin-host/calls/started.ts";
+import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
+import { ScriptAgents } from "../../../../runtime/plugin-host/classes/script-agents.ts";
+import { systemServices } from "../../../../runtime/plugin-host/classes/system-services.ts";
+import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
+import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "systole-services-"));
+after(() => rmSync(folder, { recursive: true, force: true }));
+const paths = {
+  initScripts: join(folder, "init.d"),
+  systemctl: join(folder, "systemctl"),
+  systemdMark: join(folder, "systemd"),
+};
+mkdirSync(paths.initScripts);
+
+function program(path: string, body: string): void {
+  writeFileSync(path, `#!/bin/sh\n${body}\n`);
+  chmodSync(path, 0o755);
+}
+
+const around = { childEnvironment: {}, log: () => {} };
+const agents = new ScriptAgents(
+  systemServices(paths),
+  around,
+  new StartedResources(openStateStore(join(folder, "state"))),
+);
+let calls = 0;
+
+async function ask(kind: string, type: string, verb: AgentCall["verb"]): Promise<AgentOutcome> {
+  calls += 1;
+  const call = { id: calls, resource: { id: `${kind}-${type}`, class: kind, type }, verb, parameters: {}, meta: {} };
+  const plan = agents.plan({ ...call, timeoutMs: 10_000, intervalMs: 0 });
+  return await plan.perform(new Lifetime()).catch((error: unknown) => plan.failed(error));
+}
+
+const exit = (code: number, reason = "") => ({ outcome: "exit", code, reason });
+
+test("an init script: dead is not running, whatever it has left; a stop of what is stopped is done", async () => {
+  program(
+    join(paths.initScripts, "web"),
+    `case $1 in status) exit 3;; stop) echo "not there" >&2; exit 7;; *) exit 0;; esac`,
+  );
+  assert.deepEqual(await ask("lsb", "web", "monitor"), exit(7));
+  assert.deepEqual([await ask("lsb", "web", "start"), await ask("lsb", "web", "stop")], [exit(0), exit(0)]);
+  program(join(paths.initScripts, "web"), `case $1 in status) exit 0;; *) echo "port 80 is used" >&2; exit 1;; esac`);
+  assert.deepEqual(await ask("lsb", "web", "monitor"), exit(0));
+  assert.deepEqual(await ask("lsb", "web", "start"), exit(1, "port 80 is used"));
+});
+
+test("a unit of systemd: its state decides; without systemd that is said", async () => {
+  assert.match(JSON.stringify(await ask("systemd", "web", "start")), /does not run systemd/);
+  mkdirSync(paths.systemdMark);
+  program(paths.systemctl, `echo "$*" >> ${folder}/asked; cat ${folder}/state.txt`);
+  for (const [state, code] of [
+    ["active\nSubState=running", 0],
+    ["reloading", 0],
+    ["activating\nSubState=start", 0],
+    ["activating\nSubState=auto-restart", 1],
+    ["inactive", 7],
+    ["failed", 7],
+    ["deactivating", 1],
+  ] as const) {
+    writeFileSync(join(folder, "state.txt"), `ActiveState=${state}\nMainPID=0\n`);
+    const outcome = await ask("systemd", "web", "monitor");
+    assert.equal(outcome.outcome === "exit" ? outcome.code : outcome.outcome, code, state);
+  }
+  program(paths.systemctl, `echo "$*" >> ${folder}/asked; echo "Unit has failed" >&2; exit 1`);
+  assert.deepEqual(await ask("service", "backup.timer", "start"), exit(1, "Unit has failed"));
+  assert.match(readFileSync(join(folder, "asked"), "utf8"), /^show .*web\.service\n(.*\n)*start backup\.timer\n$/);
+  program(paths.systemctl, `echo "Unit web.service is masked." >&2; exit 1`);
+  const masked = "web.service is masked on this node. Run: systemctl unmask web.service";
+  assert.deepEqual(await ask("systemd", "web", "start"), exit(5, masked));
+});
+
+test("while the main process of a unit lives, systemd is not asked", async () => {
+  const asked = join(folder, "looks");
+  program(paths.systemctl, `echo look >> ${asked}; printf 'ActiveState=active\\nMainPID=${process.pid}\\n'`);
+  for (let look = 0; look < 3; look += 1) assert.deepEqual(await ask("systemd", "own", "monitor"), exit(0));
+  assert.equal(readFileSync(asked, "utf8"), "look\n");
+});
+
+test("a unit that runs for the cluster is ordered before the node, until it is to stop", async () => {
+  const dropIn = join(paths.systemdMark, "db.service.d", "50-systole.conf");
+  program(paths.systemctl, `[ $1 = show ] || echo "$1 $(cat ${dropIn} 2>/dev/null | grep -c =)" >> ${folder}/order`);
+  await ask("systemd", "db", "start");
+  await ask("systemd", "db", "stop");
+  assert.equal(readFileSync(join(folder, "order"), "utf8"), "daemon-reload 3\nstart 3\ndaemon-reload 0\nstop 0\n");
+});
+
+test("no name leads elsewhere, and nothing is promoted", async () => {
+  for (const type of ["../web", "--help", "a/b", ""]) {
+    const outcome = await ask("lsb", type, "start");
+    assert.deepEqual([outcome.outcome, "code" in outcome && outcome.code], ["error", "not-configured"], type);
+  }
+  assert.match(JSON.stringify(await ask("lsb", "web", "promote")), /unimplemented/);
+});
+
+test("the name of a unit reaches systemctl whole, colons included", async () => {
+  mkdirSync(paths.systemdMark, { recursive: true });
+  program(paths.systemctl, `echo "$*" > ${folder}/stopped`);
+  await ask("systemd", "tunnel@db:5432", "stop");
+  assert.equal(readFileSync(join(folder, "stopped"), "utf8"), "stop tunnel@db:5432.service\n");
+});
+
+test("a probe that a busy systemd has not answered is repeated, and is no failure", async () => {
+  const busy = `touch ${folder}/busy; echo "Failed to get properties: Connection timed out" >&2; exit 1`;
+  program(paths.systemctl, `[ -e ${folder}/busy ] || { ${busy}; }; echo ActiveState=inactive`);
+  assert.deepEqual(await ask("service", "late", "monitor"), exit(7));
+});

@@ -1,0 +1,32 @@
+// What a killed node left running is ended by its next life, and nothing else is.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { endLeftovers } from "../../../../runtime/plugin-host/sandbox/leftovers.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "systole-leftovers-"));
+after(() => rmSync(folder, { recursive: true, force: true }));
+
+const skip = process.platform === "linux" ? false : "missing: /proc";
+
+test("guests of an earlier life are ended; who else stands there, and guests of others, live on", {
+  skip,
+}, async () => {
+  const start = (cwd: string, ...options: string[]) =>
+    spawn(process.execPath, [...options, "-e", "console.log(); setInterval(() => {}, 1e6)"], { cwd });
+  const guest = start(folder, "--max-old-space-size=64");
+  const others = [start(folder), start("/", "--max-old-space-size=64")];
+  await Promise.all([guest, ...others].map((child) => once(child.stdout, "data")));
+  const ended = once(guest, "exit");
+  endLeftovers(folder);
+  assert.deepEqual(await ended, [null, "SIGKILL"]);
+  for (const other of others) {
+    assert.equal(other.exitCode ?? other.signalCode, null);
+    other.kill("SIGKILL");
+  }
+});

@@ -1,0 +1,108 @@
+// Runs functions of a test as the monitor of a plugin in the real sandbox. They travel as source text, so they can use only their arguments.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after } from "node:test";
+import { createInstance } from "../../../../runtime/plugin-host/calls/instance.ts";
+import type { PluginUse } from "../../../../runtime/plugin-host/capabilities/audit.ts";
+import type { PluginWish } from "../../../../runtime/plugin-host/capabilities/call-trace.ts";
+import { openSurroundings } from "../../../../runtime/plugin-host/host.ts";
+import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
+import { openResidents } from "../../../../runtime/plugin-host/sandbox/residents.ts";
+import type { ByteReader, Context, Permissions } from "../../../../sdk/mod.ts";
+
+/** `input` is for the scenario itself; the others are for placeholders. */
+export interface Parameters {
+  readonly directory: string;
+  readonly port: number;
+  readonly input: readonly string[];
+}
+
+/** What a scenario gets besides its context. */
+function tools() {
+  return {
+    bytes: (text: string) => new TextEncoder().encode(text),
+    async text(reader: ByteReader): Promise<string> {
+      const chunks: Uint8Array[] = [];
+      for (let chunk = await reader.read(); chunk !== undefined; chunk = await reader.read()) chunks.push(chunk);
+      return Buffer.concat(chunks).toString("latin1");
+    },
+    /** `ok`, the system code, or `denied` with the manifest line. */
+    outcome: (work: Promise<unknown>): Promise<string> =>
+      work.then(
+        () => "ok",
+        (error) => {
+          if (error.denied !== true) return error.systemCode ?? error.message;
+          return `denied ${/permissions: \{ (.*) \}\./.exec(error.message)?.[1] ?? "always"}`;
+        },
+      ),
+    /** Shared between the calls of a plugin. */
+    kept: new Map<string, () => Promise<unknown>>(),
+  };
+}
+
+type Scenario<Result> = (
+  context: Context<Parameters, Required<Permissions>>,
+  given: ReturnType<typeof tools>,
+) => Promise<Result>;
+
+function source(permissions: Permissions, scenarios: readonly Scenario<unknown>[]): string {
+  return `import { defineResourceAgent, Type } from "systole/sdk";
+const __name = (named) => named;
+const tools = (${tools})();
+const scenarios = [${scenarios.join(",\n")}];
+export default defineResourceAgent({
+  name: "scenarios", summary: "Runs scenarios", permissions: ${JSON.stringify(permissions)},
+  parameters: Type.Object({ directory: Type.String(), port: Type.Integer(), input: Type.Array(Type.String()) }),
+  monitor: (context, index) => scenarios[index](context, tools),
+  async start() {}, async stop() {},
+});`;
+}
+
+/** A plugin with these permissions. All scenarios are added before the first one runs. */
+export function sandboxedPlugin(permissions: Permissions) {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-io-")));
+  const scenarios: Scenario<unknown>[] = [];
+  const [uses, trace]: [PluginUse[], PluginWish[]] = [[], []];
+  const quiet = { log: () => undefined, onEvent: () => undefined };
+  const { around, daemons } = openSurroundings(
+    { nodeName: "n1", childEnvironment: {}, onAttribute: () => undefined, ...quiet },
+    folder,
+  );
+  const heard = {
+    ...around,
+    onUse: (use: PluginUse) => void uses.push(use),
+    onWish: (wish: PluginWish) => void trace.push(wish),
+  };
+  let residents: ReturnType<typeof openResidents> | undefined;
+  const load = () => {
+    if (residents === undefined) writeFileSync(join(folder, "scenarios.ts"), source(permissions, scenarios));
+    residents ??= openResidents({
+      ...{ plugins: ["./scenarios.ts"], pluginsBase: folder, bundleFolder: folder, folder: join(folder, "empty") },
+      ...{ policy: { requireSandbox: true }, ...quiet },
+    });
+    return residents.load("resource-agent", "scenarios");
+  };
+  after(async () => {
+    await residents?.close();
+    daemons.close();
+    rmSync(folder, { recursive: true, force: true });
+  });
+  return {
+    uses,
+    trace,
+    /** A new, empty directory. */
+    directory: () => mkdtempSync(join(folder, "d")),
+    add<Result>(scenario: Scenario<Result>) {
+      assert.equal(residents, undefined);
+      const index = scenarios.push(scenario) - 1;
+      return async (parameters: Partial<Parameters> = {}, lifetime = new Lifetime()): Promise<unknown> => {
+        const { manifest, resident } = await load();
+        const instance = createInstance(manifest, "r", { directory: folder, port: 1, input: [], ...parameters }, heard);
+        return await resident.call("monitor", [index], 0, instance.caller(lifetime));
+      };
+    },
+  };
+}

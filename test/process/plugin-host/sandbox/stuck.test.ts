@@ -1,0 +1,127 @@
+// A plugin that is stuck in one call: what else is asked of it, above all a stop, goes to a process that answers, and has its whole time.
+
+import assert from "node:assert/strict";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
+import type { AgentOutcome, AgentVerb } from "../../../../runtime/services/calls.ts";
+import { eventually } from "../../../eventually.ts";
+
+const LIMIT = { timeout: 600_000 };
+const folder = mkdtempSync(join(tmpdir(), "systole-stuck-"));
+after(() => rmSync(folder, { recursive: true, force: true }));
+
+/** Each verb does what the parameter of its name says. */
+const STUCK = `import { defineResourceAgent, Type } from "systole/sdk";
+const kept = [];
+const act = async (what, { fs, run, params, log }) => {
+  log.info(\`does \${what}\`);
+  if (what === "loop") for (;;) {}
+  if (what === "crash") for (;;) kept.push(new Uint8Array(1 << 24).fill(7));
+  if (what === "never") await new Promise(() => {});
+  if (what === "mark") await run("touch", [params.mark]);
+};
+const text = Type.String({ default: "" });
+export default defineResourceAgent({
+  name: "stuck", summary: "Is stuck", parameters: Type.Object({ monitor: text, start: text, stop: text, mark: text }),
+  permissions: { run: ["touch {mark}"] },
+  async monitor(ctx) { await act(ctx.params.monitor, ctx); return "running"; },
+  async start(ctx) { await act(ctx.params.start, ctx); },
+  async stop(ctx) { await act(ctx.params.stop, ctx); },
+});`;
+
+interface Wish {
+  readonly resource?: string;
+  readonly timeoutMs?: number;
+  readonly parameters?: Readonly<Record<string, string>>;
+}
+
+type Perform = (verb: AgentVerb, wish?: Wish) => Promise<AgentOutcome>;
+
+/** A node with this plugin at work, and what it has written to its log. */
+async function bench(t: { after(work: () => Promise<void>): void }): Promise<{ perform: Perform; said: string[] }> {
+  writeFileSync(join(folder, "stuck.ts"), STUCK);
+  const said: string[] = [];
+  const host = createPluginHost({
+    nodeName: "n1",
+    stateDirectory: mkdtempSync(join(folder, "state-")),
+    plugins: ["./stuck.ts"],
+    pluginsBase: folder,
+    childEnvironment: {},
+    sandbox: { requireSandbox: true },
+    log: ({ text, resource }) => void (resource !== undefined && said.push(`${resource} ${text}`)),
+    onEvent: () => undefined,
+    onAttribute: () => undefined,
+  });
+  t.after(() => host.close());
+  let lastId = 0;
+  const perform: Perform = (verb, { resource = "a", timeoutMs = 60_000, parameters = {} } = {}) => {
+    lastId += 1;
+    const identity = { id: resource, class: "ocf", provider: "systole", type: "stuck" };
+    return host.call("resource-agent", {
+      id: lastId,
+      resource: identity,
+      verb,
+      parameters,
+      meta: {},
+      timeoutMs,
+      intervalMs: 0,
+    });
+  };
+  assert.equal((await perform("monitor")).outcome, "state");
+  return { perform, said };
+}
+
+test("after a monitor in an endless loop, the stop goes to a process that answers", LIMIT, async (t) => {
+  const { perform } = await bench(t);
+  assert.equal((await perform("monitor", { parameters: { monitor: "loop" }, timeoutMs: 200 })).outcome, "timeout");
+  assert.deepEqual(await perform("stop"), { outcome: "done" });
+});
+
+test("a stop does not wait for the end of a loop in which another resource's start is", LIMIT, async (t) => {
+  const { perform, said } = await bench(t);
+  const start = perform("start", { resource: "b", parameters: { start: "loop" } });
+  await eventually(() => said.includes("b does loop"), "b loops", { state: () => said });
+  assert.deepEqual(await perform("stop"), { outcome: "done" });
+  const stuck = await start;
+  assert.equal(stuck.outcome, "unknown", "nobody knows how far a start came that was begun");
+});
+
+test("what waits in a process that is stuck and was not begun is done by the next one, once", LIMIT, async (t) => {
+  const { perform, said } = await bench(t);
+  const monitor = perform("monitor", { resource: "b", parameters: { monitor: "loop" }, timeoutMs: 1_000 });
+  await eventually(() => said.includes("b does loop"), "b loops", { state: () => said });
+  const mark = join(folder, "mark");
+  const starts = ["c", "d"].map((resource) => perform("start", { resource, parameters: { start: "mark", mark } }));
+  assert.equal((await monitor).outcome, "timeout");
+  assert.deepEqual(await Promise.all(starts), [{ outcome: "done" }, { outcome: "done" }]);
+  assert.ok(existsSync(mark));
+  assert.equal(said.filter((line) => line === "c does mark").length, 1);
+});
+
+test("a loop is found long before the deadline of its call", LIMIT, async (t) => {
+  const { perform, said } = await bench(t);
+  const start = await perform("start", { parameters: { start: "loop" }, timeoutMs: 3_600_000 });
+  assert.equal(start.outcome, "unknown");
+  assert.match(start.reason ?? "", /did not respond for \d+ ms/);
+  assert.ok(said.includes("a does loop"));
+});
+
+test("a plugin that dies of each stop: some processes are tried, then there is an answer", LIMIT, async (t) => {
+  const { perform, said } = await bench(t);
+  const parameters = { stop: "crash" };
+  assert.equal((await perform("start", { parameters })).outcome, "done");
+  const outcome = await perform("stop", { parameters });
+  assert.equal(outcome.outcome, "unknown");
+  assert.match(outcome.reason ?? "", /used \d+ MiB of memory.*, as 2 before it that were given the same call\.$/);
+  assert.equal(said.filter((line) => line === "a does crash").length, 3);
+});
+
+test("a resource whose calls never come back can still be stopped", LIMIT, async (t) => {
+  const { perform } = await bench(t);
+  for (let monitors = 0; monitors < 12; monitors += 1)
+    await perform("monitor", { parameters: { monitor: "never" }, timeoutMs: 300 });
+  assert.deepEqual(await perform("stop"), { outcome: "done" });
+});

@@ -1,0 +1,107 @@
+// Who of the control socket's clients has to go when there are too many, or too much of them.
+
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { Crowd, type CrowdMember } from "../../../runtime/api/client-slots.ts";
+import { LineReader } from "../../../runtime/protocol/control/lines.ts";
+
+const MEBIBYTE = 1024 * 1024;
+
+interface Fake extends CrowdMember {
+  name: string;
+  importance: number;
+  lastHeard: number;
+  unfinishedBytes: number;
+  unreadBytes: number;
+}
+
+/** A crowd with these clients in the order in which they came, and who was ended since. */
+function crowdOf(t: TestContext, places: number, ...given: Partial<Fake>[]) {
+  const crowd = new Crowd<Fake>(places);
+  t.after(() => crowd.close());
+  const ended: string[] = [];
+  const enter = (facts: Partial<Fake>): Fake => {
+    const member: Fake = {
+      ...{ name: "new", importance: 0, unfinishedBytes: 0, unreadBytes: 0, lastHeard: crowd.hear(), ...facts },
+      displace() {
+        ended.push(member.name);
+        crowd.leave(member);
+      },
+    };
+    crowd.enter(member);
+    return member;
+  };
+  return { crowd, ended, enter, members: given.map(enter) };
+}
+
+test("the least important goes first, then the one that was silent the longest", (t) => {
+  const { ended, enter } = crowdOf(
+    t,
+    3,
+    { name: "waits for an answer", importance: 3 },
+    { name: "silent", importance: 0 },
+    { name: "silent, but heard later", importance: 0 },
+  );
+  for (let more = 0; more < 3; more += 1) enter({ importance: 2 });
+  assert.deepEqual(ended, ["silent", "silent, but heard later", "new"]);
+});
+
+test("long requests that do not come to their end make room for the one that goes on", (t) => {
+  const { crowd, ended, members } = crowdOf(
+    t,
+    9,
+    { name: "a", unfinishedBytes: 30 * MEBIBYTE },
+    { name: "b", unfinishedBytes: 30 * MEBIBYTE },
+    { name: "c", unfinishedBytes: 4 * MEBIBYTE },
+  );
+  const [, , last] = members;
+  assert.ok(last);
+  crowd.grown(last);
+  assert.deepEqual(ended, []);
+  last.unfinishedBytes += 1;
+  crowd.grown(last);
+  assert.deepEqual(ended, ["a"]);
+});
+
+test("who neither goes on sending nor reads is ended; who does, or has nothing to do, is not", (t) => {
+  const { crowd, ended, members } = crowdOf(
+    t,
+    9,
+    { name: "sends no more", unfinishedBytes: 10 },
+    { name: "reads no more", unreadBytes: 10 },
+    { name: "sends on", unfinishedBytes: 10 },
+    { name: "reads on", unreadBytes: 10 },
+    { name: "rests" },
+  );
+  crowd.endThoseThatStandStill();
+  assert.deepEqual(ended, []);
+  for (const member of members) {
+    if (member.name === "sends on") member.unfinishedBytes += 1;
+    if (member.name === "reads on") member.unreadBytes -= 1;
+  }
+  crowd.endThoseThatStandStill();
+  assert.deepEqual(ended, ["sends no more", "reads no more"]);
+});
+
+test("lines are put together from any pieces, up to their bound", () => {
+  const text = "one\n\ntwo ü\nthree and no end";
+  const bytes = Buffer.from(text);
+  for (let size = 1; size <= bytes.length; size += 1) {
+    const reader = new LineReader(20);
+    const lines: string[] = [];
+    for (let at = 0; at < bytes.length; at += size) lines.push(...(reader.push(bytes.subarray(at, at + size)) ?? []));
+    assert.deepEqual(lines, ["one", "", "two ü"]);
+    assert.equal(reader.unfinishedBytes, "three and no end".length);
+    assert.equal(reader.push(Buffer.from("12345")), undefined);
+    assert.equal(reader.unfinishedBytes, 0);
+  }
+});
+
+test("the memory of a long line that has not come to its end goes back at once", () => {
+  const piece = Buffer.alloc(64 * 1024, "x");
+  const readers = Array.from({ length: 8 }, () => new LineReader(32 * MEBIBYTE));
+  for (const reader of readers) for (let bytes = 0; bytes < 31 * MEBIBYTE; bytes += piece.length) reader.push(piece);
+  const fullBytes = process.memoryUsage.rss();
+  for (const reader of readers) reader.clear();
+  assert.ok(fullBytes - process.memoryUsage.rss() > 200 * MEBIBYTE);
+});

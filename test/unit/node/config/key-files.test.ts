@@ -1,0 +1,90 @@
+// Nodes take the steps of a change of the key one after the other, and any of them may start again in between.
+
+import assert from "node:assert/strict";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { keyFingerprint, newKey, writeKeyFile } from "../../../../runtime/node/config/key.ts";
+import { KeyFiles } from "../../../../runtime/node/config/key-files.ts";
+import { Seal } from "../../../../runtime/node/network/encryption.ts";
+
+const OLD = newKey();
+const NEW = newKey();
+const FINGERPRINT = keyFingerprint(NEW);
+
+function files(t: TestContext): KeyFiles {
+  const folder = mkdtempSync(join(tmpdir(), "systole-keys-"));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  writeKeyFile(join(folder, "key"), OLD);
+  return new KeyFiles(join(folder, "key"));
+}
+
+const STEPS: readonly ((keys: KeyFiles) => string | undefined)[] = [
+  (keys) => keys.learn(FINGERPRINT, NEW),
+  (keys) => keys.use(FINGERPRINT),
+  (keys) => keys.forget(FINGERPRINT),
+];
+
+/** How a node that starts now with these files hears another one. */
+function hears(receiver: KeyFiles, sender: KeyFiles): boolean {
+  const common = { cluster: "c", incarnation: 1, featureLevel: 1 };
+  const sealed = new Seal({ ...common, ...sender.read(), self: 1, peers: [2] }).seal(2, new Uint8Array([7]));
+  return typeof new Seal({ ...common, ...receiver.read(), self: 2, peers: [1] }).open(sealed) !== "string";
+}
+
+test("two nodes that are a step apart hear each other, and each step may be taken twice", (t) => {
+  const [one, two] = [files(t), files(t)];
+  for (const step of STEPS) {
+    for (const node of [one, two]) {
+      assert.equal(step(node), undefined);
+      assert.equal(step(node), undefined);
+      assert.ok(hears(one, two) && hears(two, one));
+    }
+  }
+  assert.deepEqual(one.read(), { key: Buffer.from(NEW) });
+  assert.equal(existsSync(one.next), false);
+});
+
+test("without the new key nothing changes", (t) => {
+  const keys = files(t);
+  assert.match(keys.learn(FINGERPRINT, undefined) ?? "", /it has no file .*key\.next/);
+  assert.match(keys.use(FINGERPRINT) ?? "", /does not have the key/);
+  assert.match(keys.forget(FINGERPRINT) ?? "", /another fingerprint/);
+  writeKeyFile(keys.next, newKey());
+  assert.match(keys.learn(FINGERPRINT, undefined) ?? "", /has another key/);
+  assert.deepEqual(keys.read().key, Buffer.from(OLD));
+});
+
+test("a third key does not come before a change has ended, and a key that not all have learned is dropped", (t) => {
+  const [one, two] = [files(t), files(t)];
+  const third = newKey();
+  for (const keys of [one, two]) keys.learn(FINGERPRINT, NEW);
+  one.use(FINGERPRINT);
+  for (const keys of [one, two]) {
+    const said = keys.learn(keyFingerprint(third), third) ?? "";
+    assert.match(said, new RegExp(`End that one first: systole key change --fingerprint ${FINGERPRINT}`));
+    keys.drop(keyFingerprint(third));
+  }
+  assert.ok(hears(one, two) && hears(two, one));
+  two.drop(FINGERPRINT);
+  assert.deepEqual(two.read(), { key: Buffer.from(OLD) });
+  assert.equal(two.learn(keyFingerprint(third), third), undefined);
+});
+
+test("a life that goes on hears both keys while both count, and forgets the old one", () => {
+  const common = { cluster: "c", incarnation: 1, featureLevel: 1 };
+  const one = new Seal({ ...common, key: OLD, self: 1, peers: [2] });
+  const two = new Seal({ ...common, key: OLD, self: 2, peers: [1] });
+  const arrives = () => typeof two.open(one.seal(2, new Uint8Array([7]))) !== "string";
+  assert.ok(arrives());
+  two.setKeys({ key: OLD, otherKey: NEW });
+  assert.ok(arrives());
+  one.setKeys({ key: NEW, otherKey: OLD });
+  assert.ok(arrives());
+  const late = one.seal(2, new Uint8Array([7]));
+  one.setKeys({ key: OLD });
+  two.setKeys({ key: NEW });
+  assert.equal(arrives(), false);
+  assert.notEqual(typeof two.open(late), "string");
+});

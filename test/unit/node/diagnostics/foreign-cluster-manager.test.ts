@@ -1,0 +1,170 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
+import {
+  type RivalLook,
+  refuseRival,
+  rivalProblems,
+  runsHere,
+  watchRivals,
+} from "../../../../runtime/node/diagnostics/foreign-cluster-manager.ts";
+
+function resource(id: string, agent: string, parameters: Readonly<Record<string, string>> = {}): string {
+  const [kind = "", provider = "", type = ""] = agent.split(":");
+  const pairs = Object.entries(parameters).map(
+    ([name, value]) => `<nvpair id="${id}-${name}" name="${name}" value="${value}"/>`,
+  );
+  return `<primitive id="${id}" class="${kind}" provider="${provider}" type="${type}"><instance_attributes id="${id}-i">${pairs.join("")}</instance_attributes></primitive>`;
+}
+
+const cib = (...resources: readonly string[]): string =>
+  `<cib><configuration><resources><group id="g">${resources.join("")}</group></resources></configuration><status/></cib>`;
+
+const DISKS: Readonly<Record<string, string>> = { "/dev/disk/by-uuid/1111": "/dev/dm-1", "/dev/vg/data": "/dev/dm-1" };
+
+function machine(running: string | undefined, files: Readonly<Record<string, string>> = {}): RivalLook {
+  return {
+    *processOf(name) {
+      yield* [];
+      return name === running ? 12 : undefined;
+    },
+    read: (path) => files[path] ?? "",
+    resolve: (path) => DISKS[path] ?? path,
+  };
+}
+
+const PACEMAKER_FILE = "/var/lib/pacemaker/cib/cib.xml";
+const OURS = parseXml(
+  cib(
+    resource("address", "ocf:systole:ip-address", { address: "192.0.2.1/24", device: "eth0" }),
+    resource("power", "stonith::fence_x", { port: "1" }),
+    resource("test", "ocf:heartbeat:Dummy"),
+    resource("db", "ocf:heartbeat:mysql", { datadir: "/srv", user: "m" }),
+  ),
+);
+
+test("nothing is said without another cluster manager, or when its files alone are there", () => {
+  assert.equal(
+    refuseRival(OURS, machine(undefined, { [PACEMAKER_FILE]: cib(resource("x", "ocf:heartbeat:Dummy")) })),
+    undefined,
+  );
+  assert.deepEqual(rivalProblems(OURS, machine("heartbeat", { "/etc/ha.d/haresources": "# nothing\n" })), []);
+});
+
+test("Pacemaker with other resources, or without any, is a warning", () => {
+  const others = cib(
+    resource("address", "ocf:heartbeat:IPaddr2", { ip: "192.0.2.2" }),
+    resource("power", "stonith::fence_x", { port: "1" }),
+    resource("other", "ocf:heartbeat:Dummy"),
+    resource("db", "ocf:heartbeat:mysql", { datadir: "/srv2", user: "m" }),
+  );
+  for (const text of [others, "", "<broken", "<cib/>"]) {
+    const look = machine("pacemakerd", { [PACEMAKER_FILE]: text });
+    assert.match(refuseRival(OURS, look) ?? "", /^Pacemaker \(process 12\) runs services on this machine, too\./);
+    assert.equal(rivalProblems(OURS, look)[0]?.severity, "warning");
+  }
+});
+
+test("Pacemaker with the same address or service is refused, whatever the ids and agents are called", () => {
+  const same = cib(
+    resource("vip", "ocf:heartbeat:IPaddr2", { ip: "192.0.2.1", cidr_netmask: "24" }),
+    resource("mysql", "ocf:heartbeat:mysql", { user: "m", datadir: "/srv" }),
+  );
+  const look = machine("pacemakerd", { [PACEMAKER_FILE]: same });
+  assert.throws(() => refuseRival(OURS, look), {
+    code: "other-cluster",
+    message: /the resources address, db, too.*Stop it on all nodes/,
+  });
+  assert.equal(rivalProblems(OURS, look)[0]?.severity, "error");
+  const [configuration] = OURS.children;
+  assert.ok(configuration);
+  assert.equal(rivalProblems(configuration, look)[0]?.severity, "error", 'as it comes from "systole cib apply"');
+});
+
+test("Heartbeat with services of its own is a warning", () => {
+  const look = machine("heartbeat", { "/etc/ha.d/haresources": "n1 192.0.2.2\n" });
+  assert.match(refuseRival(OURS, look) ?? "", /^Heartbeat \(process 12\) runs services/);
+});
+
+/** Resources of Systole that Pacemaker has, too. */
+function sharedBetween(ours: string, theirs: string): string {
+  try {
+    refuseRival(parseXml(ours), machine("pacemakerd", { [PACEMAKER_FILE]: theirs }));
+    return "";
+  } catch (error) {
+    return /has the resources? (.*), too/.exec(String(error))?.[1] ?? String(error);
+  }
+}
+
+function mounted(device: string, directory = "/srv"): string {
+  return cib(resource("disk", "ocf:heartbeat:Filesystem", { device, directory }));
+}
+
+test("Heartbeat with the same address, disk or service is refused", () => {
+  const ours = parseXml(
+    cib(
+      resource("address", "ocf:systole:ip-address", { address: "192.0.2.1/24" }),
+      resource("disk", "ocf:systole:filesystem", { device: "/dev/vg/data", directory: "/srv" }),
+      resource("mail", "systemd::postfix"),
+    ),
+  );
+  const haresources = "n1 192.0.2.1/24/eth0 \\\n  Filesystem::/dev/dm-1::/srv::ext4 postfix # mail\n";
+  assert.throws(() => refuseRival(ours, machine("heartbeat", { "/etc/ha.d/haresources": haresources })), {
+    message: /Heartbeat \(process 12\) runs on this machine and has the resources address, disk, mail, too/,
+  });
+});
+
+test("different things that look alike do not keep a node from starting", () => {
+  assert.equal(sharedBetween(mounted("-U 1111"), mounted("-U 2222")), "");
+  assert.equal(sharedBetween(mounted("nas:/export/1", "/a"), mounted("nas:/export/2", "/b")), "");
+  assert.equal(sharedBetween(mounted("tmpfs", "/a"), mounted("tmpfs", "/b")), "");
+  const ping = cib(resource("ping", "ocf:pacemaker:ping", { host_list: "192.0.2.254" }));
+  assert.equal(sharedBetween(ping, ping), "");
+});
+
+test("one thing under two names is found: a disk, a mount, a service, an address from a template", () => {
+  assert.equal(sharedBetween(mounted("/dev/vg/data"), mounted("UUID=1111")), "disk");
+  assert.equal(sharedBetween(mounted("nas:/export/1"), mounted("nas:/export/2")), "disk");
+  const unit = cib(resource("mail", "ocf:systole:systemd-unit", { unit: "postfix.service" }));
+  assert.equal(sharedBetween(unit, cib(resource("x", "systemd::postfix"))), "mail");
+  const template =
+    '<template id="t" class="ocf" provider="heartbeat" type="IPaddr2"/><primitive id="vip" template="t"><instance_attributes id="i"><nvpair id="p" name="ip" value="192.0.2.1"/></instance_attributes></primitive>';
+  const address = cib(resource("address", "ocf:systole:ip-address", { address: "192.0.2.7/24 192.0.2.1/24" }));
+  assert.equal(sharedBetween(address, cib(template).replace(/<.?group[^>]*>/g, "")), "address");
+});
+
+test("a process counts for every user that looks, but not in a container, and not when it has ended", () => {
+  assert.ok(runsHere("Name:\tpacemakerd\nState:\tS (sleeping)\nNSpid:\t812\n"));
+  assert.ok(runsHere("Name:\tpacemakerd\nState:\tS (sleeping)\n"));
+  assert.ok(!runsHere("Name:\tpacemakerd\nState:\tS (sleeping)\nNSpid:\t812\t7\n"));
+  assert.ok(!runsHere("Name:\tpacemakerd\nState:\tZ (zombie)\nNSpid:\t812\n"));
+  assert.ok(!runsHere(""));
+});
+
+test("a Pacemaker that starts after the node is told of once, and again when it comes back", (t) => {
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  const told: string[] = [];
+  let running: string | undefined;
+  const files = { [PACEMAKER_FILE]: cib(resource("vip", "ocf:heartbeat:IPaddr2", { ip: "192.0.2.1" })) };
+  const look: RivalLook = { ...machine(undefined, files), processOf: (name) => machine(running).processOf(name) };
+  const end = watchRivals(
+    () => OURS,
+    (level, text) => told.push(`${level} ${text}`),
+    look,
+  );
+  t.mock.timers.tick(60_000);
+  assert.deepEqual(told, []);
+  running = "pacemakerd";
+  t.mock.timers.tick(90_000);
+  assert.equal(told.length, 1);
+  assert.match(
+    String(told),
+    /^error Pacemaker \(process 12\) runs on this machine and has the resource address, too\./,
+  );
+  running = undefined;
+  t.mock.timers.tick(30_000);
+  running = "pacemakerd";
+  t.mock.timers.tick(30_000);
+  assert.equal(told.length, 2);
+  end();
+});

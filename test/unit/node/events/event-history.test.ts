@@ -1,0 +1,161 @@
+// Events that are written down, found again, and gathered from all members.
+
+import assert from "node:assert/strict";
+import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { mock, type TestContext, test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import { element } from "../../../../runtime/kernel/cib/element.ts";
+import { EventHistory } from "../../../../runtime/node/events/event-history.ts";
+import { PlanCauses } from "../../../../runtime/node/planner/causes.ts";
+import { EventExchange } from "../../../../runtime/node/rpc/events.ts";
+import { createMessageCodec } from "../../../../runtime/protocol/codec-message.ts";
+import type { EventQuestion } from "../../../../runtime/protocol/peer/events.ts";
+import type { ClusterEvent } from "../../../../runtime/services/messages.ts";
+
+const ALL: EventQuestion = { sinceEpochMs: 0, untilEpochMs: 10 ** 9, limit: 100 };
+
+function event(epochMs: number, text: string, more: Partial<ClusterEvent> = {}): ClusterEvent {
+  return { epochMs, kind: "operation", code: "stop", text, severity: "info", ...more };
+}
+
+function folder(t: TestContext): string {
+  const path = mkdtempSync(join(tmpdir(), "systole-events-"));
+  t.after(() => rmSync(path, { recursive: true, force: true }));
+  return path;
+}
+
+/** Writing happens behind the node's back. */
+async function written(path: string, lines: number): Promise<void> {
+  const count = () => {
+    try {
+      return readFileSync(join(path, "events.jsonl"), "utf8").split("\n").length - 1;
+    } catch {
+      return 0;
+    }
+  };
+  while (count() < lines) await turn();
+}
+
+test("events are found by time, resource and node, over a restart and between damaged lines", async (t) => {
+  const path = folder(t);
+  const first = new EventHistory(path);
+  first.add(event(1_000, "web stops", { resource: "web", node: "n1" }));
+  first.add(event(2_000, "database stops", { resource: "database:1", node: "n2" }));
+  await written(path, 2);
+  first.close();
+  appendFileSync(join(path, "events.jsonl"), '{"epochMs":3\n{"epochMs":"soon"}\n');
+  const second = new EventHistory(path);
+  t.after(() => second.close());
+  second.add(event(4_000, "web starts", { resource: "web", node: "n2" }));
+  await written(path, 5);
+  const texts = async (more: Partial<EventQuestion>) =>
+    (await second.find({ ...ALL, ...more }, String)).map(({ text }) => text);
+  assert.deepEqual(await texts({}), ["web stops", "database stops", "web starts"]);
+  assert.deepEqual(await texts({ resources: ["database"] }), ["database stops"]);
+  assert.deepEqual(await texts({ node: "n2", sinceEpochMs: 2_001 }), ["web starts"]);
+  assert.deepEqual(await texts({ untilEpochMs: 1_500 }), ["web stops"]);
+  assert.deepEqual(await texts({ text: "WEB st", untilEpochMs: 3_999 }), ["web stops"]);
+  assert.deepEqual(await texts({ limit: 1 }), ["web starts"]);
+});
+
+test("the files are of bounded size, and the older one is read as well", async (t) => {
+  const path = folder(t);
+  const history = new EventHistory(path, 1_000);
+  t.after(() => history.close());
+  const texts: string[] = [];
+  for (let at = 1; at <= 30; at += 1) {
+    history.add(event(at, `event ${at}`));
+    texts.push(`event ${at}`);
+    // Each is on disk before the next, so that the files are the same in every run.
+    while ((await history.find(ALL, String)).at(-1)?.epochMs !== at) await turn();
+  }
+  const sizes = readdirSync(path).map((name) => readFileSync(join(path, name)).length);
+  assert.equal(sizes.length, 2);
+  assert.ok(Math.max(...sizes) < 1_200, `${sizes}`);
+  const found = (await history.find(ALL, String)).map(({ text }) => text);
+  assert.ok(found.length > 8);
+  assert.deepEqual(found, texts.slice(-found.length));
+});
+
+test("a folder without a history has no events", async (t) => {
+  const history = new EventHistory(folder(t));
+  t.after(() => history.close());
+  assert.deepEqual(await history.find(ALL, String), []);
+});
+
+test("all members are asked, what several say is told once, and who is silent is named", async (t) => {
+  mock.timers.enable({ apis: ["setTimeout"] });
+  t.after(() => mock.timers.reset());
+  const codec = createMessageCodec();
+  const seen = [
+    [event(5, "members are n1, n2"), event(9, "web stops")],
+    [event(1, "n2 says hello"), event(6, "members are n1, n2")],
+    [event(2, "never heard")],
+  ];
+  const exchanges: EventExchange[] = seen.map(
+    (own, at) =>
+      new EventExchange({
+        peers: () => [1, 2, 3].filter((id) => id !== at + 1),
+        find: () => Promise.resolve(own),
+        send: (to, message) => {
+          const [decoded] = codec.decodeAll(codec.encode(message));
+          assert.ok(decoded !== undefined && "value" in decoded, JSON.stringify(decoded));
+          const heard = decoded.value;
+          assert.ok(heard.type === "events-wanted" || heard.type === "events-given");
+          if (to !== 3) queueMicrotask(() => void exchanges[to - 1]?.hear(at + 1, heard));
+        },
+      }),
+  );
+  const asked = exchanges[0]?.ask(ALL);
+  for (let turns = 0; turns < 20; turns += 1) await Promise.resolve();
+  mock.timers.tick(5_000);
+  const answer = await asked;
+  assert.deepEqual(
+    answer?.events.map(({ text }) => text),
+    ["n2 says hello", "members are n1, n2", "web stops"],
+  );
+  assert.deepEqual(answer?.silent, [3]);
+});
+
+test("the reasons of a plan are told a moment later, with the time of the plan; of too many plans the latest", async (t) => {
+  mock.timers.enable({ apis: ["setTimeout"] });
+  t.after(() => mock.timers.reset());
+  const told: ClusterEvent[] = [];
+  const causes = new PlanCauses({
+    planner: { explain: async (_, seconds) => [{ text: `because ${seconds}`, resource: "web" }] },
+    tell: (one) => told.push(one),
+    onBug: assert.ifError,
+  });
+  for (let epochMs = 1_000; epochMs <= 12_000; epochMs += 1_000)
+    causes.add({ type: "disturbing-plan", cib: element("cib"), epochMs });
+  assert.equal(told.length, 0);
+  for (let seconds = 0; seconds < 20; seconds += 1) {
+    mock.timers.tick(1_000);
+    await new Promise(setImmediate);
+  }
+  assert.equal(told.length, 10);
+  assert.deepEqual(told[0], {
+    ...{ epochMs: 3_000, kind: "transition", code: "because", text: "because 3", severity: "info", resource: "web" },
+  });
+  causes.add({ type: "disturbing-plan", cib: element("cib"), epochMs: 13 });
+  causes.stop();
+  mock.timers.tick(2_000);
+  await new Promise(setImmediate);
+  assert.equal(told.length, 10);
+});
+
+test("what is told while a node closes is no error", async (t) => {
+  const path = folder(t);
+  const history = new EventHistory(path);
+  history.add(event(1, "one"));
+  history.close();
+  await written(path, 1);
+  await turn();
+  history.add(event(2, "two"));
+  assert.deepEqual(
+    (await history.find(ALL, String)).map(({ text }) => text),
+    ["one"],
+  );
+});

@@ -1,0 +1,113 @@
+// Reading the power of the other nodes: through every device that may be used, one after the other, and switching nothing.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
+import { PowerLook } from "../../../../runtime/node/fencing/power-check.ts";
+import { PowerExchange, type PowerExchangeOptions } from "../../../../runtime/node/rpc/power-status.ts";
+import type { PowerMessage, PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
+import type { DeviceCall } from "../../../../runtime/services/calls.ts";
+
+const device = (id: string, map: string): string =>
+  `<primitive id="${id}" class="stonith" type="systole:dummy"><instance_attributes id="${id}-i"><nvpair id="${id}-m" name="pcmk_host_map" value="${map}"/></instance_attributes></primitive>`;
+
+const CIB = parseXml(
+  `<cib><configuration><nodes/><resources>${device("all", "n1:1;n2:2;n3:3")}${device("banned", "n1:1;n3:3")}${device("two", "n2:7")}</resources>
+<constraints><rsc_location id="b" rsc="banned" node="n2" score="-INFINITY"/></constraints></configuration></cib>`,
+);
+
+test("each other node is read through what may be used for it, one call at a time, beginning behind the own", async () => {
+  const calls: DeviceCall[] = [];
+  let underWay = 0;
+  const look = new PowerLook({
+    self: "n2",
+    nodes: () => ["n1", "n2", "n3"],
+    cib: () => CIB,
+    async call(call) {
+      underWay += 1;
+      assert.equal(underWay, 1);
+      calls.push(call);
+      await Promise.resolve();
+      underWay -= 1;
+      if (call.verb === "identity") return { outcome: "identity", hostName: "three" };
+      return call.target === "3" ? { outcome: "power", power: "off" } : { outcome: "timeout", reason: "too\nlate" };
+    },
+  });
+  const [first, second] = await Promise.all([look.read(), look.read()]);
+  assert.equal(first, second, "who asks meanwhile gets the same");
+  const about = { device: "all", type: "systole:dummy" };
+  assert.deepEqual(
+    first.map(({ tookMs, ...said }) => said),
+    [
+      { ...about, node: "n3", power: "off", machine: { hostName: "three" } },
+      { ...about, node: "n1", problem: "too late" },
+    ],
+  );
+  assert.deepEqual(
+    calls.map(({ id, verb, target }) => [id, verb, target]),
+    [
+      [-1, "power", "3"],
+      [-2, "identity", "3"],
+      [-3, "power", "1"],
+    ],
+  );
+  assert.notEqual(await look.read(), first, "a later look is a new one");
+});
+
+test("who is asked asks the others, and tells who did not answer by an absent reading", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const sent: [number, PowerMessage][] = [];
+  const reading = (node: string): PowerReading => ({
+    node,
+    device: "all",
+    type: "systole:dummy",
+    power: "on",
+    tookMs: 1,
+  });
+  let readings: readonly PowerReading[] = [reading("n1")];
+  const options: PowerExchangeOptions = {
+    self: 2,
+    send: (to, message) => void sent.push([to, message]),
+    machine: { hostName: "two" },
+    peers: () => [3, 1],
+    read: async () => readings,
+  };
+  const exchange = new PowerExchange(options);
+  const views = exchange.ask();
+  const [, asked] = sent.find(([to]) => to === 1) ?? [];
+  assert.ok(asked?.type === "powers-wanted");
+  const { request } = asked;
+  const known = [{ node: "n3", device: "all", machine: { uuid: "three" } }];
+  await exchange.hear(1, { type: "machines-given", request, self: { hostName: "one" }, known });
+  await exchange.hear(1, { type: "powers-given", request, readings: [reading("n3")] });
+  t.mock.timers.tick(60_000);
+  assert.deepEqual(await views, [
+    { from: 1, readings: [{ ...reading("n3"), machine: { uuid: "three" } }], self: { hostName: "one" } },
+    { from: 2, readings: [reading("n1")], self: { hostName: "two" } },
+    { from: 3, readings: undefined, self: {} },
+  ]);
+  const later = exchange.ask();
+  const last = sent.findLast(([to]) => to === 1)?.[1];
+  assert.ok(last?.type === "powers-wanted");
+  await exchange.hear(1, { type: "powers-given", request: last.request, readings: [] });
+  t.mock.timers.tick(60_000);
+  assert.deepEqual(
+    (await later)[0],
+    { from: 1, readings: [], self: {} },
+    "a node of an earlier build tells no machines",
+  );
+  readings = [{ ...reading("n1"), machine: { uuid: "one" } }];
+  await exchange.hear(3, { type: "powers-wanted", request: 9 });
+  assert.deepEqual(sent.slice(-2), [
+    [
+      3,
+      {
+        type: "machines-given",
+        request: 9,
+        self: { hostName: "two" },
+        known: [{ node: "n1", device: "all", machine: { uuid: "one" } }],
+      },
+    ],
+    [3, { type: "powers-given", request: 9, readings: [reading("n1")] }],
+  ]);
+});

@@ -1,0 +1,99 @@
+// Reading the power of the others now and then: a device that has stopped working is a problem before it is needed.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PowerWatch } from "../../../../runtime/node/fencing/power-monitor.ts";
+import type { PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
+
+const reading = (node: string, said: Partial<PowerReading>): PowerReading => ({
+  ...{ node, device: "power", type: "systole:dummy", tookMs: 1 },
+  ...said,
+});
+
+test("what cannot be read is told once, and again when it can; meanwhile it is a problem", async () => {
+  const waits: number[] = [];
+  const told: string[] = [];
+  let readings: readonly PowerReading[] = [];
+  let isNeeded = true;
+  let wake = () => {};
+  const watch = new PowerWatch({
+    self: "n1",
+    timers: {
+      after(delayMs, call) {
+        waits.push(delayMs);
+        wake = call;
+        return () => {};
+      },
+    },
+    isNeeded: () => isNeeded,
+    isOn: (name) => name === "n2",
+    isOwn: ({ uuid }) => uuid === "one",
+    read: async () => readings,
+    tell: ({ code, text, severity }) => told.push(`${severity} ${code}: ${text}`),
+  });
+  const look = async (found: readonly PowerReading[]): Promise<string[]> => {
+    readings = found;
+    wake();
+    await new Promise((resolve) => setImmediate(resolve));
+    return told.splice(0);
+  };
+  watch.start();
+  assert.deepEqual(await look([reading("n2", { power: "on" }), reading("n3", { power: "off" })]), []);
+  assert.deepEqual(watch.problems, []);
+  const lost = ["n2", "n3"].map((node) => reading(node, { problem: "It does not answer." }));
+  assert.deepEqual(await look(lost), [
+    "warning fence-device-fails: power does not work for n2 from n1: It does not answer.",
+    "warning fence-device-fails: power does not work for n3 from n1: It does not answer.",
+  ]);
+  assert.deepEqual(await look([reading("n2", { power: "unknown" }), ...lost.slice(1)]), []);
+  assert.deepEqual(await look(lost), []);
+  assert.deepEqual(watch.problems, [
+    "The fence device power does not work from n1: It does not answer. If n2 or n3 fails now, it may stay UNCLEAN.",
+  ]);
+  assert.deepEqual(await look([reading("n2", { power: "on" }), ...lost.slice(1)]), [
+    "info fence-device-works: power reads the power of n2 from n1 again.",
+  ]);
+  assert.match((await look([reading("n2", { power: "off" })]))[0] ?? "", /says that a node is off that is here/);
+  const [mixedUp] = await look([reading("n2", { power: "on", machine: { uuid: "one" } })]);
+  assert.equal(mixedUp, undefined, "it had trouble before");
+  assert.match(watch.problems[0] ?? "", /it would switch off n1, not n2\. Correct its pcmk_host_map/);
+  isNeeded = false;
+  assert.deepEqual(await look(lost), [], "nobody is fenced from here");
+  assert.deepEqual(watch.problems, []);
+  assert.deepEqual(waits, [60_000, 600_000, ...Array(6).fill(60_000), 600_000]);
+});
+
+test("a call that works has a failing device read again at once, but not after each call", async () => {
+  let timer = { delayMs: 0, call: () => {} };
+  let said: Partial<PowerReading> = { problem: "It does not answer." };
+  const watch = new PowerWatch({
+    ...{ self: "n1", isNeeded: () => true, isOn: () => true, isOwn: () => false, tell: () => {} },
+    timers: {
+      after(delayMs, call) {
+        timer = { delayMs, call };
+        return () => {};
+      },
+    },
+    read: async () => [reading("n2", said)],
+  });
+  const fire = async (): Promise<void> => {
+    timer.call();
+    await new Promise((resolve) => setImmediate(resolve));
+  };
+  watch.start();
+  await fire();
+  watch.called("other", "done");
+  watch.called("power", "timeout");
+  assert.equal(timer.delayMs, 60_000);
+  watch.called("power", "done");
+  assert.equal(timer.delayMs, 0);
+  await fire();
+  watch.called("power", "done");
+  assert.deepEqual([timer.delayMs, watch.problems.length], [60_000, 1], "only a reading ends the warning");
+  await fire();
+  said = { power: "on" };
+  watch.called("power", "power");
+  assert.equal(timer.delayMs, 0);
+  await fire();
+  assert.deepEqual(watch.problems, []);
+});

@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { sendReset } from "../../../../runtime/node/fencing/sbd-disk.ts";
+import { SlotWatch } from "../../../../runtime/node/fencing/sbd-monitor.ts";
+import { eventually } from "../../../eventually.ts";
+
+const SECTOR = 512;
+
+/** A disk in the format of sbd. `reset`: the node whose slot has a reset that names no incarnation, as `sbd message` writes it. */
+function image(nodes: readonly string[], reset?: string): Buffer {
+  const disk = Buffer.alloc(SECTOR * 32);
+  disk.write("SBD_SBD_\x02\x08", "latin1");
+  disk.writeUInt32BE(SECTOR, 12);
+  for (const [slot, node] of nodes.entries()) {
+    disk.write(`\x01${node}`, SECTOR * (1 + 2 * slot));
+    if (node === reset) disk.write("\x02admin", SECTOR * (2 + 2 * slot));
+  }
+  return disk;
+}
+
+const NODES = ["n1", "n2", "n3", "n4", "n5"];
+/** The header can be read, the slot of n5 cannot. */
+const BROKEN = image(NODES).subarray(0, SECTOR * 8);
+
+function watching(t: TestContext, content: Buffer) {
+  const directory = mkdtempSync(join(tmpdir(), "systole-slots-"));
+  const path = join(directory, "disk");
+  writeFileSync(path, content);
+  const readings: boolean[] = [];
+  const problems: string[] = [];
+  const watch = new SlotWatch({
+    path,
+    node: "n5",
+    incarnation: 2,
+    intervalMs: 5,
+    onReading: ({ isDoomed }) => readings.push(isDoomed),
+    onProblem: (text) => problems.push(text),
+  });
+  t.after(() => {
+    watch.stop();
+    rmSync(directory, { recursive: true });
+  });
+  const reads = async (): Promise<void> => {
+    const count = readings.length;
+    await eventually(() => readings.length > count + 1, "two more readings");
+  };
+  return { path, readings, problems, reads };
+}
+
+test("a disk that fails while the node looks for its slot: afterwards the node obeys its own reset, and no other", async (t) => {
+  const { path, readings, problems, reads } = watching(t, BROKEN);
+  await eventually(() => problems.length > 0, "the failure");
+  writeFileSync(path, image(NODES));
+  await reads();
+  assert.equal(await sendReset({ disk: path, node: "n1", incarnation: 2 }, "n2"), undefined);
+  await reads();
+  assert.ok(!readings.includes(true));
+  assert.equal(await sendReset({ disk: path, node: "n5", incarnation: 2 }, "n2"), undefined);
+  await reads();
+  assert.equal(readings.at(-1), true);
+});
+
+test("when the slots are allocated differently, the node follows its own", async (t) => {
+  const { path, readings, reads } = watching(t, image(NODES));
+  await reads();
+  writeFileSync(path, image(NODES.toReversed(), "n5"), { flag: "r+" });
+  await reads();
+  assert.equal(readings.at(-1), true);
+});
+
+test("an old reset is cleared at the start, but not one that was written during a failure of the disk", async (t) => {
+  const { path, readings, problems, reads } = watching(t, image(NODES, "n5"));
+  await reads();
+  assert.ok(!readings.includes(true));
+  writeFileSync(path, BROKEN);
+  await eventually(() => problems.length > 0, "the failure");
+  writeFileSync(path, image(NODES, "n5"));
+  await reads();
+  assert.equal(readings.at(-1), true);
+});

@@ -1,0 +1,95 @@
+// What systemd is told of a node, and when: each thing once, again when it did not arrive, and a sign of life only from a node that lives.
+
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type { Standing } from "../../../runtime/kernel/messages.ts";
+import { EventLog } from "../../../runtime/node/events/event-log.ts";
+import { ServiceReport, statusLine } from "../../../runtime/node/systemd-status.ts";
+
+const standing = (members: number, quorate: boolean, primary = quorate): Standing => ({
+  view: {
+    id: { number: 1, proposer: 1 },
+    members: Array.from({ length: members }, (_, index) => ({
+      id: index + 1,
+      incarnation: 1,
+      seniority: 1,
+      primaryNumber: 1,
+      featureLevel: 1,
+    })),
+    departures: [],
+  },
+  ...{ coordinator: 1, quorate, primary, established: true, primaryNumber: 1, votes: members, expectedVotes: 3 },
+  ...{ reason: "", missing: [] },
+});
+
+/** Promises that are settled already have been followed. */
+const settled = () => new Promise((resolve) => setImmediate(resolve));
+
+function begin(t: TestContext, watchdogMs?: number) {
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  const told: string[] = [];
+  const world = { standing: standing(3, true), stopping: false, events: new EventLog(), arrives: true, pulse: true };
+  const report = new ServiceReport({
+    manager: {
+      watchdogMs,
+      tell: async (lines) => {
+        if (world.arrives) told.push(lines.join(" "));
+        return world.arrives;
+      },
+    },
+    host: world,
+    configuredNodes: [1, 2, 3],
+    pulseAnswers: async () => world.pulse,
+    givenUpMs: 4_000,
+  });
+  t.after(() => report.close());
+  const since = async (): Promise<string[]> => {
+    await settled();
+    return told.splice(0);
+  };
+  const turn = (ms: number) => t.mock.timers.tick(ms);
+  return { world, report, since, turn };
+}
+
+test("each state is told once, and again when it did not arrive", async (t) => {
+  const { world, report, since, turn } = begin(t);
+  assert.deepEqual(await since(), ["READY=1 STATUS=member, 3 of 3 nodes, quorum"]);
+  world.events.changed();
+  turn(60_000);
+  assert.deepEqual(await since(), []);
+  world.standing = standing(1, false);
+  world.arrives = false;
+  world.events.changed();
+  assert.deepEqual(await since(), []);
+  world.arrives = true;
+  turn(5_000);
+  assert.deepEqual(await since(), ["READY=1 STATUS=member, 1 of 3 nodes, no quorum"]);
+  report.reloaded();
+  const [reloading, ready] = await since();
+  assert.match(reloading ?? "", /^RELOADING=1 MONOTONIC_USEC=\d+$/);
+  assert.match(ready ?? "", /^READY=1/);
+  world.stopping = true;
+  world.events.changed();
+  assert.match((await since()).join(), /^STOPPING=1 STATUS=stopping/);
+});
+
+test("signs of life come only while the pulse answers, and the limit is longer than the cluster waits", async (t) => {
+  const { world, since, turn } = begin(t, 1_000);
+  assert.equal((await since())[0], "WATCHDOG_USEC=8000000");
+  turn(2_000);
+  assert.deepEqual(await since(), ["WATCHDOG=1"]);
+  world.pulse = false;
+  turn(2_000);
+  assert.deepEqual(await since(), []);
+});
+
+test("a longer limit stays", async (t) => {
+  const { since } = begin(t, 60_000);
+  assert.deepEqual(await since(), ["READY=1 STATUS=member, 3 of 3 nodes, quorum"]);
+});
+
+test("the line says how the node is", () => {
+  const line = (of: Standing | undefined) => statusLine({ standing: of, stopping: false }, 3);
+  assert.equal(line(undefined), "joining the cluster");
+  assert.equal(line(standing(2, true, false)), "member, 2 of 3 nodes, quorum, joining");
+});

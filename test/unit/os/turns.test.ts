@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { eachInSteps, ITEMS_A_STEP } from "../../../runtime/model/steps.ts";
+import { inTurns, LONGEST_TURN_MS, TURN_MS } from "../../../runtime/os/turns.ts";
+
+test("long work lets other work come in between when it has had its turn, and not before", async () => {
+  const done: number[] = [];
+  const items = Array.from({ length: 5 * ITEMS_A_STEP }, (_, at) => at);
+  const other = new Promise((resolve) => setImmediate(() => resolve(done.length)));
+  const steps = eachInSteps(items, (item) => done.push(item));
+  await inTurns(steps, () => (done.length / ITEMS_A_STEP) * (TURN_MS / 2));
+  assert.equal(await other, 2 * ITEMS_A_STEP);
+  assert.deepEqual(done, items);
+});
+
+test("on a busy thread it gets as much time as the others, within a bound", async () => {
+  let nowMs = 0;
+  let ownMs = 0;
+  const turnsMs: number[] = [];
+  const othersMs = [25, 1_000, 0, 0];
+  function* work() {
+    while (othersMs.length > 0) {
+      if (ownMs === 0) setImmediate(other);
+      nowMs += 1;
+      ownMs += 1;
+      yield;
+    }
+  }
+  function other() {
+    turnsMs.push(ownMs);
+    ownMs = 0;
+    nowMs += othersMs.shift() ?? 0;
+  }
+  await inTurns(work(), () => nowMs);
+  assert.deepEqual(turnsMs, [TURN_MS, 25, LONGEST_TURN_MS, TURN_MS]);
+});

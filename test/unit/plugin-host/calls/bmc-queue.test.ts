@@ -1,0 +1,123 @@
+// Calls take turns at a BMC, and the more urgent one goes first.
+
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { ABORT_GRACE_MS, BmcQueue, SKIPPED, type Urgency } from "../../../../runtime/plugin-host/calls/bmc-queue.ts";
+import { Lifetime } from "../../../../runtime/plugin-host/lifetime.ts";
+
+const TIMEOUT_MS = 20_000;
+
+class Bench {
+  readonly queue = new BmcQueue();
+  /** By name: how to end the work that runs now. */
+  readonly #running = new Map<string, () => void>();
+  readonly results = new Map<string, unknown>();
+  readonly #t: TestContext;
+
+  constructor(t: TestContext) {
+    t.mock.timers.enable({ apis: ["setTimeout"] });
+    this.#t = t;
+  }
+
+  call(name: string, urgency: Urgency, bmcs = ["a"], obeysAbort = true): Lifetime {
+    const lifetime = new Lifetime();
+    const work = (attempt: Lifetime) =>
+      new Promise<string>((resolve) => {
+        const end = (result: string) => {
+          if (this.#running.get(name) === finish) this.#running.delete(name);
+          resolve(result);
+        };
+        const finish = () => end("done");
+        this.#running.set(name, finish);
+        if (obeysAbort) attempt.onEnd(() => end("aborted"));
+      });
+    this.queue.run({ bmcs, urgency, timeoutMs: TIMEOUT_MS, lifetime }, work).then(
+      (result) => this.results.set(name, result),
+      () => this.results.set(name, "rejected"),
+    );
+    return lifetime;
+  }
+
+  finish(name: string): void {
+    this.#running.get(name)?.();
+  }
+
+  /** What runs after so much time. */
+  async running(afterMs = 0): Promise<string[]> {
+    await new Promise(setImmediate);
+    this.#t.mock.timers.tick(afterMs);
+    await new Promise(setImmediate);
+    return [...this.#running.keys()].sort();
+  }
+}
+
+test("one call at a time for each BMC, in the order of arrival", async (t) => {
+  const bench = new Bench(t);
+  bench.call("first", "fence");
+  bench.call("second", "fence");
+  bench.call("third", "fence");
+  bench.call("other", "fence", ["b"]);
+  assert.deepEqual(await bench.running(), ["first", "other"]);
+  bench.finish("first");
+  assert.deepEqual(await bench.running(), ["other", "second"]);
+});
+
+for (const urgency of ["monitor", "power-on"] as const) {
+  test(`a fence aborts a running ${urgency}, which runs again afterwards and does not fail`, async (t) => {
+    const bench = new Bench(t);
+    bench.call("slow", urgency, ["a", "b"]);
+    assert.deepEqual(await bench.running(), ["slow"]);
+    bench.call("off", "fence");
+    assert.deepEqual(await bench.running(), ["off"]);
+    bench.finish("off");
+    assert.deepEqual(await bench.running(), ["slow"]);
+    bench.finish("slow");
+    await bench.running();
+    assert.equal(bench.results.get("slow"), "done");
+  });
+}
+
+test("a monitor that ignores the abort delays a fence by the grace time only", async (t) => {
+  const bench = new Bench(t);
+  bench.call("deaf", "monitor", ["a"], false);
+  await bench.running();
+  bench.call("off", "fence");
+  assert.deepEqual(await bench.running(ABORT_GRACE_MS - 1), ["deaf"]);
+  assert.deepEqual(await bench.running(1), ["deaf", "off"]);
+});
+
+test("a monitor that lost time to others is skipped before its timeout; one that hangs by itself is not", async (t) => {
+  const bench = new Bench(t);
+  bench.call("off", "fence");
+  bench.call("waiting", "monitor");
+  bench.call("hanging", "monitor", ["b"]);
+  assert.deepEqual(await bench.running(TIMEOUT_MS - 1), ["hanging", "off"]);
+  assert.deepEqual([...bench.results], [["waiting", SKIPPED]]);
+});
+
+test("a reservation aborts monitors and keeps them off until it is lifted or over; fences pass", async (t) => {
+  const bench = new Bench(t);
+  bench.call("monitor", "monitor");
+  await bench.running();
+  bench.queue.reserve([{ bmcs: ["a"], forMs: 5_000 }]);
+  assert.deepEqual(await bench.running(), []);
+  bench.queue.reserve([]);
+  assert.deepEqual(await bench.running(), ["monitor"]);
+  bench.queue.reserve([{ bmcs: ["a"], forMs: 5_000 }]);
+  bench.call("off", "fence");
+  assert.deepEqual(await bench.running(), ["off"]);
+  bench.finish("off");
+  assert.deepEqual(await bench.running(4_999), []);
+  assert.deepEqual(await bench.running(1), ["monitor"]);
+});
+
+test("a call that ends while it waits never runs", async (t) => {
+  const bench = new Bench(t);
+  bench.call("off", "fence");
+  bench.call("on", "power-on").end(new Error("cancelled"));
+  bench.finish("off");
+  await bench.running();
+  bench.finish("off");
+  assert.deepEqual(await bench.running(), []);
+  assert.equal(bench.results.get("on"), "rejected");
+});

@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { createCalls } from "../../../../runtime/plugin-host/calls/calls.ts";
+import { devicePlan } from "../../../../runtime/plugin-host/calls/devices.ts";
+
+test("behind eight hung calls, the next one of that resource waits; one that is given up meanwhile never begins", async (t) => {
+  const calls = createCalls(() => undefined);
+  t.after(() => calls.close(0));
+  const begun = new Map<number, () => void>();
+  const make = async (id: number, name: string): Promise<void> => {
+    const call = { id, verb: "check", timeoutMs: 600_000, device: { id: name, type: "x", parameters: {} } } as const;
+    const plan = devicePlan(call, () => new Promise((resolve) => begun.set(id, () => resolve({ outcome: "done" }))));
+    void calls.make("fence-device", call, plan);
+    await nextTurn();
+  };
+  for (let id = 1; id <= 9; id += 1) {
+    await make(id, "hangs");
+    calls.abort("fence-device", id, "it is late");
+  }
+  await make(10, "hangs");
+  await make(11, "other");
+  assert.deepEqual([...begun.keys()].slice(7), [8, 11]);
+  begun.get(1)?.();
+  await nextTurn();
+  assert.deepEqual([...begun.keys()].slice(7), [8, 11, 10]);
+});

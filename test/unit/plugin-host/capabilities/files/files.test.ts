@@ -1,0 +1,137 @@
+// Files for plugins: what is granted, and no way around it by links.
+
+import assert from "node:assert/strict";
+import {
+  lchownSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { grantedFiles } from "../../../../../runtime/plugin-host/capabilities/files/files.ts";
+import { checkPath } from "../../../../../runtime/plugin-host/capabilities/files/paths.ts";
+import { createGrants } from "../../../../../runtime/plugin-host/capabilities/grants.ts";
+import { skipIfQuick } from "../../../../runs.ts";
+
+const folder = realpathSync(mkdtempSync(join(tmpdir(), "systole-files-")));
+after(() => rmSync(folder, { recursive: true, force: true }));
+mkdirSync(join(folder, "open"));
+mkdirSync(join(folder, "closed"));
+writeFileSync(join(folder, "closed", "secret"), "secret");
+
+const pattern = [`${folder}/open/**`];
+const files = grantedFiles(createGrants("agents/x", "r", { read: pattern, write: pattern }, {}, () => undefined));
+const inOpen = (name: string): string => join(folder, "open", name);
+
+test("writing, reading, removing", async () => {
+  assert.equal(await files.readText(inOpen("a")), undefined);
+  await files.writeText(inOpen("a"), "text");
+  assert.equal(await files.readText(inOpen("a")), "text");
+  assert.equal(statSync(inOpen("a")).mode & 0o777, 0o600);
+  assert.deepEqual(readdirSync(join(folder, "open")), ["a"]);
+  await files.remove(inOpen("a"));
+  await files.remove(inOpen("a"));
+  assert.equal(await files.readText(inOpen("a")), undefined);
+});
+
+test("what is not granted is denied, in whatever spelling", async () => {
+  for (const path of [join(folder, "closed/secret"), `${folder}/open/../closed/secret`, "/etc/passwd"]) {
+    await assert.rejects(files.readText(path), { code: "permission-denied" }, path);
+    await assert.rejects(files.writeText(path, "x"), { code: "permission-denied" }, path);
+    await assert.rejects(files.remove(path), { code: "permission-denied" }, path);
+  }
+  await assert.rejects(files.readText("relative"), { code: "arguments" });
+  await assert.rejects(files.readText(`${inOpen("a")}\0b`), { code: "arguments" });
+  assert.equal(readFileSync(join(folder, "closed/secret"), "utf8"), "secret");
+});
+
+test("a symbolic link in a granted folder opens nothing else", async () => {
+  symlinkSync(join(folder, "closed"), inOpen("folder"));
+  symlinkSync(join(folder, "closed/secret"), inOpen("link"));
+  await assert.rejects(files.readText(inOpen("folder/secret")), { code: "permission-denied" });
+  await assert.rejects(files.remove(inOpen("folder/secret")), { code: "permission-denied" });
+  await assert.rejects(files.readText(inOpen("link")), { code: "generic" });
+  await files.writeText(inOpen("link"), "mine");
+  assert.equal(readFileSync(join(folder, "closed/secret"), "utf8"), "secret", "the link was replaced, not followed");
+});
+
+test("links in what the operator wrote are followed, as /var/run on every machine; nothing that a star stands for", async () => {
+  for (const one of ["real/app", "real/other"]) mkdirSync(join(folder, one), { recursive: true });
+  symlinkSync("real", join(folder, "written"));
+  symlinkSync("../other", join(folder, "real/app/away"));
+  symlinkSync("app/state", join(folder, "real/alias"));
+  writeFileSync(join(folder, "real/other/secret"), "secret");
+  const permissions = { read: ["{file}", "{directory}/**"], write: ["{file}", "{directory}/**"] };
+  const allowed = (values: Readonly<Record<string, string>>) =>
+    grantedFiles(createGrants("agents/x", "r", permissions, values, () => undefined));
+  for (const file of [
+    `${folder}/written/app/state`,
+    `${folder}//written/./app/../app/state/`,
+    `${folder}/written/alias`,
+  ]) {
+    const own = allowed({ file });
+    assert.equal(await own.readText(file), undefined, file);
+    await own.writeText(file, "mine");
+    assert.equal(await own.readText(file), "mine", file);
+    assert.equal(readFileSync(join(folder, "real/app/state"), "utf8"), "mine", file);
+    assert.equal(
+      await checkPath(
+        createGrants("agents/x", "r", permissions, { file }, () => undefined),
+        "write",
+        file,
+      ),
+      `${folder}/real/app/state`,
+    );
+    rmSync(join(folder, "real/app/state"));
+  }
+  const below = allowed({ directory: `${folder}/written/app` });
+  await below.writeText(`${folder}/written/app/a`, "a");
+  assert.equal(await below.readText(`${folder}/written/app/a`), "a");
+  await assert.rejects(below.readText(`${folder}/written/app/away/secret`), { code: "permission-denied" });
+});
+
+test("a link that somebody else has made is not followed", {
+  skip: skipIfQuick || (process.getuid?.() !== 0 && "needs root"),
+}, async () => {
+  symlinkSync("closed", join(folder, "foreign"));
+  lchownSync(join(folder, "foreign"), 65_534, 65_534);
+  const file = `${folder}/foreign/secret`;
+  const own = grantedFiles(createGrants("agents/x", "r", { read: ["{file}"] }, { file }, () => undefined));
+  await assert.rejects(own.readText(file), { code: "permission-denied" });
+});
+
+test("too large, no folder: each says so", async () => {
+  writeFileSync(inOpen("large"), Buffer.alloc(1024 * 1024 + 1));
+  await assert.rejects(files.readText(inOpen("large")), { code: "generic", message: /more than 1048576 bytes/ });
+  await assert.rejects(files.writeText(inOpen("x"), "x".repeat(1024 * 1024 + 1)), { code: "generic" });
+  await assert.rejects(files.writeText(inOpen("none/x"), "x"), { code: "generic", message: /folder does not exist/ });
+});
+
+test("a file of the largest size is read whole", async () => {
+  const text = Array.from({ length: 1024 * 64 }, (_, line) => `${line}`.padStart(15, "0")).join("\n");
+  writeFileSync(inOpen("whole"), `${text}\n`);
+  assert.equal(Buffer.byteLength(text) + 1, 1024 * 1024);
+  assert.equal(await files.readText(inOpen("whole")), `${text}\n`);
+});
+
+test("what the kernel answers at once is checked like any file", { skip: process.platform !== "linux" }, async () => {
+  const kernel = (read: readonly string[], device: string) =>
+    grantedFiles(createGrants("agents/x", "r", { read }, { device }, () => undefined));
+  const flags = kernel(["/sys/class/net/{device}/flags", "/proc/self/mountinfo"], "lo");
+  assert.match((await flags.readText("/sys/class/net/lo/flags")) ?? "", /^0x/);
+  assert.match((await flags.readText("/proc/self/mountinfo")) ?? "", / \/ /);
+  await assert.rejects(flags.readText("/sys/class/net/lo/address"), { code: "permission-denied" });
+  await assert.rejects(flags.readText("/proc/net/route"), { code: "permission-denied" });
+  assert.equal(
+    await kernel(["/sys/class/net/{device}/flags"], "none").readText("/sys/class/net/none/flags"),
+    undefined,
+  );
+});

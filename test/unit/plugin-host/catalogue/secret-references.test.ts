@@ -1,0 +1,38 @@
+// A secret that stands on the node, and not in the configuration.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { resolveSecrets } from "../../../../runtime/plugin-host/catalogue/secret-references.ts";
+
+test("files without their line end, variables, and everything else as it is", (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "systole-secret-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "bmc");
+  writeFileSync(file, "hu sh\n");
+  process.env["SYSTOLE_TEST_SECRET"] = "quiet";
+  context.after(() => delete process.env["SYSTOLE_TEST_SECRET"]);
+  const given = { a: `secret:file:${file}`, b: "secret:env:SYSTOLE_TEST_SECRET", c: "secret:none", d: 5, e: "" };
+  assert.deepEqual(resolveSecrets(given, "x"), {
+    given: { a: "hu sh", b: "quiet", c: "secret:none", d: 5, e: "" },
+    secrets: ["hu sh", "quiet"],
+  });
+});
+
+test("what is not there is refused with its place, or left out where nothing may be refused", () => {
+  for (const [value, problem] of [
+    [
+      "secret:file:/no/such/file",
+      /secret of parameter password cannot be used here: \/no\/such\/file cannot be read \(ENOENT\)/,
+    ],
+    ["secret:file:/dev/zero", /\/dev\/zero is not a regular file/],
+    ["secret:/no/such/file", /cannot be read/],
+    ["secret:file:bmc", /bmc is not an absolute path/],
+    ["secret:env:SYSTOLE_NO_SUCH", /has no SYSTOLE_NO_SUCH/],
+  ] as const) {
+    assert.throws(() => resolveSecrets({ password: value }, "power"), { code: "not-installed", message: problem });
+    assert.deepEqual(resolveSecrets({ password: value, user: "a" }), { given: { user: "a" }, secrets: [] });
+  }
+});

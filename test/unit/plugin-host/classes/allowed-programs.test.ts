@@ -1,0 +1,47 @@
+// Which programs of others may run: real files in folders that are allowed, and in others.
+
+import assert from "node:assert/strict";
+import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { allowedProgram } from "../../../../runtime/plugin-host/classes/allowed-programs.ts";
+
+const root = realpathSync(mkdtempSync(join(tmpdir(), "systole-allowed-")));
+after(() => rmSync(root, { recursive: true, force: true }));
+
+function program(path: string, mode = 0o755): string {
+  const file = join(root, path);
+  mkdirSync(join(file, ".."), { recursive: true });
+  writeFileSync(file, "#!/bin/sh\n");
+  chmodSync(file, mode);
+  return file;
+}
+
+const allowed = { folders: [join(root, "here"), join(root, "missing")], text: "They lie here." };
+const ask = (path: string, settings = {}) => allowedProgram({ subject: "ops", path, settings }, allowed);
+
+test("a program in an allowed folder, or below it, may run, also by a link to it", async () => {
+  const file = program("here/deep/tell.sh");
+  assert.equal(await ask(file, { debug: "yes" }), file);
+  symlinkSync(file, join(root, "link.sh"));
+  assert.equal(await ask(join(root, "link.sh")), file, "what counts is where the program itself lies");
+});
+
+test("others are refused, with the reason and what to do", async () => {
+  symlinkSync(program("elsewhere/tell.sh"), join(root, "here/out.sh"));
+  const file = program("here/tell.sh");
+  const cases: readonly (readonly [string, string, RegExp])[] = [
+    ["tell.sh", "privileges", /^ops: the program tell.sh is no absolute path. They lie here./],
+    [join(root, "here/none.sh"), "not-installed", /there is no program/],
+    [join(root, "elsewhere/tell.sh"), "privileges", /in none of the folders that are allowed. They lie here./],
+    [join(root, "here/out.sh"), "privileges", /in none of the folders/],
+    [join(root, "here/../elsewhere/tell.sh"), "privileges", /in none of the folders/],
+    [program("here-too/tell.sh"), "privileges", /in none of the folders/],
+    [join(root, "here"), "privileges", /in none of the folders/],
+    [program("here/plain.sh", 0o644), "privileges", /chmod 755/],
+    [program("here/open.sh", 0o757), "privileges", /chmod o-w/],
+  ];
+  for (const [path, code, message] of cases) await assert.rejects(ask(path), { code, message }, path);
+  await assert.rejects(ask(file, { LD_PRELOAD: "/x.so" }), { code: "arguments", message: /LD_PRELOAD would decide/ });
+});

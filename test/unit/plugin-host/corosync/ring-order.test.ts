@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RingOrder } from "../../../../runtime/plugin-host/corosync/ring-order.ts";
+
+const JOIN = 1;
+const NODE_DOWN = 3;
+const PROCESS_DOWN = 5;
+const none = new Uint32Array();
+
+test("members are told with the ring that they belong to", () => {
+  const order = new RingOrder();
+  const one = { node: 1, pid: 11 };
+  const two = { node: 2, pid: 22 };
+  assert.equal(order.members(Uint32Array.of(1, 11, 0), none, Uint32Array.of(1, 11, JOIN)), undefined, "no ring yet");
+  assert.deepEqual(order.ring("1.a"), { type: "members", ring: "1.a", members: [one] });
+  const both = order.members(Uint32Array.of(1, 11, 0, 2, 22, 0), none, Uint32Array.of(2, 22, JOIN));
+  assert.deepEqual(both, { type: "members", ring: "1.a", members: [one, two] });
+  const died = order.members(Uint32Array.of(1, 11, 0), Uint32Array.of(2, 22, PROCESS_DOWN), none);
+  assert.deepEqual(died, { type: "members", ring: "1.a", members: [one] });
+});
+
+test("the loss of a node is told when the new ring has its name", () => {
+  const order = new RingOrder();
+  order.members(Uint32Array.of(1, 11, 0, 2, 22, 0), none, Uint32Array.of(1, 11, JOIN));
+  order.ring("1.a");
+  assert.equal(order.members(Uint32Array.of(1, 11, 0), Uint32Array.of(2, 22, NODE_DOWN), none), undefined);
+  assert.deepEqual(order.ring("1.b"), { type: "members", ring: "1.b", members: [{ node: 1, pid: 11 }] });
+});

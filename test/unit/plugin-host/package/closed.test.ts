@@ -1,0 +1,113 @@
+// The bytes that run are looked at once more, whoever made them.
+
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { isKnownClosed, knowReleased, refuseOpenBundle } from "../../../../runtime/plugin-host/package/closed.ts";
+import { checkClosed } from "../../../../runtime/plugin-host/package/closed-check.ts";
+import { MAX_BUNDLE_BYTES } from "../../../../runtime/plugin-host/package/limits.ts";
+
+async function look(code: string): Promise<void> {
+  refuseOpenBundle(new TextEncoder().encode(code), "Plugin x");
+}
+
+const CLOSED: readonly string[] = [
+  'import { createHash } from "node:crypto"; export default createHash;',
+  'import * as buffer from "node:buffer"; export { buffer as default };',
+  "export default { require: 1, import: 2 }.require;",
+  "export default (function (require, module) { return require(1); });",
+  "export default \"import('/etc/passwd')\";",
+  "export default `import('/etc/passwd')`;",
+  "const a = 1; export default a / 2 /* import is a word */;",
+  "export default /import\\('x'\\)/;",
+  "class A { require() {} static import = 1 } export default A;",
+];
+
+for (const code of CLOSED) test(`closed: ${code}`, () => look(code));
+
+const OPEN: readonly (readonly [string, RegExp])[] = [
+  ['import x from "/etc/passwd" with { type: "text" };', /imports "\/etc\/passwd" with attributes \(line 1\)/],
+  ['import x from "node:crypto" with { type: "json" };', /with attributes/],
+  ['import "./other.mjs";', /imports "\.\/other\.mjs"; allowed are node:assert/],
+  ['import "crypto";', /imports "crypto"/],
+  ['import "node:fs";', /imports "node:fs"/],
+  ['import "node:crypto/../fs";', /imports "node:crypto/],
+  ['\n\nexport * from "file:///etc/passwd";', /imports "file:\/\/\/etc\/passwd"; .* \(line 3\)/],
+  ['export { default } from "node:fs";', /imports "node:fs"/],
+  ['export default () => import("node:crypto");', /loads something by import\(\)/],
+  ["export default (x) => import(x);", /import\(\)/],
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: it is code that is looked at.
+  ["export default `${import('x')}`;", /import\(\)/],
+  ["export default 1 /import('x')/ 2;", /import\(\)/],
+  ["export default /x/ /import('x')/ 2;", /import\(\)/],
+  ["const a = { [import('x')]: 1 };", /import\(\)/],
+  ["class A { static { import('x'); } }", /import\(\)/],
+  ["function f(a = import('x')) {}", /import\(\)/],
+  ["label: for (;;) { import('x') }", /import\(\)/],
+  ["export default import.meta.url;", /uses import\.meta/],
+  ["export default typeof require;", /by require/],
+  ["export default { require };", /by require/],
+  ["globalThis[require('x')];", /by require/],
+  ["//# sourceMappingURL=/etc/passwd\nexport default 1;", /has the comment/],
+  ['/// <reference types="/etc/passwd" />\nexport default 1;', /has the comment/],
+  ['// @deno-types="/etc/passwd"\nexport default 1;', /has the comment/],
+  ['/** @type {import("/etc/passwd")} */\nexport default 1;', /has the comment/],
+  ["/** @jsxImportSource /etc/passwd */\nexport default 1;", /has the comment/],
+];
+
+for (const [code, message] of OPEN) {
+  test(`open: ${JSON.stringify(code)}`, async () => {
+    await assert.rejects(look(code), (error: unknown) => {
+      assert.ok(error instanceof Error && "code" in error);
+      assert.equal(error.code, "plugin-closed");
+      assert.match(error.message, message);
+      return true;
+    });
+  });
+}
+
+test("what is no module, no text, or too large", async () => {
+  await assert.rejects(look("export default {"), /plugin|does not parse as an ES module/);
+  await assert.rejects(look("import defer * as x from 'y';"), /does not parse|imports by/);
+  await assert.rejects(look("import source x from 'y';"), /does not parse|imports by/);
+  assert.throws(() => refuseOpenBundle(Uint8Array.of(0xff, 0xfe), "Plugin x"), /not text in UTF-8/);
+  assert.throws(() => refuseOpenBundle(new Uint8Array(MAX_BUNDLE_BYTES + 1), "Plugin x"), /4194304 are allowed/);
+  await assert.rejects(
+    look(`export default ${"[".repeat(3_000)}${"]".repeat(3_000)};`),
+    /nested too deeply|does not parse/,
+  );
+});
+
+const BUILT = fileURLToPath(new URL("../../../../dist/plugins", import.meta.url));
+
+test("the release's own plugins are closed", {
+  skip: existsSync(BUILT) ? false : "missing: dist (npm run build)",
+}, () => {
+  // Transports run in no sandbox.
+  const files = readdirSync(BUILT, { recursive: true, encoding: "utf8" }).filter(
+    (file) => file.endsWith(".mjs") && !file.startsWith("comms"),
+  );
+  assert.ok(files.length > 5);
+  for (const file of files) refuseOpenBundle(readFileSync(`${BUILT}/${file}`), file);
+});
+
+test("therefore a node does not parse them again, and nothing else is let through by that", () => {
+  const bytes = Buffer.from('import "./released.mjs";');
+  assert.throws(() => refuseOpenBundle(bytes, "x"), { code: "plugin-closed" });
+  knowReleased(bytes);
+  refuseOpenBundle(bytes, "x");
+  assert.throws(() => refuseOpenBundle(Buffer.from('import "./released.mjs"; '), "x"), { code: "plugin-closed" });
+});
+
+test("a large bundle is checked in another thread, with the same result", async () => {
+  const large = (end: string) => Buffer.from(`${"globalThis.a = [1, 2, 3];\n".repeat(10_000)}${end}`);
+  const closed = large("export default 1;");
+  const checking = checkClosed(closed, "Plugin x");
+  assert.equal(isKnownClosed(closed), false);
+  await checking;
+  assert.equal(isKnownClosed(closed), true);
+  const open = large('import "node:fs";');
+  await assert.rejects(checkClosed(open, "Plugin x"), { code: "plugin-closed", message: /"node:fs".*line 10001/ });
+  assert.equal(isKnownClosed(open), false);
+});

@@ -1,0 +1,53 @@
+// When a process that ends again and again is started: ever later, unless a call waits for it.
+
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, mock, test } from "node:test";
+import { Restarts } from "../../../../runtime/plugin-host/sandbox/restarts.ts";
+
+beforeEach(() => mock.timers.enable({ apis: ["setTimeout"] }));
+afterEach(() => mock.timers.reset());
+
+/** Restarts of a process that has ended so often. */
+function after(ends: number): { restarts: Restarts; starts: () => number } {
+  let count = 0;
+  const restarts = new Restarts(() => {
+    count += 1;
+  });
+  for (let end = 0; end < ends; end += 1) restarts.ended(false);
+  return { restarts, starts: () => count };
+}
+
+test("at once, then ever later, with a bound", () => {
+  const { restarts, starts } = after(0);
+  const pauses = Array.from({ length: 11 }, () => restarts.ended(false));
+  assert.deepEqual(pauses, [0, 250, 500, 1_000, 2_000, 4_000, 8_000, 16_000, 30_000, 30_000, 30_000]);
+  mock.timers.tick(29_999);
+  assert.equal(starts(), 0);
+  mock.timers.tick(1);
+  assert.equal(starts(), 1, "once, though it was planned eleven times");
+});
+
+test("a call that waits when it ends waits half a second at most", () => {
+  const { restarts, starts } = after(20);
+  assert.equal(restarts.ended(true), 500);
+  mock.timers.tick(500);
+  assert.equal(starts(), 1);
+});
+
+test("a call that comes during a long pause ends it", () => {
+  const { restarts, starts } = after(20);
+  restarts.hasten();
+  mock.timers.tick(500);
+  assert.equal(starts(), 1);
+  restarts.hasten();
+  mock.timers.tick(60_000);
+  assert.equal(starts(), 1, "it was started already");
+});
+
+test("after its end nothing is started", () => {
+  const { restarts, starts } = after(1);
+  restarts.stop();
+  restarts.hasten();
+  mock.timers.tick(60_000);
+  assert.equal(starts(), 0);
+});

@@ -1,0 +1,64 @@
+// Many results at once cost few plans and few changes.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { GATHER_MS } from "../../../../../runtime/services/controller/status/status-writer.ts";
+import { Bench, fence, resource, started } from "../bench.ts";
+
+const many = (length: number, operation: string, attributes = {}) =>
+  Array.from({ length }, (_, at) => resource(at + 1, operation, `r${at}`, 2, { attributes }));
+
+/** A plan of 200 probes and one start, of which the first probe has found its resource running. */
+function surprised(): Bench {
+  const bench = new Bench();
+  bench.planTookMs = 10;
+  bench.plans.push([...many(200, "monitor", { CRM_meta_op_target_rc: "7" }), resource(201, "start", "c", 3)]);
+  bench.view([1, 2, 3]);
+  bench.planned = 0;
+  bench.result(0, 0);
+  return bench;
+}
+
+test("probes that find services running go on without a plan for each, and nothing else does", () => {
+  const bench = surprised();
+  for (let at = 1; at < 199; at += 1) bench.result(at, 0);
+  assert.equal(bench.planned, 0);
+  assert.deepEqual(bench.operations.slice(199), ["n2 monitor r199"]);
+  bench.result(199, 0);
+  assert.equal(bench.planned, 1);
+});
+
+test("a result that does not come holds the plan up for a moment only, and a lost node not at all", () => {
+  const slow = surprised();
+  assert.equal(slow.controller.deadlineMs(), slow.nowMs + 50);
+  slow.nowMs += 50;
+  slow.give({ type: "tick" });
+  assert.equal(slow.planned, 1);
+
+  const lost = surprised();
+  lost.plans.push([fence(1, 3)]);
+  lost.view([1, 2]);
+  assert.deepEqual(lost.fences, ["n3"]);
+});
+
+test("results are written together while many are to come, and the last ones at once", () => {
+  const bench = started(many(60, "start"));
+  const written = () => bench.xml.split("<lrm_rsc_op").length - 1;
+  for (let at = 0; at < 20; at += 1) bench.result(at);
+  assert.equal(written(), 0);
+  assert.equal(bench.controller.deadlineMs(), bench.nowMs + GATHER_MS);
+  bench.nowMs += GATHER_MS;
+  bench.give({ type: "tick" });
+  assert.equal(written(), 20);
+  for (let at = 20; at < 60; at += 1) bench.result(at);
+  assert.equal(written(), 60);
+});
+
+test("a new plan takes over what is under way, also when there is no room for more", () => {
+  const bench = started(many(200, "start"), many(200, "start"));
+  bench.configurationChanges();
+  const { planned } = bench;
+  for (let at = 95; at >= 0; at -= 1) bench.result(at);
+  assert.equal(bench.controller.transition?.confirmed, 96);
+  assert.equal(bench.planned, planned);
+});

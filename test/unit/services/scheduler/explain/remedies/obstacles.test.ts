@@ -1,0 +1,54 @@
+// Advice never leads with a dangerous change.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { reportOn } from "../../../../../../runtime/cli/explain/explain.ts";
+import { reportLines } from "../../../../../../runtime/services/scheduler/explain/words.ts";
+import { cibFromLines } from "../../../../../golden/scheduler/cib-text.ts";
+
+const primitive = (id: string, type = "Dummy"): string =>
+  `<primitive id="${id}" class="ocf" provider="pacemaker" type="${type}"/>`;
+const UNFENCED = "property stonith-enabled=false";
+const PING = `<clone id="ping-clone">${primitive("ping", "ping")}</clone>`;
+const RULE = `<rsc_location id="web-connected" rsc="web"><rule id="r" score="-INFINITY" boolean-op="or"><expression id="r1" attribute="pingd" operation="not_defined"/><expression id="r2" attribute="pingd" operation="lte" value="0"/></rule></rsc_location>`;
+
+/** What `resource why web` says. */
+function why(...lines: readonly string[]): string {
+  const cib = cibFromLines(["nodes n1", primitive("web"), ...lines].join("\n"));
+  const report = reportOn(cib, 1_000_600, { resource: "web", brief: true });
+  return reportLines(report)
+    .map(({ text }) => text)
+    .join("\n");
+}
+
+test("without a fence device, the advice is to add one", () => {
+  const text = why("property stonith-enabled=true");
+  assert.match(text, /^Nothing starts without a fence device\. Add one: systole fence-device create$/m);
+  assert.doesNotMatch(text, /property set/);
+});
+
+test("a ping rule is never offered for deletion", () => {
+  const banned = '<rsc_location id="no-ping" rsc="ping-clone" node="n1" score="-INFINITY"/>';
+  const cases = [
+    [why(UNFENCED, PING, RULE), /^web is waiting for the first ping result \(pingd\)\.$/m],
+    [why(UNFENCED, PING, RULE, "score pingd n1 0"), /pingd is 0\)\. Check the network of n1/],
+    [why(UNFENCED, PING, RULE, banned), /ping does not run on n1/],
+  ] as const;
+  for (const [text, wanted] of cases) {
+    assert.match(text, wanted);
+    assert.doesNotMatch(text, /constraint remove/);
+  }
+});
+
+test("another constraint is to be reviewed before it is deleted", () => {
+  assert.match(
+    why(UNFENCED, RULE),
+    /first review web-connected \(systole constraint list\).*constraint remove web-connected/,
+  );
+});
+
+test("an order that waits for the promotion of a plain clone names the missing option", () => {
+  const order = '<rsc_order id="o" first="drbd-all" first-action="promote" then="web" then-action="start"/>';
+  const text = why(UNFENCED, `<clone id="drbd-all">${primitive("drbd")}</clone>`, order);
+  assert.match(text, /- drbd-all is not promotable\. Set promotable=true/);
+});
