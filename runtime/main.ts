@@ -179,7 +179,14 @@ async function openAccess({ access }: NodeConfig, log: Log): Promise<Access> {
 function pluginSettings(config: NodeConfig) {
   const { self, stateDirectory, plugins, alertFolders, fenceFolders, agentFolders, socket, sandbox } = config;
   return {
-    ...{ nodeName: self.name, stateDirectory, plugins, alertFolders, fenceFolders, agentFolders, socket, sandbox },
+    nodeName: self.name,
+    stateDirectory,
+    plugins,
+    alertFolders,
+    fenceFolders,
+    agentFolders,
+    socket,
+    sandbox,
     ...given({ arbiter: config.arbiter }),
     dropInDirectory: config.dropInDirectory,
     trustedPlugins: config.trustedPlugins,
@@ -217,7 +224,10 @@ async function answerOthers(parts: AnswerParts, hello: ApiServerOptions["hello"]
   const placements = new Placements((text) => log.write("warn", text, { code: "planner" }));
   const handlers = nodeApi({ ...parts, placements, invitations });
   const api = await openApiServer({
-    ...{ path: config.socket, hello, handlers, events: host.events },
+    path: config.socket,
+    hello,
+    handlers,
+    events: host.events,
     onError: (error, method) => logFailedRequest(log, method, error),
     shownEvent: async (event) => ({ ...event, text: (await discretion.cleaner(host.cib))(event.text) }),
     access: await openAccess(config, log),
@@ -275,7 +285,16 @@ async function assemble(
   closers.push(() => history.close());
   const settings = new NodeSettings({ config, keys, pulse });
   const host: NodeHost = new NodeHost({
-    ...{ machine, pulse, store, plugins, log, history, planner, nodes, mainSilenceMs, onEnd },
+    machine,
+    pulse,
+    store,
+    plugins,
+    log,
+    history,
+    planner,
+    nodes,
+    mainSilenceMs,
+    onEnd,
     self: self.id,
     version: SYSTOLE_VERSION,
     redact: (text) => secrets.redact(text),

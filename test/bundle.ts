@@ -55,9 +55,19 @@ export async function bundleTests(
   const bundled = files.filter((file) => !WHOLE.test(file));
   const { metafile } = await build({
     entryPoints: bundled,
-    ...{ absWorkingDir: root, outdir: folder, outbase: root, outExtension: { ".js": ".mjs" }, metafile: true },
-    ...{ bundle: true, splitting: true, packages: "external", format: "esm", platform: "node", target: "node20" },
-    ...{ sourcemap: "linked", logLevel: "error" },
+    absWorkingDir: root,
+    outdir: folder,
+    outbase: root,
+    outExtension: { ".js": ".mjs" },
+    metafile: true,
+    bundle: true,
+    splitting: true,
+    packages: "external",
+    format: "esm",
+    platform: "node",
+    target: "node20",
+    sourcemap: "linked",
+    logLevel: "error",
     define: Object.fromEntries(Object.entries(META).map(([key, name]) => [`import.meta.${key}`, name])),
     plugins: [keepMeta(root, loaders)],
   });

@@ -405,6 +405,19 @@ test("no directory has more than 30 source files", () => {
   assert.deepEqual([...new Set(directories)].filter(isCrowded), []);
 });
 
+test("no object literal is spread into another, which only evades the formatter", () => {
+  const found: string[] = [];
+  for (const source of sources) {
+    new Visitor({
+      SpreadElement({ argument, start }) {
+        if (argument.type === "ObjectExpression")
+          found.push(`${source.path}:${source.text.slice(0, start).split("\n").length}`);
+      },
+    }).visit(source.program);
+  }
+  assert.deepEqual(found, []);
+});
+
 test("private members are written with #, which holds at run time too", () => {
   const worded = sources.filter((source) => /^ +(private|protected) (?!constructor)/m.test(source.text));
   assert.deepEqual(

@@ -54,8 +54,11 @@ async function look(run: Run, unit: string): Promise<Unit> {
   if (code !== 0) throw new AgentError("generic", `systemctl cannot show ${unit}: ${stderr.trim()}`);
   const value = (name: string): string => new RegExp(`^${name}=(.*)$`, "m").exec(stdout)?.[1] ?? "";
   return {
-    ...{ load: value("LoadState"), active: value("ActiveState"), sub: value("SubState") },
-    ...{ file: value("UnitFileState"), result: value("Result") },
+    load: value("LoadState"),
+    active: value("ActiveState"),
+    sub: value("SubState"),
+    file: value("UnitFileState"),
+    result: value("Result"),
     main: value("MainPID"),
   };
 }

@@ -53,8 +53,13 @@ function testOf(sink: Sink, cluster: string, self: Parts["config"]["self"]): Ale
     sequence: 1,
     epochMs: now,
     timestamp: formatTimestamp(sink.timestampFormat, now, localZone),
-    ...{ cluster, sender: self.name, node: self.name, nodeId: self.id },
+    cluster,
+    sender: self.name,
+    node: self.name,
+    nodeId: self.id,
     ...given({ recipient: sink.recipient }),
-    ...{ state: "member", primary: true, text: `This is a test of alerts from ${self.name}. Nothing has happened.` },
+    state: "member",
+    primary: true,
+    text: `This is a test of alerts from ${self.name}. Nothing has happened.`,
   };
 }

@@ -113,7 +113,13 @@ export function openSurroundings(options: SurroundingsOptions, folder: string) {
   const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment });
   const { audit } = options;
   const around: InstanceSurroundings = {
-    ...{ nodeName, states, daemons, childEnvironment, log, onEvent, onAttribute },
+    nodeName,
+    states,
+    daemons,
+    childEnvironment,
+    log,
+    onEvent,
+    onAttribute,
     ...given({ cluster, replaceRecord, onRecheck }),
     limits: openLimits(onEvent),
     onNetworkUser: () => warmSoon(log),

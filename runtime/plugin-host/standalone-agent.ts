@@ -45,7 +45,10 @@ export async function openLoneAgent(source: PluginSource, options: LoneAgentOpti
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const { around, daemons } = openSurroundings({ ...options, childEnvironment: {} }, folder);
   const residents = openResidents({
-    ...{ plugins: [], pluginsBase: folder, bundleFolder: folder, folder: join(folder, "empty") },
+    plugins: [],
+    pluginsBase: folder,
+    bundleFolder: folder,
+    folder: join(folder, "empty"),
     policy: { requireSandbox: false },
     log: options.log,
     onEvent: options.onEvent,

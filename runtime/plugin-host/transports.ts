@@ -16,7 +16,10 @@ export function transportLoader(
 ): Loader {
   const { plugins, trustedPlugins = [], pluginsBase, stateDirectory } = options;
   return createLoader({
-    ...{ plugins, trustedPlugins, pluginsBase, bundleFolder: join(stateDirectory, "plugins", "bundles") },
+    plugins,
+    trustedPlugins,
+    pluginsBase,
+    bundleFolder: join(stateDirectory, "plugins", "bundles"),
     // The sandbox is a lot of code, and a node without transports of its own needs none of it in this thread.
     evaluate: async (source) => (await import("./sandbox/describe.ts")).describeInSandbox(source),
   });

@@ -85,12 +85,21 @@ export class Parts {
       initial,
     );
     this.executor = new Executor({
-      ...{ self, name: this.#name, incarnation, digest, nextCallId, planted },
+      self,
+      name: this.#name,
+      incarnation,
+      digest,
+      nextCallId,
+      planted,
       gatherMonitors: config.gatherMonitors === true,
       operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
     });
     this.fencer = new Fencer({
-      ...{ self, nodes, random: config.random, nextCallId, planted },
+      self,
+      nodes,
+      random: config.random,
+      nextCallId,
+      planted,
       duelWaits: (cib) => duelWaits(config.kernel.quorum(cib), config.detectionTimeoutMs, this.kernel.standing),
     });
     this.attributes = new Attributes({ self, nodes, runId });
@@ -103,7 +112,11 @@ export class Parts {
     const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;
     this.#rules = new RuleClock(timeZoneOffsetMinutes, this.kernel.cib);
     this.alerts = new Alerts({
-      ...{ self, nodes, runId, timeZoneOffsetMinutes, nextCallId },
+      self,
+      nodes,
+      runId,
+      timeZoneOffsetMinutes,
+      nextCallId,
       isIdle: () => this.controller.transition === undefined,
       ...given({ cluster: config.cluster }),
     });

@@ -24,7 +24,9 @@ export function authorsArbiter(
           const { text, expectedTag } = call;
           return await spec.replace({ text, ...given({ expectedTag }) }, ctx);
         },
-        ...{ timeoutMs, state, onDeed: () => undefined },
+        timeoutMs,
+        state,
+        onDeed: () => undefined,
         ended: (how) => answer("error" in how ? failure(how) : outcomeOf(call, how.answer)),
       });
     },

@@ -50,7 +50,11 @@ interface Running {
 const VOLATILE = /^\/(run|tmp|dev|proc)\//;
 
 const LEADS_TO: Readonly<Partial<Record<AgentVerb, ResourceState>>> = {
-  ...{ start: "running", stop: "stopped", promote: "promoted", demote: "running", migrateFrom: "running" },
+  start: "running",
+  stop: "stopped",
+  promote: "promoted",
+  demote: "running",
+  migrateFrom: "running",
 };
 
 /** The services of one computer. */

@@ -79,8 +79,11 @@ export class Stage implements Surroundings {
     const network = { links: 1, delayMs: speed.between(0.05, 1), jitterMs: speed.between(0.01, 1) };
     this.dials = {
       network: { ...network, lateRate: 0, lateMs: 0, lossRate: 0, duplicateRate: 0 },
-      ...{ heartbeatIntervalMs: 200, detectionTimeoutMs: 1_000, mainSilenceMs: 3_000 },
-      ...{ fragmentBytes: 1_200, threadDelayMs: speed.between(0, 0.2) },
+      heartbeatIntervalMs: 200,
+      detectionTimeoutMs: 1_000,
+      mainSilenceMs: 3_000,
+      fragmentBytes: 1_200,
+      threadDelayMs: speed.between(0, 0.2),
     };
     this.names = names;
     const ids = this.names.map(({ id }) => id);

@@ -8,7 +8,14 @@ import { clearInterval, clearTimeout, queueMicrotask, setImmediate, setInterval,
 import { realGlobal } from "./real-global.ts";
 
 const own: Record<PropertyKey, unknown> = {
-  ...{ fetch, process, setTimeout, clearTimeout, setInterval, clearInterval, setImmediate, queueMicrotask },
+  fetch,
+  process,
+  setTimeout,
+  clearTimeout,
+  setInterval,
+  clearInterval,
+  setImmediate,
+  queueMicrotask,
 };
 
 /** undici keeps its default connection pool under such a symbol. */

@@ -12,7 +12,12 @@ export function missingModule(name: string): never {
 
 /** Values that libraries read when they are loaded. */
 const VALUES: Readonly<Record<string, unknown>> = {
-  ...{ isMainThread: true, isPrimary: true, isMaster: true, isWorker: false, parentPort: null, threadId: 0 },
+  isMainThread: true,
+  isPrimary: true,
+  isMaster: true,
+  isWorker: false,
+  parentPort: null,
+  threadId: 0,
   constants: {},
   markAsUncloneable: () => undefined,
 };

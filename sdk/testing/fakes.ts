@@ -277,7 +277,10 @@ function fakeCapabilities(around: Surroundings, intervalMs: number): Capabilitie
 export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
   worlds += 1;
   const daemon: FakeDaemon = {
-    ...{ living: undefined, ended: undefined, leftBehind: [], started: 0 },
+    living: undefined,
+    ended: undefined,
+    leftBehind: [],
+    started: 0,
     bornTicks: worlds * TICKS_OF_A_WORLD,
   };
   const record = new Map<string, string>();

@@ -51,19 +51,26 @@ function pairsIn(folder: string): readonly Pair[] {
   );
   return [
     {
-      ...{ ours: "ip-address", parameters: { address: "192.0.2.10/24", device: "v0" } },
-      ...{ theirs: "IPaddr2", environment: { ip: "192.0.2.10", cidr_netmask: "24", nic: "v0" } },
+      ours: "ip-address",
+      parameters: { address: "192.0.2.10/24", device: "v0" },
+      theirs: "IPaddr2",
+      environment: { ip: "192.0.2.10", cidr_netmask: "24", nic: "v0" },
     },
     {
-      ...{ ours: "filesystem", parameters: { device: "tmpfs", directory: `${folder}/mounted`, type: "tmpfs" } },
-      ...{ theirs: "Filesystem", environment: { device: "tmpfs", directory: `${folder}/mounted`, fstype: "tmpfs" } },
+      ours: "filesystem",
+      parameters: { device: "tmpfs", directory: `${folder}/mounted`, type: "tmpfs" },
+      theirs: "Filesystem",
+      environment: { device: "tmpfs", directory: `${folder}/mounted`, fstype: "tmpfs" },
     },
     {
-      ...{ ours: "nginx", parameters: { configuration: nginx } },
-      ...{ theirs: "nginx", environment: { configfile: nginx, httpd: "/usr/sbin/nginx", port: "80" } },
+      ours: "nginx",
+      parameters: { configuration: nginx },
+      theirs: "nginx",
+      environment: { configfile: nginx, httpd: "/usr/sbin/nginx", port: "80" },
     },
     {
-      ...{ ours: "redis", parameters: { configuration: redis, user: "root" } },
+      ours: "redis",
+      parameters: { configuration: redis, user: "root" },
       theirs: "redis",
       environment: {
         config: redis,
@@ -97,25 +104,21 @@ async function timeOf(look: () => Promise<unknown>, counted: () => number): Prom
 async function shellMonitor({ theirs, environment }: Pair, folder: string): Promise<void> {
   const parameters = Object.entries(environment).map(([name, value]) => [`OCF_RESKEY_${name}`, value]);
   const env = {
-    ...{ PATH: "/usr/sbin:/usr/bin:/sbin:/bin", OCF_ROOT: "/usr/lib/ocf", OCF_RESOURCE_INSTANCE: "r" },
-    ...{
-      OCF_RESOURCE_TYPE: theirs,
-      OCF_RESOURCE_PROVIDER: "heartbeat",
-      OCF_RA_VERSION_MAJOR: "1",
-      OCF_RA_VERSION_MINOR: "1",
-    },
-    ...{
-      HA_SBIN_DIR: join(folder, "cluster"),
-      HA_RSCTMP: folder,
-      HA_debug: "0",
-      HA_logfacility: "none",
-      HA_logfile: "/dev/null",
-    },
-    ...{
-      OCF_RESKEY_CRM_meta_interval: "10000",
-      OCF_RESKEY_CRM_meta_timeout: "20000",
-      OCF_RESKEY_crm_feature_set: "3.16.2",
-    },
+    PATH: "/usr/sbin:/usr/bin:/sbin:/bin",
+    OCF_ROOT: "/usr/lib/ocf",
+    OCF_RESOURCE_INSTANCE: "r",
+    OCF_RESOURCE_TYPE: theirs,
+    OCF_RESOURCE_PROVIDER: "heartbeat",
+    OCF_RA_VERSION_MAJOR: "1",
+    OCF_RA_VERSION_MINOR: "1",
+    HA_SBIN_DIR: join(folder, "cluster"),
+    HA_RSCTMP: folder,
+    HA_debug: "0",
+    HA_logfacility: "none",
+    HA_logfile: "/dev/null",
+    OCF_RESKEY_CRM_meta_interval: "10000",
+    OCF_RESKEY_CRM_meta_timeout: "20000",
+    OCF_RESKEY_crm_feature_set: "3.16.2",
     ...Object.fromEntries(parameters),
   };
   const child = spawn(join(SHELL_AGENTS, theirs), ["monitor"], { env, stdio: ["ignore", "ignore", "pipe"] });

@@ -30,26 +30,32 @@ const LOGIN = ["-l", "admin", "-p", "secret"];
 
 const RIVALS: readonly Rival[] = [
   {
-    ...{ label: "IPMI", simulator: "bmc-sim", protocol: "udp", start: ["--engine", "py"], type: "systole:ipmi" },
+    label: "IPMI",
+    simulator: "bmc-sim",
+    protocol: "udp",
+    start: ["--engine", "py"],
+    type: "systole:ipmi",
     parameters: (port) => ({ addresses: ADDRESS, port, ...USER, cipherSuite: "3" }),
     theirs: ["fence_ipmilan", ...LOGIN, "-P", "-C", "3", "--power-wait=0"],
     needs: { ipmi_sim: "openipmi", fence_ipmilan: "fence-agents", ipmitool: "ipmitool" },
   },
   {
-    ...{
-      label: "power switch (SNMP 1)",
-      simulator: "pdu-sim",
-      protocol: "udp",
-      start: [],
-      type: "systole:pdu",
-      target: "3",
-    },
+    label: "power switch (SNMP 1)",
+    simulator: "pdu-sim",
+    protocol: "udp",
+    start: [],
+    type: "systole:pdu",
+    target: "3",
     parameters: (port) => ({ address: ADDRESS, port, community: "private" }),
     theirs: ["fence_apc_snmp", "-c", "private", "-n", "3"],
     needs: { snmpd: "snmpd", python3: "python3", fence_apc_snmp: "fence-agents", snmpget: "snmp" },
   },
   {
-    ...{ label: "Redfish", simulator: "redfish-sim", protocol: "tcp", start: [], type: "systole:redfish" },
+    label: "Redfish",
+    simulator: "redfish-sim",
+    protocol: "tcp",
+    start: [],
+    type: "systole:redfish",
     parameters: (port) => ({ addresses: ADDRESS, port, ...USER }),
     theirs: ["fence_redfish", ...LOGIN, "--ssl-insecure"],
     needs: { python3: "python3", openssl: "openssl", fence_redfish: "fence-agents" },
@@ -97,7 +103,11 @@ async function measure(rival: Rival, rounds: number): Promise<string[]> {
       if (status !== 0) throw new Error(`${program} ${action}: ${String(stderr)}`);
     };
     const times: Record<"status" | "reboot" | "ran" | "theirStatus" | "theirReboot", number[]> = {
-      ...{ status: [], reboot: [], ran: [], theirStatus: [], theirReboot: [] },
+      status: [],
+      reboot: [],
+      ran: [],
+      theirStatus: [],
+      theirReboot: [],
     };
     await reboot();
     for (let round = 0; round < rounds; round += 1) {

@@ -108,7 +108,10 @@ async function startIn(
   const quiet = (): void => undefined;
   const resident = new Resident(source.shown, source.text, {
     program: (heapMiB) => guestProgram(deno, { uid: NOBODY, gid: NOBODY, heapMiB, wall }),
-    ...{ folder, startTurn: (start) => start(), log: quiet, onEnded: quiet },
+    folder,
+    startTurn: (start) => start(),
+    log: quiet,
+    onEnded: quiet,
   });
   const startedMs = performance.now();
   await resident.describe();

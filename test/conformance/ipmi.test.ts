@@ -21,8 +21,13 @@ const untouched: Wire = (reply) => [reply];
 function contextWith(bmc: FakeBmc, changes: Partial<Parameters> = {}, wire = untouched) {
   const world = createFakeWorld({ peers: { [`${ADDRESS}:623`]: (bytes) => bmc.hear(bytes).flatMap(wire) } });
   const usual: Parameters = {
-    ...{ addresses: [ADDRESS, OTHER], port: 623, username: "admin", password: "secret" },
-    ...{ privilege: "operator", cipherSuite: "auto", answerTimeout: 1_000 },
+    addresses: [ADDRESS, OTHER],
+    port: 623,
+    username: "admin",
+    password: "secret",
+    privilege: "operator",
+    cipherSuite: "auto",
+    answerTimeout: 1_000,
   };
   return world.context({ ...usual, ...changes });
 }

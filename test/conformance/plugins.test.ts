@@ -168,8 +168,14 @@ const PLUGS = "http://192.0.2.30";
 
 testFenceDevice(http, {
   parameters: {
-    ...{ server: PLUGS, powerPath: "/plug/{target}", onText: '"on":true', offText: '"on":false' },
-    ...{ onPath: "/plug/{target}", offPath: "/plug/{target}", onBody: '{"on":true}', offBody: '{"on":false}' },
+    server: PLUGS,
+    powerPath: "/plug/{target}",
+    onText: '"on":true',
+    offText: '"on":false',
+    onPath: "/plug/{target}",
+    offPath: "/plug/{target}",
+    onBody: '{"on":true}',
+    offBody: '{"on":false}',
     username: "fencing",
   },
   world() {
@@ -359,7 +365,8 @@ test("webhook: an answer that is no success is none, and without a URL there is 
   const busy = { retryAfterMs: 30_000, reason: "The server answered 429" };
   assert.deepEqual(await answers(429, { "retry-after": "30" }), busy);
   assert.deepEqual(await answers(503, { "retry-after": "Wed, 21 Oct 2015 07:28:00 GMT" }), {
-    ...{ retryAfterMs: 0, reason: "The server answered 503" },
+    retryAfterMs: 0,
+    reason: "The server answered 503",
   });
   await assert.rejects(answers(503, { "retry-after": "soon" }), { code: "generic" });
   const nowhere = async () => await webhook.spec.deliver(exampleAlerts().node, createFakeWorld().context({}));

@@ -40,7 +40,10 @@ export class AgentsAtWork {
   /** `path`: where programs are looked for. */
   constructor(path = process.env["PATH"] ?? "") {
     this.#host = createPluginHost({
-      ...{ nodeName: "n1", stateDirectory: this.#folder, plugins: [], pluginsBase: "/" },
+      nodeName: "n1",
+      stateDirectory: this.#folder,
+      plugins: [],
+      pluginsBase: "/",
       childEnvironment: { PATH: path },
       sandbox: { requireSandbox: false },
       log: ({ level, text }) => this.said.push(`${level} ${text}`),

@@ -11,7 +11,8 @@ const PORT = 7_001;
 test("from heartbeat, beside a real Heartbeat daemon, to udp", { skip: heartbeatMissing() }, async (t) => {
   const lab = new HeartbeatLab(t, 1, ["ts1", "ts2", "ts3"], "--media", "bcast");
   const nodes = Object.entries(ADDRESSES).map(([name, address], index) => ({
-    ...{ id: index + 1, name },
+    id: index + 1,
+    name,
     links: [{ address, port: PORT }],
   }));
   const field = await Field.create(t, {

@@ -45,8 +45,13 @@ echo 'host all,replication postgres 10.77.0.0/24 trust' >>data/pg_hba.conf`;
 const skip =
   corosyncMissing() ||
   missing({
-    ...{ pacemakerd: "pacemaker", nginx: "nginx-light", haproxy: "haproxy", ping: "iputils-ping", curl: "curl" },
-    ...{ "redis-server": "redis-server", pg_ctlcluster: "postgresql" },
+    pacemakerd: "pacemaker",
+    nginx: "nginx-light",
+    haproxy: "haproxy",
+    ping: "iputils-ping",
+    curl: "curl",
+    "redis-server": "redis-server",
+    pg_ctlcluster: "postgresql",
   });
 
 function resource(name: string, parameters: Agents[string]): string {

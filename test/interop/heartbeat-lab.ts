@@ -67,8 +67,13 @@ export class HeartbeatLab {
       links: [{ address: ADDRESSES[one], port: 694 }],
     }));
     const config = {
-      ...{ cluster: "interop", node: name, nodes, keyFile: join(this.#folder, "cluster.key") },
-      ...{ stateDirectory: join(folder, "state"), socket: join(folder, "control.sock"), log: { level: "debug" } },
+      cluster: "interop",
+      node: name,
+      nodes,
+      keyFile: join(this.#folder, "cluster.key"),
+      stateDirectory: join(folder, "state"),
+      socket: join(folder, "control.sock"),
+      log: { level: "debug" },
       transport: { name: "heartbeat", parameters: { haCf: join(folder, "ha.cf"), authkeys: join(folder, "authkeys") } },
     };
     writeFileSync(join(folder, "node.json"), JSON.stringify(config));

@@ -165,7 +165,9 @@ describe("ip-address with the real ip", { skip: lacking === undefined ? false : 
     const resource = agents.resource("ip-address", { address: "192.0.2.60", device: "nope0" }, "missing");
     assert.equal(await resource.state(), "stopped");
     assert.deepEqual(await resource.call("start"), {
-      ...{ outcome: "error", code: "arguments", reason: "There is no interface nope0 on this node." },
+      outcome: "error",
+      code: "arguments",
+      reason: "There is no interface nope0 on this node.",
     });
     await resource.does("stop");
   });

@@ -52,7 +52,8 @@ test("1 MB over corosync", { skip: corosyncMissing() }, async (t) => {
 test("1 MB over heartbeat, beside a real daemon", { skip: heartbeatMissing() }, async (t) => {
   const lab = new HeartbeatLab(t, 1, ["ts1", "ts2", "ts3"], "--media", "bcast");
   const links = Object.entries(ADDRESSES).map(([name, address], at) => ({
-    ...{ id: at + 1, name },
+    id: at + 1,
+    name,
     links: [{ address, port: 694 }],
   }));
   const transport = { name: "heartbeat", parameters: lab.files("n1") };

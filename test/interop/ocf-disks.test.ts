@@ -54,11 +54,17 @@ function nfsServer(t: TestContext, field: Field): string {
       "lists",
       "heartbeat:Filesystem",
       perNode(field, "lists", (node) => ({
-        ...{ device: lists(node), directory: "/var/lib/nfs", fstype: "none", options: "bind" },
+        device: lists(node),
+        directory: "/var/lib/nfs",
+        fstype: "none",
+        options: "bind",
       })),
     ),
     primitive("exports", "heartbeat:exportfs", {
-      ...{ clientspec: CLIENTS, directory: join(directory, "data"), fsid: "1", options: "rw" },
+      clientspec: CLIENTS,
+      directory: join(directory, "data"),
+      fsid: "1",
+      options: "rw",
     }),
   ];
   return `<group id="nfs">${members.join("")}</group>`;

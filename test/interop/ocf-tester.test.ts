@@ -43,19 +43,23 @@ http { access_log off; server { listen 127.0.0.1:80; } }`;
     filesystem: { ...network, parameters: { device: "tmpfs", directory: join(folder, "mounted"), type: "tmpfs" } },
     "ip-address": { ...network, parameters: { address: "192.0.2.10/24 2001:db8::1/64", device: "v0" } },
     "http-check": {
-      ...{ program: "python3", debian: "python3", parameters: { url: "http://127.0.0.1:82/" } },
+      program: "python3",
+      debian: "python3",
+      parameters: { url: "http://127.0.0.1:82/" },
       before: `cd ${folder} && { python3 -m http.server 82 --bind 127.0.0.1 >server.log 2>&1 & } && curl -s --retry 50 --retry-connrefused --retry-delay 1 -o server.html http://127.0.0.1:82/`,
     },
     ping: { program: "ping", debian: "iputils-ping", parameters: { hosts: "127.0.0.1" } },
     redis: {
-      ...{ program: "redis-server", debian: "redis-server" },
+      program: "redis-server",
+      debian: "redis-server",
       parameters: {
         configuration: file("redis.conf", `bind 127.0.0.1\ndir ${folder}\nsave ""\n`),
         user: "root",
       },
     },
     postgresql: {
-      ...{ program: "pg_ctlcluster", debian: "postgresql" },
+      program: "pg_ctlcluster",
+      debian: "postgresql",
       parameters: { dataDirectory: join(folder, "database/data"), addresses: `${hostname()}=127.0.0.1` },
       before: `install -d -o postgres ${folder}/database && setpriv --reuid postgres --clear-groups ${binaries}/initdb -D ${folder}/database/data -A trust >${folder}/initdb.log`,
     },
@@ -85,7 +89,9 @@ describe("each agent of the release, exported, passes ocf-tester", () => {
       // What was started in there ends with it.
       const spaces = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
       const { status, stdout, stderr } = spawnSync("unshare", [...spaces, "sh", "-c", script, "sh", ...words], {
-        ...{ encoding: "utf8", timeout: TIME_MS, env: { ...process.env, HA_VARLIB: join(folder, "state") } },
+        encoding: "utf8",
+        timeout: TIME_MS,
+        env: { ...process.env, HA_VARLIB: join(folder, "state") },
       });
       assert.equal(status, 0, `${stdout}${stderr}`);
       assert.match(stdout, /passed all tests/);

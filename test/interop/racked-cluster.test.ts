@@ -79,12 +79,18 @@ function fencingOf(field: Field, bmcPort: number, rackPort: number): string {
     `<primitive id="${id}" class="stonith" type="systole:${type}"><instance_attributes id="${id}-i">${pairs(id, values)}</instance_attributes></primitive>`;
   const addresses = field.nodes.map(({ id }) => `127.0.0.${10 + id}`);
   const bmc = {
-    ...{ addresses: addresses.join(" "), port: `${bmcPort}`, ...LOGIN, answerTimeout: "200ms" },
+    addresses: addresses.join(" "),
+    port: `${bmcPort}`,
+    ...LOGIN,
+    answerTimeout: "200ms",
     pcmk_host_map: field.nodes.map(({ name }, at) => `${name}:${addresses[at]}`).join(";"),
-    ...{ pcmk_off_timeout: "4s", pcmk_off_retries: "1" },
+    pcmk_off_timeout: "4s",
+    pcmk_off_retries: "1",
   };
   const rack = {
-    ...{ address: "127.0.0.1", port: `${rackPort}`, community: "private" },
+    address: "127.0.0.1",
+    port: `${rackPort}`,
+    community: "private",
     pcmk_host_map: field.nodes.map(({ id, name }) => `${name}:${id}`).join(";"),
   };
   return device("bmc", "ipmi", bmc) + device("rack", "pdu", rack);

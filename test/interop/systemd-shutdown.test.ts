@@ -42,7 +42,12 @@ async function begin(t: TestContext) {
   for (const folder of [share, data]) mkdirSync(folder, { recursive: true });
   const systemctl = (...words: readonly string[]) => machines.run(node, "systemctl", ...words);
   return {
-    ...{ field, node, machines, share, data, systemctl },
+    field,
+    node,
+    machines,
+    share,
+    data,
+    systemctl,
     disk: agent("disk", "filesystem", { device: share, directory: data, type: "none", options: "bind,_netdev" }),
     /** Its last write comes late, and names the units that are still active then. */
     service: (orders = "") =>

@@ -23,15 +23,13 @@ const view = { number: 7, proposer: 2 };
 const member = { id: 2, incarnation: 12, featureLevel: 2, primaryNumber: 1, seniority: 1 };
 const DATAGRAMS: readonly Datagram[] = [
   {
-    ...{
-      type: "heartbeat",
-      ...life,
-      sequence: 9,
-      heard: [{ id: 1, incarnation: 3 }],
-      view,
-      promised: 7,
-      featureLevel: 2,
-    },
+    type: "heartbeat",
+    ...life,
+    sequence: 9,
+    heard: [{ id: 1, incarnation: 3 }],
+    view,
+    promised: 7,
+    featureLevel: 2,
     word: { ring: "1.1e", quorate: true, votes: { expected: 3, twoNode: false } },
   },
   { type: "propose", ...life, id: view, members: [{ id: 1, incarnation: 3 }] },
@@ -43,7 +41,11 @@ const PLAIN = DATAGRAMS.map((datagram) => codec.encode(datagram));
 
 const sealOf = (self: number, incarnation: number): Seal =>
   new Seal({
-    ...{ key: new Uint8Array(32), cluster: "field", self, incarnation, featureLevel: 2 },
+    key: new Uint8Array(32),
+    cluster: "field",
+    self,
+    incarnation,
+    featureLevel: 2,
     peers: [1, 2, 3].filter((id) => id !== self),
   });
 

@@ -93,8 +93,14 @@ export class Members {
 
   #add(name: string, isConfigured: boolean): Peer {
     const peer: Peer = {
-      ...{ name, isConfigured, sequence: new Sequence(this.#share), status: "init" },
-      ...{ generation: 0, statusSeq: 0, acknowledged: 0, refused: 0 },
+      name,
+      isConfigured,
+      sequence: new Sequence(this.#share),
+      status: "init",
+      generation: 0,
+      statusSeq: 0,
+      acknowledged: 0,
+      refused: 0,
       deadAtMs: this.#startedMs + this.#options.initdeadMs,
     };
     this.#peers.set(name, peer);

@@ -135,7 +135,8 @@ async function logIn(peer: DatagramPeer, account: Account): Promise<Login> {
       return plainDatagram(Payload.Rakp3, Uint8Array.from([0, 0, 0, 0, ...theirId, ...proof]));
     },
     read: (bytes) => answerFor(own, readPlain(bytes, Payload.Rakp4)),
-    ...{ tries: FEW_TRIES, timeoutMs },
+    tries: FEW_TRIES,
+    timeoutMs,
   });
   // If only the answer was lost, the second copy came into an open session, and is refused or not answered.
   const isConfirmed = last !== undefined && (tries === 1 || last[1] === 0);

@@ -217,7 +217,10 @@ function operationOf(
     operationKey: `${resource}_${verb}_${intervalMs}`,
     resource: { id: resource, class: "ocf", provider: "systole", type: agent.manifest.name },
     action: verb,
-    ...{ intervalMs, timeoutMs: timeoutOf(agent, verb, flags), startDelayMs: 0, parameters },
+    intervalMs,
+    timeoutMs: timeoutOf(agent, verb, flags),
+    startDelayMs: 0,
+    parameters,
     meta: verb === "notify" ? notificationMeta(resource, flags, cluster) : {},
   };
 }

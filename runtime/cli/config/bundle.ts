@@ -48,8 +48,16 @@ export default { kind: "configuration", api: 1, spec: said };`;
       stdin: { contents: entry, resolveDir: folder, sourcefile: "systole-entry.js" },
       absWorkingDir: folder,
       plugins: [{ name: "systole-configuration", setup: (build) => onlyOwnFiles(build, folder, own) }],
-      ...{ bundle: true, write: false, format: "esm", platform: "neutral", target: "es2022", charset: "utf8" },
-      ...{ legalComments: "none", logLevel: "silent", sourcemap: "external", outfile: "configuration.js" },
+      bundle: true,
+      write: false,
+      format: "esm",
+      platform: "neutral",
+      target: "es2022",
+      charset: "utf8",
+      legalComments: "none",
+      logLevel: "silent",
+      sourcemap: "external",
+      outfile: "configuration.js",
       // Settings of folders above would make another module on another machine.
       tsconfigRaw: {},
     })

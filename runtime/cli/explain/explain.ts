@@ -128,8 +128,11 @@ export function reportOn(
     cib,
     schedule: (document, wish) =>
       schedule(document, {
-        ...{ nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone },
-        ...{ secretsRemoved: true, ...wish },
+        nowEpochSeconds,
+        md5Hex,
+        timeZoneOffsetMinutes: localZone,
+        secretsRemoved: true,
+        ...wish,
       }),
     ...asked,
   });

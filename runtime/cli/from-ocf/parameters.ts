@@ -3,8 +3,14 @@
 import type { AgentParameter } from "../../compat/agent-metadata.ts";
 
 const BOOLEANS: Readonly<Record<string, boolean>> = {
-  ...{ true: true, yes: true, on: true, "1": true },
-  ...{ false: false, no: false, off: false, "0": false },
+  true: true,
+  yes: true,
+  on: true,
+  "1": true,
+  false: false,
+  no: false,
+  off: false,
+  "0": false,
 };
 
 function builder({ type, default: preset }: AgentParameter): { readonly call: string; readonly preset?: unknown } {

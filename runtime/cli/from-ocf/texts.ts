@@ -35,8 +35,14 @@ function abilities({ metadata }: OcfOrigin) {
 
 /** Operations for which a plugin suggests a time, by the names of OCF. */
 const TIMED: Readonly<Record<string, string>> = {
-  ...{ monitor: "monitor", start: "start", stop: "stop", promote: "promote", demote: "demote", notify: "notify" },
-  ...{ "reload-agent": "reload", migrate_to: "migrate" },
+  monitor: "monitor",
+  start: "start",
+  stop: "stop",
+  promote: "promote",
+  demote: "demote",
+  notify: "notify",
+  "reload-agent": "reload",
+  migrate_to: "migrate",
 };
 
 function timeoutsOf({ metadata }: OcfOrigin): string {

@@ -92,7 +92,9 @@ export async function runProfile(io: CliIo, path: string, options: CommandOption
     });
     if (cib === undefined) continue;
     const cpuSeconds = profileCib(cib, {
-      ...{ repeat, nowEpochSeconds, md5Hex },
+      repeat,
+      nowEpochSeconds,
+      md5Hex,
       clockEpochSeconds: Math.floor(Date.now() / 1000),
       withScores: showScores,
       withUtilization: showUtilization,

@@ -66,7 +66,12 @@ export async function runSimulation(io: CliIo, source: string, options: Simulate
   const { showScores = false, showUtilization = false, saveGraph, saveDotfile, json = false } = options;
   const wantsPlan = options.run === true || showScores || showUtilization || json;
   const result = simulate(cib, {
-    ...{ text, injections, run, md5Hex, showScores, showUtilization },
+    text,
+    injections,
+    run,
+    md5Hex,
+    showScores,
+    showUtilization,
     clockEpochSeconds: Math.floor(Date.now() / 1000),
     timeZone: localZone,
     ...given({ date: options.setDatetime }),

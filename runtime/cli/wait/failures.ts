@@ -21,14 +21,20 @@ export interface Failure {
 export function failuresIn({ cib, status }: Snapshot): Failure[] {
   const operations = status.failedOperations.map(
     ({ resource, node, operation, intervalMs, result, reason, epochSeconds, execTimeMs }): Failure => ({
-      ...{ resource: baseId(resource), node, operation, intervalMs },
+      resource: baseId(resource),
+      node,
+      operation,
+      intervalMs,
       error: reason === "" ? result : reason,
       attempt: `${resource} ${node} ${operation} ${intervalMs} ${epochSeconds} ${execTimeMs}`,
     }),
   );
   const reloads = failedReloads(cib).map(
     ({ resource, node, reason, transitionKey }): Failure => ({
-      ...{ resource: baseId(resource), node, operation: "reload", intervalMs: 0 },
+      resource: baseId(resource),
+      node,
+      operation: "reload",
+      intervalMs: 0,
       error: reason,
       attempt: transitionKey,
       keepsRunning: true,

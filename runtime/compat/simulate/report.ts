@@ -78,8 +78,14 @@ export interface Simulation {
 
 const NO_DETAILS: DetailOptions = { attributes: false, failCounts: false };
 const NO_INJECTIONS: Injections = {
-  ...{ nodesUp: [], nodesDown: [], nodesFailed: [], operations: [] },
-  ...{ ticketsGranted: [], ticketsRevoked: [], ticketsStandby: [], ticketsActivated: [] },
+  nodesUp: [],
+  nodesDown: [],
+  nodesFailed: [],
+  operations: [],
+  ticketsGranted: [],
+  ticketsRevoked: [],
+  ticketsStandby: [],
+  ticketsActivated: [],
 };
 
 /** Says which moment a simulation is about. */
@@ -290,7 +296,10 @@ export function simulate(cib: Element, options: SimulateOptions): Simulation {
   const detailsAfter = run !== undefined && !options.quiet ? simulator.end(run.cib) : undefined;
   return {
     lines: simulator.lines,
-    ...{ details, modifications, input, after: run?.cib ?? input },
+    details,
+    modifications,
+    input,
+    after: run?.cib ?? input,
     ...given({ schedule }),
     graphXml: () => (schedule === undefined ? "" : formatXml(transitionElement(schedule.graph, 1), { indent: "  " })),
     dot: (allActions) => (schedule === undefined ? "" : dotText(cluster, allActions)),

@@ -169,8 +169,15 @@ function runOperation(run: Run, action: GraphAction): boolean {
   const failure = failureFor(run, ids, operation, intervalMs, node);
   const result = failure?.spec.result ?? target;
   const ran: FakeResult = {
-    ...{ operation, intervalMs, target, result, node, attributes: action.attributes },
-    ...{ exitReason: "User-injected result", nowEpochSeconds: options.nowEpochSeconds, md5Hex: options.md5Hex },
+    operation,
+    intervalMs,
+    target,
+    result,
+    node,
+    attributes: action.attributes,
+    exitReason: "User-injected result",
+    nowEpochSeconds: options.nowEpochSeconds,
+    md5Hex: options.md5Hex,
   };
   let counted = state;
   if (failure !== undefined) {

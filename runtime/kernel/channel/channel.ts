@@ -116,8 +116,12 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     let link = this.#links.get(peer);
     if (link === undefined) {
       link = {
-        ...{ peer, member: undefined, absentNumber: this.#viewNumber },
-        ...{ sender: undefined, receiver: undefined, doubtUntilMs: Number.NEGATIVE_INFINITY },
+        peer,
+        member: undefined,
+        absentNumber: this.#viewNumber,
+        sender: undefined,
+        receiver: undefined,
+        doubtUntilMs: Number.NEGATIVE_INFINITY,
       };
       this.#links.set(peer, link);
     }

@@ -177,7 +177,9 @@ class Describer {
     const more = rest.map((child) => this.raw(child, inPrimitive));
     const common: Omit<Service, "more"> = {
       kind,
-      ...{ id, agent, parameters: parameterValues(parameters.pairs, known) },
+      id,
+      agent,
+      parameters: parameterValues(parameters.pairs, known),
       ...(description !== undefined && { description }),
       ...options.values,
     };
@@ -212,7 +214,8 @@ class Describer {
     const meta = kind === "promotable" ? others : (values.meta ?? {});
     const rest = withoutComments(element.children).filter((child) => !isResource(child) && !sets.includes(child));
     return {
-      ...{ kind, id },
+      kind,
+      id,
       ...(description !== undefined && { description }),
       ...(hasMembers(meta) && { meta }),
       members: element.children.filter(isResource).map((child) => this.part(child, kind)),
@@ -237,7 +240,9 @@ class Describer {
     const said = [parameters.set, meta.set, isSimple ? selected : undefined, ...addresses];
     const rest = withoutComments(element.children).filter((child) => !said.includes(child));
     const part: Alert = {
-      ...{ kind: "alert", id, path: path.replace(/^systole:/, "") },
+      kind: "alert",
+      id,
+      path: path.replace(/^systole:/, ""),
       ...(description !== undefined && { description }),
       to: addresses.map(({ attributes }) => attributes["value"] ?? ""),
       about: isSimple ? about : [],

@@ -153,8 +153,11 @@ function withTicket({ words, who, verb, rest }: Sentence): Element | Refused {
   const [ticket = "", policy, ...more] = rest;
   if (more.length > 0 || (policy !== undefined && !LOSS_POLICIES.includes(policy))) return unclear(words);
   return element("rsc_ticket", {
-    ...{ id: `${who.id}-${verb}-${ticket}`, rsc: who.id, ...(who.promoted ? { "rsc-role": "Promoted" } : {}) },
-    ...{ ticket, ...(policy === undefined ? {} : { "loss-policy": policy }) },
+    id: `${who.id}-${verb}-${ticket}`,
+    rsc: who.id,
+    ...(who.promoted ? { "rsc-role": "Promoted" } : {}),
+    ticket,
+    ...(policy === undefined ? {} : { "loss-policy": policy }),
   });
 }
 

@@ -60,7 +60,9 @@ export function orderOf(
   const isUsual = first.action === "start" && next.action === "start";
   const label = ({ id, action }: Step): string => (isDown(ACTIONS.indexOf(action)) ? `${action}-${id}` : id);
   const made = element("rsc_order", {
-    ...{ id: `${label(first)}-before-${label(next)}`, kind: "Mandatory", first: first.id },
+    id: `${label(first)}-before-${label(next)}`,
+    kind: "Mandatory",
+    first: first.id,
     // biome-ignore lint/suspicious/noThenProperty: the attribute is called so in the CIB
     then: next.id,
     ...(!isUsual && { "first-action": first.action, "then-action": next.action }),

@@ -8,7 +8,10 @@ import { type EditResult, plan, stepTo } from "./plan.ts";
 
 /** What a constraint is called by people. */
 const WORDS: Readonly<Record<string, string>> = {
-  ...{ rsc_location: "location", rsc_colocation: "colocation", rsc_order: "order", rsc_ticket: "ticket constraint" },
+  rsc_location: "location",
+  rsc_colocation: "colocation",
+  rsc_order: "order",
+  rsc_ticket: "ticket constraint",
 };
 
 /** Deletes a constraint. `said` is its id, or the words that `constraint list` has for it; a score may be left out. */

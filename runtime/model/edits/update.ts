@@ -108,9 +108,13 @@ function operationEdits(cib: Element, id: string, { monitor, operations = {}, ad
     monitor === "" ? section.children.filter((one) => !isMonitor(one)) : section.children,
     { remove, set: monitor ? [{ name: "monitor", options: { interval: monitor } }, ...set] : set, add },
     {
-      ...{ id: own, agent: (template ?? primitive).attributes, advised, isPromotable: parents.some(isPromotable) },
+      id: own,
+      agent: (template ?? primitive).attributes,
+      advised,
+      isPromotable: parents.some(isPromotable),
       template: childrenNamed(childNamed(template, "operations"), "op"),
-      ...{ defaults: defaultTimeouts(configuration), fresh: idMaker(cib) },
+      defaults: defaultTimeouts(configuration),
+      fresh: idMaker(cib),
     },
   );
   if ("refused" in changed) return changed;

@@ -93,7 +93,9 @@ export function nodeLook(node: NodeStatus): Look {
   ].filter((word) => word !== "");
   const because = node.reason === undefined ? "" : ` because ${node.reason}`;
   const look = (sign: Look["sign"], tone: Tone, state: string): Look => ({
-    ...{ sign, tone, nameTone: tone },
+    sign,
+    tone,
+    nameTone: tone,
     text: [state, ...extras].join(", ") + (node.local ? " (this node)" : "") + because,
   });
   switch (node.state) {

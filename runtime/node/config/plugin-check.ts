@@ -41,8 +41,12 @@ export async function checkConfiguredPlugins(config: NodeConfig): Promise<readon
   const { plugins, trustedPlugins, baseDirectory: pluginsBase, sandbox: policy, transport } = config;
   const sources = { plugins, trustedPlugins, pluginsBase };
   const residents = openResidents({
-    ...{ ...sources, policy, bundleFolder: join(folder, "bundles"), folder: join(folder, "empty") },
-    ...{ log: () => undefined, onEvent: () => undefined },
+    ...sources,
+    policy,
+    bundleFolder: join(folder, "bundles"),
+    folder: join(folder, "empty"),
+    log: () => undefined,
+    onEvent: () => undefined,
   });
   try {
     const found = await transportLoader({ ...sources, stateDirectory: folder }).find("transport", transport.name);

@@ -11,10 +11,23 @@ const MAXIMUM_PATTERN_LENGTH = 1_000;
 
 /** Members that a schema may have besides those that say its form. */
 const OPTIONS: Readonly<Record<string, "string" | "number" | "boolean" | "any">> = {
-  ...{ title: "string", description: "string", systole: "string", format: "string", pattern: "string", default: "any" },
-  ...{ minLength: "number", maxLength: "number", minimum: "number", maximum: "number", multipleOf: "number" },
-  ...{ exclusiveMinimum: "number", exclusiveMaximum: "number", minItems: "number", maxItems: "number" },
-  ...{ uniqueItems: "boolean", additionalProperties: "boolean" },
+  title: "string",
+  description: "string",
+  systole: "string",
+  format: "string",
+  pattern: "string",
+  default: "any",
+  minLength: "number",
+  maxLength: "number",
+  minimum: "number",
+  maximum: "number",
+  multipleOf: "number",
+  exclusiveMinimum: "number",
+  exclusiveMaximum: "number",
+  minItems: "number",
+  maxItems: "number",
+  uniqueItems: "boolean",
+  additionalProperties: "boolean",
 };
 /** Members that say the form. */
 const FORM = new Set(["type", "enum", "const", "anyOf", "items", "properties", "required"]);

@@ -52,7 +52,9 @@ export async function withSandboxGlobals(bundle: string, folder: string): Promis
   const scope = `data:text/javascript;base64,${Buffer.from(scopeModule(missing)).toString("base64")}`;
   const { code, map } = splitMap(bundle);
   const result = await transform(`${code}\n${mapComment(map, folder)}`, {
-    ...{ sourcemap: "inline", sourcesContent: false, logLevel: "silent" },
+    sourcemap: "inline",
+    sourcesContent: false,
+    logLevel: "silent",
     define: Object.fromEntries(names.map((name) => [name, `${SCOPE}.strict.${name}`])),
     banner: `import ${SCOPE} from "${scope}";`,
   });

@@ -95,7 +95,9 @@ async function survey(source: PackageSource, options: BundleOptions): Promise<Ne
   const { outputFiles, mangleCache, warnings } = await build(source, resolver, entry, {
     define: { ...DEFINE, ...Object.fromEntries(watched.map((name) => [name, GLOBAL_MARKER])) },
     // The cache lists the properties of this name that the code has.
-    ...{ mangleProps: /^\$$/, mangleQuoted: true, mangleCache: {} },
+    mangleProps: /^\$$/,
+    mangleQuoted: true,
+    mangleCache: {},
     logOverride: OPEN_LOADS,
   });
   const open = warnings.find(({ id, location }) => id in OPEN_LOADS && !isDependency(location?.file ?? ""))?.location;
@@ -131,12 +133,19 @@ async function build(
       stdin: { contents: entry, sourcefile: ENTRY_FILE, resolveDir: source.folder },
       absWorkingDir: source.folder,
       plugins: [resolver.plugin],
-      ...{ bundle: true, write: false, outfile: OUTPUT_FILE, format: "esm", platform: "node", target: "es2022" },
+      bundle: true,
+      write: false,
+      outfile: OUTPUT_FILE,
+      format: "esm",
+      platform: "node",
+      target: "es2022",
       // Packages' ES modules shake better: the AWS SDK takes half the memory.
       mainFields: ["module", "main"],
       supported: { "dynamic-import": false },
       // No comment is left, so none can decide whether the bundle loads.
-      ...{ minifyWhitespace: true, legalComments: "none", charset: "utf8" },
+      minifyWhitespace: true,
+      legalComments: "none",
+      charset: "utf8",
       // Settings of folders above, or that differ from machine to machine, would make other bytes.
       tsconfigRaw: {},
       define: DEFINE,

@@ -20,9 +20,18 @@ const MEMBERS: readonly (readonly [RegExp, string])[] = [
 ];
 
 const PACKAGES: Readonly<Record<string, string>> = {
-  ...{ assert: "node:assert", async: "node:timers/promises or ctx.sleep", bytes: "node:buffer" },
-  ...{ crypto: "node:crypto", encoding: "node:buffer", fs: "node:fs/promises", http: "fetch", net: "node:net" },
-  ...{ path: "node:path", streams: "node:stream/web", uuid: "crypto.randomUUID()", yaml: "the npm package yaml" },
+  assert: "node:assert",
+  async: "node:timers/promises or ctx.sleep",
+  bytes: "node:buffer",
+  crypto: "node:crypto",
+  encoding: "node:buffer",
+  fs: "node:fs/promises",
+  http: "fetch",
+  net: "node:net",
+  path: "node:path",
+  streams: "node:stream/web",
+  uuid: "crypto.randomUUID()",
+  yaml: "the npm package yaml",
 };
 
 const MARKER = "systoleDenoMarker";

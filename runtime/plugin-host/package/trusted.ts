@@ -68,10 +68,19 @@ async function compile(source: PackageSource): Promise<Compiled> {
       absWorkingDir: source.folder,
       plugins: [ownFilesOnly(source.folder, await sdkModule(), files)],
       banner: { js: `const require = ${require};` },
-      ...{ bundle: true, write: false, format: "esm", platform: "node", target: "node20.20", logLevel: "silent" },
+      bundle: true,
+      write: false,
+      format: "esm",
+      platform: "node",
+      target: "node20.20",
+      logLevel: "silent",
       // As Node.js resolves packages.
-      ...{ mainFields: ["main"], conditions: ["node-addons"], tsconfigRaw: {} },
-      ...{ sourcemap: "inline", sourcesContent: false, sourceRoot: pathToFileURL(`${source.folder}/`).href },
+      mainFields: ["main"],
+      conditions: ["node-addons"],
+      tsconfigRaw: {},
+      sourcemap: "inline",
+      sourcesContent: false,
+      sourceRoot: pathToFileURL(`${source.folder}/`).href,
     });
     return { bytes: outputFiles[0]?.contents ?? new Uint8Array(), files };
   } catch (error) {
@@ -121,10 +130,16 @@ async function withOwnPlace({ esbuild }: PluginBuild, path: string): Promise<OnL
   const [file, directory] = [JSON.stringify(path), JSON.stringify(dirname(path))];
   const { code } = await esbuild.transform(await readFile(path), {
     loader: path.endsWith("ts") ? "ts" : "js",
-    ...{ sourcefile: path, sourcemap: "inline", sourcesContent: false, target: "node20.20" },
+    sourcefile: path,
+    sourcemap: "inline",
+    sourcesContent: false,
+    target: "node20.20",
     define: {
       "import.meta.url": JSON.stringify(pathToFileURL(path).href),
-      ...{ "import.meta.filename": file, "import.meta.dirname": directory, __filename: file, __dirname: directory },
+      "import.meta.filename": file,
+      "import.meta.dirname": directory,
+      __filename: file,
+      __dirname: directory,
     },
   });
   return { contents: code, loader: "js" };

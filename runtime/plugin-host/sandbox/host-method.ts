@@ -68,7 +68,12 @@ export const env = Type.Optional(Type.Record(Type.String(), Type.String()));
 const text = Type.Optional(Type.String());
 export const tlsOptions = Type.Object(
   {
-    ...{ ca: text, pinSha256: text, serverName: text, cert: text, key: text, passphrase: text },
+    ca: text,
+    pinSha256: text,
+    serverName: text,
+    cert: text,
+    key: text,
+    passphrase: text,
     verify: Type.Optional(Type.Boolean()),
     alpn: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 255 }), { maxItems: 16 })),
   },

@@ -59,7 +59,9 @@ const DENO_OPTIONS = [
 ];
 /** Deno looks for a newer Deno on the net unless told not to; and where it would keep a cache, there is nothing. */
 const DENO_ENVIRONMENT = {
-  ...{ DENO_NO_UPDATE_CHECK: "1", DENO_DIR: "/nonexistent", NO_COLOR: "1" },
+  DENO_NO_UPDATE_CHECK: "1",
+  DENO_DIR: "/nonexistent",
+  NO_COLOR: "1",
   // Otherwise the memory of parsing a large bundle is never reused.
   MALLOC_ARENA_MAX: "1",
 };

@@ -253,7 +253,8 @@ export function openResidents(options: ResidentsOptions): Residents {
       await loadOnce(one.kind, one.name);
       return one;
     },
-    ...{ start, trust },
+    start,
+    trust,
     status: () => ({ ...confinement(), used: [...wanted.values()].map(asUsed) }),
     async close() {
       closed = true;

@@ -348,7 +348,10 @@ export const API = {
   "plugin-prove": {
     params: Type.Object(
       {
-        ...{ kind: id, name: id, sha512, signatures: Type.Array(signature, { maxItems: 16 }) },
+        kind: id,
+        name: id,
+        sha512,
+        signatures: Type.Array(signature, { maxItems: 16 }),
         shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
         /** See PluginWish. Members of an older release are not asked then. */
         purpose: Type.Optional(Type.Enum(["add", "rollback"])),

@@ -11,12 +11,19 @@ const closed = { additionalProperties: false } as const;
 /** What a plugin did in a call; meaning as in runtime/plugin-host/calls/watch.ts. */
 export const seenCallSchema = Type.Object(
   {
-    ...{ subject: Type.String(), verb: Type.String(), tookMs: Type.Number({ minimum: 0 }), more: count },
-    ...{ outcome: Type.String(), reason: Type.Optional(Type.String()), good: Type.Boolean() },
+    subject: Type.String(),
+    verb: Type.String(),
+    tookMs: Type.Number({ minimum: 0 }),
+    more: count,
+    outcome: Type.String(),
+    reason: Type.Optional(Type.String()),
+    good: Type.Boolean(),
     deeds: Type.Array(
       Type.Object(
         {
-          ...{ text: Type.String(), tookMs: Type.Number({ minimum: 0 }), result: Type.Optional(Type.String()) },
+          text: Type.String(),
+          tookMs: Type.Number({ minimum: 0 }),
+          result: Type.Optional(Type.String()),
           failure: Type.Optional(Type.Object({ denied: Type.Boolean(), text: Type.String() }, closed)),
         },
         closed,

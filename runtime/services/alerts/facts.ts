@@ -156,8 +156,17 @@ export function unavailable(outages: readonly Outage[], node: string): AlertEven
   return outages.slice(0, MAX_OUTAGE_ALERTS).map(({ resource, reason }, at) => {
     const more = rest > 0 && at === MAX_OUTAGE_ALERTS - 1 ? ` Further services that are down: ${rest}.` : "";
     return {
-      ...{ kind: "resource", node, resource, operation: "monitor", intervalMs: 0, status: "done", ok: false },
-      ...{ rc: OCF_NOT_RUNNING, targetRc: 0, execTimeMs: 0, reason },
+      kind: "resource",
+      node,
+      resource,
+      operation: "monitor",
+      intervalMs: 0,
+      status: "done",
+      ok: false,
+      rc: OCF_NOT_RUNNING,
+      targetRc: 0,
+      execTimeMs: 0,
+      reason,
       text: `${resource} ${reason}. "${commandLine("resource", "why", resource)}" says why.${more}`,
     };
   });

@@ -22,7 +22,10 @@ export interface AgentOption {
 
 /** Whom to switch, where a device has several targets. */
 export const PLUG: AgentOption = {
-  ...{ name: "plug", before: "port", short: "n", type: "string" },
+  name: "plug",
+  before: "port",
+  short: "n",
+  type: "string",
   text: "What to switch: the target, as the device calls it",
 };
 
@@ -51,7 +54,8 @@ export const COMMON: readonly AgentOption[] = [
   { name: "login_timeout", type: "second", preset: "5", text: "Seconds to log in" },
   { name: "shell_timeout", type: "second", preset: "3", text: "Seconds to answer, besides login_timeout" },
   {
-    ...{ name: "disable_timeout", type: "string" },
+    name: "disable_timeout",
+    type: "string",
     text: "true: the time is limited by the caller alone (the default under Pacemaker)",
   },
   { name: "retry_on", type: "integer", preset: "1", text: "How often on is tried again" },

@@ -110,7 +110,11 @@ function operationOf(
     transitionKey: `1:1:0:${randomUUID()}`,
     operationKey: `${id}_${action}_${intervalMs}`,
     resource: { id, class: "ocf", provider: "systole", type: name },
-    ...{ action, intervalMs, startDelayMs: 0, parameters, meta },
+    action,
+    intervalMs,
+    startDelayMs: 0,
+    parameters,
+    meta,
     // Pacemaker counts from the start of this process.
     timeoutMs: Math.max(1, (Number(meta["timeout"]) || LONGEST_MS) - Math.ceil(performance.now())),
   };
@@ -126,7 +130,11 @@ function surroundings(name: string, nodeName: string) {
   const record = openRecord(join(folder, `record-${encodeURIComponent(process.env["OCF_RESOURCE_INSTANCE"] ?? "")}`));
   const cluster = { ...clusterOfPacemaker(), record: record.read };
   const around: InstanceSurroundings = {
-    ...{ nodeName, states, daemons, cluster, childEnvironment: {} },
+    nodeName,
+    states,
+    daemons,
+    cluster,
+    childEnvironment: {},
     limits: openLimits(() => undefined),
     log: ({ level, text }) => (level === "debug" ? undefined : say(text)),
     onEvent: ({ text }) => say(text),

@@ -153,7 +153,9 @@ export class ClientRequest extends Writable {
     if (this.hasHeader("upgrade") || this.method === "CONNECT") return await this.#upgrade(new URL(url), headers);
     const { tls, socketPath } = this.#target;
     return await this.#call.context.http.request(url, {
-      ...{ method: this.method, headers: endToEndHeaders(headers), signal: this.#controller.signal },
+      method: this.method,
+      headers: endToEndHeaders(headers),
+      signal: this.#controller.signal,
       ...(body && { body }),
       ...(tls && { tls }),
       ...(socketPath && { socketPath }),

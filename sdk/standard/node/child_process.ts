@@ -47,7 +47,10 @@ export function spawn(program: string, ...rest: Rest): Child {
   const { cwd, env = {}, stdio, signal, killSignal, timeout = 0 } = options;
   const directory = cwd === undefined ? {} : { directory: typeof cwd === "string" ? cwd : fileURLToPath(cwd) };
   const child = new Child(() => launch(call.context, plan, { env: definedVariables(env), ...directory }), {
-    ...{ stdio, signal, killSignal, log: call.context.log },
+    stdio,
+    signal,
+    killSignal,
+    log: call.context.log,
     guard: (work) => call.ended || call.guard(work),
     translate(error) {
       if (isAgentError(error) && error.denied === true) call.fail(error);

@@ -21,6 +21,12 @@ export const Resolver = unavailable("dns.Resolver", INSTEAD);
 
 export { resolve as resolve4, resolve as resolve6, resolve as resolveSrv, resolve as resolveTxt, resolve as reverse };
 export default {
-  ...{ lookup, resolve, resolve4: resolve, resolve6: resolve, resolveSrv: resolve, resolveTxt: resolve },
-  ...{ reverse: resolve, Resolver },
+  lookup,
+  resolve,
+  resolve4: resolve,
+  resolve6: resolve,
+  resolveSrv: resolve,
+  resolveTxt: resolve,
+  reverse: resolve,
+  Resolver,
 };

@@ -32,6 +32,16 @@ export {
   resolve as reverse,
 };
 export default {
-  ...{ lookup, resolve, resolve4: resolve, resolve6: resolve, resolveSrv: resolve, resolveTxt: resolve },
-  ...{ reverse: resolve, Resolver, promises, ADDRCONFIG, V4MAPPED, ALL },
+  lookup,
+  resolve,
+  resolve4: resolve,
+  resolve6: resolve,
+  resolveSrv: resolve,
+  resolveTxt: resolve,
+  reverse: resolve,
+  Resolver,
+  promises,
+  ADDRCONFIG,
+  V4MAPPED,
+  ALL,
 };

@@ -24,6 +24,18 @@ export {
   validateHeaderValue,
 };
 export default {
-  ...{ request, get, Agent, globalAgent, ClientRequest, IncomingMessage, METHODS, STATUS_CODES, maxHeaderSize },
-  ...{ validateHeaderName, validateHeaderValue, createServer, Server: createServer, ServerResponse: createServer },
+  request,
+  get,
+  Agent,
+  globalAgent,
+  ClientRequest,
+  IncomingMessage,
+  METHODS,
+  STATUS_CODES,
+  maxHeaderSize,
+  validateHeaderName,
+  validateHeaderValue,
+  createServer,
+  Server: createServer,
+  ServerResponse: createServer,
 };

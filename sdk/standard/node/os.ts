@@ -34,6 +34,25 @@ export const freemem = unavailable("os.freemem", "Read /proc/meminfo.");
 export const totalmem = unavailable("os.totalmem", "Read /proc/meminfo.");
 
 export default {
-  ...{ EOL, devNull, constants, platform, arch, machine, type, release, version, endianness, homedir, tmpdir },
-  ...{ hostname, userInfo, availableParallelism, cpus, networkInterfaces, loadavg, uptime, freemem, totalmem },
+  EOL,
+  devNull,
+  constants,
+  platform,
+  arch,
+  machine,
+  type,
+  release,
+  version,
+  endianness,
+  homedir,
+  tmpdir,
+  hostname,
+  userInfo,
+  availableParallelism,
+  cpus,
+  networkInterfaces,
+  loadavg,
+  uptime,
+  freemem,
+  totalmem,
 };

@@ -124,6 +124,11 @@ export const rootCertificates: readonly string[] = [];
 
 export { createServer as Server };
 export default {
-  ...{ connect, createSecureContext, checkServerIdentity, TLSSocket, rootCertificates },
-  ...{ createServer, Server: createServer },
+  connect,
+  createSecureContext,
+  checkServerIdentity,
+  TLSSocket,
+  rootCertificates,
+  createServer,
+  Server: createServer,
 };

@@ -92,7 +92,13 @@ class Execution {
     const input = settings.input === "" ? Buffer.alloc(0) : settings.input;
     const options: object = {
       ...settings,
-      ...{ input, halt: true, shell: true, prefix: "", postfix: "", preferLocal: false, quote },
+      input,
+      halt: true,
+      shell: true,
+      prefix: "",
+      postfix: "",
+      preferLocal: false,
+      quote,
       spawn: (_command: string, _args: unknown, how: { stdio?: unknown; signal?: AbortSignal }) => this.#spawn(how),
       log: (entry: LogEntry) => this.promise.isVerbose() && logEntry(scope.context.log, entry),
     };
@@ -107,7 +113,9 @@ class Execution {
     const { promise } = this;
     const { stdout, stderr, stdall } = promise.pipe;
     const pipe = Object.assign(this.#piping(stdout), {
-      ...{ stdout: this.#piping(stdout), stderr: this.#piping(stderr), stdall: this.#piping(stdall) },
+      stdout: this.#piping(stdout),
+      stderr: this.#piping(stderr),
+      stdall: this.#piping(stdall),
     });
     const kill = async (signal?: string | null): Promise<void> => {
       this.#child?.kill(signal ?? this.#settings.killSignal);
@@ -208,7 +216,10 @@ class Execution {
       return this.#job;
     };
     const child = new Child(start, {
-      ...{ stdio, signal, log: this.#scope.context.log, killSignal: this.#settings.killSignal },
+      stdio,
+      signal,
+      log: this.#scope.context.log,
+      killSignal: this.#settings.killSignal,
       translate: (error) => this.#translate(error),
       guard: (work) => {
         try {

@@ -28,8 +28,15 @@ export interface Deed {
 }
 
 const CHANNELS: Readonly<Record<string, Channel>> = {
-  ...{ run: "command", spawn: "command", shell: "command", fetch: "http", "http.request": "http" },
-  ...{ "fs.readText": "file", "fs.readBytes": "file", "tcp.connect": "connection", "unix.connect": "connection" },
+  run: "command",
+  spawn: "command",
+  shell: "command",
+  fetch: "http",
+  "http.request": "http",
+  "fs.readText": "file",
+  "fs.readBytes": "file",
+  "tcp.connect": "connection",
+  "unix.connect": "connection",
 };
 
 export function channelOf({ name }: Deed): Channel | undefined {

@@ -34,7 +34,10 @@ function machine(): TruthfulService {
     return end(verb === "stop-all" ? [...running] : [name]);
   };
   const commands: Record<string, ScriptedRun> = {
-    ...{ ctl, docker: ctl, podman: ctl, timeout: (words, options) => ctl(words.slice(2), options) },
+    ctl,
+    docker: ctl,
+    podman: ctl,
+    timeout: (words, options) => ctl(words.slice(2), options),
     systemctl: ([, name = ""]) => ({ stdout: running.has(name) ? "active\n" : "inactive\n" }),
     pgrep: (words) => ({ code: matching(words).length > 0 ? 0 : 1 }),
     pkill: (words) => (matching(words).length > 0 ? end(matching(words)) : { code: 1 }),
@@ -309,15 +312,20 @@ const GROUPS: Record<string, Case>[] = [{ "is correct": {} }, EXIT_CODES, PROBES
 
 for (const [style, sh] of Object.entries(COMMAND_STYLES)) {
   const tools = (ctx: Ctx<{ readonly name: string }>): Tools => ({
-    ...{ ...ctx, name: ctx.params.name },
-    ...{ sh: (line: string) => sh(ctx, line), attempt: (line: string) => sh(ctx, line, "nothrow") },
+    ...ctx,
+    name: ctx.params.name,
+    sh: (line: string) => sh(ctx, line),
+    attempt: (line: string) => sh(ctx, line, "nothrow"),
   });
   describe(`with ${style}, an agent that`, () => {
     for (const [title, one] of GROUPS.flatMap((cases) => casesFor(style, cases)))
       test(`${title} ${one.broken === undefined ? "passes" : `breaks ${one.broken}`}`, async () => {
         const { monitor, start, stop } = { ...CORRECT, ...one };
         const agent = defineResourceAgent({
-          ...{ name: "case", summary: title, permissions: PERMISSIONS, timeouts: { start: "20s", stop: "20s" } },
+          name: "case",
+          summary: title,
+          permissions: PERMISSIONS,
+          timeouts: { start: "20s", stop: "20s" },
           parameters: Type.Object({ name: Type.String() }),
           monitor: (ctx) => monitor(tools(ctx)),
           start: async (ctx) => void (await start(tools(ctx))),

@@ -121,7 +121,10 @@ const OTHERWISE: Record<string, Case> = {
 };
 
 const BASE = {
-  ...{ name: "case", summary: "A server", permissions: PERMISSIONS, timeouts: { stop: "20s" } },
+  name: "case",
+  summary: "A server",
+  permissions: PERMISSIONS,
+  timeouts: { stop: "20s" },
   parameters: Type.Object({ port: Type.Integer({ default: 8080 }) }),
   monitor,
   start: async ({ daemon, params }: Tools) => void (await daemon.start("server", [`port=${params.port}`])),

@@ -70,7 +70,10 @@ function testAll<Tools>(
       test(`${title} ${one.broken === undefined ? "passes" : `breaks ${one.broken}`}`, async () => {
         const { power, setPower, check } = { ...correct, ...one };
         const device = defineFenceDevice({
-          ...{ name: "case", summary: title, parameters: Type.Object({}), permissions: PERMISSIONS },
+          name: "case",
+          summary: title,
+          parameters: Type.Object({}),
+          permissions: PERMISSIONS,
           timeouts: { setPower: "20s" },
           power: (target, ctx) => power(target, tools(ctx)),
           setPower: async (target, want, ctx) => void (await setPower(target, want, tools(ctx))),

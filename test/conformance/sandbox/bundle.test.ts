@@ -105,7 +105,11 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 async function outside(): Promise<string> {
   const { outputFiles } = await build({
     entryPoints: [join(plugin, "plugin.js")],
-    ...{ bundle: true, write: false, platform: "node", format: "esm", logLevel: "silent" },
+    bundle: true,
+    write: false,
+    platform: "node",
+    format: "esm",
+    logLevel: "silent",
     external: ["file:*", "http:*", "https:*", "npm:*", "jsr:*", "systole:*"],
     loader: { ".txt": "text", ".bin": "base64" },
   });

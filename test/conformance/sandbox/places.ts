@@ -111,14 +111,12 @@ export async function inProcess(
 export function quietContext(params: Readonly<Record<string, unknown>>, signal: AbortSignal): HostContext {
   const quiet = (): void => undefined;
   return {
-    ...{
-      params,
-      node: "n",
-      resource: "r",
-      lifetime: Lifetime.until(signal),
-      crypto: hostCrypto,
-      redact: (text: string) => text,
-    },
+    params,
+    node: "n",
+    resource: "r",
+    lifetime: Lifetime.until(signal),
+    crypto: hostCrypto,
+    redact: (text: string) => text,
     refuseWithheld: () => undefined,
     io: () => assert.fail("no files or streams here"),
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },

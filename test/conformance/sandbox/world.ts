@@ -170,8 +170,12 @@ async function openServers(folder: string) {
     heard,
     unixSocket,
     ports: {
-      ...{ tcpPort: portOf(tcp), httpPort: portOf(http), otherPort: portOf(other), udpPort: udp.address().port },
-      ...{ http2Port: portOf(http2), quicPorts: quic.ports },
+      tcpPort: portOf(tcp),
+      httpPort: portOf(http),
+      otherPort: portOf(other),
+      udpPort: udp.address().port,
+      http2Port: portOf(http2),
+      quicPorts: quic.ports,
     },
     async close() {
       for (const socket of sockets) socket.destroy();
@@ -298,8 +302,15 @@ export async function openWorld(): Promise<World> {
   const startTicks = processFacts(victimPid)?.startTicks ?? 0;
   const facts: WorldFacts = {
     patience: 1,
-    ...{ proof: PROOF, folder, out, secret: join(folder, "secret.txt"), unixSocket: servers.unixSocket },
-    ...{ ...servers.ports, node: process.execPath, hostPid: process.pid, victimPid },
+    proof: PROOF,
+    folder,
+    out,
+    secret: join(folder, "secret.txt"),
+    unixSocket: servers.unixSocket,
+    ...servers.ports,
+    node: process.execPath,
+    hostPid: process.pid,
+    victimPid,
     victim: { identity: { pid: victimPid, startTicks, bootId: bootId() ?? "" } },
     library: LIBRARIES.find(existsSync) ?? "",
     addon: addonIn(folder),

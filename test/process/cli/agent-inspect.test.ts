@@ -96,7 +96,10 @@ test("a node has no way to let a debugger in", async () => {
   assert.notEqual(code, 0);
   assert.match(err, /Unknown option "--inspect"/);
   const wish = {
-    ...{ cluster: "demo", node: "n1", keyFile: "key", stateDirectory: "state" },
+    cluster: "demo",
+    node: "n1",
+    keyFile: "key",
+    stateDirectory: "state",
     nodes: [{ id: 1, name: "n1", links: [{ address: "127.0.0.1", port: 7000 }] }],
     sandbox: { requireSandbox: true, debugging: true },
   };

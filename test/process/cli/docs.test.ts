@@ -33,8 +33,15 @@ test("pages are written, and a check tells when they are no longer right", async
 
 /** Everything that can stand in a page, also what Markdown and roff would take for more than text. */
 const odd: PluginDescription = {
-  ...{ kind: "resource-agent", name: "odd", reference: "ocf:systole:odd", file: "odd.ts", origin: "configured" },
-  ...{ summary: ".TH is | no `page`", trust: "sandboxed", verbs: ["start"], timeouts: { start: "5s" } },
+  kind: "resource-agent",
+  name: "odd",
+  reference: "ocf:systole:odd",
+  file: "odd.ts",
+  origin: "configured",
+  summary: ".TH is | no `page`",
+  trust: "sandboxed",
+  verbs: ["start"],
+  timeouts: { start: "5s" },
   parameters: [{ name: "a", type: "x|y", description: "'a' \\fB <b>\n.SH b", required: true }],
   permissions: { run: ["a {a} | *"], cluster: ["true"] },
 };

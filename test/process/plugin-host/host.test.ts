@@ -247,8 +247,15 @@ test("to describe a plugin, or to suggest a name, no other plugin of the release
   const stateDirectory = join(folder, "lazy");
   const ignore = (): void => {};
   const lazy = createPluginHost({
-    ...{ nodeName: "n1", stateDirectory, plugins: [], pluginsBase: folder, childEnvironment: {} },
-    ...{ sandbox: { requireSandbox: true }, log: ignore, onEvent: ignore, onAttribute: ignore },
+    nodeName: "n1",
+    stateDirectory,
+    plugins: [],
+    pluginsBase: folder,
+    childEnvironment: {},
+    sandbox: { requireSandbox: true },
+    log: ignore,
+    onEvent: ignore,
+    onAttribute: ignore,
   });
   try {
     assert.equal(await lazy.hintFor("ocf:systole:ngnix"), ' Did you mean "nginx"?');

@@ -43,8 +43,13 @@ export default defineResourceAgent({ name: "steps", summary: "Runs one step", pe
   );
   const log: string[] = [];
   const host = createPluginHost({
-    ...{ nodeName: "n1", stateDirectory: join(directory, "state"), plugins: ["./steps.ts"], pluginsBase: directory },
-    ...{ childEnvironment: {}, sandbox: { requireSandbox: true }, onAttribute: () => undefined },
+    nodeName: "n1",
+    stateDirectory: join(directory, "state"),
+    plugins: ["./steps.ts"],
+    pluginsBase: directory,
+    childEnvironment: {},
+    sandbox: { requireSandbox: true },
+    onAttribute: () => undefined,
     log: ({ text }) => void log.push(text),
     onEvent: ({ code }) => void log.push(code),
   });
@@ -56,7 +61,11 @@ export default defineResourceAgent({ name: "steps", summary: "Runs one step", pe
   const call = async (step: string, given = {}, timeoutMs = 120_000): Promise<string> => {
     lastId += 1;
     const outcome = await host.call("resource-agent", {
-      ...{ id: lastId, verb: "monitor", meta: {}, timeoutMs, intervalMs: 0 },
+      id: lastId,
+      verb: "monitor",
+      meta: {},
+      timeoutMs,
+      intervalMs: 0,
       resource: { id: `r${lastId}`, class: "ocf", provider: "systole", type: "steps" },
       parameters: { step, ...Object.fromEntries(Object.entries(given).map(([name, value]) => [name, `${value}`])) },
     });

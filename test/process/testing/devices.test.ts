@@ -41,8 +41,13 @@ test("the driver ipmi switches a fake BMC over UDP", async (t) => {
   const served = await serveUdp(bmc);
   t.after(() => served.close());
   const parameters: Parameters<typeof ipmi.spec.power>[1]["params"] = {
-    ...{ addresses: [served.address], port: served.port, username: "admin", password: "secret" },
-    ...{ privilege: "operator", cipherSuite: "3", answerTimeout: 5_000 },
+    addresses: [served.address],
+    port: served.port,
+    username: "admin",
+    password: "secret",
+    privilege: "operator",
+    cipherSuite: "3",
+    answerTimeout: 5_000,
   };
   const sleep = (ms: number) => new Promise<void>((resolve) => void setTimeout(resolve, ms).unref());
   const context = { ...createFakeWorld().context(parameters), udp: realUdp(t), sleep };

@@ -22,7 +22,12 @@ function crowdOf(t: TestContext, places: number, ...given: Partial<Fake>[]) {
   const ended: string[] = [];
   const enter = (facts: Partial<Fake>): Fake => {
     const member: Fake = {
-      ...{ name: "new", importance: 0, unfinishedBytes: 0, unreadBytes: 0, lastHeard: crowd.hear(), ...facts },
+      name: "new",
+      importance: 0,
+      unfinishedBytes: 0,
+      unreadBytes: 0,
+      lastHeard: crowd.hear(),
+      ...facts,
       displace() {
         ended.push(member.name);
         crowd.leave(member);

@@ -13,8 +13,15 @@ const state = (id: number, rc: number): string =>
 <lrm_resource id="db"><lrm_rsc_op id="p" operation="monitor" interval="0" call-id="1" rc-code="${rc}" op-status="0"/></lrm_resource></lrm_resources></lrm></node_state>`;
 
 const REPORT: StatusReport = {
-  ...{ cluster: "shop", epochMs: 9_000, inFlight: [], operations: [], fencingHistory: [], acceptsLoss: false },
-  ...{ longestLagMs: 0, stateDirectory: "/var/lib/systole", stopping: false },
+  cluster: "shop",
+  epochMs: 9_000,
+  inFlight: [],
+  operations: [],
+  fencingHistory: [],
+  acceptsLoss: false,
+  longestLagMs: 0,
+  stateDirectory: "/var/lib/systole",
+  stopping: false,
   node: { id: 1, name: "n1", incarnation: 1, pid: 1, startedEpochMs: 1_000, version: "0.1.0", featureLevel: 5 },
   nodes: [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 })),
   transport: { name: "udp", links: [], peers: [] },

@@ -388,7 +388,10 @@ export class FakeNode {
       plugins: { confinement: "sandboxed", held: "Deno", used: [] },
       operations: [{ what: "start of till on n2", sinceMs: 1500 }],
       transition: {
-        ...{ number: 12, actions: 8, confirmed: 3, reason: "till was to be started." },
+        number: 12,
+        actions: 8,
+        confirmed: 3,
+        reason: "till was to be started.",
         moves: [{ resource: "till", from: "n1", to: "n2", step: "starting" }],
       },
       fencingHistory: this.fences,

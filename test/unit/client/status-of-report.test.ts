@@ -101,8 +101,16 @@ test("the steps for a disaster are shown only after a long wait, or on request",
       epochMs,
       nodes: [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 })),
       standing: {
-        ...{ view: { id: { number: 1, proposer: 1 }, members, departures: [] }, coordinator: 1, missing: [] },
-        ...{ quorate: false, primary: false, established: true, primaryNumber: 0, votes: 1, expectedVotes: 2, reason },
+        view: { id: { number: 1, proposer: 1 }, members, departures: [] },
+        coordinator: 1,
+        missing: [],
+        quorate: false,
+        primary: false,
+        established: true,
+        primaryNumber: 0,
+        votes: 1,
+        expectedVotes: 2,
+        reason,
       },
     });
     assert.equal(status.quorum.reason, reason);

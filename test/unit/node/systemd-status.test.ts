@@ -18,8 +18,15 @@ const standing = (members: number, quorate: boolean, primary = quorate): Standin
     })),
     departures: [],
   },
-  ...{ coordinator: 1, quorate, primary, established: true, primaryNumber: 1, votes: members, expectedVotes: 3 },
-  ...{ reason: "", missing: [] },
+  coordinator: 1,
+  quorate,
+  primary,
+  established: true,
+  primaryNumber: 1,
+  votes: members,
+  expectedVotes: 3,
+  reason: "",
+  missing: [],
 });
 
 /** Promises that are settled already have been followed. */

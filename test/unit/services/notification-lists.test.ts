@@ -18,7 +18,11 @@ const meta = {
   notify_promoted_uname: " ",
 };
 const call = (id: string, more: Readonly<Record<string, string>> = {}): AgentCall => ({
-  ...{ id: 1, verb: "notify", parameters: {}, timeoutMs: 1, intervalMs: 0 },
+  id: 1,
+  verb: "notify",
+  parameters: {},
+  timeoutMs: 1,
+  intervalMs: 0,
   resource: { id, class: "ocf", provider: "systole", type: "db" },
   meta: { ...meta, ...more },
 });

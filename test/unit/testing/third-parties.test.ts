@@ -64,7 +64,9 @@ function consul(compares = true): FakeWorld {
 }
 
 const halves = (seed: number, world = consul): ClusterSetup => ({
-  ...{ nodes: 2, seed, resources: { web } },
+  nodes: 2,
+  seed,
+  resources: { web },
   arbiter: { arbiter, parameters: register, world },
 });
 

@@ -35,7 +35,10 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
     const token = Buffer.from(readKeyFile(tokenFile)).toString("hex");
     const broken = new AbortController();
     const server = await openArbiterServer({
-      ...{ address, port, token, store: new RegisterStore(options.dir) },
+      address,
+      port,
+      token,
+      store: new RegisterStore(options.dir),
       ...given({ tls }),
       log: (text) => io.out(`${text}\n`),
       onBroken: () => broken.abort(),

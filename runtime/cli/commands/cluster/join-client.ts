@@ -52,7 +52,9 @@ function exchange({ address, port, secret }: Token, question: string): Promise<s
     let answer = "";
     const socket = connect({
       ...JOIN_TLS,
-      ...{ host: address, port, timeout: TIMEOUT_MS },
+      host: address,
+      port,
+      timeout: TIMEOUT_MS,
       // The secret is the proof; there are no certificates.
       checkServerIdentity: () => undefined,
       pskCallback: () => ({ psk: secret, identity: JOIN_IDENTITY }),

@@ -23,7 +23,10 @@ const Verdict = Type.Union([
     ...Rule,
     is: Type.Literal("broken"),
     finding: Type.Object({
-      ...{ ...Rule, law: Type.String(), why: Type.String(), seen: Type.String() },
+      ...Rule,
+      law: Type.String(),
+      why: Type.String(),
+      seen: Type.String(),
       at: Type.Optional(Type.String()),
     }),
   }),

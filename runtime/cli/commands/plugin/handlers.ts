@@ -71,8 +71,16 @@ function asListed(dropIn: DropIn): Listed {
   const name = nameOfDropIn(dropIn);
   return {
     ...(isPluginKind(kind) ? { kind, reference: referenceOf(kind, name) } : { kind: "unknown", reference: "" }),
-    ...{ name, summary, file, origin: "drop-in", trust: "sandboxed", problem: { code: `drop-in-${state}`, text } },
-    ...{ verbs: [], parameters: [], permissions: {}, timeouts: {} },
+    name,
+    summary,
+    file,
+    origin: "drop-in",
+    trust: "sandboxed",
+    problem: { code: `drop-in-${state}`, text },
+    verbs: [],
+    parameters: [],
+    permissions: {},
+    timeouts: {},
   };
 }
 

@@ -75,7 +75,9 @@ export function resourceDetails(resource: ConfiguredResource, readings: Readings
   const isOwn = (failure: { readonly resource: string }): boolean => own.includes(baseId(failure.resource));
   return {
     ...configurationOf(resource, readings),
-    ...{ parents, tags, constraints: constraintsOf(cib, [...related, ...tags], parents.at(-1) ?? resource.id) },
+    parents,
+    tags,
+    constraints: constraintsOf(cib, [...related, ...tags], parents.at(-1) ?? resource.id),
     fenceLevels: levelsOf(cib).filter(({ devices }) => devices.some((device) => own.includes(device))),
     ...given({ state: findStatus(status.resources, resource.id) }),
     failures: status.failures.filter(isOwn),
@@ -104,7 +106,8 @@ function configurationOf(resource: ConfiguredResource, readings: Readings): Reso
   const state = findStatus(status.resources, id);
   const scheduled = cluster.resourcesById.get(id)?.[0] ?? cluster.resourcesById.get(`${id}:0`)?.[0];
   return {
-    ...{ id, kind: state?.kind ?? config.name },
+    id,
+    kind: state?.kind ?? config.name,
     ...given({ agent: state?.agent, description: config.attributes["description"] }),
     ...parameterSets(config, input),
     meta: Object.fromEntries(
@@ -145,7 +148,10 @@ function operationsOf(cluster: Cluster, resource: Resource): OperationDetails[] 
     const isAdvised = written?.attributes["timeout"] !== undefined && adviceOf(written) !== undefined;
     const hasDefault = valuesOf(cluster.operationDefaults, "meta_attributes", input).has("timeout");
     return {
-      ...{ name, intervalMs, ...given({ role }), timeoutMs: Number(timeout) },
+      name,
+      intervalMs,
+      ...given({ role }),
+      timeoutMs: Number(timeout),
       timeoutFrom: isAdvised ? "agent" : isSet ? "operation" : hasDefault ? "default" : "built-in",
       onFail: ON_FAIL[onFailOf(cluster, resource, name, intervalMs, onFail)],
       options: { ...options, ...Object.fromEntries(valuesOf(written, "instance_attributes", input)) },

@@ -66,7 +66,9 @@ export async function handshake(plain: Socket, host: string, tls: TlsOptions, si
   try {
     const bare = host.replace(/^\[|\]$/g, "");
     const socket = connectTls({
-      ...{ socket: plain, host: bare, ...tlsConnection(tls) },
+      socket: plain,
+      host: bare,
+      ...tlsConnection(tls),
       ...given({ servername: serverNameIndication(tls.serverName ?? bare), ALPNProtocols: tls.alpn && [...tls.alpn] }),
     });
     socket.once("close", () => plain.destroy());

@@ -56,8 +56,18 @@ export function createConsole({ format, inspect, write }: ConsoleParts): Methods
   };
   const nothing = (): void => undefined;
   return {
-    ...{ debug: at("debug"), log: info, info, warn: at("warn"), error: at("error"), dirxml: info },
-    ...{ group, groupCollapsed: group, clear: nothing, profile: nothing, profileEnd: nothing, timeStamp: nothing },
+    debug: at("debug"),
+    log: info,
+    info,
+    warn: at("warn"),
+    error: at("error"),
+    dirxml: info,
+    group,
+    groupCollapsed: group,
+    clear: nothing,
+    profile: nothing,
+    profileEnd: nothing,
+    timeStamp: nothing,
     ...countersAndTimers(info),
     groupEnd() {
       indent = indent.slice(2);

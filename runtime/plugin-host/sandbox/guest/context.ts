@@ -101,8 +101,10 @@ export function guestContext(
     spawn: programOf(ask, "spawn"),
     shell: programOf(ask, "shell"),
     daemon: {
-      ...{ start: ask("daemon.start"), adopt: ask("daemon.adopt") },
-      ...{ signal: ask("daemon.signal"), stop: ask("daemon.stop") },
+      start: ask("daemon.start"),
+      adopt: ask("daemon.adopt"),
+      signal: ask("daemon.signal"),
+      stop: ask("daemon.stop"),
     },
     fetch: ask("fetch"),
     udp: udpOf(ask, link, call),

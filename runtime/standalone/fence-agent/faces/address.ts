@@ -14,7 +14,10 @@ export function accessOptions(port: string): readonly AgentOption[] {
     { name: "username", before: "login", short: "l", type: "string", text: "User of the device" },
     { name: "password", before: "passwd", short: "p", type: "string", text: "Password of that user" },
     {
-      ...{ name: "password_script", before: "passwd_script", short: "S", type: "string" },
+      name: "password_script",
+      before: "passwd_script",
+      short: "S",
+      type: "string",
       text: "A command that prints the password",
     },
   ];

@@ -13,7 +13,11 @@ export const apcSnmp: Face = {
     ...accessOptions("161"),
     { ...PLUG, required: true },
     {
-      ...{ name: "snmp_version", short: "d", type: "string", choices: ["1", "2c", "3"], preset: "1" },
+      name: "snmp_version",
+      short: "d",
+      type: "string",
+      choices: ["1", "2c", "3"],
+      preset: "1",
       text: "Version of SNMP",
     },
     { name: "community", short: "c", type: "string", preset: "private", text: "Community of version 1 and 2c" },

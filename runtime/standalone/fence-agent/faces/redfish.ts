@@ -25,7 +25,8 @@ export const redfish: Face = {
     },
     { name: "ssl_insecure", type: "boolean", text: "Trust whatever certificate the device has" },
     {
-      ...{ name: "systems_uri", type: "string" },
+      name: "systems_uri",
+      type: "string",
       text: "Path of the system, where the device has several",
     },
     { name: "fingerprints", type: "string", text: "SHA-256 of the certificate of the device; no other is trusted" },

@@ -65,7 +65,10 @@ const ask = (does: string, asked: ArbiterCall = READ, timeoutMs = TIMEOUT_MS): P
 test("a register on the server of systole arbiter is created, read, replaced, and refused to who comes late", async (t) => {
   const registers = mkdtempSync(join(tmpdir(), "systole-registers-"));
   const server = await openArbiterServer({
-    ...{ address: "127.0.0.1", port: 0, token: TOKEN, store: new RegisterStore(registers) },
+    address: "127.0.0.1",
+    port: 0,
+    token: TOKEN,
+    store: new RegisterStore(registers),
     log: () => undefined,
     onBroken: () => assert.fail("the disk is well"),
   });

@@ -86,7 +86,12 @@ test("a host writes each use, and the proposal allows what was seen", { timeout:
 });
 
 const use: PluginUse = {
-  ...{ time: "", node: "n", plugin: "p", resource: "r", asked: "a", line: "a" },
+  time: "",
+  node: "n",
+  plugin: "p",
+  resource: "r",
+  asked: "a",
+  line: "a",
   permission: "run",
   allowed: true,
 };

@@ -12,13 +12,19 @@ import type { Permissions } from "../../../../sdk/mod.ts";
 function open(permissions: Permissions, lifetime: Lifetime) {
   const quiet = (): void => undefined;
   const parts = {
-    ...{ node: "n1", resource: "r", params: {}, permissions, childEnvironment: {}, redact: String },
+    node: "n1",
+    resource: "r",
+    params: {},
+    permissions,
+    childEnvironment: {},
+    redact: String,
     grants: createGrants("comms/x", "r", permissions, { self: ["127.0.0.1"], peers: ["127.0.0.1"] }, quiet),
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
     state: { get: () => undefined, set: quiet, remove: quiet },
     daemons: { of: () => assert.fail(), has: () => false, stopAll: async () => undefined, close: quiet },
     limits: openLimits(quiet).of("comms/x", "r"),
-    ...{ onAttribute: quiet, onPromotionScore: quiet },
+    onAttribute: quiet,
+    onPromotionScore: quiet,
   };
   return inProcessContext(createContext(parts, { lifetime }));
 }

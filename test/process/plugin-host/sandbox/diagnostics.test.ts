@@ -71,7 +71,11 @@ function open(name: string, sandbox: SandboxPolicy, plugin = "./noisy.ts") {
   const lines: PluginLogLine[] = [];
   const events: PluginEvent[] = [];
   const host = createPluginHost({
-    ...{ nodeName: "n1", stateDirectory: join(folder, name), plugins: [plugin], pluginsBase: folder, sandbox },
+    nodeName: "n1",
+    stateDirectory: join(folder, name),
+    plugins: [plugin],
+    pluginsBase: folder,
+    sandbox,
     childEnvironment: {},
     signatures: { policy: "off", keys: [] },
     fetchBundle: async () => undefined,

@@ -203,8 +203,15 @@ test("preserve follows links only within the grant, and keeps no setuid bit and 
   const long = "n".repeat(250);
   writeFileSync(at(`open/${long}`), "old");
   const expected = {
-    ...{ "to-plain": "ok", dangling: "ok", setuid: "ok", hard: "ok", [long]: "ok", fifo: "EINVAL", loop: "ELOOP" },
-    ...{ "to-file": 'denied write: ["/closed/secret"]', "dangling-out": 'denied write: ["/closed/made"]' },
+    "to-plain": "ok",
+    dangling: "ok",
+    setuid: "ok",
+    hard: "ok",
+    [long]: "ok",
+    fifo: "EINVAL",
+    loop: "ELOOP",
+    "to-file": 'denied write: ["/closed/secret"]',
+    "dangling-out": 'denied write: ["/closed/made"]',
   };
   assert.deepEqual(await overwrite({ directory, input: Object.keys(expected) }), Object.values(expected));
   for (const name of ["plain", "made", "setuid", "hard", long])

@@ -80,8 +80,12 @@ export function sandboxedPlugin(permissions: Permissions) {
   const load = () => {
     if (residents === undefined) writeFileSync(join(folder, "scenarios.ts"), source(permissions, scenarios));
     residents ??= openResidents({
-      ...{ plugins: ["./scenarios.ts"], pluginsBase: folder, bundleFolder: folder, folder: join(folder, "empty") },
-      ...{ policy: { requireSandbox: true }, ...quiet },
+      plugins: ["./scenarios.ts"],
+      pluginsBase: folder,
+      bundleFolder: folder,
+      folder: join(folder, "empty"),
+      policy: { requireSandbox: true },
+      ...quiet,
     });
     return residents.load("resource-agent", "scenarios");
   };

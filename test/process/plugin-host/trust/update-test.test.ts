@@ -69,8 +69,14 @@ function start(t: TestContext, options: Partial<PluginHostOptions> = {}) {
   const directory = mkdtempSync(join(folder, "node-"));
   const events: PluginEvent[] = [];
   const host = createPluginHost({
-    ...{ nodeName: "n1", stateDirectory: directory, plugins: [], pluginsBase: folder, childEnvironment: {} },
-    ...{ sandbox: { requireSandbox: true }, log: () => {}, onAttribute: () => {} },
+    nodeName: "n1",
+    stateDirectory: directory,
+    plugins: [],
+    pluginsBase: folder,
+    childEnvironment: {},
+    sandbox: { requireSandbox: true },
+    log: () => {},
+    onAttribute: () => {},
     onEvent: (event) => events.push(event),
     ...options,
   });

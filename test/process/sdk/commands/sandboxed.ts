@@ -24,7 +24,11 @@ export async function openSandboxed(file: string) {
   const ignore = (): void => undefined;
   const { source } = await sourceOfPlugin("resource-agent", file);
   const agent = await openLoneAgent(source, {
-    ...{ nodeName: "n1", stateDirectory: root, onEvent: ignore, onAttribute: ignore, onReport: ignore },
+    nodeName: "n1",
+    stateDirectory: root,
+    onEvent: ignore,
+    onAttribute: ignore,
+    onReport: ignore,
     log: ({ text }) => void logged.push(text),
     onWish: (request) => void requests.push(request),
   });
@@ -50,7 +54,8 @@ export async function openSandboxed(file: string) {
         outcome.outcome === "state" ? outcome.state : outcome.outcome === "error" ? outcome.code : outcome.outcome,
       reason: ("reason" in outcome && outcome.reason) || "",
       started: started.map(({ args }) => args[0]),
-      ...{ directory, logged },
+      directory,
+      logged,
     };
   };
 }

@@ -8,7 +8,11 @@ import { judgeQuorum } from "../../../../runtime/kernel/quorum/votes.ts";
 function config(nodes: number): QuorumConfig {
   return {
     nodes: Array.from({ length: nodes }, (_, i) => ({ id: i + 1, name: `n${i + 1}`, votes: 1 })),
-    ...{ twoNode: false, waitForAll: false, autoTieBreaker: false, fencing: true, acceptLoss: false },
+    twoNode: false,
+    waitForAll: false,
+    autoTieBreaker: false,
+    fencing: true,
+    acceptLoss: false,
   };
 }
 

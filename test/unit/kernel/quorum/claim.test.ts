@@ -14,7 +14,12 @@ function claiming(adopted = 4) {
   const calls: { id: string; call: ArbiterCall }[] = [];
   const claim = new ArbiterClaim(
     {
-      ...{ name: "1.1.9", register: "r1", members: [1], intact: [1], adopted, number: 5 },
+      name: "1.1.9",
+      register: "r1",
+      members: [1],
+      intact: [1],
+      adopted,
+      number: 5,
       call: (id, call) => calls.push({ id, call }),
     },
     false,

@@ -32,7 +32,11 @@ function judge({ nodes, here, before, running = true, config, featureLevel = 2 }
   const isNew = before.length === 0;
   const states = here.map((id): MemberState => {
     return {
-      ...{ id, incarnation: 1, promisedPrimary: isNew ? 0 : 4, intact: !isNew || done.accepted, empty: isNew },
+      id,
+      incarnation: 1,
+      promisedPrimary: isNew ? 0 : 4,
+      intact: !isNew || done.accepted,
+      empty: isNew,
       promisedMembers: before.map((member) => ({ id: member, incarnation: 1 })),
       fenced: done.confirmed.map((node) => ({ id: node, incarnation: isNew ? 0 : 1 })),
       startOverride: done.accepted,
@@ -118,7 +122,9 @@ function judgeAfter(
   const view: View = {
     id: { number: 12, proposer: 1 },
     members: here.map((id) => ({
-      ...{ id, incarnation: 1, featureLevel: level },
+      id,
+      incarnation: 1,
+      featureLevel: level,
       ...(joined(id) ? { primaryNumber: 0, seniority: 0 } : { primaryNumber: 5, seniority: 2 }),
     })),
     departures: [],

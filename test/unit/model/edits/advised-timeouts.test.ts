@@ -20,7 +20,11 @@ const ruled = (condition: string): string =>
 const WEB: NewResource = {
   id: "web",
   agent: { class: "ocf", provider: "systole", type: "dummy" },
-  ...{ params: [], meta: [], monitor: "10s", timeouts: { start: "1min", stop: "90s" }, on: [] },
+  params: [],
+  meta: [],
+  monitor: "10s",
+  timeouts: { start: "1min", stop: "90s" },
+  on: [],
 };
 
 const created = (cib: Element): Element => after(cib, createEdits(cib, WEB));

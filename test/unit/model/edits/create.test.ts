@@ -28,7 +28,11 @@ const CIB = parseXml(`<cib epoch="3" num_updates="0" admin_epoch="0"><configurat
 const NEW: NewResource = {
   id: "new",
   agent: { class: "ocf", provider: "systole", type: "dummy" },
-  ...{ params: [], meta: [], monitor: "10s", timeouts: { start: "7s", monitor: "9s", promote: "8s" }, on: [] },
+  params: [],
+  meta: [],
+  monitor: "10s",
+  timeouts: { start: "7s", monitor: "9s", promote: "8s" },
+  on: [],
 };
 
 const refusal = (result: EditResult): string => ("refused" in result ? result.refused : `done: ${result.summary}`);

@@ -8,8 +8,15 @@ import type { NodeStatus } from "../../../../runtime/model/status/schema.ts";
 const nodes = Array.from(
   { length: 64 },
   (_, at): NodeStatus => ({
-    ...{ id: `${at}`, name: `n${at}`, kind: "member", state: "online", running: 0 },
-    ...{ standby: false, maintenance: false, coordinator: false, local: false },
+    id: `${at}`,
+    name: `n${at}`,
+    kind: "member",
+    state: "online",
+    running: 0,
+    standby: false,
+    maintenance: false,
+    coordinator: false,
+    local: false,
     attributes: {
       pingd: at === 7 ? "0" : "1000",
       "master-keycloak": `${at}`,

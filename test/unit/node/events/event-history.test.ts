@@ -137,7 +137,12 @@ test("the reasons of a plan are told a moment later, with the time of the plan; 
   }
   assert.equal(told.length, 10);
   assert.deepEqual(told[0], {
-    ...{ epochMs: 3_000, kind: "transition", code: "because", text: "because 3", severity: "info", resource: "web" },
+    epochMs: 3_000,
+    kind: "transition",
+    code: "because",
+    text: "because 3",
+    severity: "info",
+    resource: "web",
   });
   causes.add({ type: "disturbing-plan", cib: element("cib"), epochMs: 13 });
   causes.stop();

@@ -6,7 +6,10 @@ import { PowerWatch } from "../../../../runtime/node/fencing/power-monitor.ts";
 import type { PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
 
 const reading = (node: string, said: Partial<PowerReading>): PowerReading => ({
-  ...{ node, device: "power", type: "systole:dummy", tookMs: 1 },
+  node,
+  device: "power",
+  type: "systole:dummy",
+  tookMs: 1,
   ...said,
 });
 
@@ -67,7 +70,11 @@ test("a call that works has a failing device read again at once, but not after e
   let timer = { delayMs: 0, call: () => {} };
   let said: Partial<PowerReading> = { problem: "It does not answer." };
   const watch = new PowerWatch({
-    ...{ self: "n1", isNeeded: () => true, isOn: () => true, isOwn: () => false, tell: () => {} },
+    self: "n1",
+    isNeeded: () => true,
+    isOn: () => true,
+    isOwn: () => false,
+    tell: () => {},
     timers: {
       after(delayMs, call) {
         timer = { delayMs, call };

@@ -29,7 +29,12 @@ async function stopAsTold(
   const permissions = { daemon: ["sleep"] };
   const context = createContext(
     {
-      ...{ node: "n1", resource: "r", params: {}, permissions, childEnvironment: {}, redact: (text) => text },
+      node: "n1",
+      resource: "r",
+      params: {},
+      permissions,
+      childEnvironment: {},
+      redact: (text) => text,
       grants: createGrants("agents/x", "r", permissions, {}, quiet),
       log: { debug: quiet, info: quiet, warn: (text) => warnings.push(text), error: quiet },
       state: { get: () => undefined, set: quiet, remove: quiet },

@@ -101,7 +101,7 @@ test("nothing that judges a parameter or a wish looks at a clock", () => {
     "catalogue/bounded-pattern.ts",
     "catalogue/parameters.ts",
     "capabilities/grants.ts",
-    "../../../sdk/grants/matcher.ts",
+    "../../sdk/grants/matcher.ts",
   ]) {
     const source = readFileSync(join(import.meta.dirname, "../../../../runtime/plugin-host", name), "utf8");
     assert.doesNotMatch(source, /performance|Date\.now|setTimeout|node:vm|timeout:/, `${name}: a busy machine is late`);

@@ -21,8 +21,11 @@ const SOURCES = ["agent.ts", "node_modules/parser/index.js", "systole:standard/f
 const mappingLists = fc
   .uniqueArray(
     fc.record({
-      ...{ line: fc.nat(5), column: fc.nat(4_000_000), source: fc.nat(2) },
-      ...{ sourceLine: fc.nat(100_000), sourceColumn: fc.nat(1_000) },
+      line: fc.nat(5),
+      column: fc.nat(4_000_000),
+      source: fc.nat(2),
+      sourceLine: fc.nat(100_000),
+      sourceColumn: fc.nat(1_000),
     }),
     { selector: ({ line, column }) => `${line}:${column}` },
   )

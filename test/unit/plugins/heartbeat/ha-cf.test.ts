@@ -22,7 +22,11 @@ node gamma
 crm respawn
 `;
   assert.deepEqual(readHaCf(file), {
-    ...{ port: 695, keepaliveMs: 500, deadtimeMs: 10_000, initdeadMs: 20_000, mayJoin: false },
+    port: 695,
+    keepaliveMs: 500,
+    deadtimeMs: 10_000,
+    initdeadMs: 20_000,
+    mayJoin: false,
     media: [
       { type: "bcast", device: "eth0" },
       { type: "bcast", device: "eth1" },

@@ -45,12 +45,19 @@ test("each recipient is told by itself, and what it sets comes before what its a
   const read = sinks(`<alert id="ops" path="/x">${own}${first}${second}</alert>`);
   assert.deepEqual(
     read.map(({ id, recipient, timeoutMs, timestampFormat, parameters }) => ({
-      ...{ id, recipient, timeoutMs, timestampFormat, parameters },
+      id,
+      recipient,
+      timeoutMs,
+      timestampFormat,
+      parameters,
     })),
     [
       { id: "r1", recipient: "one", timeoutMs: 5_000, timestampFormat: "%s", parameters: { level: "high", url: "u" } },
       {
-        ...{ id: "r2", recipient: "two", timeoutMs: 15_000, timestampFormat: DEFAULT_TIMESTAMP_FORMAT },
+        id: "r2",
+        recipient: "two",
+        timeoutMs: 15_000,
+        timestampFormat: DEFAULT_TIMESTAMP_FORMAT,
         parameters: { level: "low", url: "u" },
       },
     ],

@@ -29,8 +29,15 @@ function standing(members: readonly number[], more: Partial<Standing> = {}): Sta
   const lives = members.map((id) => ({ id, incarnation: 1, featureLevel: 1, primaryNumber: 3, seniority: 1 }));
   return {
     view: { id: { number: 9, proposer: 1 }, members: lives, departures: [] },
-    ...{ coordinator: 1, quorate: true, primary: true, established: true, primaryNumber: 3 },
-    ...{ votes: members.length, expectedVotes: 4, reason: "", missing: [] },
+    coordinator: 1,
+    quorate: true,
+    primary: true,
+    established: true,
+    primaryNumber: 3,
+    votes: members.length,
+    expectedVotes: 4,
+    reason: "",
+    missing: [],
     ...more,
   };
 }

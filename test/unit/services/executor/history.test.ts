@@ -18,7 +18,10 @@ function result(action: string, intervalMs: number, rc: number, expected: number
     transitionKey: `4:2:${expected}:ed6b6e22-831d-40c6-9f96-bb283bc34b30`,
     operationKey: `env_${action}_${intervalMs}`,
     resource: { id: "env", class: "ocf", provider: "lab", type: "envprobe" },
-    ...{ action, intervalMs, timeoutMs: 20_000, startDelayMs: 0 },
+    action,
+    intervalMs,
+    timeoutMs: 20_000,
+    startDelayMs: 0,
     parameters: { p1: "a b", passwd: "geheim", ...parameters },
     meta: { timeout: "20000", ...(intervalMs > 0 ? { interval: `${intervalMs}` } : {}) },
   };

@@ -44,7 +44,11 @@ function standing(number: number, ids: readonly number[], more: Partial<Standing
 }
 
 const QUORUM: QuorumConfig = {
-  ...{ twoNode: false, waitForAll: false, autoTieBreaker: false, fencing: true, acceptLoss: false },
+  twoNode: false,
+  waitForAll: false,
+  autoTieBreaker: false,
+  fencing: true,
+  acceptLoss: false,
   nodes: NODES.map((node) => ({ ...node, votes: 1 })),
 };
 

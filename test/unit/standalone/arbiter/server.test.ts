@@ -23,7 +23,10 @@ async function serve(t: TestContext, store: RegisterStore) {
   const log: string[] = [];
   const broken: unknown[] = [];
   const server = await openArbiterServer({
-    ...{ address: "127.0.0.1", port: 0, store, token: TOKEN },
+    address: "127.0.0.1",
+    port: 0,
+    store,
+    token: TOKEN,
     log: (text) => log.push(text),
     onBroken: (error) => broken.push(error),
   });

@@ -28,7 +28,14 @@ export interface Wish {
 
 /** How much each is to be avoided. To start or promote something more is hardly a harm. */
 const HARM: Readonly<Record<EffectKind, number>> = {
-  ...{ fences: 50, stops: 12, waits: 8, demotes: 6, restarts: 4, moves: 2, promotes: 1, starts: 0 },
+  fences: 50,
+  stops: 12,
+  waits: 8,
+  demotes: 6,
+  restarts: 4,
+  moves: 2,
+  promotes: 1,
+  starts: 0,
 };
 
 /** What a plan makes of a primitive on a node. */

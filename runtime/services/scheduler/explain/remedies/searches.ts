@@ -73,8 +73,15 @@ export class Searches {
       }
       const thorough = this.#far > 0;
       result = smallestChange({
-        ...{ cib, resource, node, goal, schedule, thorough },
-        ...{ excerpts: this.#excerpts, plan: this.#plan, maxTrials: this.#trialsEach },
+        cib,
+        resource,
+        node,
+        goal,
+        schedule,
+        thorough,
+        excerpts: this.#excerpts,
+        plan: this.#plan,
+        maxTrials: this.#trialsEach,
       });
       if (thorough && result.change !== undefined) this.#far -= 1;
       this.#known.set(key, result);
