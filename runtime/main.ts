@@ -26,7 +26,7 @@ import { watchRivals } from "./node/diagnostics/foreign-cluster-manager.ts";
 import { examine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
 import { accountOf } from "./node/diagnostics/node-report.ts";
-import { Discretion } from "./node/diagnostics/redactor.ts";
+import { Redactor } from "./node/diagnostics/redactor.ts";
 import { EventHistory } from "./node/events/event-history.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { type PulseLink, startPulse } from "./node/network/worker-link.ts";
@@ -279,7 +279,7 @@ async function assemble(
   });
   closers.push(() => plugins.close());
   plugins.trust.lockChanged(machine.cib);
-  const discretion = new Discretion(plugins, secrets);
+  const discretion = new Redactor(plugins, secrets);
   const { ended, onEnd } = ending();
   const history = new EventHistory(stateDirectory);
   closers.push(() => history.close());

@@ -3,7 +3,7 @@
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
 import type { PowerView } from "../node/rpc/power-status.ts";
-import { isSameMachine, type Machine } from "../os/machine-identity.ts";
+import { isSameMachine, type MachineIdentity } from "../os/machine-identity.ts";
 import type { FencingBoard } from "../protocol/control/fencing-board.ts";
 import type { PowerReading } from "../protocol/peer/power-status.ts";
 
@@ -34,7 +34,7 @@ export function fencingBoard(
 
 function devicesOf(
   readings: readonly { readonly from: string; readonly reading: PowerReading }[],
-  self: Machine,
+  self: MachineIdentity,
 ): FencingBoard["nodes"][number]["devices"] {
   const ids = [...new Set(readings.map(({ reading }) => reading.device))];
   return ids.map((id) => {

@@ -12,7 +12,7 @@ import { expandedSize } from "../model/validate/expansion.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import { rivalProblems } from "../node/diagnostics/foreign-cluster-manager.ts";
-import type { Discretion } from "../node/diagnostics/redactor.ts";
+import type { Redactor } from "../node/diagnostics/redactor.ts";
 import { eventFilter } from "../node/events/event-history.ts";
 import { detectionAdvice } from "../node/network/silence-history.ts";
 import type { PulseLink } from "../node/network/worker-link.ts";
@@ -46,7 +46,7 @@ import { answerAgent } from "./tool-answers.ts";
 export interface NodeApiParts {
   readonly host: NodeHost;
   readonly plugins: PluginHost;
-  readonly discretion: Discretion;
+  readonly discretion: Redactor;
   readonly pulse: PulseLink;
   readonly config: NodeConfig;
   readonly identity: StatusReport["node"];

@@ -49,7 +49,7 @@ import type {
   PastChange,
   Standing,
 } from "./messages.ts";
-import { faultPlanted, type Plantable } from "./planted-fault.ts";
+import { isBugInjected, type Plantable } from "./planted-fault.ts";
 import type { QuorumConfig } from "./quorum/terms.ts";
 
 /** The default of the setting `persistTimeoutMs`. */
@@ -289,7 +289,7 @@ class NodeKernel implements Kernel {
     this.#view = view;
     this.#coordinator = this.#coordinatorOf(view);
     this.#replication = undefined;
-    if (!faultPlanted(this.#config, "waiting-writes-kept")) this.#log.dropWaiting();
+    if (!isBugInjected(this.#config, "waiting-writes-kept")) this.#log.dropWaiting();
     this.#formation = new Formation({
       self: this.#config.self,
       view,
@@ -326,7 +326,7 @@ class NodeKernel implements Kernel {
 
   #coordinatorOf(view: View): NodeId {
     const { self } = this.#config;
-    if (faultPlanted(this.#config, "tie-broken-by-each")) {
+    if (isBugInjected(this.#config, "tie-broken-by-each")) {
       const seniority = (id: NodeId) => view.members.find((member) => member.id === id)?.seniority ?? 0;
       return seniority(self) <= seniority(coordinatorOf(view)) ? self : coordinatorOf(view);
     }

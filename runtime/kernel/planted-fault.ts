@@ -1,6 +1,6 @@
 // Mistakes that can be planted in the product on purpose, so that it can be seen that the simulator finds such mistakes.
 //
-// Each name stands at the one place where a programmer would make that mistake, behind `faultPlanted`. Which one is planted, if any, is a
+// Each name stands at the one place where a programmer would make that mistake, behind `isBugInjected`. Which one is planted, if any, is a
 // value of the machines' configuration that only the simulator gives: no file, no datagram, no environment and no option of the program
 // leads to it, and a test looks after that. Where it is absent, each place costs the comparison of two references.
 
@@ -58,6 +58,6 @@ export interface Plantable {
 }
 
 /** Whether this mistake is to be made here. */
-export function faultPlanted(config: Plantable, fault: PlantedFault): boolean {
+export function isBugInjected(config: Plantable, fault: PlantedFault): boolean {
   return config.planted === fault;
 }

@@ -5,7 +5,7 @@ import { hostname } from "node:os";
 import { given } from "../kernel/objects.ts";
 
 /** A machine as it knows itself, or as a device knows it. */
-export interface Machine {
+export interface MachineIdentity {
   readonly uuid?: string;
   readonly hostName?: string;
 }
@@ -14,12 +14,12 @@ export interface Machine {
 const UUID_FILE = "/sys/class/dmi/id/product_uuid";
 const UUID_DIGITS = 32;
 
-export function thisMachine(): Machine {
+export function thisMachine(): MachineIdentity {
   return { ...given({ uuid: firmwareUuid() }), hostName: hostname() };
 }
 
 /** By the UUID alone: many machines are called localhost. */
-export function isThisMachine({ uuid }: Machine): boolean {
+export function isThisMachine({ uuid }: MachineIdentity): boolean {
   return isSameMachine(given({ uuid: firmwareUuid() }), given({ uuid })) === true;
 }
 
@@ -35,7 +35,7 @@ function firmwareUuid(): string | undefined {
  * Undefined where nothing can be compared. Host names prove only that it is the same one: a device may have an old name, and another one
  * proves nothing.
  */
-export function isSameMachine(own: Machine, told: Machine): boolean | undefined {
+export function isSameMachine(own: MachineIdentity, told: MachineIdentity): boolean | undefined {
   const [one, other] = [bytesOf(own.uuid), bytesOf(told.uuid)];
   if (one !== undefined && other !== undefined) return ORDERS.some((order) => sameBytes(one, order(other)));
   const [name, toldName] = [own.hostName, told.hostName].map((text) => text?.toLowerCase().split(".")[0]);

@@ -9,7 +9,7 @@ import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.t
 import type { ProposedChange } from "../kernel/cib/replication.ts";
 import { elementAt } from "../kernel/cib/version.ts";
 import type { CibEdit, ConfigurationProblem } from "../kernel/messages.ts";
-import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
+import { isBugInjected, type Plantable } from "../kernel/planted-fault.ts";
 import { lastWritten } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { emptyLifeOf, holdOf } from "../model/records/cluster-stop.ts";
@@ -106,7 +106,7 @@ function mayChangeState(config: GuardConfig, id: string, previous: Element, next
   if (before === after) return true;
   // `cluster start` without a node that has ended with all others.
   if (before === undefined)
-    return emptyLifeOf(previous, id) !== undefined || faultPlanted(config, "unseen-node-taken-as-down");
+    return emptyLifeOf(previous, id) !== undefined || isBugInjected(config, "unseen-node-taken-as-down");
   // A member is probed again if its history goes; nobody can probe a node that is away.
   const leftRunning = before.attributes["in_ccm"] === "true" ? [] : activeResources(previous, id);
   if (after === undefined) return isDown(before) && leftRunning.length === 0;

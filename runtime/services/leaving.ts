@@ -3,7 +3,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { earliest } from "../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
-import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
+import { isBugInjected, type Plantable } from "../kernel/planted-fault.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { endsWithAll } from "../model/records/cluster-stop.ts";
 import { nodeState, transientAttribute } from "./attributes/edits.ts";
@@ -108,7 +108,7 @@ export class Leaving {
     const standing = kernel.standing?.established === true ? kernel.standing : undefined;
     const { active } = executor;
     const isIdle = this.#runsOnlyWhatStays(active) && this.#lastAlertsAreOut(nowMs);
-    const isHeedless = isAsked && faultPlanted(this.#config, "leave-with-resources");
+    const isHeedless = isAsked && isBugInjected(this.#config, "leave-with-resources");
     if (isHeedless || (standing !== undefined && isLetGo && isIdle && !watchdogs.wouldStrand)) {
       return { code: 0, text: leavingWords(this.#name, active), farewell: true };
     }

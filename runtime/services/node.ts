@@ -11,7 +11,7 @@ import { earliest, type Machine } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { LogSnapshot, Standing } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
-import { faultPlanted } from "../kernel/planted-fault.ts";
+import { isBugInjected } from "../kernel/planted-fault.ts";
 import { momentAt } from "../model/cib/moment.ts";
 import { configuredRequest } from "./agent-requests.ts";
 import type { ArbiterStatus } from "./arbiter/arbiter-watch.ts";
@@ -346,7 +346,7 @@ class ClusterNode implements NodeMachine {
 
   #serviceMessage(from: NodeId, incarnation: Incarnation, message: ServiceMessage): void {
     const fromCoordinator =
-      from === this.standing?.coordinator || faultPlanted(this.#config, "stale-coordinator-goes-on");
+      from === this.standing?.coordinator || isBugInjected(this.#config, "stale-coordinator-goes-on");
     switch (message.type) {
       case "operation":
       case "operation-cancel":

@@ -10,7 +10,7 @@ import { earliest } from "../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, KernelEffect, KernelInput, Standing } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
-import { faultPlanted } from "../kernel/planted-fault.ts";
+import { isBugInjected } from "../kernel/planted-fault.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
 import { hasServices } from "../model/watchdog.ts";
 import { Alerts, type AlertsEffect } from "./alerts/alerts.ts";
@@ -70,7 +70,7 @@ export class Parts {
     this.#config = config;
     this.#around = around;
     this.#name = nodes.find((node) => node.id === self)?.name ?? `node ${self}`;
-    this.#lastCallId = faultPlanted(config, "late-answer-believed") ? 0 : callNumbersBegin(incarnation);
+    this.#lastCallId = isBugInjected(config, "late-answer-believed") ? 0 : callNumbersBegin(incarnation);
     const nextCallId = () => this.nextCallId();
     const digest = rememberingDigest(md5Hex);
     this.kernel = createKernel(

@@ -5,7 +5,7 @@
 // and what an earlier life has asked for is aborted when the next one is here, since that one decides anew whom to fence.
 
 import type { Incarnation, NodeId, View, ViewMember } from "../kernel/membership/view.ts";
-import { faultPlanted, type Plantable } from "../kernel/planted-fault.ts";
+import { isBugInjected, type Plantable } from "../kernel/planted-fault.ts";
 import type { DeviceCall, DeviceOutcome } from "./calls.ts";
 import { FENCING_LEVEL } from "./fencer/terms.ts";
 import type { NodeEffect } from "./messages.ts";
@@ -80,7 +80,7 @@ export class RemoteCalls {
   }
 
   get #answersAnyLife(): boolean {
-    return faultPlanted(this.#config, "late-answer-believed");
+    return isBugInjected(this.#config, "late-answer-believed");
   }
 
   #answer({ from, incarnation, id }: Asker, outcome: DeviceOutcome): void {

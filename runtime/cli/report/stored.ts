@@ -9,7 +9,7 @@ import { SYSTOLE_VERSION } from "../../kernel/release.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { KnownSecrets } from "../../node/diagnostics/known-secrets.ts";
 import { accountOf } from "../../node/diagnostics/node-report.ts";
-import { Discretion } from "../../node/diagnostics/redactor.ts";
+import { Redactor } from "../../node/diagnostics/redactor.ts";
 import { findEvents } from "../../node/events/event-history.ts";
 import { STORE_FOLDER } from "../../node/store/backup.ts";
 import { realFiles } from "../../node/store/files.ts";
@@ -37,7 +37,7 @@ export async function factsOnDisk(file: string, why: Error, time: ReportTime): P
   const { cib } = stored;
   const secrets = new KnownSecrets();
   secrets.follow({ cib, stored });
-  const discretion = new Discretion({ secretNames: (configuration) => secretNames(configuration, sources) }, secrets);
+  const discretion = new Redactor({ secretNames: (configuration) => secretNames(configuration, sources) }, secrets);
   const clean = await discretion.pastCleaner(cib);
   const history = historyOf({ stored, cib }, HISTORY_CHANGES).map((one) => ({ ...one, why: clean(one.why) }));
   const at = async (number: number): Promise<Element | undefined> => {

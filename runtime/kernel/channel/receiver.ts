@@ -2,7 +2,7 @@
 
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
-import { faultPlanted, type Plantable } from "../planted-fault.ts";
+import { isBugInjected, type Plantable } from "../planted-fault.ts";
 
 /** Pieces kept behind a gap at most; at least what a sender has in flight. */
 const MAX_BEHIND_GAP = 128;
@@ -47,7 +47,7 @@ export class Receiver {
     const { sequence } = fragment;
     if (early && (this.ready.length >= MAX_EARLY_MESSAGES || this.#readyBytes + this.#pieceBytes > MAX_EARLY_BYTES))
       return true;
-    if (sequence <= this.#upTo && faultPlanted(this.#config, "duplicate-piece-taken")) this.#append(fragment);
+    if (sequence <= this.#upTo && isBugInjected(this.#config, "duplicate-piece-taken")) this.#append(fragment);
     if (sequence <= this.#upTo || sequence > this.#upTo + MAX_BEHIND_GAP || this.#behindGap.has(sequence)) {
       this.#acknowledgeAtMs = nowMs;
       return sequence > this.#upTo + MAX_BEHIND_GAP;

@@ -3,7 +3,7 @@
 
 import { compareViewIds, type NodeId, type View } from "../membership/view.ts";
 import type { KernelMessage, LogPosition, NodeLife } from "../messages.ts";
-import { faultPlanted, type Plantable } from "../planted-fault.ts";
+import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import type { ArbiterWord, QuorumConfig, QuorumVerdict } from "../quorum/terms.ts";
 import { judgeQuorum } from "../quorum/votes.ts";
 import { readableElement } from "./content.ts";
@@ -88,7 +88,7 @@ export function mergedStatus(
       if (!cameAlong(coordinator, states, state)) children.push(own);
       continue;
     }
-    const isKnown = cameAlong(coordinator, states, state) || faultPlanted(how, "missing-incarnation-check");
+    const isKnown = cameAlong(coordinator, states, state) || isBugInjected(how, "missing-incarnation-check");
     const fresh = isKnown ? how.mergeNodeState(recorded, own) : own;
     if (how.digestOf(recorded) !== how.digestOf(fresh)) children[at] = fresh;
   }

@@ -12,7 +12,7 @@ import { assert } from "../assert.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage, Standing } from "../messages.ts";
 import { given } from "../objects.ts";
-import { faultPlanted } from "../planted-fault.ts";
+import { isBugInjected } from "../planted-fault.ts";
 import { findMisfits, misfitElsewhereText, misfitText } from "../quorum/names.ts";
 import type { QuorumNode, QuorumVerdict } from "../quorum/terms.ts";
 import { noteFenced } from "./carried.ts";
@@ -228,7 +228,7 @@ export class Formation {
     }
     const extended = extendLog(log, offer.log);
     const status = offer.status ?? statusOf(carried.shown);
-    const unchecked = faultPlanted(this.#parts, "old-data-unchecked");
+    const unchecked = isBugInjected(this.#parts, "old-data-unchecked");
     const fits = (log: LogState) => unchecked || this.#parts.digestOf(log.document) === offer.digest;
     if (typeof extended !== "string" && fits(extended.log)) {
       const verdict = this.#judge(extended.log.document, offer);
@@ -276,7 +276,7 @@ export class Formation {
     this.#accepted = { ...accepted, verdict };
     if (offer.primaryNumber > 0) {
       const members = livesOf(view.members);
-      if (faultPlanted(this.#parts, "promise-not-persisted")) this.#tellSynced(offer.primaryNumber);
+      if (isBugInjected(this.#parts, "promise-not-persisted")) this.#tellSynced(offer.primaryNumber);
       else log.enqueue({ record: { record: "promise", primaryNumber: offer.primaryNumber, members } });
     } else {
       this.persisted();
@@ -299,7 +299,7 @@ export class Formation {
         log.enqueue({ record, after: accepted.log.document });
       }
     }
-    if (faultPlanted(this.#parts, "adopt-not-persisted")) this.#tellAdopted(primaryNumber);
+    if (isBugInjected(this.#parts, "adopt-not-persisted")) this.#tellAdopted(primaryNumber);
     else log.enqueue({ record: { record: "adopt", primaryNumber } });
   }
 

@@ -5,7 +5,7 @@ import { assert } from "../assert.ts";
 import type { NodeId, View } from "../membership/view.ts";
 import type { ArbiterOutcome, KernelMessage } from "../messages.ts";
 import { given } from "../objects.ts";
-import { faultPlanted, type Plantable } from "../planted-fault.ts";
+import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import type { QuorumConfig, QuorumVerdict } from "../quorum/terms.ts";
 import { Arbitration } from "./arbitration.ts";
 import type { Carried } from "./carried.ts";
@@ -82,7 +82,7 @@ export class Offering {
     if (!this.#statesAsked) for (const id of lacking) outlet.send(id, { type: "state-wanted", view: view.id });
     this.#statesAsked = true;
     if (lacking.length > 0) return;
-    const own = faultPlanted(this.#parts, "coordinators-log-wins");
+    const own = isBugInjected(this.#parts, "coordinators-log-wins");
     const best = own ? self : holderOfBestLog(self, this.#states);
     const newest = holderOfNewestStatus(self, this.#states);
     this.#candidate = { log, status: statusOf(carried.shown) };
@@ -122,7 +122,7 @@ export class Offering {
     const candidate = this.#candidate;
     if (candidate === undefined || this.#waiting || this.#fetching?.log !== false || this.#fetching.status) return;
     candidate.log = sharingShown(candidate.log, this.#parts.carried.shown, this.#parts.digestOf);
-    if (!faultPlanted(this.#parts, "status-not-rebuilt"))
+    if (!isBugInjected(this.#parts, "status-not-rebuilt"))
       candidate.status = mergedStatus(candidate.status, this.#parts.self, this.#states, this.#parts);
     candidate.status = statusForAll(candidate.status, this.#parts.view);
     if (this.#judgeCandidate(candidate).arbiter === "wanted") this.#askArbiter(candidate);
@@ -138,7 +138,7 @@ export class Offering {
       const state = this.#states.get(member.id);
       assert(state !== undefined, "a member without a state was to be caught up");
       const unchecked =
-        faultPlanted(this.#parts, "old-data-unchecked") &&
+        isBugInjected(this.#parts, "old-data-unchecked") &&
         state.position.intact &&
         state.position.index === candidate.log.position.index;
       const difference = unchecked ? undefined : differenceFor(candidate.log, state.position);

@@ -21,7 +21,7 @@ import type {
   LogEntry,
 } from "../messages.ts";
 import { given } from "../objects.ts";
-import { faultPlanted, type Plantable } from "../planted-fault.ts";
+import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import { withoutRecoveryAtStart } from "../quorum/recovery.ts";
 import { readableWords } from "./content.ts";
 import { diffElements } from "./diff.ts";
@@ -215,12 +215,12 @@ export class Replication {
   /** A request that is under way, or was carried out: waits for the same commit, or is answered. */
   #knownRequest(from: NodeId, request: ChangeRequest): boolean {
     const open = this.#openIds.get(request.id);
-    if (open !== undefined && !faultPlanted(this.#parts, "open-requests-forgotten")) {
+    if (open !== undefined && !isBugInjected(this.#parts, "open-requests-forgotten")) {
       this.#answerAt(open.sequence, from, request.id, open.entry.patchset.target);
       return true;
     }
     const { log, recentStatus } = this.#parts;
-    const done = faultPlanted(this.#parts, "client-table-lost") ? undefined : log.recent.get(request.id);
+    const done = isBugInjected(this.#parts, "client-table-lost") ? undefined : log.recent.get(request.id);
     if (done !== undefined && this.#primaryNumber === 0) {
       const reason = `The change is in the log here, but only a primary view can say whether it counts. ${this.#notPrimaryReason}`;
       this.#answer(from, request.id, { outcome: "unknown", reason });
@@ -353,7 +353,7 @@ export class Replication {
       this.#index = entry.index;
       const stripped = { ...entry, patchset: durablePart(entry.patchset) };
       this.#unwritten.push({ record: { record: "entry", entry: stripped }, after: durableDocument(patched.cib) });
-      if (faultPlanted(this.#parts, "ack-before-persist")) this.#tellStored(sequence);
+      if (isBugInjected(this.#parts, "ack-before-persist")) this.#tellStored(sequence);
     }
     return pending;
   }
@@ -383,7 +383,7 @@ export class Replication {
 
   #commitWhatIsStored(): void {
     let storedByAll = Number.MAX_SAFE_INTEGER;
-    const alone = faultPlanted(this.#parts, "ack-by-coordinator-alone");
+    const alone = isBugInjected(this.#parts, "ack-by-coordinator-alone");
     for (const member of this.#parts.view.members) {
       if (alone && member.id !== this.#parts.self) continue;
       storedByAll = Math.min(storedByAll, this.#storedBy.get(member.id) ?? 0);

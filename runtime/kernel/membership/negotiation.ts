@@ -1,7 +1,7 @@
 // How a node comes from what it wants to a view: it proposes when it is the lowest of those that shall form the view,
 // answers the proposals of others, holds those that it cannot answer yet, and repeats what may have been lost.
 
-import { faultPlanted, type Plantable } from "../planted-fault.ts";
+import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import { votesTogether } from "../quorum/backend-votes.ts";
 import {
   type Agreement,
@@ -435,7 +435,7 @@ export class Negotiation {
     const { view } = install;
     const { self, incarnation } = this.#config;
     const isNew = view.id.number > this.#surroundings.view.id.number && this.#agreement.hasAccepted(view.id);
-    if (!isNew && !faultPlanted(this.#config, "stale-view-accepted")) return;
+    if (!isNew && !isBugInjected(this.#config, "stale-view-accepted")) return;
     if (!view.members.some((member) => member.id === self && member.incarnation === incarnation)) return;
     this.#finish(view, nowMs);
   }

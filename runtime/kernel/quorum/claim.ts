@@ -6,7 +6,7 @@
 
 import type { NodeId } from "../membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../messages.ts";
-import { faultPlanted } from "../planted-fault.ts";
+import { isBugInjected } from "../planted-fault.ts";
 import { formatLineage, type Half, judgeLineage, type Lineage, parseLineage } from "./lineage.ts";
 
 /** A call that takes longer has no answer. */
@@ -104,8 +104,8 @@ export class ArbiterClaim {
   #mistaken({ outcome }: ArbiterOutcome): boolean {
     const { planted } = this.#parts;
     return (
-      (outcome === "timeout" && faultPlanted({ planted }, "arbiter-timeout-taken-as-granted")) ||
-      (outcome === "conflict" && faultPlanted({ planted }, "arbiter-conflict-ignored"))
+      (outcome === "timeout" && isBugInjected({ planted }, "arbiter-timeout-taken-as-granted")) ||
+      (outcome === "conflict" && isBugInjected({ planted }, "arbiter-conflict-ignored"))
     );
   }
 

@@ -7,7 +7,7 @@
 // expected votes) give no quorum here, because our own count has to agree, so they need no setting.
 
 import type { BackendVotes, NodeId, View } from "../membership/view.ts";
-import { faultPlanted } from "../planted-fault.ts";
+import { isBugInjected } from "../planted-fault.ts";
 import type { QuorumConfig } from "./terms.ts";
 
 /** The settings that hold for one view. Options that another one overrides are already resolved. */
@@ -41,8 +41,8 @@ export function effectiveQuorum(config: QuorumConfig, view: View | undefined): E
   const { autoTieBreaker, expectedVotes: configured, ...unchanged } = config;
   const engine = view?.backendVotes;
   const nodeVotes = configuredVotes(config);
-  const living = faultPlanted(config, "quorum-of-the-living") ? view?.members.length : undefined;
-  const isRunning = (view !== undefined && hasRunningMember(view)) || faultPlanted(config, "device-starts-cluster");
+  const living = isBugInjected(config, "quorum-of-the-living") ? view?.members.length : undefined;
+  const isRunning = (view !== undefined && hasRunningMember(view)) || isBugInjected(config, "device-starts-cluster");
   const counted = countWithEngine(config, engine, living ?? configured ?? nodeVotes, isRunning);
   const hasArbiter = config.arbiter !== undefined;
   const twoNode = (config.twoNode || engine?.twoNode === true) && counted.expectedVotes === 2 && !hasArbiter;
@@ -52,7 +52,7 @@ export function effectiveQuorum(config: QuorumConfig, view: View | undefined): E
     ...counted,
     nodeVotes,
     twoNode,
-    quorumVotes: twoNode ? 1 : counted.quorumVotes - (faultPlanted(config, "quorum-off-by-one") ? 1 : 0),
+    quorumVotes: twoNode ? 1 : counted.quorumVotes - (isBugInjected(config, "quorum-off-by-one") ? 1 : 0),
     // With two_node, a node that was fenced must not start alone with old data.
     waitForAll: config.waitForAll || engine?.twoNode === true,
     tieBreaker: autoTieBreaker && !hasArbiter && voters.length > 0 ? Math.min(...voters) : undefined,

@@ -10,7 +10,7 @@
 // The argument in full is in docs/internals/arbiter.md.
 
 import type { NodeId } from "../membership/view.ts";
-import { faultPlanted, type Plantable } from "../planted-fault.ts";
+import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import { START_OVERRIDE_COMMAND } from "./recovery.ts";
 
 /** Longer texts are none of ours. */
@@ -60,9 +60,9 @@ export function judgeLineage(held: Lineage, half: Half): LineageVerdict {
   }
   if (half.adopted >= held.number) return { granted: true, base: held.number, above: 0 };
   const isOfIt = held.members.some((id) => half.intact.includes(id));
-  const isOld = half.adopted < held.base && !faultPlanted(half, "register-base-ignored");
+  const isOld = half.adopted < held.base && !isBugInjected(half, "register-base-ignored");
   if (isOfIt && !isOld) return { granted: true, base: held.base, above: 0 };
-  if (faultPlanted(half, "register-lineage-ignored")) return { granted: true, base: held.base, above: held.number };
+  if (isBugInjected(half, "register-lineage-ignored")) return { granted: true, base: held.base, above: held.number };
   if (half.override) return { granted: true, base: half.adopted, above: held.number };
   const reason =
     `The arbiter has given its vote to another half since: node ${held.members.join(", node ")} went on in primary view ${held.number}, of which ` +

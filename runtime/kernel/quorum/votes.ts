@@ -12,7 +12,7 @@
 // fence alone is no longer enough for one of two nodes, since what the fenced one had acknowledged with the arbiter would be lost.
 
 import type { Incarnation, NodeId, View } from "../membership/view.ts";
-import { faultPlanted } from "../planted-fault.ts";
+import { isBugInjected } from "../planted-fault.ts";
 import { type EffectiveQuorum, effectiveQuorum, hasRunningMember } from "./effective.ts";
 import {
   goesOnWhole,
@@ -131,7 +131,7 @@ function countVotes(config: EffectiveQuorum, view: View, states: readonly Member
   const override = isOverridden(view, states);
   for (const member of view.members) {
     const state = states.find((said) => said.id === member.id && said.incarnation === member.incarnation);
-    const counts = state?.intact === true || override || faultPlanted(config, "damaged-store-votes");
+    const counts = state?.intact === true || override || isBugInjected(config, "damaged-store-votes");
     if (state !== undefined && counts) votes += votesOf(config, member.id);
     else if (state !== undefined) damaged.push(member.id);
   }
@@ -160,7 +160,7 @@ function startObstacle(
   const present = new Set(view.members.map((member) => member.id));
   // Only committed votes are the same on all members: their lists may differ in a node that is being added.
   const absent = config.nodes.filter((node) => node.votes > 0 && !present.has(node.id));
-  if (config.waitForAll && absent.length > 0 && !faultPlanted(config, "wait-for-all-ignored")) {
+  if (config.waitForAll && absent.length > 0 && !isBugInjected(config, "wait-for-all-ignored")) {
     return (
       `wait_for_all: after a start the cluster waits until all nodes have been seen together once; ` +
       `not seen yet: ${names(config, absent)}. Start them${recovery === undefined ? `, or run "${START_OVERRIDE_COMMAND}" here if they are known to be off` : ""}.`
@@ -258,7 +258,7 @@ function accountFor(
     departure.cause === "left" && departure.id === id && departure.incarnation === incarnation;
   if (view.departures.some(isLeave)) return "left";
   if (states.some((state) => state.fenced.some(sameOrLater))) return "fenced";
-  if (outvoted || faultPlanted(config, "survivor-does-not-wait")) return "outvoted";
+  if (outvoted || isBugInjected(config, "survivor-does-not-wait")) return "outvoted";
   // Without a fence device nothing will ever confirm: who accepted losses has accepted this one.
   if (config.acceptLoss && !config.fencing) return "loss-accepted";
   return "unaccounted";

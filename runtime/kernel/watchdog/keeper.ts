@@ -10,7 +10,7 @@
 import { earliest } from "../machine.ts";
 import type { Vouch, VouchRequest } from "../membership/datagram.ts";
 import { compareViewIds, type Incarnation, type NodeId, type View, type ViewId } from "../membership/view.ts";
-import { faultPlanted, type Plantable } from "../planted-fault.ts";
+import { isBugInjected, type Plantable } from "../planted-fault.ts";
 import { leaseMs, type SlotReading, type WatchdogTerms, type WatchdogWord } from "./terms.ts";
 
 /** The device is fed so many times within its timeout, and the others are asked so many times within a lease. */
@@ -102,7 +102,7 @@ export class Keeper {
     const held = this.#isHeld(terms, nowMs);
     if (nowMs >= this.#feedMs) {
       this.#feedMs = nowMs + this.#timeoutMs / FEEDINGS;
-      const isHarmless = held || terms.idle || faultPlanted(this.#self, "watchdog-always-fed");
+      const isHarmless = held || terms.idle || isBugInjected(this.#self, "watchdog-always-fed");
       if (isHarmless && !this.#doomed) effects.push({ type: "feed" });
     }
     const told = this.#told;

@@ -15,7 +15,7 @@ import type { AccountFile } from "../../protocol/peer/node-report.ts";
 import type { DisturbingPlan } from "../../services/messages.ts";
 import type { NodeConfig } from "../config/config.ts";
 import { ownUnit } from "./own-unit.ts";
-import type { Discretion } from "./redactor.ts";
+import type { Redactor } from "./redactor.ts";
 
 const LOG_BYTES = 256 * 1024;
 /** As many fit into what a program may print. */
@@ -29,7 +29,7 @@ const PLAN_CHARACTERS = 4 * 1024 * 1024;
 export interface AccountSource {
   readonly config: NodeConfig;
   readonly version: string;
-  readonly discretion: Discretion;
+  readonly discretion: Redactor;
   readonly plugins: Pick<PluginHost, "shownArbiter">;
   readonly cib: Element;
   /** Oldest first. */

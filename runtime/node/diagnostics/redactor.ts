@@ -16,7 +16,7 @@ interface Redaction {
 }
 
 /** Takes secrets out. Beyond the known ones, it hides every parameter of an agent that cannot be asked. */
-export class Discretion {
+export class Redactor {
   readonly #source: SecretSource;
   readonly #known: KnownSecrets;
   /** By configuration: those who look on ask again and again, and only the status differs. */

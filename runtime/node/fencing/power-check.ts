@@ -7,7 +7,7 @@ import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { promiseByName, unarmedWords, WATCHDOG } from "../../model/watchdog.ts";
 import { runClock } from "../../os/clock.ts";
-import type { Machine } from "../../os/machine-identity.ts";
+import type { MachineIdentity } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { BMC_BUSY } from "../../plugin-host/calls/bmcs.ts";
 import type { PluginHost } from "../../plugin-host/types.ts";
@@ -91,7 +91,7 @@ export class PowerLook {
   }
 
   /** Undefined where the device does not know, or does not say it now. */
-  async #identify(device: FenceDevice, node: string, leftMs: number): Promise<Machine | undefined> {
+  async #identify(device: FenceDevice, node: string, leftMs: number): Promise<MachineIdentity | undefined> {
     if (leftMs <= 0) return undefined;
     const told = await this.#ask(device, node, "identity", Math.min(leftMs, READING_TIMEOUT_MS));
     if (told.outcome !== "identity") return undefined;

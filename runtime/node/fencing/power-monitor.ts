@@ -5,7 +5,7 @@ import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { epochMs } from "../../os/clock.ts";
-import { isThisMachine, type Machine } from "../../os/machine-identity.ts";
+import { isThisMachine, type MachineIdentity } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { realTimers } from "../../os/timers.ts";
 import type { PowerReading } from "../../protocol/peer/power-status.ts";
@@ -30,7 +30,7 @@ export interface PowerWatchOptions {
   /** Members of the view are on, and this device has to say so. */
   readonly isOn: (node: string, device: string) => boolean;
   /** Whether that is the machine of this node. */
-  readonly isOwn: (machine: Machine) => boolean;
+  readonly isOwn: (machine: MachineIdentity) => boolean;
   readonly read: () => Promise<readonly PowerReading[]>;
   readonly tell: (event: ClusterEvent) => void;
 }

@@ -2,7 +2,7 @@
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
-import type { Machine } from "../../os/machine-identity.ts";
+import type { MachineIdentity } from "../../os/machine-identity.ts";
 import type { PowerMessage, PowerReading } from "../../protocol/peer/power-status.ts";
 import { LOOK_TIMEOUT_MS } from "../fencing/power-check.ts";
 import { PeerQuestions } from "./peer-rpc.ts";
@@ -18,7 +18,7 @@ export interface PowerExchangeOptions {
   readonly peers: () => readonly NodeId[];
   readonly isTooOld?: (peer: NodeId) => boolean;
   /** This machine. */
-  readonly machine: Machine;
+  readonly machine: MachineIdentity;
   /** Reads from this node. */
   readonly read: () => Promise<readonly PowerReading[]>;
 }
@@ -28,7 +28,7 @@ export interface PowerView {
   readonly from: NodeId;
   readonly readings: readonly PowerReading[] | undefined;
   /** Which machine it runs on, as it says itself. */
-  readonly self: Machine;
+  readonly self: MachineIdentity;
 }
 
 /** Asks other nodes for readings, and answers them. */

@@ -6,7 +6,7 @@
 // on the disk, and the file is damaged. Of the last frame, the mark beside the log tells (store/mark.ts).
 
 import { createHash } from "node:crypto";
-import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
 
 const MAGIC = Buffer.from("SyF1", "latin1");
 const SUM_BYTES = 16;
@@ -60,7 +60,7 @@ function frameAt(
   const previous = bytes.subarray(at + MAGIC.length + 4, at + MAGIC.length + 4 + SUM_BYTES);
   const sum = bytes.subarray(at + HEAD_BYTES - SUM_BYTES, at + HEAD_BYTES);
   const payload = bytes.subarray(at + HEAD_BYTES, end);
-  const fits = sum.equals(sumOf(previous, payload)) || faultPlanted(options, "checksum-unchecked");
+  const fits = sum.equals(sumOf(previous, payload)) || isBugInjected(options, "checksum-unchecked");
   return fits ? { payload, sum, end, previous } : undefined;
 }
 
@@ -92,7 +92,7 @@ export function readFrames(file: Uint8Array, options: Plantable = {}): FileFrame
 }
 
 function anyFrameBehind(bytes: Buffer, from: number, options: Plantable): boolean {
-  if (faultPlanted(options, "damaged-log-believed")) return false;
+  if (isBugInjected(options, "damaged-log-believed")) return false;
   for (let at = bytes.indexOf(MAGIC, from); at >= 0; at = bytes.indexOf(MAGIC, at + 1)) {
     if (frameAt(bytes, at, options) !== undefined) return true;
   }

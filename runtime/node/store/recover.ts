@@ -6,7 +6,7 @@ import { DurableLog } from "../../kernel/cib/log.ts";
 import { applyPatchset } from "../../kernel/cib/patchset.ts";
 import { foundingCib } from "../../kernel/cib/version.ts";
 import type { StoreRecord } from "../../kernel/messages.ts";
-import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { inDirectory, type StoreFiles } from "./files.ts";
 import { decodeHeader, decodeRecords, decodeSnapshot, type FileHeader, type LogBase, STORE_VERSION } from "./format.ts";
@@ -47,7 +47,7 @@ export async function recover(directory: string, files: StoreFiles, options: Pla
     if (kind === "snapshot" || kind === "log") generations[kind].push(Number(number));
   }
   const generation = Math.max(0, ...generations.snapshot);
-  const mark = faultPlanted(options, "damaged-log-believed") ? undefined : await readMark(directory, files);
+  const mark = isBugInjected(options, "damaged-log-believed") ? undefined : await readMark(directory, files);
   const found =
     generation > 0
       ? await recoverGeneration(directory, files, options, generation)

@@ -10,7 +10,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { type DurableLog, snapshotOf } from "../../kernel/cib/log.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import type { CompletedRequest, LogEntry, LogPosition, PastChange, StoreRecord } from "../../kernel/messages.ts";
-import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
 import { realTimers } from "../../os/timers.ts";
 import { diskError, inDirectory, realFiles, type StoreFile, type StoreFiles } from "./files.ts";
 import { encode, type LogBase, makeHeader } from "./format.ts";
@@ -182,7 +182,7 @@ class DirectoryStore implements Store {
     if (file === undefined) throw diskError(this.#directory, new Error("the store is closed"));
     const { bytes, sum } = makeFrame(this.#sum, payload);
     await file.write(bytes, this.#end);
-    if (!faultPlanted(this.#options, "fsync-skipped")) await file.sync();
+    if (!isBugInjected(this.#options, "fsync-skipped")) await file.sync();
     this.#end += bytes.length;
     this.#sum = sum;
   }
@@ -191,7 +191,7 @@ class DirectoryStore implements Store {
   async #writeMark(): Promise<void> {
     await this.#mark?.write(makeMark(this.#generation, this.#end, this.#sum), 0);
     this.#cancelRest();
-    if (faultPlanted(this.#options, "mark-not-synced")) return;
+    if (isBugInjected(this.#options, "mark-not-synced")) return;
     this.#cancelRest = this.#timers.after(REST_MS, () => {
       this.#work = this.#work.then(() => this.#mark?.sync());
       this.#work.catch(() => undefined);
@@ -228,7 +228,7 @@ class DirectoryStore implements Store {
     const file = await this.#files.open(this.#path(`${name}.tmp`), true);
     await file.write(header.bytes, 0);
     await file.write(body.bytes, header.bytes.length);
-    if (!faultPlanted(this.#options, "snapshot-not-synced")) await file.sync();
+    if (!isBugInjected(this.#options, "snapshot-not-synced")) await file.sync();
     await file.close();
     await this.#files.rename(this.#path(`${name}.tmp`), this.#path(name));
     await this.#files.syncDirectory(this.#directory);

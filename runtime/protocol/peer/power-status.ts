@@ -2,7 +2,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import type { Machine } from "../../os/machine-identity.ts";
+import type { MachineIdentity } from "../../os/machine-identity.ts";
 import type { Proven, Same } from "./type-equality.ts";
 
 /** One device asked for one node, as nodes tell it. */
@@ -22,14 +22,14 @@ export interface ToldReading {
 /** The same with all that is known of it. */
 export interface PowerReading extends ToldReading {
   /** Which machine the device would switch, where it knows. */
-  readonly machine?: Machine;
+  readonly machine?: MachineIdentity;
 }
 
 /** What a device knows as the machine of a node. */
 export interface KnownMachine {
   readonly node: string;
   readonly device: string;
-  readonly machine: Machine;
+  readonly machine: MachineIdentity;
 }
 
 export type PowerMessage =
@@ -38,7 +38,7 @@ export type PowerMessage =
   | {
       readonly type: "machines-given";
       readonly request: number;
-      readonly self: Machine;
+      readonly self: MachineIdentity;
       readonly known: readonly KnownMachine[];
     }
   | { readonly type: "powers-given"; readonly request: number; readonly readings: readonly ToldReading[] };

@@ -9,7 +9,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, Standing } from "../../kernel/messages.ts";
-import { faultPlanted } from "../../kernel/planted-fault.ts";
+import { isBugInjected } from "../../kernel/planted-fault.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { lastWritten, momentAt } from "../../model/cib/moment.ts";
 import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
@@ -19,7 +19,7 @@ import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
 import type { RequestOutcome, ServiceRequest } from "../messages.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
-import { type ControllerConfig, type ControllerEffect, type Desk, nodeName } from "./effects.ts";
+import { type ControllerConfig, type ControllerContext, type ControllerEffect, nodeName } from "./effects.ts";
 import { cutOffBefore, hasStaleBoot, hasUncommittedMark, lastBootEdits, notRebootedWords } from "./fencing/cut-off.ts";
 import { Fences, lastLife } from "./fencing/fences.ts";
 import { Lives, uncleanBefore } from "./fencing/incarnations.ts";
@@ -35,7 +35,7 @@ import { cleanUp } from "./requests.ts";
 import { activeResources } from "./status/history.ts";
 import { INCARNATION, isLeaving, nodeStateUpdate } from "./status/node-states.ts";
 import { MANY_RESULTS, StatusWriter } from "./status/status-writer.ts";
-import { Conductor } from "./transition/engine.ts";
+import { TransitionEngine } from "./transition/engine.ts";
 import type { TransitionStatus } from "./transition/moves.ts";
 import { keepVoters } from "./voters.ts";
 
@@ -53,7 +53,7 @@ const INTERRUPTING: ReadonlySet<string> = new Set<ControllerInput["type"]>([
 /** The coordinator's decisions. */
 export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #config: ControllerConfig;
-  readonly #conductor = new Conductor();
+  readonly #conductor = new TransitionEngine();
   #standing: Standing | undefined;
   #cib: Element;
   /** As of the last CIB, which comes again whenever a date rule changes its result. */
@@ -83,7 +83,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       fences: this.#fences,
       options: () => this.#options,
       startupUntilMs: () => this.#startupUntilMs,
-      hear: (report) => this.#withDesk((desk) => this.#hear(report, desk)),
+      hear: (report) => this.#withDesk((context) => this.#hear(report, context)),
     });
   }
 
@@ -186,13 +186,13 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     return this.#writer !== undefined && this.#standing?.established === true;
   }
 
-  #withDesk(act: (desk: Desk) => void): void {
-    const desk = this.#desk();
-    if (desk !== undefined) act(desk);
+  #withDesk(act: (context: ControllerContext) => void): void {
+    const context = this.#desk();
+    if (context !== undefined) act(context);
   }
 
   /** Undefined unless this node is the coordinator of an established view. */
-  #desk(): Desk | undefined {
+  #desk(): ControllerContext | undefined {
     const writer = this.#writer;
     const standing = this.#standing;
     if (writer === undefined || standing?.established !== true) return undefined;
@@ -208,30 +208,30 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
           type: "event",
           event: { epochMs: Math.round(this.#nowMs + this.#epochOffsetMs), ...event },
         }),
-      lifeOf: (id) => this.#lifeOf(id),
+      incarnationOf: (id) => this.#lifeOf(id),
       replan: (reason) => this.#planning.atOnce(reason),
     };
   }
 
-  #hear(report: Report, desk: Desk): void {
+  #hear(report: Report, context: ControllerContext): void {
     if (report.type === "operation-result")
       this.#conductor.result(report.result, {
-        ...desk,
+        ...context,
         replan: (reason) => this.#planning.surprised(reason, this.#nowMs),
       });
     else if (report.viewNumber === this.#standing?.view.id.number)
-      this.#conductor.heard(report.node, report.operations, desk);
+      this.#conductor.heard(report.node, report.operations, context);
   }
 
   #lifeOf(id: NodeId): Incarnation | undefined {
     const member = this.#standing?.view.members.find((candidate) => candidate.id === id);
-    if (member === undefined || this.#haunting(id, member.incarnation) !== undefined) return undefined;
+    if (member === undefined || this.#unfencedIncarnation(id, member.incarnation) !== undefined) return undefined;
     const off = this.#fences.lastOff(id);
     return off !== undefined && off >= member.incarnation ? undefined : member.incarnation;
   }
 
   /** Without fencing nothing would ever settle it, and a look at what runs there has to do. */
-  #haunting(id: NodeId, incarnation: Incarnation): Incarnation | undefined {
+  #unfencedIncarnation(id: NodeId, incarnation: Incarnation): Incarnation | undefined {
     if (!this.#options.fencingEnabled) return undefined;
     const cib = this.#writer?.working ?? this.#cib;
     return this.#lives.earlier(id, incarnation) ?? cutOffBefore(cib, id, incarnation);
@@ -245,7 +245,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#startedMs ??= this.#nowMs;
     this.#lives.standing(standing);
     if (standing.coordinator !== this.#config.self) {
-      if (standing.established && !faultPlanted(this.#config, "stale-coordinator-goes-on")) this.#stepDown();
+      if (standing.established && !isBugInjected(this.#config, "stale-coordinator-goes-on")) this.#stepDown();
       return;
     }
     if (!standing.established) return;
@@ -304,19 +304,19 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const written = this.#writer?.answered(requestId, outcome);
     if (written?.written !== "mine" || written.warning === undefined) return;
     const { warning } = written;
-    this.#withDesk((desk) => desk.tell({ kind: "disk", code: "status-lost", text: warning, severity: "error" }));
+    this.#withDesk((context) => context.tell({ kind: "disk", code: "status-lost", text: warning, severity: "error" }));
     this.#planning.later("a part of the status could not be written", this.#nowMs);
   }
 
   // --- fencing and requests ---------------------------------------------------------------------------------------------------
 
   /** Also while a view forms: that a life is over stays true. */
-  #fenceEnded(record: FenceRecord, ok: boolean, life?: Incarnation): void {
-    this.#fences.ended(record, ok, life);
-    this.#withDesk((desk) => {
-      this.#fences.writeDown(record, ok, desk);
-      this.#conductor.fenceEnded(record, ok, desk);
-      if (this.#conductor.walk === undefined) desk.replan(`${record.target} was fenced`);
+  #fenceEnded(record: FenceRecord, ok: boolean, incarnation?: Incarnation): void {
+    this.#fences.ended(record, ok, incarnation);
+    this.#withDesk((context) => {
+      this.#fences.writeDown(record, ok, context);
+      this.#conductor.fenceEnded(record, ok, context);
+      if (this.#conductor.walk === undefined) context.replan(`${record.target} was fenced`);
     });
   }
 
@@ -326,25 +326,25 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       this.#answerRequest(from, request.id, { outcome: "refused", code: "no-coordinator", reason });
       return;
     }
-    this.#withDesk((desk) => {
+    this.#withDesk((context) => {
       if (request.request === "cleanup") {
         this.#conductor.retryNow();
-        cleanUp(request, desk, (outcome) => this.#answerRequest(from, request.id, outcome));
+        cleanUp(request, context, (outcome) => this.#answerRequest(from, request.id, outcome));
       } else if (request.request === "fence-confirm") {
-        this.#confirmFence(from, request.id, request.node, request.who, desk);
+        this.#confirmFence(from, request.id, request.node, request.who, context);
       } else if (request.request === "fence") {
-        this.#fences.request(from, request.id, request, desk);
+        this.#fences.request(from, request.id, request, context);
       }
     });
   }
 
-  #confirmFence(from: NodeId, requestId: string, target: string, who: string, desk: Desk): void {
+  #confirmFence(from: NodeId, requestId: string, target: string, who: string, context: ControllerContext): void {
     // Of a node that is here again it is the earlier life that somebody answers for.
     const lifeMeant = (id: NodeId) => {
       const member = this.#standing?.view.members.find((candidate) => candidate.id === id);
       return member === undefined ? this.#lastLifeOf(id) : member.incarnation - 1;
     };
-    const record = this.#fences.confirm(from, requestId, target, who, desk, lifeMeant);
+    const record = this.#fences.confirm(from, requestId, target, who, context, lifeMeant);
     if (record === undefined) return;
     this.#fenceEnded(record, true);
     this.#effects.push({ type: "fence-confirmed", record });
@@ -362,48 +362,49 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   // --- the state decides --------------------------------------------------------------------------------------------------------
 
   #advance(isTick: boolean): void {
-    this.#withDesk((desk) => {
+    this.#withDesk((context) => {
       // A coordinator of an earlier release has not recorded its own leave, and its attributes go when it is marked as down.
-      recordKeptStates(desk);
-      this.#syncNodeStates(desk);
-      restoreAttributes(desk);
-      this.#newPlugins.welcome(desk);
-      this.#fences.spareNewcomers(desk.lifeOf);
-      this.#conductor.dropLost(desk);
-      if (!this.#awaitsStorageRecord) this.#planning.advance(desk, isTick);
+      recordKeptStates(context);
+      this.#syncNodeStates(context);
+      restoreAttributes(context);
+      this.#newPlugins.welcome(context);
+      this.#fences.spareNewcomers(context.incarnationOf);
+      this.#conductor.dropLost(context);
+      if (!this.#awaitsStorageRecord) this.#planning.advance(context, isTick);
       // After the plan: a node that it lets go must be listed in the same change.
-      recordKeptServices(desk);
-      recordKeptStates(desk);
+      recordKeptServices(context);
+      recordKeptStates(context);
     });
     this.#fences.noteTargets(this.#effects, (id) => this.#lastLifeOf(id));
     const request = this.#isActing() ? this.#writer?.flush(this.#nowMs, this.#conductor.flights.size) : undefined;
     if (request !== undefined) this.#effects.push({ type: "change", request });
   }
 
-  #syncNodeStates(desk: Desk): void {
+  #syncNodeStates(context: ControllerContext): void {
     const standing = this.#standing;
     if (standing === undefined) return;
-    const missing = desk.primary ? admissionEdits(desk.writer.working, this.#config) : [];
-    if (missing.length > 0) desk.writer.write(missing);
-    if (desk.primary) keepVoters(this.#config, this.#cib, standing, desk);
-    if (desk.primary) startWhenAllAreBack(desk);
-    this.#fences.markCutOff(desk);
-    const moment = momentAt(desk.epochMs, this.#config.timeZoneOffsetMinutes);
-    if (desk.primary) desk.writer.write(lastBootEdits(desk.writer.working, this.#config.nodes, standing.view, moment));
-    for (const node of admittedNodes(desk.writer.working, this.#config)) {
+    const missing = context.primary ? admissionEdits(context.writer.working, this.#config) : [];
+    if (missing.length > 0) context.writer.write(missing);
+    if (context.primary) keepVoters(this.#config, this.#cib, standing, context);
+    if (context.primary) startWhenAllAreBack(context);
+    this.#fences.markCutOff(context);
+    const moment = momentAt(context.epochMs, this.#config.timeZoneOffsetMinutes);
+    if (context.primary)
+      context.writer.write(lastBootEdits(context.writer.working, this.#config.nodes, standing.view, moment));
+    for (const node of admittedNodes(context.writer.working, this.#config)) {
       const fenced = this.#fences.lastOff(node.id);
       const member = standing.view.members.find((candidate) => candidate.id === node.id);
-      const recorded = nodeState(desk.writer.working, `${node.id}`)?.attributes[INCARNATION];
-      const haunting = this.#haunting(node.id, member?.incarnation ?? Number(recorded ?? 0));
-      const update = nodeStateUpdate(desk.writer.working, node, standing, fenced, haunting);
+      const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
+      const haunting = this.#unfencedIncarnation(node.id, member?.incarnation ?? Number(recorded ?? 0));
+      const update = nodeStateUpdate(context.writer.working, node, standing, fenced, haunting);
       const { became } = update;
-      const believed = faultPlanted(this.#config, "missing-incarnation-check");
+      const believed = isBugInjected(this.#config, "missing-incarnation-check");
       const edits = believed ? update.edits.filter((edit) => edit.edit !== "delete") : update.edits;
       if (edits.length === 0) continue;
-      if (update.fencedIncarnation !== undefined) this.#fences.inherit(node, update.fencedIncarnation, desk);
-      desk.writer.write(edits);
+      if (update.fencedIncarnation !== undefined) this.#fences.inherit(node, update.fencedIncarnation, context);
+      context.writer.write(edits);
       this.#planning.atOnce(`${node.name} is ${became ?? "different"}`);
-      if (became !== undefined) this.#tellNode(node.name, node.id, became, standing, desk);
+      if (became !== undefined) this.#tellNode(node.name, node.id, became, standing, context);
     }
   }
 
@@ -412,19 +413,19 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     id: NodeId,
     became: "online" | "restarted" | "unclean" | "down",
     standing: Standing,
-    desk: Desk,
+    context: ControllerContext,
   ): void {
     const cause = standing.view.departures.find((departure) => departure.id === id)?.cause;
     const words = {
       online: `${name} is a member of the cluster`,
       restarted: `${name} has restarted; its resources are checked again`,
       unclean:
-        notRebootedWords(desk.writer.working, id, name) ??
+        notRebootedWords(context.writer.working, id, name) ??
         `${name} is lost (${cause ?? "it stopped answering"}). Its resources may still run there, so it has to be fenced first`,
-      down: leftWords(name, activeResources(desk.writer.working, `${id}`)),
+      down: leftWords(name, activeResources(context.writer.working, `${id}`)),
     };
     const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";
-    desk.tell({ kind: "view", code: `node-${became}`, text: words[became], severity, node: name });
+    context.tell({ kind: "view", code: `node-${became}`, text: words[became], severity, node: name });
   }
 
   /**

@@ -59,7 +59,7 @@ export type ControllerEffect =
   | DisturbingPlan;
 
 /** What the parts of the controller have in common during one step. */
-export interface Desk {
+export interface ControllerContext {
   readonly config: ControllerConfig;
   readonly writer: StatusWriter;
   readonly nowMs: number;
@@ -68,7 +68,7 @@ export interface Desk {
   emit(effect: ControllerEffect): void;
   tell(event: Omit<ClusterEvent, "epochMs">): void;
   /** The life of a node that is a member and not off; undefined for all others. */
-  lifeOf(id: NodeId): Incarnation | undefined;
+  incarnationOf(id: NodeId): Incarnation | undefined;
   /** A new plan is needed, because of this. */
   replan(reason: string): void;
 }
@@ -83,6 +83,6 @@ export function nodeName(config: ControllerConfig, id: NodeId): string {
 }
 
 /** The configuration as it holds now. */
-export function configurationOf({ writer, epochMs, config }: Desk): Configuration {
+export function configurationOf({ writer, epochMs, config }: ControllerContext): Configuration {
   return configurationAt(writer.working, momentAt(epochMs, config.timeZoneOffsetMinutes));
 }

@@ -6,7 +6,7 @@ import { baseId } from "../../model/cib/resources.ts";
 import { compareText } from "../../model/values/text.ts";
 import { nodeState } from "../attributes/edits.ts";
 import type { RequestOutcome } from "../messages.ts";
-import type { Desk } from "./effects.ts";
+import type { ControllerContext } from "./effects.ts";
 import { probeAgainEdits } from "./maintenance/kept-services.ts";
 import { activeResources } from "./status/history.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
@@ -18,8 +18,8 @@ export interface Cleanup {
 }
 
 /** Forgets failures and history. `answer` is called when that is committed, or with the refusal. */
-export function cleanUp(request: Cleanup, desk: Desk, answer: (outcome: RequestOutcome) => void): void {
-  const { writer, config } = desk;
+export function cleanUp(request: Cleanup, context: ControllerContext, answer: (outcome: RequestOutcome) => void): void {
+  const { writer, config } = context;
   const nodes = config.nodes.filter((node) => request.node === undefined || node.name === request.node);
   if (nodes.length === 0) {
     const names = config.nodes.map((node) => node.name).join(", ");
@@ -28,7 +28,7 @@ export function cleanUp(request: Cleanup, desk: Desk, answer: (outcome: RequestO
     return;
   }
   const wanted = request.resource === undefined ? undefined : primitivesOf(writer.working, request.resource);
-  const parts = nodes.map((node) => cleanUpNode(node, wanted, desk));
+  const parts = nodes.map((node) => cleanUpNode(node, wanted, context));
   const edits = parts.flatMap((part) => part.edits);
   if (edits.length === 0 && request.resource !== undefined && wanted?.size === 0) {
     const reason = `There is no resource ${request.resource} in the configuration, and nothing of it in the history.`;
@@ -39,7 +39,7 @@ export function cleanUp(request: Cleanup, desk: Desk, answer: (outcome: RequestO
   const skipped = parts.flatMap((part) => part.skipped);
   const text = [`Cleared the failures of ${request.resource ?? "all resources"}${where}.`, ...skipped].join(" ");
   writer.write(edits, () => answer({ outcome: "done", text }));
-  if (edits.length > 0) desk.replan("failures and history were cleaned up");
+  if (edits.length > 0) context.replan("failures and history were cleaned up");
 }
 
 interface NodeCleanup {
@@ -49,21 +49,25 @@ interface NodeCleanup {
 }
 
 /** The history of a running service is deleted only if a probe follows: otherwise the service would be started a second time. */
-function cleanUpNode(node: ConfiguredNode, wanted: ReadonlySet<string> | undefined, desk: Desk): NodeCleanup {
-  const cib = desk.writer.working;
+function cleanUpNode(
+  node: ConfiguredNode,
+  wanted: ReadonlySet<string> | undefined,
+  context: ControllerContext,
+): NodeCleanup {
+  const cib = context.writer.working;
   const id = `${node.id}`;
-  const isAway = desk.lifeOf(node.id) === undefined;
+  const isAway = context.incarnationOf(node.id) === undefined;
   const isWanted = (resource: string) => wanted === undefined || wanted.has(baseId(resource)) || wanted.has(resource);
   const running = activeResources(cib, id).filter(isWanted);
-  const probeAgain = isAway ? [] : probeAgainEdits(desk, id, running);
+  const probeAgain = isAway ? [] : probeAgainEdits(context, id, running);
   // Those edits change the configuration, which needs quorum.
-  const staying = new Set(isAway || (probeAgain.length > 0 && !desk.primary) ? running : []);
+  const staying = new Set(isAway || (probeAgain.length > 0 && !context.primary) ? running : []);
   const forgotten = resourcesIn(cib, id).filter((resource) => isWanted(resource) && !staying.has(resource));
   for (const resource of isAway ? [] : forgotten)
-    desk.emit({ type: "send", to: node.id, message: { type: "history-clear", resource } });
+    context.emit({ type: "send", to: node.id, message: { type: "history-clear", resource } });
   const failed = wanted === undefined ? [undefined] : [...new Set([...wanted, ...forgotten])];
   const edits = [
-    ...(desk.primary ? probeAgain : []),
+    ...(context.primary ? probeAgain : []),
     ...forgotten.flatMap((resource) => forgetResourceEdits(cib, id, resource)),
     ...failed.flatMap((resource) => clearFailureEdits(cib, id, resource)),
   ];

@@ -11,7 +11,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit, CibPath, PathStep, Standing } from "../../kernel/messages.ts";
-import { type ControllerConfig, type Desk, nodeName } from "./effects.ts";
+import { type ControllerConfig, type ControllerContext, nodeName } from "./effects.ts";
 
 /** The cluster property with the list: `1:1 2:1 3:1`, ids and votes. */
 export const VOTERS = "systole-voters";
@@ -139,25 +139,30 @@ function sumOf(values: readonly number[]): number {
 }
 
 /** On the coordinator of a primary view: takes the next step, once the one before is committed. */
-export function keepVoters(config: ControllerConfig, committedCib: Element, standing: Standing, desk: Desk): void {
+export function keepVoters(
+  config: ControllerConfig,
+  committedCib: Element,
+  standing: Standing,
+  context: ControllerContext,
+): void {
   const wanted = config.voters;
-  if (committedArbiter(committedCib) !== undefined || committedArbiter(desk.writer.working) !== undefined) return;
+  if (committedArbiter(committedCib) !== undefined || committedArbiter(context.writer.working) !== undefined) return;
   // What was asked for and is not committed yet: wait.
-  if (wanted === undefined || votersText(desk.writer.working) !== votersText(committedCib)) return;
+  if (wanted === undefined || votersText(context.writer.working) !== votersText(committedCib)) return;
   const committed = committedVoters(committedCib);
   if (committed === undefined) {
-    desk.writer.write([votersEdit(wanted.votes)]);
+    context.writer.write([votersEdit(wanted.votes)]);
     return;
   }
   if (votesBetween(committed, wanted.votes) === 0) return;
   const here = standing.view.members.map((member) => member.id);
   const next = nextVoters(committed, wanted.votes, here, wanted.expectedVotes(committedCib));
   if (next === undefined) return;
-  desk.writer.write([votersEdit(next)]);
+  context.writer.write([votersEdit(next)]);
   const changed = [...next].filter(([id, votes]) => votes !== (committed.get(id) ?? 0));
   const words = changed.map(([id, votes]) => `${nodeName(config, id)} has ${votes === 0 ? "no vote" : `${votes}`}`);
   const text = `the votes are changed as the configuration of the nodes says, one at a time: ${words.join(", ")} from now on`;
-  desk.tell({ kind: "view", code: "voters", text, severity: "info" });
+  context.tell({ kind: "view", code: "voters", text, severity: "info" });
 }
 
 /** The edit that makes this the list. */

@@ -7,7 +7,7 @@
 import { assert } from "../../kernel/assert.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import type { Machine } from "../../kernel/machine.ts";
-import { faultPlanted } from "../../kernel/planted-fault.ts";
+import { isBugInjected } from "../../kernel/planted-fault.ts";
 import { compareText } from "../../model/values/text.ts";
 import type { AgentOutcome } from "../calls.ts";
 import { ownParameters } from "../fencer/devices.ts";
@@ -133,7 +133,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   }
 
   #underWay(): readonly Operation[] {
-    return faultPlanted(this.#config, "status-not-rebuilt") ? [] : withoutResult(this.#resources.values());
+    return isBugInjected(this.#config, "status-not-rebuilt") ? [] : withoutResult(this.#resources.values());
   }
 
   /** This node's <lrm> as it would stand in the CIB, with what is under way as pending. */
@@ -327,7 +327,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #startNext(managed: Managed, nowMs: number): void {
     // Each round ends an operation or starts a call; the queue is bounded, and so is this.
     for (let round = 0; round <= MAX_QUEUED; round++) {
-      const waits = managed.awaited !== undefined && !faultPlanted(this.#config, "aborted-call-not-awaited");
+      const waits = managed.awaited !== undefined && !isBugInjected(this.#config, "aborted-call-not-awaited");
       if (managed.running !== undefined || waits) return;
       const waiting = managed.queue.shift();
       if (waiting === undefined) return;
@@ -353,7 +353,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       running.pauseUntilMs = next.untilMs;
       return;
     }
-    const unchecked = faultPlanted(this.#config, "action-without-quorum");
+    const unchecked = isBugInjected(this.#config, "action-without-quorum");
     if (this.#allowed !== true && !unchecked && activates(running.run.operation, next.verb)) {
       running.held = next;
       if (this.#allowed === false) this.#end(managed, NOT_PRIMARY, nowMs);

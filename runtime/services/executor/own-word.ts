@@ -12,7 +12,7 @@
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { placeOf } from "../../kernel/cib/places.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
-import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
 import { nodeState } from "../attributes/edits.ts";
 import { BOOT, INCARNATION } from "../controller/status/node-states.ts";
@@ -51,7 +51,7 @@ export function ownNodeState(cib: Element, lrm: Element, { self, name, incarnati
 /** The <node_state> of a member, put together from the status and the node's own. */
 export function withOwnWord(recorded: Element, own: Element, options: Plantable = {}): Element {
   const isOtherLife = recorded.attributes[INCARNATION] !== own.attributes[INCARNATION];
-  if (isOtherLife && !faultPlanted(options, "missing-incarnation-check")) return own;
+  if (isOtherLife && !isBugInjected(options, "missing-incarnation-check")) return own;
   const ownResources = childNamed(childNamed(own, "lrm"), "lrm_resources");
   const lrm = childNamed(recorded, "lrm");
   if (lrm === undefined) {

@@ -12,7 +12,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeLife } from "../../kernel/messages.ts";
-import { faultPlanted } from "../../kernel/planted-fault.ts";
+import { isBugInjected } from "../../kernel/planted-fault.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { WATCHDOG } from "../../model/watchdog.ts";
 import { Callers } from "./callers.ts";
@@ -331,7 +331,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       timeoutMs: deviceTimeoutMs(device, action, fence.timeoutMs),
       attempts: fence.offSinceMs === undefined ? deviceAttempts(device, action, isLast) : 0,
       backoffMs: READ_AGAIN_FIRST_MS,
-      skipsReading: faultPlanted(this.#config, "fence-done-on-request"),
+      skipsReading: isBugInjected(this.#config, "fence-done-on-request"),
     };
     fence.switching = new Switching(order, this.#callers, this.#nowMs);
     fence.by = fence.switching.by ?? fence.by;
@@ -415,7 +415,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       this.#confirm(fence);
       return;
     }
-    if (heard && !faultPlanted(this.#config, "survivor-unnoticed"))
+    if (heard && !isBugInjected(this.#config, "survivor-unnoticed"))
       this.#effects.push(...this.#offs.heard(target, { id: node, incarnation }, this.#nowMs));
   }
 

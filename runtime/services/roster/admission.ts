@@ -3,7 +3,7 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
 import { entryOf } from "../../model/node-list.ts";
 import { type Roster, rosterOf } from "../../model/records/roster.ts";
 import { nodeState, nodeStatePath } from "../attributes/edits.ts";
@@ -36,7 +36,7 @@ export function admissionEdits(cib: Element, known: KnownNodes): CibEdit[] {
 }
 
 function rosterUsed(cib: Element, known: KnownNodes): Roster | undefined {
-  return faultPlanted(known, "node-list-forgotten") ? undefined : rosterOf(cib);
+  return isBugInjected(known, "node-list-forgotten") ? undefined : rosterOf(cib);
 }
 
 /** A coordinator of an earlier release leaves the mark in place, but gives a vote to each node that it meets. */

@@ -2,7 +2,7 @@
 
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
 import { entryOf, isSameEntry, mergeLists } from "../../model/node-list.ts";
 import {
   isUnderWay,
@@ -125,7 +125,7 @@ function add(
   if ("refused" in next) return next;
   const why = `${name} is added to the cluster`;
   const isUnseen = present !== undefined && nodeState(facts.cib, `${present.id}`) === undefined;
-  if (isUnseen && faultPlanted(situation, "unseen-node-taken-as-down"))
+  if (isUnseen && isBugInjected(situation, "unseen-node-taken-as-down"))
     return {
       edits: [{ edit: "set", path: nodeStatePath(`${present.id}`), attributes: { uname: name, ...DOWN } }],
       why,
@@ -150,7 +150,7 @@ function olderMembers({ view, nameOf }: Situation): string[] {
 
 function rosterDecision(next: Roster, why: string, situation: Situation): Decision {
   if (next === situation.roster) return { edits: [], why };
-  const forgets = faultPlanted(situation, "node-list-forgotten");
+  const forgets = isBugInjected(situation, "node-list-forgotten");
   const outdated = next.outdated.filter(({ node }) => !forgets || situation.facts.members.includes(node));
   return { edits: [rosterEdit({ ...next, outdated })], why };
 }

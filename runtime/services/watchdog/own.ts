@@ -9,7 +9,7 @@ import { earliest } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, Standing } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
 import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import { rivalsOf } from "../../kernel/quorum/rivals.ts";
 import type { QuorumConfig } from "../../kernel/quorum/terms.ts";
@@ -312,7 +312,7 @@ export class OwnWatchdog {
 
   #rivals(): Rivals {
     const { self, quorum } = this.#config;
-    const standing = faultPlanted(this.#config, "watchdog-ignores-backend-quorum") ? undefined : this.#standing;
+    const standing = isBugInjected(this.#config, "watchdog-ignores-backend-quorum") ? undefined : this.#standing;
     return rivalsOf(effectiveQuorum(quorum(this.#cib), standing?.view), self, standing);
   }
 

@@ -9,7 +9,7 @@ import { earliest } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { Standing } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
-import { faultPlanted, type Plantable } from "../../kernel/planted-fault.ts";
+import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
 import type { SlotOrder } from "../../kernel/watchdog/terms.ts";
 import { sameText } from "../../model/values/text.ts";
 import { promiseOfNode, unarmedWords, type WatchdogPromise } from "../../model/watchdog.ts";
@@ -125,7 +125,7 @@ export class Resets {
     if (standing?.established !== true || !standing.quorate || wait.writtenMs === undefined) return [];
     const member = standing.view.members.find(({ id }) => id === wait.node);
     if (member === undefined) {
-      wait.untilMs = nowMs + (faultPlanted(this.#config, "watchdog-not-awaited") ? 0 : wait.totalMs * DRIFT);
+      wait.untilMs = nowMs + (isBugInjected(this.#config, "watchdog-not-awaited") ? 0 : wait.totalMs * DRIFT);
       return [];
     }
     const { incarnation } = member;

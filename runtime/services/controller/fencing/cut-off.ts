@@ -62,7 +62,7 @@ export function cutOffBefore(cib: Element, id: NodeId, incarnation: Incarnation)
 export function markEdits(
   cib: Element,
   id: NodeId,
-  life: Incarnation,
+  incarnation: Incarnation,
   device: string | undefined,
   moment = lastWritten(cib),
 ): readonly CibEdit[] {
@@ -73,7 +73,7 @@ export function markEdits(
   // The status knows no boot of a node that has not been seen since the cluster started.
   const boots = [statusBoot(cib, `${id}`), nodeRecord(cib, `${id}`, LAST_BOOT), bootIn(marksIn(cib).get(`${id}`))];
   const boot = boots.find((one) => one !== undefined && one !== "");
-  return nodeRecordEdits(cib, `${id}`, CUT_OFF, boot === undefined ? `${life}` : `${life}.${boot}`);
+  return nodeRecordEdits(cib, `${id}`, CUT_OFF, boot === undefined ? `${incarnation}` : `${incarnation}.${boot}`);
 }
 
 /** Whether a mark is written and not committed. Nothing may be recovered until it is: the next coordinator would let that node unfence itself. */

@@ -26,7 +26,7 @@ export function fenceActionOf(action: GraphAction): FenceAction {
 export function fenceOrderOf(action: GraphAction, timeoutMs: number, cib: Element): FenceOrder {
   const wanted = fenceActionOf(action);
   const { code, text } = causeOf(action, cib);
-  const life = Number(nodeState(cib, action.nodeId ?? "")?.attributes[INCARNATION] ?? 0);
+  const incarnation = Number(nodeState(cib, action.nodeId ?? "")?.attributes[INCARNATION] ?? 0);
   return {
     target: action.node ?? "",
     action: wanted,
@@ -35,7 +35,7 @@ export function fenceOrderOf(action: GraphAction, timeoutMs: number, cib: Elemen
     why: text,
     code,
     isDecided: action.priorityDecides === true,
-    ...(Number.isSafeInteger(life) && life > 0 ? { life } : {}),
+    ...(Number.isSafeInteger(incarnation) && incarnation > 0 ? { life: incarnation } : {}),
     ...(wanted === "on" ? { letInWith: digestAttributes(action) } : {}),
   };
 }

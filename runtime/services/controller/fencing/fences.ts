@@ -10,7 +10,7 @@ import { momentAt } from "../../../model/cib/moment.ts";
 import { lettingIn, namesOnlyCutting } from "../../fencer/cutting.ts";
 import type { FenceAction, FenceRecord } from "../../fencer/fencer.ts";
 import type { RequestOutcome } from "../../messages.ts";
-import { type ControllerConfig, type ControllerEffect, type Desk, nodeNamed } from "../effects.ts";
+import { type ControllerConfig, type ControllerContext, type ControllerEffect, nodeNamed } from "../effects.ts";
 import { type ConfiguredNode, downEdits, INCARNATION, listedNode } from "../status/node-states.ts";
 import { unfencedEdits } from "../transition/cluster-actions.ts";
 import { markEdits, outdatedMarks } from "./cut-off.ts";
@@ -62,11 +62,11 @@ export class Fences {
   }
 
   /** Ends fences of lives that are over for certain, where a later one is a member now. */
-  spareNewcomers(lifeOf: (id: NodeId) => Incarnation | undefined): void {
-    for (const [target, life] of this.#targets) {
+  spareNewcomers(incarnationOf: (id: NodeId) => Incarnation | undefined): void {
+    for (const [target, incarnation] of this.#targets) {
       const node = nodeNamed(this.#config, target);
-      const present = node === undefined ? undefined : lifeOf(node.id);
-      if (present === undefined || present <= life) continue;
+      const present = node === undefined ? undefined : incarnationOf(node.id);
+      if (present === undefined || present <= incarnation) continue;
       this.#targets.delete(target);
       this.#emit({ type: "fence-needless", target });
       const text = `${target} has started anew, and nothing of before runs there any more: it was not switched off.`;
@@ -104,21 +104,21 @@ export class Fences {
   }
 
   /** A node counts as off by a fence that an earlier coordinator has not recorded. Its device is unknown, so it may have been a cut-off. */
-  inherit(node: ConfiguredNode, life: Incarnation, desk: Desk): void {
-    if ((this.#witnessed.get(node.id) ?? -1) >= life) return;
-    const device = lettingIn(desk.writer.working, node.name)[0]?.device.id;
+  inherit(node: ConfiguredNode, incarnation: Incarnation, context: ControllerContext): void {
+    if ((this.#witnessed.get(node.id) ?? -1) >= incarnation) return;
+    const device = lettingIn(context.writer.working, node.name)[0]?.device.id;
     if (device === undefined) return;
-    this.#unmarked.set(node.id, { life, device });
-    this.markCutOff(desk);
+    this.#unmarked.set(node.id, { life: incarnation, device });
+    this.markCutOff(context);
   }
 
   /** Writes down who has to reboot before it runs services, as soon as that can be written. */
-  markCutOff({ writer, primary, epochMs, config }: Desk): void {
+  markCutOff({ writer, primary, epochMs, config }: ControllerContext): void {
     if (!primary) return;
     writer.write(outdatedMarks(writer.working));
     const moment = momentAt(epochMs, config.timeZoneOffsetMinutes);
-    for (const [id, { life, device }] of this.#unmarked)
-      writer.write(markEdits(writer.working, id, life, device, moment));
+    for (const [id, { life: incarnation, device }] of this.#unmarked)
+      writer.write(markEdits(writer.working, id, incarnation, device, moment));
     this.#unmarked.clear();
   }
 
@@ -129,16 +129,16 @@ export class Fences {
   }
 
   /** What stands in the status afterwards. */
-  writeDown(record: FenceRecord, ok: boolean, desk: Desk): void {
-    const { writer } = desk;
+  writeDown(record: FenceRecord, ok: boolean, context: ControllerContext): void {
+    const { writer } = context;
     // The CIB may list a node that the configuration files do not name any more.
     const node = nodeNamed(this.#config, record.target) ?? listedNode(writer.working, record.target);
     if (ok && node !== undefined && record.action === "on") {
-      writer.write(unfencedEdits(desk, node, this.#letInWith.get(node.name)));
-    } else if (ok && node !== undefined && desk.lifeOf(node.id) === undefined) {
+      writer.write(unfencedEdits(context, node, this.#letInWith.get(node.name)));
+    } else if (ok && node !== undefined && context.incarnationOf(node.id) === undefined) {
       writer.write(downEdits(writer.working, node));
     }
-    tellFence(record, ok, desk);
+    tellFence(record, ok, context);
   }
 
   /** A person asks for a fence. */
@@ -146,7 +146,7 @@ export class Fences {
     from: NodeId,
     requestId: string,
     request: { readonly node: string; readonly action: FenceAction; readonly who: string },
-    desk: Desk,
+    context: ControllerContext,
   ): void {
     const { node: target, action, who } = request;
     if (this.#refuseUnknown(from, requestId, target)) return;
@@ -158,7 +158,7 @@ export class Fences {
     this.#waiting.push({ target, requestId, from });
     const { timeoutMs } = this;
     const why = `${who} asked for it`;
-    desk.emit({ type: "fence", target, action, timeoutMs, delayMs: 0, byHand: true, why, code: "operator" });
+    context.emit({ type: "fence", target, action, timeoutMs, delayMs: 0, byHand: true, why, code: "operator" });
   }
 
   /** Somebody answers for it that the node is off: a fence that is done. What runs operations for this cluster now is not off. */
@@ -167,19 +167,19 @@ export class Fences {
     requestId: string,
     target: string,
     who: string,
-    desk: Desk,
+    context: ControllerContext,
     lastLifeOf: (id: NodeId) => Incarnation,
   ): FenceRecord | undefined {
     if (this.#refuseUnknown(from, requestId, target)) return undefined;
     const node = nodeNamed(this.#config, target);
-    if (node === undefined || desk.lifeOf(node.id) !== undefined) {
+    if (node === undefined || context.incarnationOf(node.id) !== undefined) {
       const reason = `${target} is a member of the cluster now, so it is not off. To switch it off, ask for a fence.`;
       this.#answer(from, requestId, { outcome: "refused", code: "node-is-up", reason });
       return undefined;
     }
     this.#targets.set(target, lastLifeOf(node.id));
     this.#answer(from, requestId, { outcome: "done", text: `${target} counts as off, on the word of ${who}.` });
-    const epochMs = Math.round(desk.epochMs);
+    const epochMs = Math.round(context.epochMs);
     const device = `the word of ${who}`;
     const cause = { code: "confirmed", text: "confirmed by hand" };
     return { target, action: "off", state: "done", device, epochMs, durationMs: 0, text: cause.text, cause };
@@ -216,22 +216,29 @@ export function lastLife(standing: Standing | undefined, state: Element | undefi
   return Math.max(...lives, Number(state?.attributes[INCARNATION] ?? 0));
 }
 
-function tellFence(record: FenceRecord, ok: boolean, desk: Desk): void {
+function tellFence(record: FenceRecord, ok: boolean, context: ControllerContext): void {
   const tookMs = record.durationMs ?? 0;
   if (record.action === "on") {
     const by = record.device ?? "the device";
-    const isLetIn = namesOnlyCutting(desk.writer.working, record.device);
+    const isLetIn = namesOnlyCutting(context.writer.working, record.device);
     const text = ok
       ? `${record.target} is ${isLetIn ? "let in to its storage" : "on"}: ${by} says so after ${Math.round(tookMs)} ms`
       : `${record.target} could not be ${isLetIn ? "let in to its storage" : "switched on"}: ${record.text ?? "no reason given"}. What needs that does not start there`;
     const code = ok ? "switched-on" : "fence-failed";
-    desk.tell({ kind: "fence", code, text, severity: ok ? "info" : "error", node: record.target, durationMs: tookMs });
+    context.tell({
+      kind: "fence",
+      code,
+      text,
+      severity: ok ? "info" : "error",
+      node: record.target,
+      durationMs: tookMs,
+    });
     return;
   }
   const text = ok
     ? `${record.target} is off: ${record.device ?? "the device"} says so after ${Math.round(tookMs)} ms${record.cause === undefined ? "" : ` (${record.cause.text})`}`
     : `fencing of ${record.target} failed (${record.text ?? "no reason given"}); what it may run is not started elsewhere until it is confirmed off. Repair the device, or switch ${record.target} off and confirm it with "systole fence confirm ${record.target}"`;
-  desk.tell({
+  context.tell({
     kind: "fence",
     code: ok ? "fenced" : "fence-failed",
     text,

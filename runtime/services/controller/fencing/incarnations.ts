@@ -48,12 +48,17 @@ export class Lives {
 
   /** A later life says on which boot of its machine it runs: if that is another one than the open life's, that one is over. */
   #takeBoot(id: NodeId, state: Element): void {
-    const [life = "", machine = "", boot = ""] = state.attributes[BOOT]?.split(".") ?? [];
+    const [incarnation = "", machine = "", boot = ""] = state.attributes[BOOT]?.split(".") ?? [];
     const open = this.#open.get(id);
     if (open === undefined || boot === "") return;
     const known = this.#boots.get(id);
-    if (Number(life) === open) this.#boots.set(id, { incarnation: open, machine, boot });
-    else if (Number(life) > open && known?.incarnation === open && known.machine === machine && known.boot !== boot)
+    if (Number(incarnation) === open) this.#boots.set(id, { incarnation: open, machine, boot });
+    else if (
+      Number(incarnation) > open &&
+      known?.incarnation === open &&
+      known.machine === machine &&
+      known.boot !== boot
+    )
       this.close(id, open);
   }
 

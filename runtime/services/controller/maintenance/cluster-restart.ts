@@ -5,28 +5,28 @@ import { momentAt } from "../../../model/cib/moment.ts";
 import { forgetPlaces, releaseEdits } from "../../../model/edits/standstill.ts";
 import { pendingAttributes } from "../../../model/pending-attributes.ts";
 import { holdOf, isDueToStart } from "../../../model/records/cluster-stop.ts";
-import type { Desk } from "../effects.ts";
+import type { ControllerContext } from "../effects.ts";
 
 /** Lets the services start when all nodes are back, if that was asked for. */
-export function startWhenAllAreBack(desk: Desk): void {
-  const { working } = desk.writer;
-  if (holdOf(working) === undefined || !isDueToStart(working, desk.lifeOf)) return;
+export function startWhenAllAreBack(context: ControllerContext): void {
+  const { working } = context.writer;
+  if (holdOf(working) === undefined || !isDueToStart(working, context.incarnationOf)) return;
   const released = releaseEdits(working);
   if ("refused" in released) return;
-  desk.writer.write(released.edits);
+  context.writer.write(released.edits);
   const text = "all nodes are back after the stop of the cluster, so the services start again";
-  desk.tell({ kind: "note", code: "cluster-starts", text, severity: "info" });
-  desk.replan("the cluster starts again");
+  context.tell({ kind: "note", code: "cluster-starts", text, severity: "info" });
+  context.replan("the cluster starts again");
 }
 
 /** Sections without such places: looked at with every plan, and seldom changed. */
 const withoutPlaces = new WeakSet<Element>();
 
 /** Nothing is left to be done, so every service is back where it was, or cannot be: from now on it may move as ever. */
-export function forgetOldPlaces(desk: Desk): void {
-  const { working } = desk.writer;
+export function forgetOldPlaces(context: ControllerContext): void {
+  const { working } = context.writer;
   const constraints = childNamed(childNamed(working, "configuration"), "constraints");
-  if (!desk.primary || constraints === undefined || withoutPlaces.has(constraints) || holdOf(working) !== undefined)
+  if (!context.primary || constraints === undefined || withoutPlaces.has(constraints) || holdOf(working) !== undefined)
     return;
   const edits = forgetPlaces(working);
   if (edits.length === 0) {
@@ -34,9 +34,9 @@ export function forgetOldPlaces(desk: Desk): void {
     return;
   }
   // Services with a ping rule have yet to start. The first result causes the next plan.
-  const pending = pendingAttributes(working, momentAt(desk.epochMs, desk.config.timeZoneOffsetMinutes));
+  const pending = pendingAttributes(working, momentAt(context.epochMs, context.config.timeZoneOffsetMinutes));
   if (pending.some(({ source }) => source !== undefined)) return;
-  desk.writer.write(edits);
+  context.writer.write(edits);
   // The coordinator's own edits cause no plan.
-  if (desk.writer.working !== working) desk.replan("the services are no longer held where they were");
+  if (context.writer.working !== working) context.replan("the services are no longer held where they were");
 }

@@ -6,7 +6,7 @@ import { DELETED_PROBE } from "../../calls.ts";
 import { OCF_NOT_RUNNING } from "../../executor/ocf.ts";
 import { operationKey } from "../../scheduler/state/operation-key.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
-import type { Desk } from "../effects.ts";
+import type { ControllerContext } from "../effects.ts";
 import { lastCallId } from "../status/history.ts";
 import { type ConfiguredNode, statusBoot } from "../status/node-states.ts";
 import { isConfigured } from "./kept-services.ts";
@@ -15,10 +15,10 @@ import { isConfigured } from "./kept-services.ts";
 const PROBE_TIMEOUT_MS = 60_000;
 
 /** The plan with a probe of each such service. */
-export function withDeletedServicesProbed(graph: TransitionGraph, desk: Desk): TransitionGraph {
+export function withDeletedServicesProbed(graph: TransitionGraph, context: ControllerContext): TransitionGraph {
   // Without quorum the record cannot be removed, and the probe would be repeated whenever the orphan's history is deleted.
-  if (!desk.primary) return graph;
-  const probes = desk.config.nodes.flatMap((node) => probesOn(node, desk));
+  if (!context.primary) return graph;
+  const probes = context.config.nodes.flatMap((node) => probesOn(node, context));
   if (probes.length === 0) return graph;
   // An input may name an action that is not in the graph.
   const lastId = graph.synapses.reduce((last, { id, action, inputs }) => {
@@ -31,11 +31,14 @@ export function withDeletedServicesProbed(graph: TransitionGraph, desk: Desk): T
   return { ...graph, synapses: [...graph.synapses, ...added] };
 }
 
-function probesOn(node: ConfiguredNode, { writer: { working: cib }, lifeOf }: Desk): Omit<GraphAction, "id">[] {
+function probesOn(
+  node: ConfiguredNode,
+  { writer: { working: cib }, incarnationOf }: ControllerContext,
+): Omit<GraphAction, "id">[] {
   const nodeId = `${node.id}`;
-  const life = lifeOf(node.id);
-  const kept = life === undefined ? undefined : keptStateOf(cib, nodeId);
-  if (kept === undefined || kept.incarnation === life) return [];
+  const incarnation = incarnationOf(node.id);
+  const kept = incarnation === undefined ? undefined : keptStateOf(cib, nodeId);
+  if (kept === undefined || kept.incarnation === incarnation) return [];
   const boot = statusBoot(cib, nodeId);
   const hasRebooted = boot !== "" && kept.boot !== "" && boot !== kept.boot;
   if (hasRebooted) return [];

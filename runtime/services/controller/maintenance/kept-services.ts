@@ -8,7 +8,7 @@
 
 import { childNamed, childrenNamed, type Element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
-import { faultPlanted } from "../../../kernel/planted-fault.ts";
+import { isBugInjected } from "../../../kernel/planted-fault.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../model/cib/moment.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
@@ -17,7 +17,7 @@ import { KEPT_SERVICES, nodeRecord, nodeRecordEdits } from "../../../model/recor
 import { sameText } from "../../../model/values/text.ts";
 import { nodeState } from "../../attributes/edits.ts";
 import type { Synapse, TransitionGraph } from "../../transition.ts";
-import { configurationOf, type Desk } from "../effects.ts";
+import { type ControllerContext, configurationOf } from "../effects.ts";
 import { activeResources, lastCallId } from "../status/history.ts";
 import { type ConfiguredNode, isDown, isLeaving } from "../status/node-states.ts";
 import { isProbe } from "../transition/operations.ts";
@@ -27,24 +27,24 @@ const STARTUP_PROBES = "enable-startup-probes";
 const DISCOVERY = "resource-discovery";
 
 /** Keeps each node's list up to date. A service stays on it until a later incarnation of the node has a result for it. */
-export function recordKeptServices(desk: Desk): void {
-  if (!desk.primary || faultPlanted(desk.config, "kept-services-not-probed")) return;
-  const configuration = configurationOf(desk);
-  for (const node of desk.config.nodes) {
-    const cib = desk.writer.working;
+export function recordKeptServices(context: ControllerContext): void {
+  if (!context.primary || isBugInjected(context.config, "kept-services-not-probed")) return;
+  const configuration = configurationOf(context);
+  for (const node of context.config.nodes) {
+    const cib = context.writer.working;
     const id = `${node.id}`;
     const listed = keptOn(cib, id);
     const kept = skipsProbes(configuration) ? leftRunning(cib, configuration, id) : [];
-    const pending = desk.lifeOf(node.id) === undefined ? listed : unprobedOn(cib, id);
+    const pending = context.incarnationOf(node.id) === undefined ? listed : unprobedOn(cib, id);
     const wanted = [...new Set([...kept, ...pending])].sort().join(" ");
-    if (wanted !== listed.join(" ")) desk.writer.write(nodeRecordEdits(cib, id, KEPT_SERVICES, wanted || undefined));
+    if (wanted !== listed.join(" ")) context.writer.write(nodeRecordEdits(cib, id, KEPT_SERVICES, wanted || undefined));
   }
 }
 
 /** The edits that have these running services of a member probed once their history is deleted. None where every probe is made anyway. */
-export function probeAgainEdits(desk: Desk, id: string, services: readonly string[]): CibEdit[] {
-  if (services.length === 0 || !skipsProbes(configurationOf(desk))) return [];
-  const cib = desk.writer.working;
+export function probeAgainEdits(context: ControllerContext, id: string, services: readonly string[]): CibEdit[] {
+  if (services.length === 0 || !skipsProbes(configurationOf(context))) return [];
+  const cib = context.writer.working;
   return nodeRecordEdits(cib, id, KEPT_SERVICES, [...new Set([...keptOn(cib, id), ...services])].sort().join(" "));
 }
 
@@ -58,8 +58,14 @@ export function refusedKeeping(cib: Element, node: ConfiguredNode, isPrimary: bo
 }
 
 /** The CIB to plan from: one in which nothing prevents the probes of kept services. Usually the working CIB itself. */
-export function withKeptServicesProbed({ writer: { working: cib }, config, lifeOf }: Desk): Element {
-  const returning = config.nodes.filter(({ id }) => lifeOf(id) !== undefined && unprobedOn(cib, `${id}`).length > 0);
+export function withKeptServicesProbed({
+  writer: { working: cib },
+  config,
+  incarnationOf,
+}: ControllerContext): Element {
+  const returning = config.nodes.filter(
+    ({ id }) => incarnationOf(id) !== undefined && unprobedOn(cib, `${id}`).length > 0,
+  );
   if (returning.length === 0) return cib;
   const names = new Set(returning.flatMap(({ id }) => unprobedOn(cib, `${id}`)).flatMap((id) => lineage(cib, id)));
   const hidesKept = (location: Element): boolean => {
@@ -79,9 +85,9 @@ export function withKeptServicesProbed({ writer: { working: cib }, config, lifeO
 const HOLDS_PROBE_SETTINGS = new Set(["cib", "configuration", "crm_config", "cluster_property_set", "constraints"]);
 
 /** The plan of that CIB without the probes that enable-startup-probes=false forbids. They remain as steps that only order others. */
-export function withOnlyKeptProbes(graph: TransitionGraph, desk: Desk): TransitionGraph {
-  if (propertiesIn(configurationOf(desk)).startupProbes) return graph;
-  const cib = desk.writer.working;
+export function withOnlyKeptProbes(graph: TransitionGraph, context: ControllerContext): TransitionGraph {
+  if (propertiesIn(configurationOf(context)).startupProbes) return graph;
+  const cib = context.writer.working;
   const withoutProbe = (synapse: Synapse): Synapse => {
     const { action } = synapse;
     if (!isProbe(action) || keptOn(cib, action.nodeId ?? "").includes(action.primitive?.id ?? "")) return synapse;

@@ -13,7 +13,7 @@ import { KEPT_STATE, nodeRecord, nodeRecordEdits } from "../../../model/records/
 import { REPORT_PREFIX } from "../../../model/records/resource-report.ts";
 import { attributeEdit, nodeState, nodeStatePath, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import type { GraphAction } from "../../transition.ts";
-import type { Desk } from "../effects.ts";
+import type { ControllerContext } from "../effects.ts";
 import { Related } from "../planning/related.ts";
 import { activeResources, historyOf } from "../status/history.ts";
 import { type ConfiguredNode, INCARNATION, isLeaving, statusBoot } from "../status/node-states.ts";
@@ -31,13 +31,17 @@ function survives(name: string): boolean {
 }
 
 /** Keeps the record of each node that is leaving up to date, and removes that of a node that stays after all. */
-export function recordKeptStates({ primary, config, writer, lifeOf }: Desk): void {
+export function recordKeptStates({ primary, config, writer, incarnationOf }: ControllerContext): void {
   if (!primary) return;
   for (const node of config.nodes) {
     const cib = writer.working;
     const id = `${node.id}`;
     const isGoing = isLeaving(nodeState(cib, id));
-    if (!isGoing && (lifeOf(node.id) === undefined || keptStateOf(cib, id)?.incarnation !== lifeOf(node.id))) continue;
+    if (
+      !isGoing &&
+      (incarnationOf(node.id) === undefined || keptStateOf(cib, id)?.incarnation !== incarnationOf(node.id))
+    )
+      continue;
     const wanted = isGoing ? keptStateText(cib, id) : undefined;
     if (wanted !== nodeRecord(cib, id, KEPT_STATE)) writer.write(nodeRecordEdits(cib, id, KEPT_STATE, wanted));
   }
@@ -58,27 +62,31 @@ function keptStateText(cib: Element, id: string): string | undefined {
 }
 
 /** The record of a member that is a later incarnation. */
-function returnedWith(cib: Element, { id }: ConfiguredNode, { lifeOf }: Desk): KeptState | undefined {
-  const life = lifeOf(id);
-  const kept = life === undefined ? undefined : keptStateOf(cib, `${id}`);
-  return kept?.incarnation === life ? undefined : kept;
+function returnedWith(
+  cib: Element,
+  { id }: ConfiguredNode,
+  { incarnationOf }: ControllerContext,
+): KeptState | undefined {
+  const incarnation = incarnationOf(id);
+  const kept = incarnation === undefined ? undefined : keptStateOf(cib, `${id}`);
+  return kept?.incarnation === incarnation ? undefined : kept;
 }
 
 /** Gives returning nodes their attributes back: once, and before their agents say anything. A reboot has ended what they described. */
-export function restoreAttributes(desk: Desk): void {
-  for (const node of desk.config.nodes) {
-    const cib = desk.writer.working;
+export function restoreAttributes(context: ControllerContext): void {
+  for (const node of context.config.nodes) {
+    const cib = context.writer.working;
     const id = `${node.id}`;
-    const kept = returnedWith(cib, node, desk);
-    const life = `${desk.lifeOf(node.id)}`;
-    if (kept === undefined || nodeState(cib, id)?.attributes[RESTORED] === life) continue;
+    const kept = returnedWith(cib, node, context);
+    const incarnation = `${context.incarnationOf(node.id)}`;
+    if (kept === undefined || nodeState(cib, id)?.attributes[RESTORED] === incarnation) continue;
     const isValid = kept.boot === statusBoot(cib, id) && !hasHistory(cib, id);
     const missing = isValid ? kept.attributes.filter(([name]) => transientAttribute(cib, id, name) === undefined) : [];
     const edits = missing.flatMap(([name, value]) => attributeEdit(cib, id, name, value) ?? []);
-    const mark: CibEdit = { edit: "set", path: nodeStatePath(id), attributes: { [RESTORED]: life } };
+    const mark: CibEdit = { edit: "set", path: nodeStatePath(id), attributes: { [RESTORED]: incarnation } };
     // As a report it ends with the view: in the next one, this may be another incarnation.
-    desk.writer.report([...edits, mark], undefined);
-    if (edits.length > 0) desk.replan(`${node.name} has its attributes back`);
+    context.writer.report([...edits, mark], undefined);
+    if (edits.length > 0) context.replan(`${node.name} has its attributes back`);
   }
 }
 
@@ -91,20 +99,21 @@ function hasHistory(cib: Element, id: string): boolean {
  * committed, and with it the attributes that the probes have set.
  */
 export function despiteReturning(
-  desk: Desk,
+  context: ControllerContext,
   isProbing: (node: ConfiguredNode) => boolean,
 ): (action: GraphAction) => boolean {
-  const { writer } = desk;
+  const { writer } = context;
   const holds: ((action: GraphAction) => boolean)[] = [];
-  for (const node of desk.config.nodes) {
-    const kept = returnedWith(writer.lastCommitted, node, desk);
+  for (const node of context.config.nodes) {
+    const kept = returnedWith(writer.lastCommitted, node, context);
     if (kept === undefined) continue;
     const id = `${node.id}`;
     const [committed, working] = [writer.lastCommitted, writer.working].map((cib) => nodeState(cib, id));
     const isIn =
       !isProbing(node) && committed !== undefined && working !== undefined && sameElement(committed, working);
     const isRecorded = () => nodeRecord(writer.working, id, KEPT_STATE) !== undefined;
-    if (isIn && desk.primary && isRecorded()) writer.write(nodeRecordEdits(writer.working, id, KEPT_STATE, undefined));
+    if (isIn && context.primary && isRecorded())
+      writer.write(nodeRecordEdits(writer.working, id, KEPT_STATE, undefined));
     if (isIn && isRecorded()) continue;
     // Otherwise an attribute that a probe removes could be restored afterwards.
     const holdsProbes = committed?.attributes[RESTORED] !== working?.attributes[RESTORED];

@@ -6,7 +6,7 @@ import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/ele
 import { isPluginKind, KINDS } from "../../../model/plugin-kinds.ts";
 import { crmConfig, type LockedPlugin, readPluginLock } from "../../../model/records/plugin-lock.ts";
 import { OCF_NOT_INSTALLED } from "../../executor/ocf.ts";
-import type { Desk } from "../effects.ts";
+import type { ControllerContext } from "../effects.ts";
 import { cleanUp } from "../requests.ts";
 import type { StatusWriter } from "../status/status-writer.ts";
 
@@ -18,18 +18,20 @@ export class NewPlugins {
   #known: ReadonlyMap<string, string> = new Map();
 
   /** Has the nodes look again at what they could not run without the plugins that are new since the last time. */
-  welcome(desk: Desk): void {
-    const config = crmConfig(desk.writer.working);
-    if (config === this.#config && desk.writer === this.#writer) return;
-    const approved = readPluginLock(desk.writer.working).plugins.filter(({ current }) => current.grants !== undefined);
+  welcome(context: ControllerContext): void {
+    const config = crmConfig(context.writer.working);
+    if (config === this.#config && context.writer === this.#writer) return;
+    const approved = readPluginLock(context.writer.working).plugins.filter(
+      ({ current }) => current.grants !== undefined,
+    );
     const before = this.#known;
     this.#known = new Map(approved.map((plugin) => [keyOf(plugin), plugin.current.sha512]));
     this.#config = config;
     // To a coordinator that has just taken over, nothing is new.
-    const isNewHere = desk.writer !== this.#writer;
-    this.#writer = desk.writer;
+    const isNewHere = context.writer !== this.#writer;
+    this.#writer = context.writer;
     if (isNewHere) return;
-    for (const plugin of approved) if (before.get(keyOf(plugin)) !== plugin.current.sha512) lookAgain(plugin, desk);
+    for (const plugin of approved) if (before.get(keyOf(plugin)) !== plugin.current.sha512) lookAgain(plugin, context);
   }
 }
 
@@ -37,15 +39,16 @@ function keyOf({ kind, name }: LockedPlugin): string {
   return `${kind} ${name}`;
 }
 
-function lookAgain({ kind, name }: LockedPlugin, desk: Desk): void {
+function lookAgain({ kind, name }: LockedPlugin, context: ControllerContext): void {
   if (!isPluginKind(kind)) return;
-  for (const state of childrenNamed(childNamed(desk.writer.working, "status"), "node_state")) {
+  for (const state of childrenNamed(childNamed(context.writer.working, "status"), "node_state")) {
     const histories = childrenNamed(childNamed(childNamed(state, "lrm"), "lrm_resources"), "lrm_resource");
     for (const history of histories) {
       const { id: resource } = history.attributes;
       const { uname: node } = state.attributes;
       if (resource === undefined || node === undefined) continue;
-      if (KINDS[kind].usedBy(history) === name && wasNeverThere(history)) cleanUp({ resource, node }, desk, () => {});
+      if (KINDS[kind].usedBy(history) === name && wasNeverThere(history))
+        cleanUp({ resource, node }, context, () => {});
     }
   }
 }

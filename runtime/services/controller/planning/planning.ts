@@ -7,14 +7,14 @@ import { nodeState } from "../../attributes/edits.ts";
 import type { DisturbingPlan, Plan } from "../../messages.ts";
 import { admittedNodes } from "../../roster/admission.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
-import type { Desk } from "../effects.ts";
+import type { ControllerContext } from "../effects.ts";
 import { forgetOldPlaces } from "../maintenance/cluster-restart.ts";
 import { withDeletedServicesProbed } from "../maintenance/deleted-services.ts";
 import { withKeptServicesProbed, withOnlyKeptProbes } from "../maintenance/kept-services.ts";
 import { despiteReturning } from "../maintenance/returning.ts";
 import { transitionWords } from "../messages.ts";
 import { isLeaving, stayEdits } from "../status/node-states.ts";
-import type { Conductor } from "../transition/engine.ts";
+import type { TransitionEngine } from "../transition/engine.ts";
 import { progressOf, type TransitionStatus } from "../transition/moves.ts";
 import { isProbe } from "../transition/operations.ts";
 import { type Awaited, PlanAside, type Report } from "./background-plan.ts";
@@ -34,7 +34,7 @@ export const MIN_RECHECK_MS = 1000;
 
 /** What it needs of the controller. */
 export interface PlanningParts {
-  readonly conductor: Conductor;
+  readonly conductor: TransitionEngine;
   /** Fences that people ask for take their time limit from the last plan. */
   readonly fences: { timeoutMs: number };
   readonly options: () => Properties;
@@ -133,15 +133,15 @@ export class Planning {
   }
 
   /** The other thread has answered. There is no desk while a view forms. */
-  planned(id: number, plan: Plan | undefined, desk: Desk | undefined): void {
+  planned(id: number, plan: Plan | undefined, context: ControllerContext | undefined): void {
     const { awaited } = this.#aside;
     if (awaited?.id !== id) return;
     const { conductor } = this.#parts;
     this.#aside.awaited = undefined;
     const isStale = this.#pace.reason !== undefined;
-    if (plan !== undefined && desk !== undefined && !isStale) {
-      this.#begin(plan, awaited, desk);
-      this.#carryOut(desk);
+    if (plan !== undefined && context !== undefined && !isStale) {
+      this.#begin(plan, awaited, context);
+      this.#carryOut(context);
     } else if (plan?.graph.synapses.length === 0 && conductor.walk === undefined) {
       this.#pace.inVain(awaited.sinceMs, plan.tookMs ?? 0);
     } else {
@@ -156,87 +156,87 @@ export class Planning {
   }
 
   /** Makes a plan if one is due, and starts what can be started. */
-  advance(desk: Desk, isTick: boolean): void {
+  advance(context: ControllerContext, isTick: boolean): void {
     const { conductor } = this.#parts;
     // Nor is anything late meanwhile: its result may be held back.
     if (this.#aside.awaited !== undefined) return;
-    conductor.dropLate(desk);
+    conductor.dropLate(context);
     this.#againMs = undefined;
     for (let plans = 0; plans < MAX_PLANS_PER_STEP; plans++) {
-      if (this.#pace.pausesUntilMs !== undefined && (!isTick || this.#pace.pausesUntilMs > desk.nowMs)) {
+      if (this.#pace.pausesUntilMs !== undefined && (!isTick || this.#pace.pausesUntilMs > context.nowMs)) {
         this.#againMs = this.#pace.pausesUntilMs;
-        if (this.#pace.gathers) this.#carryOut(desk, isProbe);
+        if (this.#pace.gathers) this.#carryOut(context, isProbe);
         return;
       }
-      if (this.#pace.reason !== undefined) this.#plan(this.#pace.reason, desk);
+      if (this.#pace.reason !== undefined) this.#plan(this.#pace.reason, context);
       if (this.#aside.awaited !== undefined) return;
-      this.#carryOut(desk);
-      if (conductor.isOver) this.#finish(desk);
+      this.#carryOut(context);
+      if (conductor.isOver) this.#finish(context);
       if (this.#pace.reason === undefined || this.#waitsForNodes) return;
     }
-    this.#againMs = desk.nowMs + PLAN_AGAIN_MS;
+    this.#againMs = context.nowMs + PLAN_AGAIN_MS;
   }
 
-  #carryOut(desk: Desk, isWanted: (action: GraphAction) => boolean = () => true): void {
+  #carryOut(context: ControllerContext, isWanted: (action: GraphAction) => boolean = () => true): void {
     const { conductor } = this.#parts;
     // A plan that is due may have further probes.
-    const mayStart = despiteReturning(desk, ({ id }) => this.#pace.reason !== undefined || conductor.isProbing(id));
-    conductor.advance(desk, (action) => isWanted(action) && mayStart(action));
-    this.#explainIfBegun(desk);
+    const mayStart = despiteReturning(context, ({ id }) => this.#pace.reason !== undefined || conductor.isProbing(id));
+    conductor.advance(context, (action) => isWanted(action) && mayStart(action));
+    this.#explainIfBegun(context);
   }
 
   /** A plan that waits for probes takes what they look for as stopped. It is replaced if they find it running, and then has disturbed nothing. */
-  #explainIfBegun(desk: Desk): void {
+  #explainIfBegun(context: ControllerContext): void {
     const { walk } = this.#parts.conductor;
     if (walk === undefined || !this.#unexplained?.actionIds.some((id) => walk.hasBegun(id))) return;
-    desk.emit(this.#unexplained.plan);
+    context.emit(this.#unexplained.plan);
     this.#unexplained = undefined;
   }
 
   /** Nodes that were never seen may run something: they get some time to appear before anything is decided about them. */
-  #missesUnseenNodes({ config, writer, nowMs, lifeOf }: Desk): boolean {
+  #missesUnseenNodes({ config, writer, nowMs, incarnationOf }: ControllerContext): boolean {
     if (nowMs >= this.#parts.startupUntilMs()) return false;
     const nodes = admittedNodes(writer.working, config);
-    return nodes.some(({ id }) => lifeOf(id) === undefined && nodeState(writer.working, `${id}`) === undefined);
+    return nodes.some(({ id }) => incarnationOf(id) === undefined && nodeState(writer.working, `${id}`) === undefined);
   }
 
-  #plan(reason: string, desk: Desk): void {
-    this.#waitsForNodes = this.#missesUnseenNodes(desk);
+  #plan(reason: string, context: ControllerContext): void {
+    this.#waitsForNodes = this.#missesUnseenNodes(context);
     if (this.#waitsForNodes) return;
-    const { schedule, plansAside, md5Hex, timeZoneOffsetMinutes } = desk.config;
-    const cib = withKeptServicesProbed(desk);
-    const wanted = { cib, reason, sinceMs: desk.nowMs, epochMs: desk.epochMs };
-    const nowEpochSeconds = Math.floor(desk.epochMs / 1000);
+    const { schedule, plansAside, md5Hex, timeZoneOffsetMinutes } = context.config;
+    const cib = withKeptServicesProbed(context);
+    const wanted = { cib, reason, sinceMs: context.nowMs, epochMs: context.epochMs };
+    const nowEpochSeconds = Math.floor(context.epochMs / 1000);
     if (this.#aside.isWorthIt && plansAside?.(cib) === true) {
       this.#pace.clear();
-      desk.emit({ type: "plan", id: this.#aside.ask(wanted), cib, nowEpochSeconds });
-    } else this.#begin(schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes }), wanted, desk);
+      context.emit({ type: "plan", id: this.#aside.ask(wanted), cib, nowEpochSeconds });
+    } else this.#begin(schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes }), wanted, context);
   }
 
-  #begin(plan: Plan, { cib, reason, sinceMs, epochMs }: Omit<Awaited, "id">, desk: Desk): void {
+  #begin(plan: Plan, { cib, reason, sinceMs, epochMs }: Omit<Awaited, "id">, context: ControllerContext): void {
     this.#aside.settled();
     this.#count += 1;
     this.#tookMs = plan.tookMs ?? 0;
     this.#pace.made(sinceMs, this.#tookMs);
-    const graph = withoutDone(withDeletedServicesProbed(withOnlyKeptProbes(plan.graph, desk), desk), cib);
+    const graph = withoutDone(withDeletedServicesProbed(withOnlyKeptProbes(plan.graph, context), context), cib);
     this.#parts.fences.timeoutMs = graph.stonithTimeoutMs;
-    desk.writer.write(stayEdits(graph, cib, desk.config.nodes));
+    context.writer.write(stayEdits(graph, cib, context.config.nodes));
     // Each probe that finds a service running leads to a new plan. The finding has its own line in the log.
     const continuesProbing = [this.#parts.conductor.walk?.graph, graph].every(hasProbes);
-    this.#parts.conductor.begin(graph, this.#count, reason, desk);
-    this.#planRecheck(graph.recheckAtEpochSeconds, desk);
-    this.#tellProblems(plan.problems, desk);
-    if (graph.synapses.length === 0) forgetOldPlaces(desk);
+    this.#parts.conductor.begin(graph, this.#count, reason, context);
+    this.#planRecheck(graph.recheckAtEpochSeconds, context);
+    this.#tellProblems(plan.problems, context);
+    if (graph.synapses.length === 0) forgetOldPlaces(context);
     else if (!continuesProbing) {
       const text = transitionWords(graph, this.#count, reason);
-      desk.tell({ kind: "transition", code: "begins", text, severity: "info" });
+      context.tell({ kind: "transition", code: "begins", text, severity: "info" });
     }
     const actionIds = disturbingActions(graph);
     const disturbing = { type: "disturbing-plan", cib, epochMs: Math.round(epochMs) } as const;
     this.#unexplained = actionIds.length === 0 ? undefined : { plan: disturbing, actionIds };
   }
 
-  #planRecheck(atEpochSeconds: number | undefined, { nowMs, epochMs }: Desk): void {
+  #planRecheck(atEpochSeconds: number | undefined, { nowMs, epochMs }: ControllerContext): void {
     const { recheckIntervalMs } = this.#parts.options();
     const regular = recheckIntervalMs > 0 ? nowMs + recheckIntervalMs : undefined;
     const asked =
@@ -244,15 +244,15 @@ export class Planning {
     this.#recheckAtMs = earliest(regular, asked);
   }
 
-  #tellProblems(problems: Plan["problems"], desk: Desk): void {
+  #tellProblems(problems: Plan["problems"], context: ControllerContext): void {
     for (const { code, text, severity } of problems) {
-      if (!this.#toldProblems.has(text)) desk.tell({ kind: "note", code, text, severity });
+      if (!this.#toldProblems.has(text)) context.tell({ kind: "note", code, text, severity });
     }
     this.#toldProblems = new Set(problems.map(({ text }) => text));
   }
 
   /** The plan is carried out as far as it goes. One look more shows whether that was all. */
-  #finish(desk: Desk): void {
+  #finish(context: ControllerContext): void {
     const { conductor } = this.#parts;
     const { walk } = conductor;
     if (walk === undefined || this.#pace.reason !== undefined) return;
@@ -260,7 +260,7 @@ export class Planning {
     if (walk.size === 0) return;
     if (this.#followUps >= MAX_FOLLOW_UP_PLANS) {
       const text = `${MAX_FOLLOW_UP_PLANS} plans in a row have led to another one; waiting for a change. This is a fault of Systole: please report it with the CIB`;
-      desk.tell({ kind: "transition", code: "restless", text, severity: "error" });
+      context.tell({ kind: "transition", code: "restless", text, severity: "error" });
       return;
     }
     this.#followUps += 1;

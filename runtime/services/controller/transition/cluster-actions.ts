@@ -4,7 +4,7 @@ import type { CibEdit } from "../../../kernel/messages.ts";
 import { given } from "../../../kernel/objects.ts";
 import { attributeEdit, nodeStatePath } from "../../attributes/edits.ts";
 import type { GraphAction } from "../../transition.ts";
-import type { Desk } from "../effects.ts";
+import type { ControllerContext } from "../effects.ts";
 import { leavingWords } from "../messages.ts";
 import { activeResources } from "../status/history.ts";
 import type { ConfiguredNode } from "../status/node-states.ts";
@@ -15,9 +15,9 @@ import { metaOf } from "./operations.ts";
 export function clusterAction(
   action: GraphAction,
   node: ConfiguredNode | undefined,
-  desk: Pick<Desk, "writer" | "tell">,
+  context: Pick<ControllerContext, "writer" | "tell">,
 ): void {
-  const { writer } = desk;
+  const { writer } = context;
   const nodeId = node === undefined ? (action.nodeId ?? "") : `${node.id}`;
   const resource = action.primitive?.id;
   const edits: CibEdit[] = [];
@@ -33,7 +33,7 @@ export function clusterAction(
     case "do_shutdown":
       // The node sees this in the status, and leaves. Repeated in a later view, it could let the next incarnation go before that is probed.
       writer.report([{ edit: "set", path: nodeStatePath(nodeId), attributes: { expected: "down" } }], undefined);
-      desk.tell({
+      context.tell({
         kind: "view",
         code: "may-leave",
         text: leavingWords(action.node ?? nodeId, activeResources(writer.working, nodeId)),
@@ -47,7 +47,7 @@ export function clusterAction(
       }
       break;
     default:
-      desk.tell({
+      context.tell({
         kind: "transition",
         code: "unknown-action",
         text: `The plan has an action "${action.operation}" that this release does not know; it counts as done`,
@@ -65,12 +65,12 @@ export function digestAttributes(action: GraphAction): Readonly<Record<string, s
 
 /** Marks a node as unfenced, for resources that want that before they start. */
 export function unfencedEdits(
-  desk: Desk,
+  context: ControllerContext,
   node: ConfiguredNode,
   digests: Readonly<Record<string, string>> = {},
 ): readonly CibEdit[] {
-  const seconds = Math.floor(desk.epochMs / 1000);
+  const seconds = Math.floor(context.epochMs / 1000);
   return Object.entries({ "#node-unfenced": `${seconds}`, ...digests }).flatMap(
-    ([name, value]) => attributeEdit(desk.writer.working, `${node.id}`, name, value) ?? [],
+    ([name, value]) => attributeEdit(context.writer.working, `${node.id}`, name, value) ?? [],
   );
 }

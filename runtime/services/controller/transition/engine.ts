@@ -7,14 +7,14 @@
 import { earliest } from "../../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { NodeLife } from "../../../kernel/messages.ts";
-import { faultPlanted } from "../../../kernel/planted-fault.ts";
+import { isBugInjected } from "../../../kernel/planted-fault.ts";
 import { isFailure, isFoundActive } from "../../executor/history.ts";
 import { isSurvivedReload } from "../../executor/run.ts";
 import type { FenceRecord } from "../../fencer/fencer.ts";
 import type { Operation, OperationResult } from "../../messages.ts";
 import { operationKey as keyOf, parseTransitionKey } from "../../scheduler/state/operation-key.ts";
 import type { GraphAction, TransitionGraph } from "../../transition.ts";
-import { type Desk, nodeName, nodeNamed } from "../effects.ts";
+import { type ControllerContext, nodeName, nodeNamed } from "../effects.ts";
 import { fenceActionOf, fenceOrderOf } from "../fencing/fence-order.ts";
 import { FenceRetries } from "../fencing/fence-retries.ts";
 import { leftoverWords, nodeWithLeftover } from "../maintenance/left-running.ts";
@@ -30,7 +30,7 @@ import { RollCall } from "./operation-sync.ts";
 import { isProbe, metaOf, operationOf } from "./operations.ts";
 import { type Flight, Flights, inheritedFlight, lateResult } from "./pending-operations.ts";
 import { Probes } from "./probes.ts";
-import { Walk } from "./run.ts";
+import { TransitionRun } from "./run.ts";
 import { Announced, Unfinished } from "./unfinished.ts";
 
 /** Actions that only a primary view may do: they make something active. */
@@ -39,9 +39,9 @@ const ACTIVATING = new Set(["start", "promote", "migrate_to", "migrate_from"]);
 type Wanted = (action: GraphAction) => boolean;
 
 /** Carries out transitions, one after the other. */
-export class Conductor {
+export class TransitionEngine {
   readonly flights = new Flights();
-  walk: Walk | undefined;
+  walk: TransitionRun | undefined;
   #related = new Related({ name: "cib", attributes: {}, children: [] });
   /** Actions that wait for a fence, by the victim's name. */
   readonly #fences = new Map<string, { readonly id: number; readonly isOn: boolean }[]>();
@@ -60,9 +60,9 @@ export class Conductor {
   #offsets = { start: "INFINITY", stop: "INFINITY" };
 
   /** Begins with a new plan; what remains of the old one is dropped. */
-  begin(graph: TransitionGraph, number: number, reason: string, desk: Desk): void {
+  begin(graph: TransitionGraph, number: number, reason: string, context: ControllerContext): void {
     if (this.walk !== undefined) this.#unfinished.add(this.walk);
-    this.walk = new Walk(this.#retries.spareLeavers(graph), number, reason);
+    this.walk = new TransitionRun(this.#retries.spareLeavers(graph), number, reason);
     this.#operations.clear();
     this.#fences.clear();
     this.#offsets = {
@@ -71,8 +71,8 @@ export class Conductor {
     };
     this.#held.clear();
     const hasProbes = graph.synapses.some(({ action }) => isProbe(action));
-    if (this.flights.size > 0 || hasProbes) this.#related = new Related(desk.writer.working);
-    this.#probes = hasProbes ? new Probes(this.walk, this.#related, desk) : undefined;
+    if (this.flights.size > 0 || hasProbes) this.#related = new Related(context.writer.working);
+    this.#probes = hasProbes ? new Probes(this.walk, this.#related, context) : undefined;
   }
 
   /** Another view: its members say what they do, and what was not noted before it is reported again and counts as new. */
@@ -120,21 +120,21 @@ export class Conductor {
   }
 
   /** Starts everything that may start now, as far as it is wanted. */
-  advance(desk: Desk, isWanted: Wanted): void {
+  advance(context: ControllerContext, isWanted: Wanted): void {
     const { walk } = this;
     if (walk === undefined) return;
-    if (this.#rollCall.isOver) this.#finishOld(desk);
+    if (this.#rollCall.isOver) this.#finishOld(context);
     this.#held = this.flights.setsOfOthers(walk.number, this.#related);
     // Each round starts or confirms at least one action, so the size of the graph bounds the loop.
-    for (let round = 0; round <= walk.size; round++) if (!this.#startSome(walk, desk, isWanted)) return;
+    for (let round = 0; round <= walk.size; round++) if (!this.#startSome(walk, context, isWanted)) return;
   }
 
   /** False when nothing could start. */
-  #startSome(walk: Walk, desk: Desk, isWanted: Wanted): boolean {
-    const members = desk.config.nodes.filter(({ id }) => desk.lifeOf(id) !== undefined).length;
+  #startSome(walk: TransitionRun, context: ControllerContext, isWanted: Wanted): boolean {
+    const members = context.config.nodes.filter(({ id }) => context.incarnationOf(id) !== undefined).length;
     let progress = false;
     const attempt = (action: GraphAction): void => {
-      if (isWanted(action) && this.#tryStart(walk, action, members, desk)) progress = true;
+      if (isWanted(action) && this.#tryStart(walk, action, members, context)) progress = true;
     };
     // Fencing never waits.
     for (const action of walk.clusterCandidates()) if (action.operation === "stonith") attempt(action);
@@ -164,21 +164,21 @@ export class Conductor {
     return this.#probes?.areOwedBy(`${node}`) === true || this.flights.all.some(isItsProbe);
   }
 
-  #tryStart(walk: Walk, action: GraphAction, members: number, desk: Desk): boolean {
-    if (action.kind === "cluster") return this.#tryCluster(walk, action, desk);
-    const node = nodeNamed(desk.config, action.routerNode ?? action.nodeId ?? action.node);
-    const life = node === undefined ? undefined : desk.lifeOf(node.id);
-    if (node === undefined || life === undefined || action.primitive === undefined) {
+  #tryStart(walk: TransitionRun, action: GraphAction, members: number, context: ControllerContext): boolean {
+    if (action.kind === "cluster") return this.#tryCluster(walk, action, context);
+    const node = nodeNamed(context.config, action.routerNode ?? action.nodeId ?? action.node);
+    const incarnation = node === undefined ? undefined : context.incarnationOf(node.id);
+    if (node === undefined || incarnation === undefined || action.primitive === undefined) {
       walk.start(action.id);
       walk.fail(action.id);
       const text = `${action.operationKey} cannot be done: ${action.node ?? "no node"} is not a member that runs operations`;
-      desk.tell({ kind: "operation", code: "no-such-member", text, severity: "warning" });
+      context.tell({ kind: "operation", code: "no-such-member", text, severity: "warning" });
       return true;
     }
     const resource = action.primitive.id;
     const running = this.flights.on(node.id, resource);
     if (running !== undefined) {
-      const wanted = running.transition === walk.number ? undefined : this.#operationOf(walk, action, desk);
+      const wanted = running.transition === walk.number ? undefined : this.#operationOf(walk, action, context);
       const same = wanted === undefined ? undefined : this.flights.same(node.id, wanted);
       if (same === undefined || same.holds === walk.number) return false;
       this.#unfinished.ended(same, false);
@@ -195,63 +195,64 @@ export class Conductor {
     const logsIn = action.primitive.class === "stonith" && action.operation === "start";
     if (logsIn && [...this.#fences.values()].flat().some(({ isOn }) => !isOn)) return false;
     // Without quorum, stops are urgent.
-    if (desk.primary && this.#probes?.maySpare(action)) return false;
-    const mayActivate = desk.primary || faultPlanted(desk.config, "action-without-quorum");
+    if (context.primary && this.#probes?.maySpare(action)) return false;
+    const mayActivate = context.primary || isBugInjected(context.config, "action-without-quorum");
     if (ACTIVATING.has(action.operation)) {
-      if (!mayActivate || this.#probes?.lookFor(resource) || this.#runsElsewhere(action, desk)) return false;
+      if (!mayActivate || this.#probes?.lookFor(resource) || this.#runsElsewhere(action, context)) return false;
     }
-    const operation = this.#operationOf(walk, action, desk);
-    if (operation === undefined || this.#operationRetries.isPaused(node.id, operation, desk.nowMs)) return false;
+    const operation = this.#operationOf(walk, action, context);
+    if (operation === undefined || this.#operationRetries.isPaused(node.id, operation, context.nowMs)) return false;
     walk.start(action.id);
-    if (this.#isDoneAtOnce(walk, action, node.id, desk)) return true;
-    this.#give(walk, action, operation, node, life, desk);
+    if (this.#isDoneAtOnce(walk, action, node.id, context)) return true;
+    this.#give(walk, action, operation, node, incarnation, context);
     return true;
   }
 
   /** Notifications that transitions before this one still owe. */
-  #finishOld(desk: Desk): void {
+  #finishOld(context: ControllerContext): void {
     for (const { walk, action } of this.#unfinished.candidates) {
-      const node = nodeNamed(desk.config, action.routerNode ?? action.nodeId ?? action.node);
-      const life = node === undefined ? undefined : desk.lifeOf(node.id);
-      const operation = operationOf(action, walk.number, desk.config.runId);
+      const node = nodeNamed(context.config, action.routerNode ?? action.nodeId ?? action.node);
+      const incarnation = node === undefined ? undefined : context.incarnationOf(node.id);
+      const operation = operationOf(action, walk.number, context.config.runId);
       if (node !== undefined && this.flights.on(node.id, operation?.resource.id ?? "") !== undefined) continue;
       walk.start(action.id);
-      if (node === undefined || life === undefined || operation === undefined) walk.fail(action.id);
-      else this.#give(walk, action, operation, node, life, desk);
+      if (node === undefined || incarnation === undefined || operation === undefined) walk.fail(action.id);
+      else this.#give(walk, action, operation, node, incarnation, context);
     }
   }
 
   #give(
-    walk: Walk,
+    walk: TransitionRun,
     action: GraphAction,
     operation: Operation,
     node: ConfiguredNode,
-    life: Incarnation,
-    desk: Desk,
+    incarnation: Incarnation,
+    context: ControllerContext,
   ): void {
     this.#announced.begins(operation);
     const delayMs = operation.startDelayMs + operation.timeoutMs + walk.graph.clusterDelayMs;
     this.flights.add({
       operation,
       node: node.id,
-      incarnation: life,
-      sinceMs: desk.nowMs,
-      deadlineMs: desk.nowMs + Math.max(delayMs, walk.graph.clusterDelayMs),
+      incarnation,
+      sinceMs: context.nowMs,
+      deadlineMs: context.nowMs + Math.max(delayMs, walk.graph.clusterDelayMs),
       transition: walk.number,
       actionId: action.id,
       confirmed: true,
     });
-    desk.emit({ type: "send", to: node.id, message: { type: "operation", operation } });
+    context.emit({ type: "send", to: node.id, message: { type: "operation", operation } });
     const text = actionWords(action);
     const about = { node: node.name, resource: operation.resource.id };
-    if (text !== undefined) desk.tell({ kind: "operation", code: action.operation, text, severity: "info", ...about });
+    if (text !== undefined)
+      context.tell({ kind: "operation", code: action.operation, text, severity: "info", ...about });
   }
 
   /** What cannot start yet is looked at again after every step, so its operation is made once. */
-  #operationOf(walk: Walk, action: GraphAction, desk: Desk): Operation | undefined {
+  #operationOf(walk: TransitionRun, action: GraphAction, context: ControllerContext): Operation | undefined {
     const known = this.#operations.get(action.id);
     if (known !== undefined) return known;
-    const operation = operationOf(action, walk.number, desk.config.runId);
+    const operation = operationOf(action, walk.number, context.config.runId);
     if (operation !== undefined) this.#operations.set(action.id, operation);
     return operation;
   }
@@ -264,52 +265,52 @@ export class Conductor {
   /**
    * It was left running on a node that is away. The plan knows where there is fencing; without it nobody would have looked at that node.
    */
-  #runsElsewhere(action: GraphAction, desk: Desk): boolean {
-    const left = nodeWithLeftover(desk.writer.working, desk.config.nodes, action);
+  #runsElsewhere(action: GraphAction, context: ControllerContext): boolean {
+    const left = nodeWithLeftover(context.writer.working, context.config.nodes, action);
     if (left === undefined) return false;
     const text = leftoverWords(action.primitive?.id ?? "", left.name);
     if (text !== this.#toldWaiting)
-      desk.tell({ kind: "operation", code: "left-running", text, severity: "warning", node: left.name });
+      context.tell({ kind: "operation", code: "left-running", text, severity: "warning", node: left.name });
     this.#toldWaiting = text;
     return true;
   }
 
   /** The channel to a node keeps the order, so what only makes it forget something needs no answer. */
-  #isDoneAtOnce(walk: Walk, action: GraphAction, node: NodeId, desk: Desk): boolean {
+  #isDoneAtOnce(walk: TransitionRun, action: GraphAction, node: NodeId, context: ControllerContext): boolean {
     const resource = action.primitive?.id ?? "";
-    const { writer } = desk;
+    const { writer } = context;
     if (action.operation === "cancel") {
       const interval = metaOf(action, "interval") ?? "0";
       const operationKey = keyOf(resource, metaOf(action, "operation") ?? "monitor", Number(interval));
-      const transitionKey = this.#operationOf(walk, action, desk)?.transitionKey ?? operationKey;
-      desk.emit({
+      const transitionKey = this.#operationOf(walk, action, context)?.transitionKey ?? operationKey;
+      context.emit({
         type: "send",
         to: node,
         message: { type: "operation-cancel", transitionKey, resource, operationKey },
       });
       writer.write(cancelEdits(writer.working, `${node}`, resource, operationKey));
     } else if (action.operation === "delete") {
-      desk.emit({ type: "send", to: node, message: { type: "history-clear", resource } });
+      context.emit({ type: "send", to: node, message: { type: "history-clear", resource } });
       writer.write(forgetResourceEdits(writer.working, `${node}`, resource));
-    } else if (action.operation !== "notify" || !this.#isAnnounced(walk, action, node, desk)) {
+    } else if (action.operation !== "notify" || !this.#isAnnounced(walk, action, node, context)) {
       return false;
     }
     walk.confirm(action.id);
     return true;
   }
 
-  #isAnnounced(walk: Walk, action: GraphAction, node: NodeId, desk: Desk): boolean {
-    const operation = this.#operationOf(walk, action, desk);
+  #isAnnounced(walk: TransitionRun, action: GraphAction, node: NodeId, context: ControllerContext): boolean {
+    const operation = this.#operationOf(walk, action, context);
     return operation !== undefined && this.#announced.knows(node, operation);
   }
 
-  #tryCluster(walk: Walk, action: GraphAction, desk: Desk): boolean {
-    if (action.operation === "stonith") return this.#tryFence(walk, action, desk);
+  #tryCluster(walk: TransitionRun, action: GraphAction, context: ControllerContext): boolean {
+    if (action.operation === "stonith") return this.#tryFence(walk, action, context);
     if (action.primitive !== undefined && this.#isHeld(action.primitive.id)) return false;
-    const node = nodeNamed(desk.config, action.nodeId ?? action.node);
+    const node = nodeNamed(context.config, action.nodeId ?? action.node);
     if (action.operation === "do_shutdown" && node !== undefined && !this.#mayLeave(walk, node)) return false;
     walk.start(action.id);
-    clusterAction(action, node, desk);
+    clusterAction(action, node, context);
     walk.confirm(action.id);
     return true;
   }
@@ -318,22 +319,22 @@ export class Conductor {
    * What is managed on the node was stopped before, by the order of the plan. What is not (maintenance) runs on, and its history stays in the
    * status. So the node may not go while it is being looked at: what is found there may run.
    */
-  #mayLeave(walk: Walk, node: ConfiguredNode): boolean {
+  #mayLeave(walk: TransitionRun, node: ConfiguredNode): boolean {
     return !this.flights.othersOn(walk.number, node.id) && !walk.isBusyOn(`${node.id}`);
   }
 
-  #tryFence(walk: Walk, action: GraphAction, desk: Desk): boolean {
+  #tryFence(walk: TransitionRun, action: GraphAction, context: ControllerContext): boolean {
     const target = action.node ?? "";
-    if (this.#retries.isPaused(target, desk.nowMs)) return false;
+    if (this.#retries.isPaused(target, context.nowMs)) return false;
     const wanted = fenceActionOf(action);
     // Outside of a primary view, the other one of two nodes may just have cut this one off, and counts on that.
-    if (wanted === "on" && !desk.primary) return false;
+    if (wanted === "on" && !context.primary) return false;
     walk.start(action.id);
     const waiting = { id: action.id, isOn: wanted === "on" };
-    if (faultPlanted(desk.config, "recovery-before-fence")) walk.confirm(action.id);
+    if (isBugInjected(context.config, "recovery-before-fence")) walk.confirm(action.id);
     else this.#fences.set(target, [...(this.#fences.get(target) ?? []), waiting]);
     if (this.#retries.ask(target, wanted))
-      desk.emit({ type: "fence", ...fenceOrderOf(action, walk.graph.stonithTimeoutMs, desk.writer.working) });
+      context.emit({ type: "fence", ...fenceOrderOf(action, walk.graph.stonithTimeoutMs, context.writer.working) });
     return true;
   }
 
@@ -344,7 +345,7 @@ export class Conductor {
   }
 
   /** A fence has ended. The status was told already (see Controller). */
-  fenceEnded(record: FenceRecord, ok: boolean, desk: Desk): void {
+  fenceEnded(record: FenceRecord, ok: boolean, context: ControllerContext): void {
     const all = this.#fences.get(record.target) ?? [];
     // That a node was read as on says nothing to who waits for it to be off.
     const waiting = all.filter(({ isOn }) => isOn === (record.action === "on"));
@@ -356,22 +357,22 @@ export class Conductor {
       this.#retries.succeeded(record.target);
       for (const { id } of waiting) this.walk?.confirm(id);
       // A person's word, or a fence that a person asked for: what the plan had still before it is done.
-      if (waiting.length === 0) desk.replan(`${record.target} is off`);
+      if (waiting.length === 0) context.replan(`${record.target} is off`);
       return;
     }
-    this.#retries.failed(record.target, desk.nowMs);
+    this.#retries.failed(record.target, context.nowMs);
     for (const { id } of waiting) this.walk?.fail(id);
-    desk.replan(`fencing of ${record.target} failed`);
+    context.replan(`fencing of ${record.target} failed`);
   }
 
   /** A node reports how an operation ended. */
-  result(result: OperationResult, desk: Desk): void {
+  result(result: OperationResult, context: ControllerContext): void {
     const { node, incarnation, callId, operation } = result;
-    if (desk.lifeOf(node) !== incarnation) return;
+    if (context.incarnationOf(node) !== incarnation) return;
     const note = () => {
       // Once it is committed the node may have started again, and would forget a result of its own with that number.
-      if (desk.lifeOf(node) !== incarnation) return;
-      desk.emit({ type: "send", to: node, message: { type: "operation-noted", callId } });
+      if (context.incarnationOf(node) !== incarnation) return;
+      context.emit({ type: "send", to: node, message: { type: "operation-noted", callId } });
     };
     const before = this.#seen.look(node, incarnation, callId);
     if (before !== "new") {
@@ -383,38 +384,43 @@ export class Conductor {
       this.#seen.noted(node, incarnation, callId);
       note();
     };
-    if (flight === undefined && operation.intervalMs > 0 && !knowsOperation(desk.writer.working, result)) {
-      desk.writer.report([], receipt);
+    if (flight === undefined && operation.intervalMs > 0 && !knowsOperation(context.writer.working, result)) {
+      context.writer.report([], receipt);
       return;
     }
     if (result.status === "cancelled") {
-      const { working } = desk.writer;
-      desk.writer.write(
+      const { working } = context.writer;
+      context.writer.write(
         forgetPendingEdits(working, `${node}`, operation.resource.id, operation.transitionKey),
         receipt,
       );
-      this.#settle(result, flight, true, desk);
+      this.#settle(result, flight, true, context);
       return;
     }
-    const failed = this.#record(result, flight, desk, receipt);
-    this.#settle(result, flight, failed, desk);
+    const failed = this.#record(result, flight, context, receipt);
+    this.#settle(result, flight, failed, context);
   }
 
   /** Writes the result down. Says whether it is a failure that changes the plan. */
-  #record(result: OperationResult, flight: Flight | undefined, desk: Desk, receipt: (() => void) | undefined): boolean {
-    const { writer, config } = desk;
+  #record(
+    result: OperationResult,
+    flight: Flight | undefined,
+    context: ControllerContext,
+    receipt: (() => void) | undefined,
+  ): boolean {
+    const { writer, config } = context;
     const node = { id: result.node, name: nodeName(config, result.node) };
     const ignored = flight?.operation.meta["on_fail"] === "ignore" || result.operation.action === "notify";
     const failed = isFailure(result) && !ignored;
     const isProbed = result.operation.action === "monitor" && result.operation.intervalMs === 0;
-    if (isFailure(result) && !isProbed) this.#operationRetries.failed(result, desk.nowMs);
+    if (isFailure(result) && !isProbed) this.#operationRetries.failed(result, context.nowMs);
     const history = historyEdits(writer.working, node, result, config.digest);
     const failure = failureEdits(writer.working, result, this.#offsets, {
       ignored,
       // Of what nobody here waits for any more: reported again after a view change, or asked for by the coordinator before.
       inherited:
         flight === undefined || parseTransitionKey(result.operation.transitionKey)?.coordinator !== config.runId,
-      nowEpochSeconds: Math.floor(desk.epochMs / 1000),
+      nowEpochSeconds: Math.floor(context.epochMs / 1000),
     });
     writer.report([...history, ...failure], receipt);
     const text = resultWords(result, node.name, failed);
@@ -423,43 +429,43 @@ export class Conductor {
     const code = isBad ? `${action}-failed` : `${action}-done`;
     const severity = isBad && !isProbed ? "warning" : "info";
     const about = { node: node.name, resource: resource.id, durationMs: result.execTimeMs };
-    if (text !== undefined) desk.tell({ kind: "operation", code, text, severity, ...about });
+    if (text !== undefined) context.tell({ kind: "operation", code, text, severity, ...about });
     return failed;
   }
 
-  #settle(result: OperationResult, flight: Flight | undefined, failed: boolean, desk: Desk): void {
+  #settle(result: OperationResult, flight: Flight | undefined, failed: boolean, context: ControllerContext): void {
     const { walk } = this;
     const { action, resource } = result.operation;
     if (!failed) this.#announced.ended(result.node, result.operation);
     if (flight === undefined) {
-      desk.replan(`${action} of ${resource.id} on ${nodeName(desk.config, result.node)} reported something new`);
+      context.replan(`${action} of ${resource.id} on ${nodeName(context.config, result.node)} reported something new`);
     } else if (walk !== undefined && flight.transition === walk.number) {
-      if (failed && !faultPlanted(desk.config, "failed-action-confirmed")) {
+      if (failed && !isBugInjected(context.config, "failed-action-confirmed")) {
         walk.fail(flight.actionId);
-        desk.replan(surpriseWords(result, nodeName(desk.config, result.node)));
+        context.replan(surpriseWords(result, nodeName(context.config, result.node)));
       } else {
         walk.confirm(flight.actionId);
       }
     } else {
-      this.#oldFlightEnded(flight, failed, desk);
+      this.#oldFlightEnded(flight, failed, context);
     }
   }
 
   /** The plan was made while this operation ran: when nothing related runs any more, it is made again. */
-  #oldFlightEnded(flight: Flight, failed: boolean, desk: Desk): void {
+  #oldFlightEnded(flight: Flight, failed: boolean, context: ControllerContext): void {
     const { resource, action } = flight.operation;
     this.#unfinished.ended(flight, !failed);
-    this.#finishOld(desk);
+    this.#finishOld(context);
     const stillHeld = this.flights.hold(this.walk?.number ?? 0, resource.id, this.#related);
-    if (failed || !stillHeld) desk.replan(`${action} of ${resource.id}, which was still running, has ended`);
+    if (failed || !stillHeld) context.replan(`${action} of ${resource.id}, which was still running, has ended`);
   }
 
   /** The view has changed or a node was fenced: what was given to lives that are gone has no result any more. */
-  dropLost(desk: Desk): void {
-    for (const flight of this.flights.dropLost((id) => desk.lifeOf(id))) {
+  dropLost(context: ControllerContext): void {
+    for (const flight of this.flights.dropLost((id) => context.incarnationOf(id))) {
       if (flight.transition === this.walk?.number) this.walk.fail(flight.actionId);
       else this.#unfinished.ended(flight, false);
-      desk.replan(`${nodeName(desk.config, flight.node)} left while operations were running there`);
+      context.replan(`${nodeName(context.config, flight.node)} left while operations were running there`);
     }
   }
 
@@ -467,32 +473,32 @@ export class Conductor {
    * A member answers the roll call. What it was given and does not speak of never arrived there; what it does for another coordinator,
    * which is gone or gave way to this one, counts as under way like what was asked for here.
    */
-  heard(node: NodeId, operations: readonly Operation[], desk: Desk): void {
-    const life = desk.lifeOf(node);
+  heard(node: NodeId, operations: readonly Operation[], context: ControllerContext): void {
+    const incarnation = context.incarnationOf(node);
     this.#rollCall.heard(node);
-    if (life === undefined) return;
+    if (incarnation === undefined) return;
     const known = new Set(operations.map((operation) => operation.transitionKey));
     for (const flight of this.flights.dropUnknown(node, known)) {
       const { operation, transition, actionId } = flight;
       if (transition === this.walk?.number) this.walk.fail(actionId);
       else this.#unfinished.ended(flight, false);
       const what = `${operation.action} of ${operation.resource.id}`;
-      desk.replan(`${nodeName(desk.config, node)} has lost track of the ${what}`);
+      context.replan(`${nodeName(context.config, node)} has lost track of the ${what}`);
     }
     const others = operations.filter((operation) => !this.flights.has(operation.transitionKey));
-    for (const operation of others) this.flights.add(inheritedFlight(operation, node, life, desk.nowMs));
-    if (others.length > 0) this.#related = new Related(desk.writer.working);
+    for (const operation of others) this.flights.add(inheritedFlight(operation, node, incarnation, context.nowMs));
+    if (others.length > 0) this.#related = new Related(context.writer.working);
   }
 
   /** An operation without a result in its time and more counts as one that timed out. */
-  dropLate(desk: Desk): void {
-    this.#rollCall.expire(desk.nowMs);
-    for (const flight of this.flights.dropLate(desk.nowMs)) {
+  dropLate(context: ControllerContext): void {
+    this.#rollCall.expire(context.nowMs);
+    for (const flight of this.flights.dropLate(context.nowMs)) {
       // As young as what stands in the history, so that it is written, and older than whatever is reported still.
-      const callId = lastCallId(desk.writer.working, `${flight.node}`, flight.operation.resource.id);
-      const result = lateResult(flight, nodeName(desk.config, flight.node), callId, desk);
-      const failed = this.#record(result, flight, desk, undefined);
-      this.#settle(result, flight, failed, desk);
+      const callId = lastCallId(context.writer.working, `${flight.node}`, flight.operation.resource.id);
+      const result = lateResult(flight, nodeName(context.config, flight.node), callId, context);
+      const failed = this.#record(result, flight, context, undefined);
+      this.#settle(result, flight, failed, context);
     }
   }
 }

@@ -1,7 +1,7 @@
 // How far a plan is, and with it what moves now: a resource that is stopped on one node and started on another one by the same plan.
 
 import type { GraphAction } from "../../transition.ts";
-import type { Walk } from "./run.ts";
+import type { TransitionRun } from "./run.ts";
 
 /** A resource on its way. */
 export interface ResourceMove {
@@ -23,7 +23,7 @@ export interface TransitionStatus {
 }
 
 /** Of a plan that is being carried out. */
-export function progressOf(walk: Walk): TransitionStatus {
+export function progressOf(walk: TransitionRun): TransitionStatus {
   const { number, size: actions, confirmed, reason } = walk;
   return { number, actions, confirmed, reason, moves: movesOf(walk) };
 }
@@ -32,9 +32,9 @@ export function progressOf(walk: Walk): TransitionStatus {
 type Pair = readonly [end: GraphAction, begin: GraphAction];
 
 /** Asked for with every status. */
-const known = new WeakMap<Walk, readonly Pair[]>();
+const known = new WeakMap<TransitionRun, readonly Pair[]>();
 
-function pairsOf(walk: Walk): readonly Pair[] {
+function pairsOf(walk: TransitionRun): readonly Pair[] {
   const ending = new Map<string, GraphAction>();
   for (const { action } of walk.graph.synapses) {
     const { primitive, operation } = action;
@@ -50,7 +50,7 @@ function pairsOf(walk: Walk): readonly Pair[] {
   });
 }
 
-function movesOf(walk: Walk): ResourceMove[] {
+function movesOf(walk: TransitionRun): ResourceMove[] {
   const pairs = known.get(walk) ?? pairsOf(walk);
   known.set(walk, pairs);
   return pairs.flatMap(([end, action]): ResourceMove[] => {

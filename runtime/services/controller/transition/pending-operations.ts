@@ -90,8 +90,8 @@ export class Flights {
   }
 
   /** Drops what was given to lives that are gone; returns it. */
-  dropLost(lifeOf: (id: NodeId) => Incarnation | undefined): Flight[] {
-    return this.#drop((flight) => lifeOf(flight.node) !== flight.incarnation);
+  dropLost(incarnationOf: (id: NodeId) => Incarnation | undefined): Flight[] {
+    return this.#drop((flight) => incarnationOf(flight.node) !== flight.incarnation);
   }
 
   /** Drops what should have had a result by now; returns it. */

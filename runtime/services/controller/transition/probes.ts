@@ -5,10 +5,10 @@
 
 import { propertiesIn } from "../../../model/cib/properties.ts";
 import type { GraphAction } from "../../transition.ts";
-import { configurationOf, type Desk } from "../effects.ts";
+import { type ControllerContext, configurationOf } from "../effects.ts";
 import type { Related } from "../planning/related.ts";
 import { isProbe } from "./operations.ts";
-import type { Walk } from "./run.ts";
+import type { TransitionRun } from "./run.ts";
 
 /** What a plan that knows only some of the results may do needlessly. */
 const DISTURBING: ReadonlySet<string> = new Set(["stop", "demote", "migrate_to", "notify"]);
@@ -21,7 +21,7 @@ function addTo<Key>(lists: Map<Key, number[]>, key: Key, id: number): void {
 
 /** See the head of the file. */
 export class Probes {
-  readonly #walk: Walk;
+  readonly #walk: TransitionRun;
   readonly #related: Related;
   /** By the set of related resources that they look at. */
   readonly #ids = new Map<string, number[]>();
@@ -31,8 +31,8 @@ export class Probes {
   /** With placement by utilization: the probes that may have no result yet. */
   readonly #ofCapacity = new Set<number>();
 
-  constructor(walk: Walk, related: Related, desk: Desk) {
-    const isByUtilization = propertiesIn(configurationOf(desk)).placement !== "default";
+  constructor(walk: TransitionRun, related: Related, context: ControllerContext) {
+    const isByUtilization = propertiesIn(configurationOf(context)).placement !== "default";
     this.#walk = walk;
     this.#related = related;
     for (const { action, inputs } of walk.graph.synapses) {

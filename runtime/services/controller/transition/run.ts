@@ -34,7 +34,7 @@ function addTo<Key>(lists: Map<Key, Step[]>, key: Key, step: Step): void {
 }
 
 /** Walks one transition graph. */
-export class Walk {
+export class TransitionRun {
   readonly graph: TransitionGraph;
   readonly number: number;
   readonly reason: string;

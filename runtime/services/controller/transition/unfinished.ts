@@ -8,14 +8,14 @@
 import type { Operation } from "../../messages.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { Flight } from "./pending-operations.ts";
-import type { Walk } from "./run.ts";
+import type { TransitionRun } from "./run.ts";
 
 /** Transitions that were given up and have still something under way, by number. */
 export class Unfinished {
-  readonly #walks = new Map<number, Walk>();
+  readonly #walks = new Map<number, TransitionRun>();
 
   /** Another plan takes the place of this one. */
-  add(walk: Walk): void {
+  add(walk: TransitionRun): void {
     walk.giveUp();
     if (!walk.isOver) this.#walks.set(walk.number, walk);
   }
@@ -30,7 +30,7 @@ export class Unfinished {
   }
 
   /** Notifications that may be given now. */
-  get candidates(): readonly { readonly walk: Walk; readonly action: GraphAction }[] {
+  get candidates(): readonly { readonly walk: TransitionRun; readonly action: GraphAction }[] {
     return [...this.#walks.values()].flatMap((walk) => [...walk.candidates()].map((action) => ({ walk, action })));
   }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Walk } from "../../../../../runtime/services/controller/transition/run.ts";
+import { TransitionRun } from "../../../../../runtime/services/controller/transition/run.ts";
 import type { GraphAction, TransitionGraph } from "../../../../../runtime/services/transition.ts";
 
 interface Row {
@@ -27,12 +27,16 @@ function graph(...rows: readonly Row[]): TransitionGraph {
   return { clusterDelayMs: 60_000, stonithTimeoutMs: 60_000, batchLimit: 0, attributes: {}, synapses };
 }
 
-function ids(walk: Walk): number[] {
+function ids(walk: TransitionRun): number[] {
   return [...walk.candidates()].map((action) => action.id);
 }
 
 test("actions start when everything before them is confirmed; pseudo actions need nothing done", () => {
-  const walk = new Walk(graph({ id: 1 }, { id: 2, after: [1], kind: "pseudo" }, { id: 3, after: [2] }), 1, "test");
+  const walk = new TransitionRun(
+    graph({ id: 1 }, { id: 2, after: [1], kind: "pseudo" }, { id: 3, after: [2] }),
+    1,
+    "test",
+  );
   assert.deepEqual(ids(walk), [1]);
   walk.start(1);
   assert.deepEqual(ids(walk), []);
@@ -46,12 +50,12 @@ test("actions start when everything before them is confirmed; pseudo actions nee
 });
 
 test("higher priority first, then the lower number", () => {
-  const walk = new Walk(graph({ id: 3 }, { id: 1 }, { id: 2, priority: 100 }), 1, "test");
+  const walk = new TransitionRun(graph({ id: 3 }, { id: 1 }, { id: 2, priority: 100 }), 1, "test");
   assert.deepEqual(ids(walk), [2, 1, 3]);
 });
 
 test("what depends on a failure does not happen, unless it may fail", () => {
-  const walk = new Walk(graph({ id: 1 }, { id: 2, after: [1] }, { id: 3 }), 1, "test");
+  const walk = new TransitionRun(graph({ id: 1 }, { id: 2, after: [1] }, { id: 3 }), 1, "test");
   walk.start(1);
   walk.fail(1);
   assert.deepEqual(ids(walk), [3]);
@@ -59,14 +63,14 @@ test("what depends on a failure does not happen, unless it may fail", () => {
   walk.confirm(3);
   assert(walk.isOver);
   assert.equal(walk.isComplete, false);
-  const lenient = new Walk(graph({ id: 1, canFail: true }, { id: 2, after: [1] }), 1, "test");
+  const lenient = new TransitionRun(graph({ id: 1, canFail: true }, { id: 2, after: [1] }), 1, "test");
   lenient.start(1);
   lenient.fail(1);
   assert.deepEqual(ids(lenient), [2]);
 });
 
 test("confirmed twice counts once; inputs that are not in the graph are done", () => {
-  const walk = new Walk(graph({ id: 1 }, { id: 2, after: [1, 99] }, { id: 3, after: [1, 2] }), 1, "test");
+  const walk = new TransitionRun(graph({ id: 1 }, { id: 2, after: [1, 99] }, { id: 3, after: [1, 2] }), 1, "test");
   walk.start(1);
   walk.confirm(1);
   walk.confirm(1);
