@@ -1,5 +1,6 @@
-// Writes a file anew as a whole: whoever reads it, also after a power cut, finds the old text or the new one.
+// Atomic file writes (write, then rename): a reader finds the old content or the new, never a part.
 
+import { randomUUID } from "node:crypto";
 import {
   closeSync,
   fchmodSync,
@@ -14,49 +15,67 @@ import {
 } from "node:fs";
 import { dirname } from "node:path";
 
-/** Owner and mode stay. A link stays a link. The file exists. */
-export function replaceFile(path: string, text: string): void {
-  const { real, next } = writeBeside(path, text);
-  renameSync(next, real);
-  syncFolder(dirname(real));
+export interface AtomicWriteOptions {
+  /** Subject to the umask. Default: 0o666. */
+  readonly mode?: number;
+  /** Syncs the file and its directory, so that the write survives a power cut. */
+  readonly durable?: boolean;
+  /** Several processes or threads may write this path at once. Uses a unique temporary name instead of `<path>.new`. */
+  readonly concurrent?: boolean;
+  /** Copies the owner and mode of the existing file, and writes through a symbolic link. */
+  readonly preserve?: boolean;
 }
 
-/**
- * Whether there is room for the text, and the right to write it. Leaves the file as it is.
- * @throws the system's error if not.
- */
-export function tryReplacing(path: string, text: string): void {
-  rmSync(writeBeside(path, text).next);
+/** Creates or replaces a file. On failure it throws the system error and leaves no temporary file. */
+export function writeFileAtomic(path: string, data: string | Uint8Array, options: AtomicWriteOptions = {}): void {
+  withTemporary(path, data, options, (temporary, target) => {
+    renameSync(temporary, target);
+    if (options.durable) syncDirectory(dirname(target));
+  });
 }
 
-function writeBeside(path: string, text: string): { readonly real: string; readonly next: string } {
-  const real = realpathSync(path);
-  const { mode, uid, gid } = statSync(real);
-  const next = `${real}.new`;
-  // What an earlier attempt has left may have another owner.
-  rmSync(next, { force: true });
-  const file = openSync(next, "wx", 0o600);
+/** Dry run of `writeFileAtomic`: throws if space or permission is lacking, and leaves the file unchanged. */
+export function checkWritable(path: string, data: string | Uint8Array, options: AtomicWriteOptions = {}): void {
+  withTemporary(path, data, options, (temporary) => rmSync(temporary));
+}
+
+function withTemporary(
+  path: string,
+  data: string | Uint8Array,
+  { mode = 0o666, durable, concurrent, preserve }: AtomicWriteOptions,
+  finish: (temporary: string, target: string) => void,
+): void {
+  const target = preserve ? realpathSync(path) : path;
+  const existing = preserve ? statSync(target) : undefined;
+  const temporary = concurrent ? `${target}.${randomUUID()}.new` : `${target}.new`;
+  // A leftover of an earlier attempt may have another owner or mode.
+  rmSync(temporary, { force: true });
+  const file = openSync(temporary, "wx", preserve ? 0o600 : mode);
   try {
-    // Not writeSync, which writes a part of it where the disk gets full, and says nothing.
-    writeFileSync(file, text);
-    fchownSync(file, uid, gid);
-    fchmodSync(file, mode & 0o777);
-    fsyncSync(file);
+    try {
+      // Not writeSync, which silently writes only a part when the disk fills up.
+      writeFileSync(file, data);
+      if (existing !== undefined) {
+        fchownSync(file, existing.uid, existing.gid);
+        fchmodSync(file, existing.mode & 0o777);
+      }
+      if (durable) fsyncSync(file);
+    } finally {
+      closeSync(file);
+    }
+    finish(temporary, target);
   } catch (error) {
-    rmSync(next, { force: true });
+    rmSync(temporary, { force: true });
     throw error;
-  } finally {
-    closeSync(file);
   }
-  return { real, next };
 }
 
-/** What was renamed or removed in it is so after a power cut, too. */
-export function syncFolder(path: string): void {
-  const folder = openSync(path, "r");
+/** Makes renames and removals in the directory survive a power cut. */
+export function syncDirectory(path: string): void {
+  const directory = openSync(path, "r");
   try {
-    fsyncSync(folder);
+    fsyncSync(directory);
   } finally {
-    closeSync(folder);
+    closeSync(directory);
   }
 }

@@ -3,7 +3,7 @@
 
 import { existsSync, linkSync, renameSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import { syncFolder } from "../../os/atomic-file.ts";
+import { syncDirectory } from "../../os/atomic-file.ts";
 import type { SealKeys } from "../network/encryption.ts";
 import { keyFingerprint, readKeyFile, writeKeyFile } from "./key.ts";
 
@@ -51,7 +51,7 @@ export class KeyFiles {
     if (!existsSync(this.next)) return `it has no file ${this.next}. Copy it there, readable by its owner only`;
     const found = keyFingerprint(readKeyFile(this.next));
     if (found !== fingerprint) return `its file ${this.next} has another key (fingerprint ${found})`;
-    syncFolder(dirname(this.#file));
+    syncDirectory(dirname(this.#file));
     return undefined;
   }
 
@@ -68,7 +68,7 @@ export class KeyFiles {
     rmSync(this.#last, { force: true });
     linkSync(this.#file, this.#last);
     renameSync(this.next, this.#file);
-    syncFolder(dirname(this.#file));
+    syncDirectory(dirname(this.#file));
     return undefined;
   }
 
@@ -77,7 +77,7 @@ export class KeyFiles {
     const found = keyFingerprint(readKeyFile(this.#file));
     if (found !== fingerprint) return `its key has another fingerprint (${found})`;
     for (const file of [this.next, this.#last]) rmSync(file, { force: true });
-    syncFolder(dirname(this.#file));
+    syncDirectory(dirname(this.#file));
     return undefined;
   }
 }

@@ -4,7 +4,7 @@
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import { endpointsOf, mergeLists, type NodeList, votesOf } from "../../model/node-list.ts";
-import { replaceFile, tryReplacing } from "../../os/atomic-file.ts";
+import { checkWritable, writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText } from "../../os/errors.ts";
 import type { SettingsStep } from "../../protocol/peer/settings.ts";
 import type { RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
@@ -121,7 +121,7 @@ export class NodeSettings {
     const written = withNodes(text, rewrite(parseConfig(text, file).nodes));
     parseConfig(written, file);
     const known = parseConfig(withNodes(text, rewrite(this.#file)), file).nodes;
-    replaceFile(file, written);
+    writeFileAtomic(file, written, { preserve: true, durable: true });
     this.#setFile(known);
     return undefined;
   }
@@ -144,9 +144,9 @@ export class NodeSettings {
     const next = parseConfig(text, config.file);
     if (next.self.id !== config.self.id || `${endpointsOf(next.self)}` !== `${endpointsOf(config.self)}`)
       return `its own id or address would change. Change them in ${config.file}, and start it again`;
-    if (step.step === "check") tryReplacing(config.file, text);
+    if (step.step === "check") checkWritable(config.file, text, { preserve: true, durable: true });
     else {
-      replaceFile(config.file, text);
+      writeFileAtomic(config.file, text, { preserve: true, durable: true });
       this.#setFile(next.nodes);
     }
     return undefined;

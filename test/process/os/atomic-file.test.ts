@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { newKey, writeKeyFile } from "../../../runtime/node/config/key.ts";
-import { replaceFile } from "../../../runtime/os/atomic-file.ts";
+import { writeFileAtomic } from "../../../runtime/os/atomic-file.ts";
 
 /** Does something while no file of this process may get longer, as on a disk that gets full. */
 function withRoomFor(bytes: number, work: () => void): void {
@@ -26,7 +26,7 @@ test("a full disk leaves the old file whole, and no part of a new one", (t) => {
   const file = join(folder, "node.json");
   writeFileSync(file, "old");
   withRoomFor(50, () => {
-    assert.throws(() => replaceFile(file, "x".repeat(51)), /EFBIG/);
+    assert.throws(() => writeFileAtomic(file, "x".repeat(51), { preserve: true }), /EFBIG/);
     assert.throws(() => writeKeyFile(join(folder, "key"), newKey()), /EFBIG/);
   });
   assert.equal(readFileSync(file, "utf8"), "old");
