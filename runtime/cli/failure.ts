@@ -37,8 +37,8 @@ export interface FailureReport {
 /** Takes an expected failure apart; undefined for anything else, which is a bug. */
 export function reportOf(error: unknown): FailureReport | undefined {
   if (error instanceof CliFailure || error instanceof SystoleError) {
-    const { code, message, exitCode } = error;
-    return { code, message, exitCode, details: error instanceof CliFailure ? error.details : [] };
+    const { message, exitCode, details } = error;
+    return { code: error instanceof SystoleError ? error.originalCode : error.code, message, exitCode, details };
   }
   return undefined;
 }
