@@ -31,6 +31,7 @@ import { recounted } from "../services/judgement.ts";
 import type { Caller } from "./access.ts";
 import { requestOfAgent } from "./agent-requests.ts";
 import { testAlert } from "./alert-test.ts";
+import { ChangeCheck } from "./change-check.ts";
 import { withDroppedPeers } from "./dropped-peers.ts";
 import { fencingBoard } from "./fencing-board.ts";
 import { changedAt, documentAt, historyOf } from "./history.ts";
@@ -61,9 +62,10 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
     if (host.stopping)
       throw new SystoleError("stopping", "This node is stopping and takes nothing new. Ask another node.");
   };
+  const check = new ChangeCheck({ host, findProblems: (configuration) => findProblems(parts, configuration) });
   return {
     ...whatIsSeen(parts),
-    ...whatPeopleDo(host, parts.config.self.name, open),
+    ...whatPeopleDo(host, parts.config.self.name, check, open),
     "agent-request": (request, { user }) => {
       if (request.call.verb === "action") open();
       return requestOfAgent(parts, { ...request, who: recordedWho(request.who, user) });
@@ -73,7 +75,9 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
       primary: host.standing?.primary === true,
       snapshot: host.stored,
     }),
-    "cib-check": ({ configuration }) => checkConfiguration(parts, configuration),
+    "cib-check": async ({ configuration }) => ({
+      problems: [...(await findProblems(parts, configuration)), ...quorumProblems(parts)],
+    }),
     // Also while the node stops: agents ask for it in their stop.
     "cluster-tool": (question) => answerAgent(question, parts),
     "plugin-list": async () => ({ plugins: await plugins.list() }),
@@ -156,14 +160,13 @@ function whatIsSeen(parts: NodeApiParts) {
 }
 
 /** @throws SystoleError `request-too-large` */
-async function checkConfiguration(parts: NodeApiParts, configuration: Element): Promise<ApiResult<"cib-check">> {
+async function findProblems(parts: NodeApiParts, configuration: Element): Promise<Problem[]> {
   if (expandedSize(configuration) > API_LIMITS.checkedElements) {
     const text = `With its templates and id-refs expanded, the configuration has more than ${API_LIMITS.checkedElements} elements, so it was not checked. Check what generated it.`;
     throw new SystoleError("request-too-large", text);
   }
   await nextTurn();
-  const problems = [...rivalProblems(configuration), ...(await parts.plugins.check(configuration))];
-  return { problems: [...problems, ...quorumProblems(parts)] };
+  return [...rivalProblems(configuration), ...(await parts.plugins.check(configuration))];
 }
 
 function quorumProblems({ host, config }: NodeApiParts): Problem[] {

@@ -4,12 +4,18 @@ import { recordedWho } from "../client/caller.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
 import type { ClusterEvent } from "../services/messages.ts";
+import type { ChangeCheck } from "./change-check.ts";
 import type { ApiHandlers } from "./server.ts";
 
 /** `node`: its name; `refuseWhenStopping` throws when the node takes nothing new. */
-export function whatPeopleDo(host: NodeHost, node: string, refuseWhenStopping: () => void) {
+export function whatPeopleDo(host: NodeHost, node: string, check: ChangeCheck, refuseWhenStopping: () => void) {
   return {
-    "cib-change": async ({ change }, { user }) => {
+    "cib-change": async ({ change, force }, { user }) => {
+      refuseWhenStopping();
+      const isForced = force ?? true;
+      const refusal = isForced ? undefined : await check.refusal(change);
+      if (refusal !== undefined) return refusal;
+      // The check may have taken seconds.
       refuseWhenStopping();
       const who = recordedWho(change.who, user);
       const outcome = await host.change({ ...change, who });

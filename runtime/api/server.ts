@@ -43,7 +43,7 @@ export type ApiHandlers = {
 /** What the server needs. */
 export interface ApiServerOptions {
   readonly path: string;
-  readonly hello: Omit<Hello, "push" | "api" | "featureLevel">;
+  readonly hello: Omit<Hello, "push" | "api" | "featureLevel" | "checksChanges">;
   readonly handlers: ApiHandlers;
   readonly events: EventLog;
   /** An event for somebody who may only look; as it is, if not given. */
@@ -147,7 +147,13 @@ class Client implements EventListener, CrowdMember {
   }
 
   greet(): void {
-    this.#send({ push: "hello", api: API_VERSION, featureLevel: FEATURE_LEVEL, ...this.#options.hello });
+    this.#send({
+      push: "hello",
+      api: API_VERSION,
+      featureLevel: FEATURE_LEVEL,
+      checksChanges: true,
+      ...this.#options.hello,
+    });
   }
 
   get importance(): number {

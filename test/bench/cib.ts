@@ -13,6 +13,7 @@ import { type ApiClient, connectApi } from "../../runtime/client/connection.ts";
 import { formatXml, parseXml } from "../../runtime/compat/xml.ts";
 import type { Element } from "../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../runtime/kernel/messages.ts";
+import { changeParams } from "../../runtime/protocol/control/change-check.ts";
 import { PROGRAM } from "../process/field.ts";
 import { median, percentile } from "./figures.ts";
 import { numberOption } from "./options.ts";
@@ -48,7 +49,7 @@ function configurationText(resources: number): string {
 /** One change, answered. */
 async function changeOnce(client: ApiClient, edit: CibEdit): Promise<void> {
   const change = { id: randomUUID(), edits: [edit], who: "bench", why: "bench" };
-  const outcome = await client.call("cib-change", { change });
+  const outcome = await client.call("cib-change", changeParams(client.hello, change, true));
   if (outcome.outcome !== "done") throw new Error(`a change was not done: ${JSON.stringify(outcome)}`);
 }
 

@@ -10,6 +10,7 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { clearEdits, moveEdits } from "../../model/edits/move.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { SystoleError } from "../../os/errors.ts";
+import { changeParams } from "../../protocol/control/change-check.ts";
 import { type DemoCluster, type DemoNode, POWER_MARKER } from "./cluster.ts";
 import { type DemoSettings, demoConfiguration } from "./cluster-xml.ts";
 import type { NodeReport } from "./watch.ts";
@@ -45,10 +46,12 @@ export async function placeWeb(client: ApiClient, node: string | undefined): Pro
   await change(client, edits.edits, node === undefined ? "let web run anywhere again" : `move web to ${node}`);
 }
 
-/** Makes a change and waits until it is acknowledged. */
+/** Makes a change without the agent check, and waits until it is acknowledged. */
 export async function change(client: ApiClient, edits: readonly CibEdit[], why: string): Promise<void> {
   const request = { id: randomUUID(), edits: [...edits], who: WHO, why };
-  const outcome = await client.call("cib-change", { change: request }, { timeoutMs: CHANGE_TIMEOUT_MS });
+  const outcome = await client.call("cib-change", changeParams(client.hello, request, true), {
+    timeoutMs: CHANGE_TIMEOUT_MS,
+  });
   if (outcome.outcome !== "done") {
     throw new SystoleError("not-found", `The cluster did not accept the change to ${why}: ${outcome.reason}`);
   }

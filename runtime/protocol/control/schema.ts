@@ -284,9 +284,13 @@ export const API = {
     params: empty,
     result: Type.Object({ cluster: Type.String(), primary: Type.Boolean(), snapshot: logSnapshotSchema }, closed),
   },
-  /** Changes the CIB. Answered when the cluster has decided; the same request id asked again is never applied twice. */
+  /**
+   * Changes the CIB, and responds when the cluster has decided. A repeated request id is never applied twice. A change that adds or alters
+   * a resource, fence device or alert so that it cannot run is refused, unless `force` is true. `force` needs `checksChanges` in the hello. It
+   * defaults to true for a client that states no feature level.
+   */
   "cib-change": {
-    params: Type.Object({ change: changeRequestSchema }, closed),
+    params: Type.Object({ change: changeRequestSchema, force: Type.Optional(Type.Boolean()) }, closed),
     result: changeOutcomeSchema,
   },
   /** What in a <configuration> could not run on this node: agents, devices, parameters, operations. */
@@ -442,6 +446,8 @@ export const helloSchema = Type.Object({
   api: count,
   /** Absent below level 5. */
   featureLevel: Type.Optional(count),
+  /** `cib-change` checks agents and accepts `force`. */
+  checksChanges: Type.Optional(Type.Boolean()),
   version: Type.String(),
   cluster: Type.String(),
   node: Type.String(),

@@ -1,0 +1,109 @@
+// Admission check of `cib-change`: refuses a change that adds or alters a resource, fence device or alert so that it cannot run.
+// Only new problems count, so a broken resource can always be stopped, moved or deleted.
+
+import { applyEdits } from "../kernel/cib/edits.ts";
+import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { versionOf } from "../kernel/cib/version.ts";
+import type { ChangeOutcome, ChangeRequest, CibEdit } from "../kernel/messages.ts";
+import type { Problem } from "../model/validate/problem.ts";
+import { isBlocking } from "../protocol/control/change-check.ts";
+import { BOUNDS } from "../protocol/peer/kernel.ts";
+
+const SECTIONS = ["resources", "alerts"];
+/** Elements that name an agent. */
+const AGENT_USERS = new Set(["primitive", "template", "bundle", "alert"]);
+/** The only meta attributes that can make a resource unable to run (use-check.ts). */
+const CHECKED_META = new Set(["remote-node", "clone-max"]);
+/** Far more than clients can have pending. */
+const MAX_ADMITTED_IDS = 4_096;
+const MAX_REPORTED_PROBLEMS = 10;
+
+export interface ChangeCheckDeps {
+  readonly host: {
+    readonly cib: Element;
+    readonly stored: { readonly recentRequests: readonly { readonly id: string }[] };
+  };
+  readonly findProblems: (configuration: Element) => Promise<readonly Problem[]>;
+}
+
+export class ChangeCheck {
+  readonly #deps: ChangeCheckDeps;
+  /** These requests may still commit, so a retry must not be refused. */
+  readonly #admitted = new Set<string>();
+
+  constructor(deps: ChangeCheckDeps) {
+    this.#deps = deps;
+  }
+
+  /** The refusal, or undefined if the change may go to the coordinator. */
+  async refusal({ id, edits, base }: ChangeRequest): Promise<ChangeOutcome | undefined> {
+    if (!edits.some(mayAffectAgents) || this.#admitted.has(id)) return undefined;
+    const { host } = this.#deps;
+    const { adminEpoch, epoch } = versionOf(host.cib);
+    // The coordinator refuses it as stale, which tells the client to make it again.
+    if (base?.adminEpoch === adminEpoch && base.epoch < epoch) return undefined;
+    const problems = await this.#blockingProblems(host.cib, edits);
+    const [first] = problems;
+    if (first !== undefined && !host.stored.recentRequests.some((request) => request.id === id)) {
+      const texts = problems
+        .slice(0, MAX_REPORTED_PROBLEMS)
+        .map(({ id, element, text }) => `${id ?? element}: ${text}`);
+      return { outcome: "refused", code: first.code, reason: texts.join(" ").slice(0, BOUNDS.textCharacters) };
+    }
+    this.#admitted.add(id);
+    const [oldest = id] = this.#admitted;
+    if (this.#admitted.size > MAX_ADMITTED_IDS) this.#admitted.delete(oldest);
+    return undefined;
+  }
+
+  async #blockingProblems(cib: Element, edits: readonly CibEdit[]): Promise<Problem[]> {
+    const edited = applyEdits(cib, edits);
+    const before = childNamed(cib, "configuration");
+    // The coordinator refuses invalid edits.
+    const after = edited.ok ? childNamed(edited.cib, "configuration") : undefined;
+    if (before === undefined || after === undefined) return [];
+    const existingIds = fingerprints(before, after);
+    if ([...fingerprints(after, before)].every(([id, print]) => existingIds.get(id) === print)) return [];
+    const scope = { isTargeted: !edits.some(({ edit }) => edit === "replace-configuration"), existingIds };
+    const blocking = (await this.#deps.findProblems(after)).filter((problem) => isBlocking(problem, scope));
+    return blocking.length === 0 ? [] : introduced(blocking, await this.#deps.findProblems(before));
+  }
+}
+
+function mayAffectAgents(edit: CibEdit): boolean {
+  if (edit.edit === "replace-configuration") return true;
+  const [top, section] = edit.edit === "put" ? [...edit.parent, edit.element] : edit.path;
+  return top?.name === "configuration" && (section === undefined || SECTIONS.includes(section.name));
+}
+
+/** By id, a text of all that decides whether an agent can run. Skips the subtrees that both configurations share. */
+function fingerprints(configuration: Element, other: Element): Map<string, string> {
+  const prints = new Map<string, string>();
+  const visit = (element: Element, clone: unknown): void => {
+    if (AGENT_USERS.has(element.name))
+      prints.set(element.attributes["id"] ?? "", JSON.stringify([clone, checkedPart(element)]));
+    const isClone = element.name === "clone" || element.name === "master";
+    const inner = isClone ? childrenNamed(element, "meta_attributes").flatMap(checkedPart) : clone;
+    for (const child of element.children) visit(child, inner);
+  };
+  for (const section of SECTIONS) {
+    const shared = new Set(childNamed(other, section)?.children);
+    for (const child of childNamed(configuration, section)?.children ?? []) if (!shared.has(child)) visit(child, null);
+  }
+  return prints;
+}
+
+function checkedPart({ name, attributes, children }: Element): unknown[] {
+  if (name === "op") return [attributes["name"]];
+  if (name !== "meta_attributes") return [attributes, ...children.flatMap(checkedPart)];
+  return children.filter((pair) => CHECKED_META.has(pair.attributes["name"] ?? "")).flatMap(checkedPart);
+}
+
+/** The problems that did not exist before. Paths are ignored, because they change when a resource joins a group or a clone. */
+function introduced(problems: readonly Problem[], before: readonly Problem[]): Problem[] {
+  const keyOf = ({ id, text }: Problem): string => `${id} ${text}`;
+  const old = new Set(before.map(keyOf));
+  // If the old list was cut off, an error that is not in it may be old as well.
+  const isCutOff = before.some(({ code, severity }) => code === "too-many-problems" && severity === "error");
+  return problems.filter((problem) => !old.has(keyOf(problem)) && !(isCutOff && problem.severity === "error"));
+}

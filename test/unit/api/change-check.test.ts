@@ -1,0 +1,96 @@
+// The node refuses a change that breaks a resource, and no other.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ChangeCheck } from "../../../runtime/api/change-check.ts";
+import { parseXml } from "../../../runtime/compat/xml.ts";
+import type { CibEdit } from "../../../runtime/kernel/messages.ts";
+import { bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
+import { checkUse } from "../../../runtime/plugin-host/catalogue/use-check.ts";
+
+const RESOURCES = [{ name: "configuration" }, { name: "resources" }];
+const pathOf = (id: string) => [...RESOURCES, { name: "primitive", id }];
+const primitive = (id: string, type = "dummy", parameter?: string): string =>
+  `<primitive id="${id}" class="ocf" provider="systole" type="${type}">${
+    parameter === undefined
+      ? ""
+      : `<instance_attributes id="${id}-i"><nvpair id="${id}-p" name="${parameter}" value="1"/></instance_attributes>`
+  }</primitive>`;
+const BROKEN = primitive("broken", "dummy", "typo");
+const configuration = (resources: string) => `<configuration><resources>${resources}</resources></configuration>`;
+const put = (xml: string, parent = RESOURCES): CibEdit => ({ edit: "put", parent, element: parseXml(xml) });
+const replace = (resources: string): CibEdit => ({
+  edit: "replace-configuration",
+  element: parseXml(configuration(resources)),
+});
+
+function harness() {
+  const cib = parseXml(`<cib admin_epoch="0" epoch="5">${configuration(primitive("web") + BROKEN)}<status/></cib>`);
+  const state = { checks: 0, hasPlugins: true };
+  const check = new ChangeCheck({
+    host: { cib, stored: { recentRequests: [{ id: "committed" }] } },
+    findProblems(next) {
+      state.checks += 1;
+      return checkUse(next, state.hasPlugins ? bundledManifest : async () => "There is no such plugin.");
+    },
+  });
+  let count = 0;
+  const codeOf = async (edits: readonly CibEdit[], id = `${++count}`, epoch = 5) => {
+    const base = { adminEpoch: 0, epoch, numUpdates: 0 };
+    const refusal = await check.refusal({ id, edits, base, who: "ann", why: "test" });
+    return refusal?.outcome === "refused" ? refusal.code : "admitted";
+  };
+  return { codeOf, state };
+}
+
+test("refuses a resource or an alert that cannot run", async () => {
+  const { codeOf } = harness();
+  const alerts = [{ name: "configuration" }, { name: "alerts" }];
+  assert.equal(await codeOf([put(primitive("new"))]), "admitted");
+  assert.equal(await codeOf([put(primitive("new", "dummy", "typo"))]), "unknown-parameter");
+  assert.equal(await codeOf([put(primitive("web", "dummy", "typo"))]), "unknown-parameter");
+  assert.equal(await codeOf([put(primitive("new", "absent"))]), "plugin-missing");
+  assert.equal(await codeOf([put(`<alert id="a" path="systole:absent"/>`, alerts)]), "plugin-missing");
+});
+
+test("in a whole configuration, only a new resource may lack its plugin", async () => {
+  const { codeOf } = harness();
+  assert.equal(await codeOf([replace(BROKEN + primitive("new", "absent"))]), "admitted");
+  assert.equal(await codeOf([replace(BROKEN + primitive("web", "absent"))]), "plugin-missing");
+});
+
+test("admits stop, regrouping, deletion and other sections without consulting a plugin", async () => {
+  const { codeOf, state } = harness();
+  const stop = `<meta_attributes id="m"><nvpair id="m1" name="target-role" value="Stopped"/></meta_attributes>`;
+  const remove: CibEdit = { edit: "delete", path: pathOf("broken") };
+  for (const edits of [
+    [put(stop, pathOf("broken"))],
+    [remove],
+    [remove, put(`<group id="g">${BROKEN}</group>`)],
+    [replace(BROKEN)],
+    [
+      put(`<rsc_location id="l" rsc="broken" node="n1" score="1"/>`, [
+        { name: "configuration" },
+        { name: "constraints" },
+      ]),
+    ],
+  ])
+    assert.equal(await codeOf(edits), "admitted");
+  assert.equal(state.checks, 0);
+});
+
+test("an old problem does not count, even under another path", async () => {
+  const edits = [{ edit: "delete", path: pathOf("broken") } as const, put(`<clone id="c">${BROKEN}</clone>`)];
+  assert.equal(await harness().codeOf(edits), "admitted");
+});
+
+test("leaves a repeated or stale request to the coordinator", async () => {
+  const { codeOf, state } = harness();
+  const edits = [put(primitive("new"))];
+  assert.equal(await codeOf(edits, "pending"), "admitted");
+  state.hasPlugins = false;
+  assert.equal(await codeOf(edits), "plugin-missing");
+  assert.equal(await codeOf(edits, "pending"), "admitted");
+  assert.equal(await codeOf(edits, "committed"), "admitted");
+  assert.equal(await codeOf(edits, "stale", 4), "admitted");
+});
