@@ -33,7 +33,8 @@ function listCommand(io: CliIo): Command {
   return nodeVerb("list", "list the plugins of the node that answers", ["systole plugin list"]).action(
     async (options: SessionOptions) => {
       const { withClient } = await import("../../session.ts");
-      const { listPlugins, listText } = await import("./handlers.ts");
+      const { listPlugins } = await import("../../../client/plugins/catalogue.ts");
+      const { listText } = await import("./format.ts");
       const plugins = await withClient(io, options, listPlugins);
       io.out(`${options.json ? JSON.stringify(plugins) : listText(plugins, renderOptions(io)).join("\n")}\n`);
     },
@@ -51,7 +52,8 @@ function describeCommand(io: CliIo): Command {
     .option("--kind <kind>", KIND)
     .option("--full-trust", "load a file or folder that asks for full trust; its code runs with your rights")
     .action(async (name: string, options: SessionOptions & { kind?: string; fullTrust?: true }) => {
-      const { describeText, findPlugin } = await import("./handlers.ts");
+      const { findPlugin } = await import("../../../client/plugins/catalogue.ts");
+      const { describeText } = await import("./format.ts");
       const { describeFile, isPluginPath } = await import("./file.ts");
       if (isPluginPath(name)) {
         const described = await describeFile(name, options);

@@ -1,9 +1,8 @@
 // From a package to what the node says of its bytes, and from there to the operator's approval: what the commands that change the
 // cluster's plugins have in common.
 
-import { existsSync } from "node:fs";
-import { basename, resolve } from "node:path";
 import type { ApiClient } from "../../../client/connection.ts";
+import { bundlePlugin, type PluginBundle as Prepared } from "../../../client/plugins/bundle.ts";
 import { given } from "../../../kernel/objects.ts";
 import {
   isLockable,
@@ -12,13 +11,7 @@ import {
   type PluginVersion,
   patternsOf,
 } from "../../../model/records/plugin-lock.ts";
-import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
-import { EXIT, errorText } from "../../../os/errors.ts";
-import { type Bundle, bundlePackage, digestOf } from "../../../plugin-host/package/bundler.ts";
-import { refuseOpenBundle } from "../../../plugin-host/package/closed.ts";
-import { MAX_BUNDLE_BYTES } from "../../../plugin-host/package/limits.ts";
-import { openPackage } from "../../../plugin-host/package/source.ts";
-import { PluginError } from "../../../plugin-host/plugin-error.ts";
+import { EXIT } from "../../../os/errors.ts";
 import type { ApiResult } from "../../../protocol/control/schema.ts";
 import { askYes } from "../../confirm.ts";
 import { CliFailure, refused } from "../../failure.ts";
@@ -29,71 +22,6 @@ export const OFFER_TIMEOUT_MS = 30_000;
 
 /** A bundle as the node sees it. */
 export type Offer = ApiResult<"plugin-offer">;
-
-export interface Prepared extends Bundle {
-  readonly source: string;
-  readonly version?: string;
-}
-
-/** The bundle of a package. What is wrong with it is an expected failure. */
-export async function prepare(spec: string, bundled: boolean, forDebugger = false): Promise<Prepared> {
-  try {
-    if (bundled) {
-      const bytes = readBytes(spec);
-      refuseOpenBundle(bytes, `Plugin ${spec}`);
-      return { bytes, sha512: digestOf(bytes), source: basename(spec) };
-    }
-    const source = await openPackage(spec, process.cwd());
-    try {
-      if (source.asksFullTrust === true) throw fullTrustRefusal(spec);
-      const bundle = await bundlePackage(source, forDebugger);
-      return {
-        ...bundle,
-        source: basename(resolve(spec)),
-        ...given({ version: source.version }),
-      };
-    } finally {
-      source.dispose();
-    }
-  } catch (error) {
-    if (error instanceof PluginError) throw new CliFailure(error.code, EXIT.data, error.message);
-    throw error;
-  }
-}
-
-/** Nothing that goes to the cluster or into a bundle can carry full trust. */
-function fullTrustRefusal(spec: string): PluginError {
-  const path = existsSync(spec) ? resolve(spec) : spec;
-  const text = `Plugin ${spec} asks for full trust, which no command can grant. Install it on each node, and add "trustedPlugins": [${JSON.stringify(path)}] to the node's configuration file. To work on it, give --full-trust to "agent run" or "dev".`;
-  return new PluginError("plugin-trust", text);
-}
-
-function readBytes(file: string): Uint8Array {
-  try {
-    return Uint8Array.from(readFileBounded(file, MAX_BUNDLE_BYTES));
-  } catch (error) {
-    throw new PluginError("plugin-unreadable", `The bundle ${file} cannot be read: ${errorText(error)}.`);
-  }
-}
-
-export function readSignatures(files: readonly string[] = []): string[] {
-  return files.map((file) => {
-    let text: string;
-    try {
-      text = readFileBounded(file, MAX_CREDENTIAL_BYTES).toString().trim();
-    } catch (error) {
-      throw refused(
-        "plugin-signature",
-        `The signature ${file} cannot be read: ${errorText(error)}. Name the file that you mean.`,
-      );
-    }
-    if (/^[A-Za-z0-9+/]{86}==$/.test(text)) return text;
-    throw refused(
-      "plugin-signature",
-      `${file} is not a signature as "systole plugin sign" writes it: 64 bytes in base64.`,
-    );
-  });
-}
 
 export async function offer(client: ApiClient, prepared: Prepared, signatures: readonly string[]): Promise<Offer> {
   const bytes = Buffer.from(prepared.bytes).toString("base64");
@@ -174,3 +102,7 @@ export function grantsAfter({ current }: LockedPlugin, asked: PermissionPatterns
 export function withoutEmpty(entries: readonly (readonly [string, readonly string[]])[]): PermissionPatterns {
   return Object.fromEntries(entries.filter(([, patterns]) => patterns.length > 0));
 }
+
+export { type PluginBundle as Prepared, readSignatures } from "../../../client/plugins/bundle.ts";
+export const prepare = (spec: string, bundled: boolean, forDebugger = false) =>
+  bundlePlugin(spec, { bundled, forDebugger });

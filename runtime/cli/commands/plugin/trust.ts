@@ -3,6 +3,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import type { ApiClient } from "../../../client/connection.ts";
+import { fetchDropIn, findDropIn, listDropIns } from "../../../client/plugins/drop-ins.ts";
 import { given } from "../../../kernel/objects.ts";
 import { plan } from "../../../model/edits/plan.ts";
 import {
@@ -39,7 +40,6 @@ import {
   withClient,
 } from "../../session.ts";
 import { QUERY_TIMEOUT_MS } from "../../timeouts.ts";
-import { fetchDropIn, findDropIn, listDropIns } from "./drop-in.ts";
 import {
   approve,
   grantsAfter,
@@ -322,7 +322,8 @@ export async function approvePlugin(io: CliIo, options: ApproveFlags, name: stri
       const unchanged = await change(client, authorOf(io, options), () => plan([], dropIn.text));
       tell(io, options, unchanged, unchanged.summary);
     } else if (dropIn !== undefined && dropIn.state !== "approved" && (isNew || dropIn.state !== "pending")) {
-      const candidate = { ...(await fetchDropIn(client, dropIn)), without: options.without };
+      const { bundle, signatures } = await fetchDropIn(client, dropIn);
+      const candidate = { prepared: bundle, signatures, without: options.without };
       const done = await (isNew ? add(io, options, client, candidate) : update(io, options, client, candidate, 0));
       say(io, options, done.changed, done.offered, options.yes ? done.shown : []);
     } else if ("refused" in known) throw refused(known.code ?? "not-found", known.refused);

@@ -1,15 +1,15 @@
-// The drop-ins of the node that answers, for `plugin list` and `plugin approve`.
+// Reads the drop-in plugins of the connected node: files that it offers to the cluster for approval.
 
-import type { ApiClient } from "../../../client/connection.ts";
-import { given } from "../../../kernel/objects.ts";
-import type { DropIn } from "../../../model/status/schema.ts";
-import { digestOf } from "../../../plugin-host/package/bundler.ts";
-import { refused } from "../../failure.ts";
-import type { Prepared } from "./offer.ts";
+import { given } from "../../kernel/objects.ts";
+import type { DropIn } from "../../model/status/schema.ts";
+import { refused } from "../../os/errors.ts";
+import { digestOf } from "../../plugin-host/package/bundler.ts";
+import type { ApiClient } from "../connection.ts";
+import type { SignedBundle } from "./bundle.ts";
 
 /** The first feature level with drop-ins. */
 const LEVEL_OF_DROP_INS = 5;
-/** The node bundles what is new before it answers. */
+/** The node bundles new drop-ins before it responds. */
 const LIST_TIMEOUT_MS = 300_000;
 
 export async function listDropIns(client: ApiClient): Promise<readonly DropIn[]> {
@@ -17,7 +17,7 @@ export async function listDropIns(client: ApiClient): Promise<readonly DropIn[]>
   return (await client.call("plugin-drop-ins", {}, { timeoutMs: LIST_TIMEOUT_MS })).dropIns;
 }
 
-/** The drop-in that defines this plugin. One that is refused is known by its file's name. */
+/** A refused drop-in has no plugin name, so it is matched by its file name. */
 export async function findDropIn(
   client: ApiClient,
   name: string,
@@ -35,11 +35,8 @@ export function nameOfDropIn({ name, file }: DropIn): string {
   return name ?? file.replace(/^.*\//, "").replace(/\.([cm]?[jt]s|tgz|tar\.gz)$/, "");
 }
 
-/** Its bundle and signatures, as the node has made and read them. */
-export async function fetchDropIn(
-  client: ApiClient,
-  { file, state, text }: DropIn,
-): Promise<{ readonly prepared: Prepared; readonly signatures: readonly string[] }> {
+/** Downloads the bundle that the node built from the drop-in, with its signatures. */
+export async function fetchDropIn(client: ApiClient, { file, state, text }: DropIn): Promise<SignedBundle> {
   if (state === "refused") throw refused("plugin-invalid", text);
   const { source, version, signatures, ...found } = await client.call(
     "plugin-drop-in",
@@ -47,5 +44,5 @@ export async function fetchDropIn(
     { timeoutMs: LIST_TIMEOUT_MS },
   );
   const bytes = Uint8Array.from(Buffer.from(found.bytes, "base64"));
-  return { prepared: { bytes, sha512: digestOf(bytes), source, ...given({ version }) }, signatures };
+  return { bundle: { bytes, sha512: digestOf(bytes), source, ...given({ version }) }, signatures };
 }

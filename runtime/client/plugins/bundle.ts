@@ -1,0 +1,89 @@
+// Bundles a plugin package and reads its detached signatures. Needs no running node.
+
+import { existsSync } from "node:fs";
+import { basename, resolve } from "node:path";
+import { given } from "../../kernel/objects.ts";
+import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../os/bounded-read.ts";
+import { errorText, invalidData, refused } from "../../os/errors.ts";
+import { type Bundle, bundlePackage, digestOf } from "../../plugin-host/package/bundler.ts";
+import { refuseOpenBundle } from "../../plugin-host/package/closed.ts";
+import { MAX_BUNDLE_BYTES } from "../../plugin-host/package/limits.ts";
+import { openPackage } from "../../plugin-host/package/source.ts";
+import { PluginError } from "../../plugin-host/plugin-error.ts";
+
+export interface PluginBundle extends Bundle {
+  readonly source: string;
+  readonly version?: string;
+}
+
+export interface SignedBundle {
+  readonly bundle: PluginBundle;
+  readonly signatures: readonly string[];
+}
+
+export interface BundleOptions {
+  /** The file is already a bundle: use its bytes as they are. */
+  readonly bundled?: boolean;
+  readonly forDebugger?: boolean;
+}
+
+/** `spec` is a file, a directory, a tarball or the name of an npm package. */
+export function bundlePlugin(
+  spec: string,
+  { bundled, forDebugger = false }: BundleOptions = {},
+): Promise<PluginBundle> {
+  return orPluginFailure(bundled ? readBundle(spec) : buildBundle(spec, forDebugger));
+}
+
+/** Converts a PluginError to a SystoleError with the same code. */
+export async function orPluginFailure<Result>(work: Promise<Result>): Promise<Result> {
+  try {
+    return await work;
+  } catch (error) {
+    throw error instanceof PluginError ? invalidData(error.code, error.message) : error;
+  }
+}
+
+async function buildBundle(spec: string, forDebugger: boolean): Promise<PluginBundle> {
+  const source = await openPackage(spec, process.cwd());
+  try {
+    if (source.asksFullTrust === true) throw fullTrustRefusal(spec);
+    const bundle = await bundlePackage(source, forDebugger);
+    return { ...bundle, source: basename(resolve(spec)), ...given({ version: source.version }) };
+  } finally {
+    source.dispose();
+  }
+}
+
+/** Full trust is granted only in a node's configuration file, never through a bundle. */
+function fullTrustRefusal(spec: string): PluginError {
+  const path = existsSync(spec) ? resolve(spec) : spec;
+  const text = `Plugin ${spec} asks for full trust, which no command can grant. Install it on each node, and add "trustedPlugins": [${JSON.stringify(path)}] to the node's configuration file. To work on it, give --full-trust to "agent run" or "dev".`;
+  return new PluginError("plugin-trust", text);
+}
+
+async function readBundle(file: string): Promise<PluginBundle> {
+  let bytes: Uint8Array;
+  try {
+    bytes = Uint8Array.from(readFileBounded(file, MAX_BUNDLE_BYTES));
+  } catch (error) {
+    throw new PluginError("plugin-unreadable", `The bundle ${file} cannot be read: ${errorText(error)}.`);
+  }
+  refuseOpenBundle(bytes, `Plugin ${file}`);
+  return { bytes, sha512: digestOf(bytes), source: basename(file) };
+}
+
+export function readSignatures(files: readonly string[] = []): string[] {
+  return files.map((file) => {
+    let signature: string;
+    try {
+      signature = readFileBounded(file, MAX_CREDENTIAL_BYTES).toString().trim();
+    } catch (error) {
+      const text = `The signature ${file} cannot be read: ${errorText(error)}. Name the file that you mean.`;
+      throw refused("plugin-signature", text);
+    }
+    if (/^[A-Za-z0-9+/]{86}==$/.test(signature)) return signature;
+    const text = `${file} is not a signature as "systole plugin sign" writes it: 64 bytes in base64.`;
+    throw refused("plugin-signature", text);
+  });
+}

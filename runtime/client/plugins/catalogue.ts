@@ -1,0 +1,85 @@
+// Lists and looks up the plugins and installed agents of the connected node.
+
+import { didYouMean } from "../../model/nearest.ts";
+import { isPluginKind, referenceOf } from "../../model/plugin-kinds.ts";
+import type { DropIn } from "../../model/status/schema.ts";
+import { refused } from "../../os/errors.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import type { ApiClient } from "../connection.ts";
+import { findDropIn, listDropIns, nameOfDropIn } from "./drop-ins.ts";
+
+/** The node starts each plugin that it has not described yet, which takes seconds on a slow machine. */
+const DESCRIBE_TIMEOUT_MS = 300_000;
+
+/** Names of third-party OCF and fence agents. */
+const INSTALLED = /^(ocf:(?!systole:)[^:]+:[^:]+|(stonith:)?fence_[\w-]+)$/;
+
+export type Plugin = ApiResult<"plugin-list">["plugins"][number];
+
+/** A plugin that failed to load has no name or kind, so it is matched by its file name. */
+export async function findPlugin(client: ApiClient, name: string, kind?: string): Promise<Plugin> {
+  if (INSTALLED.test(name)) {
+    const [agent] = (await client.call("plugin-describe", { name }, { timeoutMs: DESCRIBE_TIMEOUT_MS })).plugins;
+    // A refused fence agent is returned: its description gives the reason.
+    if (agent !== undefined && agent.problem?.code !== "not-installed") return agent;
+    throw refused("not-found", agent?.problem?.text ?? `There is no agent "${name}".`);
+  }
+  const { plugins } = await client.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
+  const bare = name.replace(/^(ocf|stonith):systole:|^systole:/, "");
+  const usable = plugins.filter(
+    (plugin) =>
+      plugin.kind !== "unknown" &&
+      (plugin.name === name || plugin.reference === name) &&
+      (kind === undefined || plugin.kind === kind),
+  );
+  const unknown = plugins.filter(
+    (plugin) => plugin.kind === "unknown" && [name, bare].some((one) => isFileOf(plugin, one)),
+  );
+  const same = usable.length > 0 ? usable : unknown;
+  const [first] = same;
+  if (first === undefined) {
+    const dropIn = await findDropIn(client, bare, kind);
+    if (dropIn !== undefined) throw refused("plugin-approval", dropIn.text);
+    const hint = didYouMean(name, [...new Set(plugins.map((plugin) => plugin.name))]);
+    const of = kind === undefined ? "" : ` of kind "${kind}"`;
+    const next = hint === "" ? ' "systole plugin list" names all.' : hint;
+    throw refused("not-found", `There is no plugin "${name}"${of}.${next}`);
+  }
+  if (same.length > 1) {
+    const kinds = same.map((plugin) => plugin.kind).join(" and ");
+    throw refused("ambiguous", `There are several plugins "${name}": ${kinds}. Say which with --kind.`);
+  }
+  return first;
+}
+
+function isFileOf(plugin: Plugin, name: string): boolean {
+  return plugin.name === name || plugin.file === name || plugin.file.endsWith(`/${name}`);
+}
+
+/** A drop-in is listed as a plugin with a `problem`. */
+export type ListedPlugin = Omit<Plugin, "origin"> & { readonly origin: Plugin["origin"] | "drop-in" };
+
+/** The node's plugins, followed by its unapproved drop-ins. */
+export async function listPlugins(client: ApiClient): Promise<readonly ListedPlugin[]> {
+  const { plugins } = await client.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
+  const dropIns = (await listDropIns(client)).filter(({ state }) => state !== "approved");
+  return [...plugins, ...dropIns.map(listedDropIn)];
+}
+
+function listedDropIn(dropIn: DropIn): ListedPlugin {
+  const { file, kind, summary = "", state, text } = dropIn;
+  const name = nameOfDropIn(dropIn);
+  return {
+    ...(isPluginKind(kind) ? { kind, reference: referenceOf(kind, name) } : { kind: "unknown", reference: "" }),
+    name,
+    summary,
+    file,
+    origin: "drop-in",
+    trust: "sandboxed",
+    problem: { code: `drop-in-${state}`, text },
+    verbs: [],
+    parameters: [],
+    permissions: {},
+    timeouts: {},
+  };
+}
