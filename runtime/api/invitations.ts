@@ -23,7 +23,7 @@ import {
   MAX_JOIN_CHARACTERS,
   SECRET_BYTES,
   type Token,
-} from "./joining.ts";
+} from "../protocol/joining.ts";
 import { addMember, clusterNodes, commit, type MembersParts } from "./members.ts";
 
 /** A new machine says at once what it wants. */

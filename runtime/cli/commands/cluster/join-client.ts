@@ -2,6 +2,7 @@
 
 import { connect } from "node:tls";
 import { Compile } from "typebox/schema";
+import { EXIT, errorText, systemCode } from "../../../os/errors.ts";
 import {
   JOIN_IDENTITY,
   JOIN_TLS,
@@ -10,8 +11,7 @@ import {
   joinAnswerSchema,
   MAX_JOIN_CHARACTERS,
   type Token,
-} from "../../../api/joining.ts";
-import { EXIT, errorText, systemCode } from "../../../os/errors.ts";
+} from "../../../protocol/joining.ts";
 import { CliFailure } from "../../failure.ts";
 
 /** All nodes change their files meanwhile. */

@@ -4,7 +4,6 @@ import { accessSync, constants, existsSync, mkdirSync, rmSync, writeFileSync } f
 import { BlockList, isIPv6 } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { readToken } from "../../../api/joining.ts";
 import type { ApiClient } from "../../../client/connection.ts";
 import { readText } from "../../../compat/text.ts";
 import { NAME } from "../../../model/node-list.ts";
@@ -18,6 +17,7 @@ import { STORE_FOLDER } from "../../../node/store/backup.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
 import { EXIT, errorText } from "../../../os/errors.ts";
 import { DEFAULT_FOLDER } from "../../../os/paths.ts";
+import { readToken } from "../../../protocol/joining.ts";
 import { CliFailure } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
 import { type SessionOptions, tell, withClient } from "../../session.ts";

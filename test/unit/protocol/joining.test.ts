@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatToken, readToken } from "../../../runtime/api/joining.ts";
+import { formatToken, readToken } from "../../../runtime/protocol/joining.ts";
 
 test("a token is no option of a command, and a part of it is no token", () => {
   const token = { address: "2001:db8::1", port: 7405, secret: Buffer.alloc(24, 0xfb) };
