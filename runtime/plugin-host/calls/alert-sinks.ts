@@ -8,6 +8,7 @@ import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
 import type { AlertCall, AlertOutcome } from "../../services/calls.ts";
+import { setBounded } from "../bounded-map.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { type AlertPrograms, runAlertProgram } from "../classes/alert-programs.ts";
 import type { Lifetime } from "../lifetime.ts";
@@ -108,10 +109,7 @@ export class AlertCalls {
     if (last?.manifest === manifest && last.settings === settings) return last.instance;
     const more = given({ recipient: sink.recipient });
     const instance = createInstance(manifest, sink.id, sink.parameters, this.#around, more);
-    this.#instances.delete(sink.id);
-    this.#instances.set(sink.id, { instance, manifest, settings });
-    const [oldest] = this.#instances.keys();
-    if (this.#instances.size > REMEMBERED && oldest !== undefined) this.#instances.delete(oldest);
+    setBounded(this.#instances, sink.id, { instance, manifest, settings }, REMEMBERED);
     return instance;
   }
 }

@@ -9,10 +9,10 @@ import { given, isRecord } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
 import { errorText } from "../../os/errors.ts";
+import { setBounded } from "../bounded-map.ts";
 import type { Caller } from "../capabilities/context.ts";
 import { API_VERSIONS } from "../catalogue/api-version.ts";
 import { checkManifest, type Manifest } from "../catalogue/manifest.ts";
-import { Latest } from "../latest.ts";
 import { checkClosed } from "../package/closed-check.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { MemoryWatch } from "./memory-watch.ts";
@@ -94,7 +94,7 @@ export class Resident {
   #lastEnd = "";
   #closed = false;
   /** By resource. */
-  readonly #redactors = new Latest<(text: string) => string>(REMEMBERED_INSTANCES);
+  readonly #redactors = new Map<string, (text: string) => string>();
   readonly #restarts = new Restarts(() => this.#startAgain());
   /** Resolves when there is perhaps a process that takes calls. */
   #change = changes();
@@ -158,7 +158,7 @@ export class Resident {
         const { params, node, resource } = context;
         const leftMs = context.remainingMs();
         const remainingMs = Number.isFinite(leftMs) ? leftMs : undefined;
-        this.#redactors.set(resource, context.redact);
+        setBounded(this.#redactors, resource, context.redact, REMEMBERED_INSTANCES);
         try {
           const request = { member, arguments: args, contextAt, params, node, resource, announce, remainingMs };
           return await session.call(request, context);

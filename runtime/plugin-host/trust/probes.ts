@@ -10,6 +10,7 @@ import { withDeadline } from "../../os/deadline.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { canFence, deviceOn, readDevices, targetName } from "../../services/fencer/devices.ts";
+import { setBounded } from "../bounded-map.ts";
 import { AgentCalls } from "../calls/agents.ts";
 import { BMC_BUSY, type Bmcs } from "../calls/bmcs.ts";
 import type { CallPlan } from "../calls/calls.ts";
@@ -20,7 +21,6 @@ import { openLimits } from "../capabilities/limits.ts";
 import { privateRecords } from "../capabilities/record.ts";
 import type { InstanceState, StateStore } from "../capabilities/state.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
-import { Latest } from "../latest.ts";
 import { Lifetime } from "../lifetime.ts";
 import type { RunningPlugin } from "../sandbox/residents.ts";
 import type { ArbiterSetting } from "../types.ts";
@@ -69,7 +69,7 @@ export interface ProbeOptions {
 
 /** Knows what uses a plugin here, and observes that with any version. */
 export class Probes {
-  readonly #monitors = new Latest<AgentCall>(REMEMBERED);
+  readonly #monitors = new Map<string, AgentCall>();
   readonly #options: ProbeOptions;
   #cib: Element = { name: "cib", attributes: {}, children: [] };
 
@@ -83,7 +83,8 @@ export class Probes {
 
   noteAgent(call: AgentCall): void {
     const { id, class: standard, provider } = call.resource;
-    if (standard === "ocf" && provider === "systole" && call.verb === "monitor") this.#monitors.set(id, call);
+    if (standard === "ocf" && provider === "systole" && call.verb === "monitor")
+      setBounded(this.#monitors, id, call, REMEMBERED);
   }
 
   /** The refusal of a version that does not accept parameters in use; undefined if it does. What `present` refuses is broken already. */
