@@ -32,12 +32,10 @@ import type { FoundPlugin } from "./catalogue/loader.ts";
 import { strayTimeout } from "./catalogue/manifest.ts";
 import { type AgentSources, secretNames, shownArbiter } from "./catalogue/secret-names.ts";
 import { checkUse, type Lookup } from "./catalogue/use-check.ts";
-import { toolVariables } from "./classes/cluster-tools.ts";
-import { FenceAgents } from "./classes/fence-agents.ts";
-import { OcfAgents } from "./classes/installed-ocf-agents.ts";
-import { ocfScripts } from "./classes/ocf-scripts.ts";
+import { builtInClasses } from "./classes/built-in.ts";
+import type { FenceAgents } from "./classes/fence-agents.ts";
+import type { OcfAgents } from "./classes/installed-ocf-agents.ts";
 import { ScriptAgents, type ScriptKind } from "./classes/script-agents.ts";
-import { systemServices } from "./classes/system-services.ts";
 import { DropIns } from "./drop-ins/drop-ins.ts";
 import { PluginError } from "./plugin-error.ts";
 import { NOBODY } from "./sandbox/program.ts";
@@ -132,12 +130,7 @@ export function openSurroundings(options: SurroundingsOptions, folder: string) {
 const ASK_AGENT_MS = 10_000;
 
 /** Plugins and fence agents of others are used in the same way. */
-function openDevices(
-  { fenceFolders = [], nodeName }: PluginHostOptions,
-  plugins: Pick<Residents, "load">,
-  around: InstanceSurroundings,
-) {
-  const agents = new FenceAgents(fenceFolders, nodeName);
+function openDevices(agents: FenceAgents, plugins: Pick<Residents, "load">, around: InstanceSurroundings) {
   const bmcs = new Bmcs(plugins);
   const { childEnvironment } = around;
   return {
@@ -158,15 +151,10 @@ function openAlerts(options: PluginHostOptions, plugins: Pick<Residents, "load">
   return new AlertCalls(plugins, around, { folders, version, nobody: sandbox.uid ?? NOBODY });
 }
 
-/** Everything that is run as a script. */
-function scriptKinds({ socket }: PluginHostOptions, installed: OcfAgents): readonly ScriptKind[] {
-  return [ocfScripts(installed, toolVariables(socket)), ...systemServices()];
-}
-
 /** Plugins and scripts are called in the same way, and know what the others have started. `onPlugin` hears of the calls of plugins. */
 function agentPlanner(
   plugins: Pick<Residents, "load">,
-  kinds: readonly ScriptKind[],
+  kinds: Readonly<Record<string, ScriptKind>>,
   around: InstanceSurroundings,
   onPlugin: (call: AgentCall) => void,
 ): Planners["resource-agent"] {
@@ -202,11 +190,6 @@ async function hintFor(reference: string, plugins: Pick<Residents, "all">): Prom
     return false;
   });
   return didYouMean(name, names);
-}
-
-/** Agents that others have installed on this machine. */
-function openInstalled({ agentFolders = [], socket }: PluginHostOptions, around: InstanceSurroundings): OcfAgents {
-  return new OcfAgents(agentFolders, { ...around.childEnvironment, ...toolVariables(socket) });
 }
 
 function residentsOf(options: PluginHostOptions, folder: string): ReturnType<typeof openResidents> {
@@ -269,14 +252,14 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const agreed = openAgreed(options, residents, probes);
   const plugins = withAgreed(residents, agreed);
   const dropIns = openDropIns(options, folder, residents, agreed);
-  const installed = openInstalled(options, around);
+  const { resourceClasses, fenceAgents, installed } = builtInClasses(options, around.childEnvironment);
   const sources: AgentSources = { lookup: lookupIn(plugins), installed: (agent) => installed.look(agent) };
   const alerts = openAlerts(options, plugins, around);
-  const devices = openDevices(options, plugins, around);
+  const devices = openDevices(fenceAgents, plugins, around);
   const arbiter = new ArbiterCalls(options.arbiter, plugins, around);
   const named = options.arbiter === undefined ? [] : [{ kind: "arbiter", name: options.arbiter.plugin } as const];
   const planners: Planners = {
-    "resource-agent": agentPlanner(plugins, scriptKinds(options, installed), around, (call) => probes.noteAgent(call)),
+    "resource-agent": agentPlanner(plugins, resourceClasses, around, (call) => probes.noteAgent(call)),
     "fence-device": devices.plan,
     alert: (call) => alerts.plan(call),
     arbiter: (call) => arbiter.plan(call),

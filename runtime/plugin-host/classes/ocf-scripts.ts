@@ -23,7 +23,6 @@ const NEED_NO_REASON = new Set([0, 7, 8]);
 /** OCF agents. `surroundings`: variables that all of them get. */
 export function ocfScripts(agents: OcfAgents, surroundings: Readonly<Record<string, string>>): ScriptKind {
   return {
-    class: "ocf",
     async command(call): Promise<ScriptCommand> {
       const { id, provider = "", type } = call.resource;
       const found = await agents.find(id, { provider, type });

@@ -21,8 +21,10 @@ import { resolveSecrets } from "../catalogue/secret-references.ts";
 export interface ScriptCommand {
   readonly path: string;
   readonly words: readonly string[];
-  readonly environment: Readonly<Record<string, string>>;
+  readonly environment?: Readonly<Record<string, string>>;
   readonly notes?: ParameterNotes;
+  /** Present if the class has already run the command. */
+  readonly result?: RunResult;
 }
 
 /** What a call means in OCF's terms: the exit code, and why, as far as the script has said it. */
@@ -36,16 +38,12 @@ export type RunProgram = (path: string, words: readonly string[]) => Promise<Run
 
 /** The scripts of one class: how they are found and called, and what their answers mean. */
 export interface ScriptKind {
-  /** As the CIB has it: `ocf`. */
-  readonly class: string;
   /**
    * Rejects with an AgentError when the agent cannot be run here. The call's resource and parameters are those to be used. What has to be done before
    * the script is done with `run`. An answer in place of a command: nothing has to be run to know it.
    */
   command(call: AgentCall, run: RunProgram, warn: (text: string) => void): Promise<ScriptCommand | ScriptAnswer>;
   answer(result: RunResult, call: AgentCall): ScriptAnswer;
-  /** Whether a monitor has learnt nothing of the service. It is then repeated until its deadline. */
-  isUnanswered?(result: RunResult): boolean;
 }
 
 /** Plugins. */
@@ -66,12 +64,12 @@ const ENDING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["stop", "demote"
 
 /** Runs scripts as resource agents. */
 export class ScriptAgents {
-  readonly #kinds: readonly ScriptKind[];
+  readonly #kinds: Readonly<Record<string, ScriptKind>>;
   readonly #around: Pick<InstanceSurroundings, "childEnvironment" | "log">;
   readonly #started: StartedResources;
 
   constructor(
-    kinds: readonly ScriptKind[],
+    kinds: Readonly<Record<string, ScriptKind>>,
     around: Pick<InstanceSurroundings, "childEnvironment" | "log">,
     started: StartedResources,
   ) {
@@ -89,7 +87,7 @@ export class ScriptAgents {
 
   #kindOf(name: string): ScriptKind | undefined {
     if (name.startsWith(OWN)) return undefined;
-    return this.#kinds.find((kind) => name.startsWith(`${kind.class}:`));
+    return Object.entries(this.#kinds).find(([agentClass]) => name.startsWith(`${agentClass}:`))?.[1];
   }
 
   plan(call: AgentCall): CallPlan<AgentOutcome> {
@@ -157,11 +155,9 @@ export class ScriptAgents {
       (text) => this.#around.log({ level: "warn", text, plugin: as.type, resource: resource.id }),
     );
     if ("code" in command) return { outcome: "exit", ...command };
-    const { path, words, environment, notes } = command;
+    const { path, words, environment = {}, notes } = command;
     if (STARTING.has(verb)) started.begin(as);
-    const runScript = () => runCommand(path, words, { env: environment, allowFailure: true }, around);
-    let result = await runScript();
-    while (verb === "monitor" && kind.isUnanswered?.(result)) result = await runScript();
+    const result = command.result ?? (await runCommand(path, words, { env: environment, allowFailure: true }, around));
     const hidden = [...secrets, ...secretValues(parameters, notes)];
     if (result.code < 0) {
       this.#log(call, result, result.code, hidden);

@@ -22,27 +22,24 @@ export const SYSTEM_PATHS: SystemPaths = {
 
 /** An init script that has been asked for the status says so: dead, with or without a pid file or a lock. */
 const DEAD = new Set([1, 2, 3]);
-/** The three classes. */
-export function systemServices(paths: SystemPaths = SYSTEM_PATHS): readonly ScriptKind[] {
+
+export function systemServices(paths: SystemPaths = SYSTEM_PATHS): Record<"lsb" | "systemd" | "service", ScriptKind> {
   const [lsb, systemd] = [initScripts(paths), systemdUnits(paths)];
   const present = () => (existsSync(paths.systemdMark) ? systemd : lsb);
   const service: ScriptKind = {
-    class: "service",
     command: (call, run, warn) => present().command(call, run, warn),
     answer: (result, call) => present().answer(result, call),
-    isUnanswered: (result) => present().isUnanswered?.(result) ?? false,
   };
-  return [lsb, systemd, service];
+  return { lsb, systemd, service };
 }
 
 function initScripts({ initScripts: folder }: SystemPaths): ScriptKind {
   return {
-    class: "lsb",
     async command(call): Promise<ScriptCommand> {
       const word = verbFor(call, { monitor: "status", start: "start", stop: "stop", reload: "reload" });
       const path = join(folder, call.resource.type);
       if (!existsSync(path)) throw new AgentError("not-installed", `${call.resource.id}: this node has no ${path}.`);
-      return { path, words: [word], environment: {} };
+      return { path, words: [word] };
     },
     answer(result, { verb }) {
       // What is stopped already, a script may call a failure.

@@ -31,7 +31,7 @@ const around = { childEnvironment: { SYSTOLE_NODE: "n1" }, log: (line: PluginLog
 function life(): ScriptAgents {
   const installed = new OcfAgents([agents], {});
   const started = new StartedResources(openStateStore(join(folder, "state")));
-  return new ScriptAgents([ocfScripts(installed, { HA_SBIN_DIR: "/tools" })], around, started);
+  return new ScriptAgents({ ocf: ocfScripts(installed, { HA_SBIN_DIR: "/tools" }) }, around, started);
 }
 
 function install(type: string, body: string, metadata = ""): void {
