@@ -298,8 +298,8 @@ async function assemble(
     self: self.id,
     version: SYSTOLE_VERSION,
     redact: (text) => secrets.redact(text),
-    examine: (cib) => examine(config, cib),
-    account: (cib, plans) => accountOf({ config, plugins, discretion, cib, plans, version: SYSTOLE_VERSION }),
+    checkHealth: (cib) => examine(config, cib),
+    nodeReport: (cib, plans) => accountOf({ config, plugins, discretion, cib, plans, version: SYSTOLE_VERSION }),
     settings,
   });
   const { startedEpochMs, incarnation } = life;

@@ -1,9 +1,9 @@
 // The method `agent-request`: an operator action or a veto of one instance, on any member. Actions and refused switchovers are recorded as events.
 
 import type { NodeHost } from "../node/node-host.ts";
-import { type AgentExchange, LEVEL_OF_AGENT_REQUESTS } from "../node/rpc/agent-requests.ts";
+import type { PeerRpc } from "../node/rpc/peer-rpc.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
-import type { AgentQuestion } from "../protocol/peer/agent-requests.ts";
+import { type AgentQuestion, LEVEL_OF_AGENT_REQUESTS } from "../protocol/peer/agent-requests.ts";
 import type { RequestOutcome } from "../services/messages.ts";
 import { personEvent } from "./operator-actions.ts";
 
@@ -13,7 +13,7 @@ export interface AgentRequestParts {
     readonly standing:
       | { readonly view: { readonly members: readonly { readonly id: number; readonly featureLevel: number }[] } }
       | undefined;
-    readonly exchanges: { readonly agents: Pick<AgentExchange, "ask"> };
+    readonly rpc: Pick<PeerRpc, "call">;
   };
   readonly config: { readonly nodes: readonly { readonly id: number; readonly name: string }[] };
 }
@@ -48,6 +48,7 @@ async function forward(
     const reason = `${node} runs an older release of Systole, which has neither actions nor vetoes. Upgrade it first.`;
     return { outcome: "refused", code: "node-too-old", reason };
   }
-  const outcome = await host.exchanges.agents.ask(member.id, question);
-  return outcome ?? { outcome: "refused", code: "timeout", reason: `${node} did not answer in time.` };
+  // Never retried: an action need not be idempotent.
+  const result = await host.rpc.call(member.id, "agent", { question }, question.timeoutMs);
+  return result?.outcome ?? { outcome: "refused", code: "timeout", reason: `${node} did not answer in time.` };
 }

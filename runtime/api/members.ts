@@ -95,9 +95,11 @@ function nodeNamed(parts: MembersParts, name: string): NodeEntry | undefined {
 
 /** Has all members take a step. What those that did not say, in sentences; undefined when all did. */
 async function askMembers(parts: MembersParts, step: SettingsStep): Promise<string | undefined> {
-  const failures = await parts.host.exchanges.settings.everywhere(step);
-  if (failures.length === 0) return undefined;
-  return failures.map(({ id, problem }) => `${nameOf(parts, id)}: ${problem.replace(/\.$/, "")}.`).join(" ");
+  const failures = (await parts.host.rpc.callAll("settings", { step })).flatMap(({ from, result }) => {
+    const { problem } = result ?? { problem: "does not answer. It is busy, or runs an earlier release" };
+    return problem === undefined ? [] : [`${nameOf(parts, from)}: ${problem.replace(/\.$/, "")}.`];
+  });
+  return failures.length === 0 ? undefined : failures.join(" ");
 }
 
 /** Refuses a list that a member could not write to its file. Where the cluster is full, the coordinator has the better reason. */

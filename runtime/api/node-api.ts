@@ -18,7 +18,10 @@ import { detectionAdvice } from "../node/network/silence-history.ts";
 import type { PulseLink } from "../node/network/worker-link.ts";
 import type { TransportReport } from "../node/network/worker-protocol.ts";
 import type { NodeHost } from "../node/node-host.ts";
-import { LEVEL_OF_PURPOSES } from "../node/rpc/plugin-trial.ts";
+import { collectEvents } from "../node/rpc/events.ts";
+import { collectHealthChecks } from "../node/rpc/health-check.ts";
+import { collectTrials } from "../node/rpc/plugin-trial.ts";
+import { collectPowers } from "../node/rpc/power-status.ts";
 import { epochMs, nowMs, runClock } from "../os/clock.ts";
 import { SystoleError } from "../os/errors.ts";
 import { precedence } from "../os/scheduling-priority.ts";
@@ -27,6 +30,7 @@ import { inTurns } from "../os/turns.ts";
 import { PluginError } from "../plugin-host/plugin-error.ts";
 import type { PluginHost } from "../plugin-host/types.ts";
 import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
+import { LEVEL_OF_PURPOSES } from "../protocol/peer/bundle.ts";
 import { recounted } from "../services/judgement.ts";
 import type { Caller } from "./access.ts";
 import { requestOfAgent } from "./agent-requests.ts";
@@ -136,25 +140,25 @@ function whatIsSeen(parts: NodeApiParts) {
     }),
     events: async (question, { role }) => {
       const clean = role === "change" ? undefined : await discretion.pastCleaner(host.cib);
-      const found = await host.pastEvents(question);
+      const found = await collectEvents(host.rpc, question);
       // An older node has searched its unredacted texts, so what it found must match once more.
       const { events } = clean === undefined ? found : withRedactedTexts(found, clean);
       return { events: events.filter(eventFilter(question)), silent: found.silent.map((id) => nameOf(config, id)) };
     },
     accounts: async () => {
-      const [all, clean] = await Promise.all([host.exchanges.accounts.ask(), discretion.pastCleaner(host.cib)]);
+      const [all, clean] = await Promise.all([host.rpc.callAll("account", {}), discretion.pastCleaner(host.cib)]);
       const nodes = [];
-      for (const { from, files } of all) {
+      for (const { from, result } of all) {
         await nextTurn();
         nodes.push({
           node: nameOf(config, from),
-          ...given({ files: files?.map((file) => redactedFile(file, clean)) }),
+          ...given({ files: result?.files.map((file) => redactedFile(file, clean)) }),
         });
       }
       return { nodes };
     },
     fencing: async (_, caller) =>
-      await redacted(fencingBoard(parts.config.nodes, await host.exchanges.powers.ask()), caller),
+      await redacted(fencingBoard(parts.config.nodes, await collectPowers(host.rpc)), caller),
     checkup: async (_, caller) => await redacted({ nodes: await checkups(parts) }, caller),
   } satisfies Partial<ApiHandlers>;
 }
@@ -202,7 +206,7 @@ async function checkups(parts: NodeApiParts): Promise<ApiResult<"checkup">["node
     text,
     command: `vi ${config.file}`,
   }));
-  const all = await host.exchanges.checkups.ask();
+  const all = await collectHealthChecks(host.rpc);
   return all.map(({ from, answer }) => ({
     node: nameOf(config, from),
     ...given({
@@ -218,7 +222,7 @@ async function proveEverywhere(
 ): Promise<ApiResult<"plugin-prove">> {
   const members = wish.purpose === undefined ? [] : (host.standing?.view.members ?? []);
   const older = members.filter(({ featureLevel }) => featureLevel < LEVEL_OF_PURPOSES).map(({ id }) => id);
-  const others = host.proveOnOthers(wish, older);
+  const others = collectTrials(host.rpc, wish, older);
   const own = await plugins.trust.prove(wish);
   const answered = await others;
   const nodes = config.nodes

@@ -8,6 +8,7 @@ import type { ChangeOutcome, ChangeRequest, LogSnapshot, Standing } from "../ker
 import { given } from "../kernel/objects.ts";
 import { epochMs, runClock, SuspendDetector } from "../os/clock.ts";
 import { EXIT, errorText, SystoleError, systemCode } from "../os/errors.ts";
+import { logFailedRequest } from "../os/log.ts";
 import { rebootNow } from "../os/panic.ts";
 import { realTimers } from "../os/timers.ts";
 import { Waiters } from "../os/waiters.ts";
@@ -16,8 +17,6 @@ import { outcomeOf } from "../plugin-host/outcome.ts";
 import type { PluginHost } from "../plugin-host/types.ts";
 import type { Rejection } from "../protocol/codec.ts";
 import { createMessageCodec, isHostMessage } from "../protocol/codec-message.ts";
-import type { ProofWish } from "../protocol/peer/bundle.ts";
-import type { EventQuestion } from "../protocol/peer/events.ts";
 import type { ArbiterStatus } from "../services/arbiter/arbiter-watch.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { FenceRecord } from "../services/fencer/fencer.ts";
@@ -35,6 +34,7 @@ import { AgentLink } from "./agent-link.ts";
 import type { NodeSettings } from "./config/node-settings.ts";
 import { EventLog } from "./events/event-log.ts";
 import { NodeEvents, type NodeEventsParts } from "./events/node-events.ts";
+import { powerReader } from "./fencing/power-check.ts";
 import { type PowerWatch, powerWatchOf } from "./fencing/power-monitor.ts";
 import { sendReset } from "./fencing/sbd-disk.ts";
 import { UnfencingDevices } from "./fencing/unfencing-devices.ts";
@@ -45,14 +45,14 @@ import type { PulseLink, PulseMessage } from "./network/worker-link.ts";
 import { PlanCauses } from "./planner/causes.ts";
 import type { Planner } from "./planner/planner.ts";
 import { Readiness } from "./planner/readiness.ts";
-import type { EventAnswer } from "./rpc/events.ts";
-import type { NodeProof } from "./rpc/plugin-trial.ts";
-import { type ExchangeOptions, HostExchanges } from "./rpc/services.ts";
+import { bundleFetcher } from "./rpc/bundles.ts";
+import { PeerRpc } from "./rpc/peer-rpc.ts";
+import { type RpcServiceDeps, serveAll } from "./rpc/services.ts";
 import { Statistics } from "./statistics.ts";
 import type { Store } from "./store/store.ts";
 
 /** What a node is made of. */
-export interface NodeParts extends NodeEventsParts, Pick<ExchangeOptions, "account" | "examine"> {
+export interface NodeParts extends NodeEventsParts, Pick<RpcServiceDeps, "nodeReport" | "checkHealth"> {
   readonly machine: NodeMachine;
   readonly pulse: PulseLink;
   readonly store: Store;
@@ -82,8 +82,8 @@ export class NodeHost {
   readonly #driver: NodeDriver;
   readonly #codec = createMessageCodec();
   readonly #outbox: Outbox;
-  /** What this node asks the others. */
-  readonly exchanges: HostExchanges;
+  readonly rpc: PeerRpc;
+  readonly fetchBundle: ReturnType<typeof bundleFetcher>;
   readonly #powerWatch: PowerWatch;
   readonly #unfencing: UnfencingDevices;
   readonly #causes: PlanCauses;
@@ -111,16 +111,22 @@ export class NodeHost {
     this.#told = new NodeEvents(parts, this.events);
     const submit: OutboxOptions["submit"] = (messages) => pulse.submit(messages);
     this.#outbox = new Outbox({ codec: this.#codec, submit, timers: realTimers, machine });
-    this.exchanges = new HostExchanges({
-      ...parts,
+    this.rpc = new PeerRpc({
+      self,
       send: (to, message) => this.#outbox.send(to, message),
-      peers: () => this.#peers(),
-      isTooOld: (peer) => this.standing?.view.members.find(({ id }) => id === peer)?.featureLevel === 1,
-      cib: () => this.cib,
-      plans: () => this.#causes.latest,
-      askAgent: (request) => this.agents.ask(request),
+      members: () => this.standing?.view.members ?? [],
+      onError: (request, error) => logFailedRequest(parts.log, request, error),
     });
-    this.#powerWatch = powerWatchOf(self, machine, this.#told, this.exchanges.readPowers);
+    this.fetchBundle = bundleFetcher(this.rpc);
+    const readPowers = powerReader(parts, () => this.cib);
+    serveAll(this.rpc, {
+      ...parts,
+      readPowers,
+      cib: () => this.cib,
+      recentPlans: () => this.#causes.latest,
+      requestAgent: (request) => this.agents.ask(request),
+    });
+    this.#powerWatch = powerWatchOf(self, machine, this.#told, readPowers);
     this.#unfencing = new UnfencingDevices({
       plugins: parts.plugins,
       cib: () => this.cib,
@@ -245,26 +251,6 @@ export class NodeHost {
     this.#stopping = true;
     this.events.changed();
     this.#driver.input({ type: "shutdown" });
-  }
-
-  /** The bytes of a plugin from another node of the view, unchecked; undefined when none gives them. */
-  fetchBundle(sha512: string): Promise<Uint8Array | undefined> {
-    return this.exchanges.bundles.fetch(sha512);
-  }
-
-  /** What the other members of the view say of new bytes of a plugin. Never rejects, and takes no longer than a bounded time. */
-  proveOnOthers(wish: Omit<ProofWish, "request">, except: readonly NodeId[]): Promise<readonly NodeProof[]> {
-    return this.exchanges.proofs.askOthers(wish, except);
-  }
-
-  /** What happened, as all members have written it down. Never rejects, and takes no longer than a bounded time. */
-  pastEvents(question: EventQuestion): Promise<EventAnswer> {
-    return this.exchanges.past.ask(question);
-  }
-
-  #peers(): NodeId[] {
-    const members = this.standing?.view.members.map(({ id }) => id) ?? [];
-    return members.filter((id) => id !== this.#parts.self);
   }
 
   /** A plugin has something to say, or a person has done something. */
@@ -427,7 +413,7 @@ export class NodeHost {
     for (const decoded of this.#codec.decodeAll(bytes)) {
       if (!("value" in decoded)) this.#countUnreadable(from, decoded.rejection);
       else if (isHostMessage(decoded.value))
-        this.exchanges.hear(from, decoded.value).catch((error: unknown) => this.bug(error));
+        this.rpc.receive(from, decoded.value).catch((error: unknown) => this.bug(error));
       else this.#driver.input({ type: "message", from, incarnation, message: decoded.value });
     }
   }

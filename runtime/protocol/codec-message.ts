@@ -9,16 +9,10 @@ import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Message } from "../services/messages.ts";
 import { decodeCbor, encodeCbor } from "./cbor.ts";
 import { type Codec, createCodec, type Decoded, type Rejection } from "./codec.ts";
-import { type AgentMessage, agentMessageSchemas } from "./peer/agent-requests.ts";
-import { type BundleMessage, bundleMessageSchemas } from "./peer/bundle.ts";
 import { MAX_ELEMENT_DEPTH } from "./peer/element.ts";
-import { type EventMessage, eventMessageSchemas } from "./peer/events.ts";
-import { type CheckupMessage, checkupMessageSchemas } from "./peer/health-check.ts";
 import { kernelMessageSchemas } from "./peer/kernel.ts";
-import { type AccountMessage, accountMessageSchemas } from "./peer/node-report.ts";
-import { type PowerMessage, powerMessageSchemas } from "./peer/power-status.ts";
+import { type RpcMessage, rpcMessageSchemas } from "./peer/rpc.ts";
 import { serviceMessageSchemas } from "./peer/services.ts";
-import { type SettingsMessage, settingsMessageSchemas } from "./peer/settings.ts";
 
 /** A whole CIB with its log must fit. Each element nests twice (the element, its children), each message a few levels more. */
 const BOUNDS = { maxBytes: 64 * 1024 * 1024, maxDepth: 2 * MAX_ELEMENT_DEPTH + 16, maxItems: 16_000_000 } as const;
@@ -36,33 +30,13 @@ const LEVEL_OF_JSON = 4;
 const JSON_BEGINS = "{".charCodeAt(0);
 
 /** Everything that goes from main thread to main thread. */
-export type WireMessage = Message | HostMessage;
+export type WireMessage = Message | Pick<RpcMessage, "type">;
 
-/** What the hosts of two nodes say to one another, and not their machines. */
-export type HostMessage =
-  | AccountMessage
-  | AgentMessage
-  | BundleMessage
-  | CheckupMessage
-  | EventMessage
-  | PowerMessage
-  | SettingsMessage;
-
-const hostMessageSchemas = [
-  ...accountMessageSchemas,
-  ...agentMessageSchemas,
-  ...bundleMessageSchemas,
-  ...checkupMessageSchemas,
-  ...eventMessageSchemas,
-  ...powerMessageSchemas,
-  ...settingsMessageSchemas,
-];
-
-const HOST_TYPES: ReadonlySet<string> = new Set(hostMessageSchemas.map((schema) => schema.properties.type.const));
+const RPC_TYPES: ReadonlySet<string> = new Set(rpcMessageSchemas.map((schema) => schema.properties.type.const));
 
 /** Whether it is for the host, and not for the machine. */
-export function isHostMessage(message: WireMessage): message is HostMessage {
-  return HOST_TYPES.has(message.type);
+export function isHostMessage(message: WireMessage): message is Pick<RpcMessage, "type"> {
+  return RPC_TYPES.has(message.type);
 }
 
 /** The codec of messages. */
@@ -76,7 +50,7 @@ export interface MessageCodec extends Pick<Codec<WireMessage>, "decode"> {
 /** Bytes <-> messages. Encoding the message of the call before costs nothing: most messages go to several members. */
 export function createMessageCodec(): MessageCodec {
   const codec = createCodec<WireMessage>(
-    [...kernelMessageSchemas, ...serviceMessageSchemas, ...hostMessageSchemas],
+    [...kernelMessageSchemas, ...serviceMessageSchemas, ...rpcMessageSchemas],
     BOUNDS,
   );
   let last: { readonly message: WireMessage; readonly isJson: boolean; readonly bytes: Uint8Array } | undefined;

@@ -140,7 +140,10 @@ export class NodeSettings {
     const present = readConfigText(config.file);
     // Somebody may have edited it since the start. This says what is wrong with it.
     parseConfig(present, config.file);
-    const text = withNodes(present, step.nodes);
+    const text = withNodes(
+      present,
+      step.nodes.map((node) => ({ ...node, links: [...node.links] })),
+    );
     const next = parseConfig(text, config.file);
     if (next.self.id !== config.self.id || `${endpointsOf(next.self)}` !== `${endpointsOf(config.self)}`)
       return `its own id or address would change. Change them in ${config.file}, and start it again`;

@@ -11,7 +11,7 @@ import type { MachineIdentity } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { BMC_BUSY } from "../../plugin-host/calls/bmcs.ts";
 import type { PluginHost } from "../../plugin-host/types.ts";
-import type { PowerReading } from "../../protocol/peer/power-status.ts";
+import { POWER_CHECK_TIMEOUT_MS, type PowerReading } from "../../protocol/peer/power-status.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { canFence, deviceOn, type FenceDevice, targetName } from "../../services/fencer/devices.ts";
 import { waysFor } from "../../services/fencer/fence.ts";
@@ -19,7 +19,7 @@ import { waysFor } from "../../services/fencer/fence.ts";
 /** A quarter of the whole, so that one dead BMC leaves time for the others. Fences have their own timeouts. */
 const READING_TIMEOUT_MS = 10_000;
 /** Of a whole look. What is not read by then is said to be so. */
-export const LOOK_TIMEOUT_MS = 40_000;
+export const LOOK_TIMEOUT_MS = POWER_CHECK_TIMEOUT_MS;
 const LONGEST_PROBLEM = 1_000;
 export const NO_TIME = "It was not read: there was no time left, or the device is busy with a fence. Ask again.";
 

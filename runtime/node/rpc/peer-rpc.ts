@@ -1,44 +1,118 @@
-// Questions to other nodes of the view over the channel between them: each has a number, and is waited for no longer than a bounded time.
+// Request and response between the members of a view. Every call has a timeout and is sent only once. The methods are in protocol/peer/rpc.ts.
 
 import { randomInt } from "node:crypto";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import {
+  fromWire,
+  RPC_METHODS,
+  type RpcMessage,
+  type RpcMethod,
+  type RpcParams,
+  type RpcResult,
+  toWire,
+} from "../../protocol/peer/rpc.ts";
 
-/** Below this a life of the node begins to number its questions. */
-const FIRST_REQUESTS = 2 ** 47;
+const MAX_FIRST_REQUEST_ID = 2 ** 47;
 
-/** What was asked and is not answered yet. */
-export class PeerQuestions<Answer> {
-  readonly #asked = new Map<string, (answer: Answer | undefined) => void>();
-  /** Begins anywhere: what answers a question of this node's earlier life is no answer to one of this life. */
-  #last = randomInt(FIRST_REQUESTS);
-  readonly #isTooOld: (peer: NodeId) => boolean;
+export interface PeerRpcOptions {
+  readonly self: NodeId;
+  readonly send: (to: NodeId, message: RpcMessage) => void;
+  /** The members of the current view. */
+  readonly members: () => readonly { readonly id: NodeId; readonly featureLevel: number }[];
+  /** Called when the handler of a diagnostic method fails. */
+  readonly onError: (request: string, error: unknown) => void;
+}
 
-  /** `isTooOld`: the release of that peer does not know the question, so nobody waits for it. */
-  constructor(isTooOld: (peer: NodeId) => boolean = () => false) {
-    this.#isTooOld = isTooOld;
+/** Handles a request, from this node too. `undefined` sends no response. */
+type Handler<Method extends RpcMethod> = (
+  params: RpcParams<Method>,
+  from: NodeId,
+) => Promise<RpcResult<Method> | undefined>;
+
+export class PeerRpc {
+  readonly self: NodeId;
+  readonly #options: PeerRpcOptions;
+  readonly #handlers: { [Method in RpcMethod]?: Handler<Method> } = {};
+  readonly #pending = new Map<string, { readonly result: object; readonly settle: (result?: object) => void }>();
+  /** Starts at random, so that a response to an earlier incarnation matches no request. */
+  #lastId = randomInt(MAX_FIRST_REQUEST_ID);
+
+  constructor(options: PeerRpcOptions) {
+    this.self = options.self;
+    this.#options = options;
   }
 
-  /** Never rejects; undefined when no answer came in time. */
-  ask(peer: NodeId, patienceMs: number, send: (request: number) => void): Promise<Answer | undefined> {
-    if (this.#isTooOld(peer)) return Promise.resolve(undefined);
-    this.#last += 1;
-    const request = this.#last;
-    const key = `${peer} ${request}`;
-    return new Promise((resolve) => {
-      const settle = (answer: Answer | undefined): void => {
+  /** The other members, sorted by id. */
+  get peers(): NodeId[] {
+    return this.members.filter((id) => id !== this.self);
+  }
+
+  /** This node and its peers, sorted by id. */
+  get members(): NodeId[] {
+    return [...new Set([this.self, ...this.#options.members().map(({ id }) => id)])].sort((a, b) => a - b);
+  }
+
+  serve<Method extends RpcMethod>(method: Method, handler: Handler<Method>): void {
+    const handlers: { [Name in Method]?: Handler<Name> } = this.#handlers;
+    handlers[method] = handler;
+  }
+
+  /** Resolves with `undefined` on timeout, or at once if the peer is too old. `extraMs` extends the method's timeout. */
+  async call<Method extends RpcMethod>(
+    node: NodeId,
+    method: Method,
+    params: RpcParams<Method>,
+    extraMs = 0,
+  ): Promise<RpcResult<Method> | undefined> {
+    if (node === this.self) return await this.#handlers[method]?.(params, node);
+    const { timeoutMs, isDiagnostic } = RPC_METHODS[method];
+    if (isDiagnostic && this.#options.members().find(({ id }) => id === node)?.featureLevel === 1) return undefined;
+    const id = method === "bundle" && "sha512" in params ? params.sha512 : ++this.#lastId;
+    const key = `${node} ${method} ${id}`;
+    const result = await new Promise<object | undefined>((resolve) => {
+      const timer = setTimeout(() => settle(), timeoutMs + extraMs).unref();
+      const settle = (response?: object): void => {
         clearTimeout(timer);
-        this.#asked.delete(key);
-        resolve(answer);
+        this.#pending.delete(key);
+        resolve(response);
       };
-      const timer = setTimeout(() => settle(undefined), patienceMs);
-      timer.unref();
-      this.#asked.set(key, settle);
-      send(request);
+      this.#pending.set(key, { result: {}, settle });
+      for (const message of toWire({ method, kind: "request", id, body: params })) this.#options.send(node, message);
     });
+    return isValidated<RpcResult<Method>>(result) ? result : undefined;
   }
 
-  /** What nobody asked that node for is dropped. */
-  answered(from: NodeId, request: number, answer: Answer): void {
-    this.#asked.get(`${from} ${request}`)?.(answer);
+  /** Calls all members at once, this node included. Sorted by id. */
+  callAll<Method extends RpcMethod>(
+    method: Method,
+    params: RpcParams<Method>,
+  ): Promise<{ readonly from: NodeId; readonly result: RpcResult<Method> | undefined }[]> {
+    return Promise.all(this.members.map(async (from) => ({ from, result: await this.call(from, method, params) })));
   }
+
+  /** Takes a message that the codec has validated, and drops an unsolicited response. A rejection is a bug in a handler. */
+  async receive(from: NodeId, message: RpcMessage): Promise<void> {
+    const { method, kind, id, body } = fromWire(message);
+    if (kind === "request") return await this.#respond(from, method, id, body);
+    const pending = this.#pending.get(`${from} ${method} ${id}`);
+    if (pending === undefined) return;
+    Object.assign(pending.result, body);
+    if (kind === "response") pending.settle(pending.result);
+  }
+
+  async #respond<Method extends RpcMethod>(to: NodeId, method: Method, id: unknown, params: object): Promise<void> {
+    try {
+      const body = isValidated<RpcParams<Method>>(params) ? await this.#handlers[method]?.(params, to) : undefined;
+      if (body === undefined) return;
+      for (const message of toWire({ method, kind: "response", id, body })) this.#options.send(to, message);
+    } catch (error) {
+      if (!RPC_METHODS[method].isDiagnostic) throw error;
+      this.#options.onError(`${method}-wanted`, error);
+    }
+  }
+}
+
+/** The codec has checked each body against the schema of its method, from which `Body` is derived. */
+function isValidated<Body>(body: unknown): body is Body {
+  return body !== undefined;
 }

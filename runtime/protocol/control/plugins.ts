@@ -57,7 +57,6 @@ export const bundleBytes = Type.String({
   maxLength: Math.ceil(MAX_BUNDLE_BYTES / 3) * 4,
   pattern: "^[A-Za-z0-9+/]*={0,2}$",
 });
-export const sha512 = Type.String({ pattern: "^sha512-[A-Za-z0-9+/]{86}==$" });
 export const signature = Type.String({ pattern: "^[A-Za-z0-9+/]{86}==$" });
 
 export const offerSchema = Type.Object(

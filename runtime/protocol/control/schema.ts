@@ -18,6 +18,7 @@ import {
 import { MAX_SHADOW_MS } from "../../plugin-host/package/limits.ts";
 import type { CallInFlight } from "../../plugin-host/types.ts";
 import { agentQuestionSchema } from "../peer/agent-requests.ts";
+import { sha512 } from "../peer/bundle.ts";
 import { eventQuestionSchema } from "../peer/events.ts";
 import { checkupSchema } from "../peer/health-check.ts";
 import {
@@ -37,7 +38,7 @@ import {
 } from "../peer/kernel.ts";
 import { accountFiles } from "../peer/node-report.ts";
 import { eventSchema, fenceRecordSchema, requestOutcomeSchema, serviceRequestSchema } from "../peer/services.ts";
-import type { Proven, Same } from "../peer/type-equality.ts";
+import type { Immutable, Proven, Same } from "../peer/type-equality.ts";
 import { sentSchema } from "./alert-test.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
 import { MEMBER_METHODS } from "./members.ts";
@@ -47,7 +48,6 @@ import {
   offerSchema,
   plugins,
   proofSchema,
-  sha512,
   signature,
   verificationSchema,
 } from "./plugins.ts";
@@ -419,12 +419,6 @@ export const API = {
 
 export type ApiMethod = keyof typeof API;
 
-/** The same data, promised not to be changed. */
-type Immutable<T> = T extends readonly (infer Item)[]
-  ? readonly Immutable<Item>[]
-  : T extends object
-    ? { readonly [Key in keyof T]: Immutable<T[Key]> }
-    : T;
 export type ApiParams<Method extends ApiMethod> = Immutable<Static<(typeof API)[Method]["params"]>>;
 export type ApiResult<Method extends ApiMethod> = Method extends "overview"
   ? ClusterStatus

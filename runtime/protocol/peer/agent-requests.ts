@@ -1,15 +1,15 @@
-// Operator actions and vetoes on their way to the node where the instance runs. Kernel and services do not see these messages.
+// Schema of an operator action or a veto for one resource instance.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { id } from "./kernel.ts";
-import { requestOutcomeSchema } from "./services.ts";
 
-/** No monitor of the instance runs during an action, so it must not take for ever. */
+/** First feature level with actions and vetoes. */
+export const LEVEL_OF_AGENT_REQUESTS = 5;
+/** The instance is not monitored during an action, so the action must be bounded. */
 export const MAX_AGENT_REQUEST_MS = 60 * 60_000;
 
 const closed = { additionalProperties: false } as const;
-const request = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });
 
 export const agentQuestionSchema = Type.Object(
   {
@@ -28,9 +28,3 @@ export const agentQuestionSchema = Type.Object(
   closed,
 );
 export type AgentQuestion = Static<typeof agentQuestionSchema>;
-
-export const agentMessageSchemas = [
-  Type.Object({ type: Type.Literal("agent-wanted"), request, question: agentQuestionSchema }, closed),
-  Type.Object({ type: Type.Literal("agent-given"), request, outcome: requestOutcomeSchema }, closed),
-] as const;
-export type AgentMessage = Static<(typeof agentMessageSchemas)[number]>;

@@ -1,77 +1,39 @@
-// What nodes ask one another for `systole doctor`: what each finds wrong with its own machine. Kernel and services do not hear of it.
+// Schemas of the health check behind `systole doctor`.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import type { Proven, Same } from "./type-equality.ts";
-
-/** Something that is wrong with a machine, or soon will be. */
-export interface Finding {
-  readonly topic: "clock" | "links" | "limits" | "names" | "space" | "version" | "watchdog" | "cluster";
-  /** Sentences: what is the case, and what follows. */
-  readonly text: string;
-  /** What mends it, or shows where it is; for the machine that the finding is about. */
-  readonly command: string;
-}
-
-export type CheckupMessage =
-  | { readonly type: "checkup-wanted"; readonly request: number }
-  | {
-      readonly type: "checkup-given";
-      readonly request: number;
-      /** By the clock of who answers: when the question came, and when the answer went. */
-      readonly heardEpochMs: number;
-      readonly saidEpochMs: number;
-      readonly version: string;
-      readonly findings: readonly Finding[];
-    };
+import type { Immutable } from "./type-equality.ts";
 
 const closed = { additionalProperties: false } as const;
-const request = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });
-const epochMs = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 
-const findingSchema = Type.Object(
+/** A present or imminent problem of a machine. */
+export const findingSchema = Type.Object(
   {
-    topic: Type.Union([
-      Type.Literal("clock"),
-      Type.Literal("links"),
-      Type.Literal("limits"),
-      Type.Literal("names"),
-      Type.Literal("space"),
-      Type.Literal("version"),
-      Type.Literal("watchdog"),
-      Type.Literal("cluster"),
-    ]),
+    topic: Type.Enum(["clock", "links", "limits", "names", "space", "version", "watchdog", "cluster"]),
+    /** The problem and its consequence. */
     text: Type.String({ maxLength: 4_096 }),
+    /** Fixes or locates the problem, when run on that machine. */
     command: Type.String({ maxLength: 4_096 }),
   },
   closed,
 );
+export type Finding = Immutable<Static<typeof findingSchema>>;
 
-/** What one node says of its machine, for clients; meaning as in runtime/node/rpc/health-check.ts. */
+/** The result of one node, for clients. `answer` is absent if the node is busy or too old. */
 export const checkupSchema = Type.Object(
   {
     node: Type.String(),
     answer: Type.Optional(
-      Type.Object({ version: Type.String(), findings: Type.Array(findingSchema), clockAheadMs: Type.Number() }, closed),
+      Type.Object(
+        {
+          version: Type.String(),
+          findings: Type.Array(findingSchema),
+          /** Smallest clock offset that network delay cannot explain. Negative if that node's clock is behind. */
+          clockAheadMs: Type.Number(),
+        },
+        closed,
+      ),
     ),
   },
   closed,
 );
-
-export const checkupMessageSchemas = [
-  Type.Object({ type: Type.Literal("checkup-wanted"), request }, closed),
-  Type.Object(
-    {
-      type: Type.Literal("checkup-given"),
-      request,
-      heardEpochMs: epochMs,
-      saidEpochMs: epochMs,
-      version: Type.String({ maxLength: 64 }),
-      findings: Type.Array(findingSchema, { maxItems: 1_024 }),
-    },
-    closed,
-  ),
-] as const;
-
-/** The compiler's word that the schemas above say what the types say. */
-export type CheckupProofs = [Proven<Same<Static<(typeof checkupMessageSchemas)[number]>, CheckupMessage>>];

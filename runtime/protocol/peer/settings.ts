@@ -4,9 +4,9 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { nodeListSchema } from "../../model/node-list.ts";
+import type { Immutable } from "./type-equality.ts";
 
 const closed = { additionalProperties: false } as const;
-const request = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });
 
 /** So many lists of before are remembered. */
 const MAX_LISTS = 64;
@@ -56,14 +56,4 @@ export const settingsStepSchema = Type.Union([
   ),
 ]);
 
-export type SettingsStep = Static<typeof settingsStepSchema>;
-
-export const settingsMessageSchemas = [
-  Type.Object({ type: Type.Literal("settings-wanted"), request, step: settingsStepSchema }, closed),
-  Type.Object(
-    { type: Type.Literal("settings-given"), request, problem: Type.Optional(Type.String({ maxLength: 4_096 })) },
-    closed,
-  ),
-] as const;
-
-export type SettingsMessage = Static<(typeof settingsMessageSchemas)[number]>;
+export type SettingsStep = Immutable<Static<typeof settingsStepSchema>>;

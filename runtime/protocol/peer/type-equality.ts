@@ -20,3 +20,12 @@ export type Same<A, B> = [Shape<A>] extends [Shape<B>] ? ([Shape<B>] extends [Sh
 
 /** Does not compile unless its argument is `true`. */
 export type Proven<T extends true> = T;
+
+/** Deeply read-only version of a type that is derived from a schema. */
+export type Immutable<T> = T extends Uint8Array
+  ? T
+  : T extends readonly (infer Item)[]
+    ? readonly Immutable<Item>[]
+    : T extends object
+      ? { readonly [Key in keyof T]: Immutable<T[Key]> }
+      : T;

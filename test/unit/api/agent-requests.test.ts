@@ -8,9 +8,9 @@ import { type AgentRequestParts, requestOfAgent } from "../../../runtime/api/age
 test("only a member of this release is asked, and a silent one has not agreed", async () => {
   const asked: number[] = [];
   const members = [5, 4].map((featureLevel, at) => ({ id: at + 1, featureLevel }));
-  const ask = async (node: number) => void asked.push(node);
+  const call = async (node: number) => void asked.push(node);
   const parts: AgentRequestParts = {
-    host: { standing: { view: { members } }, tell: () => {}, exchanges: { agents: { ask } } },
+    host: { standing: { view: { members } }, tell: () => {}, rpc: { call } },
     config: { nodes: [1, 2, 3].map((id) => ({ id, name: `n${id}` })) },
   };
   const codes = [];

@@ -9,10 +9,10 @@ import { setImmediate as turn } from "node:timers/promises";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { EventHistory } from "../../../../runtime/node/events/event-history.ts";
 import { PlanCauses } from "../../../../runtime/node/planner/causes.ts";
-import { EventExchange } from "../../../../runtime/node/rpc/events.ts";
-import { createMessageCodec } from "../../../../runtime/protocol/codec-message.ts";
+import { collectEvents, serveEvents } from "../../../../runtime/node/rpc/events.ts";
 import type { EventQuestion } from "../../../../runtime/protocol/peer/events.ts";
 import type { ClusterEvent } from "../../../../runtime/services/messages.ts";
+import { rpcNetwork } from "../rpc/network.ts";
 
 const ALL: EventQuestion = { sinceEpochMs: 0, untilEpochMs: 10 ** 9, limit: 100 };
 
@@ -88,27 +88,14 @@ test("a folder without a history has no events", async (t) => {
 test("all members are asked, what several say is told once, and who is silent is named", async (t) => {
   mock.timers.enable({ apis: ["setTimeout"] });
   t.after(() => mock.timers.reset());
-  const codec = createMessageCodec();
   const seen = [
     [event(5, "members are n1, n2"), event(9, "web stops")],
     [event(1, "n2 says hello"), event(6, "members are n1, n2")],
     [event(2, "never heard")],
   ];
-  const exchanges: EventExchange[] = seen.map(
-    (own, at) =>
-      new EventExchange({
-        peers: () => [1, 2, 3].filter((id) => id !== at + 1),
-        find: () => Promise.resolve(own),
-        send: (to, message) => {
-          const [decoded] = codec.decodeAll(codec.encode(message));
-          assert.ok(decoded !== undefined && "value" in decoded, JSON.stringify(decoded));
-          const heard = decoded.value;
-          assert.ok(heard.type === "events-wanted" || heard.type === "events-given");
-          if (to !== 3) queueMicrotask(() => void exchanges[to - 1]?.hear(at + 1, heard));
-        },
-      }),
-  );
-  const asked = exchanges[0]?.ask(ALL);
+  const { node } = rpcNetwork(3, { dead: [3] });
+  for (const [at, own] of seen.entries()) serveEvents(node(at + 1), async () => own);
+  const asked = collectEvents(node(1), ALL);
   for (let turns = 0; turns < 20; turns += 1) await Promise.resolve();
   mock.timers.tick(5_000);
   const answer = await asked;

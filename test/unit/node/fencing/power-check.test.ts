@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import { PowerLook } from "../../../../runtime/node/fencing/power-check.ts";
-import { PowerExchange, type PowerExchangeOptions } from "../../../../runtime/node/rpc/power-status.ts";
-import type { PowerMessage, PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
+import { collectPowers, servePowers } from "../../../../runtime/node/rpc/power-status.ts";
+import type { PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
 import type { DeviceCall } from "../../../../runtime/services/calls.ts";
+import { rpcNetwork } from "../rpc/network.ts";
 
 const device = (id: string, map: string): string =>
   `<primitive id="${id}" class="stonith" type="systole:dummy"><instance_attributes id="${id}-i"><nvpair id="${id}-m" name="pcmk_host_map" value="${map}"/></instance_attributes></primitive>`;
@@ -56,7 +57,7 @@ test("each other node is read through what may be used for it, one call at a tim
 
 test("who is asked asks the others, and tells who did not answer by an absent reading", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const sent: [number, PowerMessage][] = [];
+  const { node, sent } = rpcNetwork(3, { dead: [1, 3] });
   const reading = (node: string): PowerReading => ({
     node,
     device: "all",
@@ -65,31 +66,22 @@ test("who is asked asks the others, and tells who did not answer by an absent re
     tookMs: 1,
   });
   let readings: readonly PowerReading[] = [reading("n1")];
-  const options: PowerExchangeOptions = {
-    self: 2,
-    send: (to, message) => void sent.push([to, message]),
-    machine: { hostName: "two" },
-    peers: () => [3, 1],
-    read: async () => readings,
-  };
-  const exchange = new PowerExchange(options);
-  const views = exchange.ask();
-  const [, asked] = sent.find(([to]) => to === 1) ?? [];
-  assert.ok(asked?.type === "powers-wanted");
-  const { request } = asked;
+  const rpc = node(2);
+  servePowers(rpc, { hostName: "two" }, async () => readings);
+  const lastRequest = () => sent.findLast(({ to }) => to === 1)?.message["request"];
+  const views = collectPowers(rpc);
+  const request = lastRequest();
   const known = [{ node: "n3", device: "all", machine: { uuid: "three" } }];
-  await exchange.hear(1, { type: "machines-given", request, self: { hostName: "one" }, known });
-  await exchange.hear(1, { type: "powers-given", request, readings: [reading("n3")] });
+  await rpc.receive(1, { type: "machines-given", request, self: { hostName: "one" }, known });
+  await rpc.receive(1, { type: "powers-given", request, readings: [reading("n3")] });
   t.mock.timers.tick(60_000);
   assert.deepEqual(await views, [
     { from: 1, readings: [{ ...reading("n3"), machine: { uuid: "three" } }], self: { hostName: "one" } },
     { from: 2, readings: [reading("n1")], self: { hostName: "two" } },
     { from: 3, readings: undefined, self: {} },
   ]);
-  const later = exchange.ask();
-  const last = sent.findLast(([to]) => to === 1)?.[1];
-  assert.ok(last?.type === "powers-wanted");
-  await exchange.hear(1, { type: "powers-given", request: last.request, readings: [] });
+  const later = collectPowers(rpc);
+  await rpc.receive(1, { type: "powers-given", request: lastRequest(), readings: [] });
   t.mock.timers.tick(60_000);
   assert.deepEqual(
     (await later)[0],
@@ -97,17 +89,20 @@ test("who is asked asks the others, and tells who did not answer by an absent re
     "a node of an earlier build tells no machines",
   );
   readings = [{ ...reading("n1"), machine: { uuid: "one" } }];
-  await exchange.hear(3, { type: "powers-wanted", request: 9 });
-  assert.deepEqual(sent.slice(-2), [
+  await rpc.receive(3, { type: "powers-wanted", request: 9 });
+  assert.deepEqual(
+    sent.slice(-2).map(({ to, message }) => [to, message]),
     [
-      3,
-      {
-        type: "machines-given",
-        request: 9,
-        self: { hostName: "two" },
-        known: [{ node: "n1", device: "all", machine: { uuid: "one" } }],
-      },
+      [
+        3,
+        {
+          type: "machines-given",
+          request: 9,
+          self: { hostName: "two" },
+          known: [{ node: "n1", device: "all", machine: { uuid: "one" } }],
+        },
+      ],
+      [3, { type: "powers-given", request: 9, readings: [reading("n1")] }],
     ],
-    [3, { type: "powers-given", request: 9, readings: [reading("n1")] }],
-  ]);
+  );
 });

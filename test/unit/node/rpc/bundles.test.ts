@@ -1,63 +1,51 @@
-// Bytes of plugins between nodes: who is asked, what is believed.
+// Transfer of plugin bundles between nodes.
 
 import assert from "node:assert/strict";
-import { mock, test } from "node:test";
-import { BundleExchange } from "../../../../runtime/node/rpc/bundles.ts";
-import { createMessageCodec } from "../../../../runtime/protocol/codec-message.ts";
-import type { BundleMessage } from "../../../../runtime/protocol/peer/bundle.ts";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { bundleFetcher, serveBundles } from "../../../../runtime/node/rpc/bundles.ts";
+import { rpcNetwork } from "./network.ts";
 
-const SHA = `sha512-${"a".repeat(86)}==`;
-const BYTES = Uint8Array.of(1, 2, 3);
+const sha512 = `sha512-${"a".repeat(86)}==`;
+const bytes = Uint8Array.of(1, 2, 3);
 
-/** Nodes that hear one another at once; `has`: who has the bytes. */
+/** `has`: the nodes that have the bundle; negative, those that cannot read it. */
 function nodes(count: number, has: readonly number[], dead: readonly number[] = []) {
-  const asked: string[] = [];
-  const exchanges = new Map<number, BundleExchange>();
-  const ids = Array.from({ length: count }, (_, at) => at + 1);
-  const codec = createMessageCodec();
-  for (const id of ids) {
-    const send = (to: number, message: BundleMessage): void => {
-      asked.push(`${id}>${to} ${message.type}`);
-      const [decoded] = codec.decodeAll(codec.encode(message));
-      assert.ok(decoded !== undefined && "value" in decoded && "sha512" in decoded.value);
-      const heard = decoded.value;
-      if (!dead.includes(to)) queueMicrotask(() => exchanges.get(to)?.hear(id, heard));
-    };
+  const network = rpcNetwork(count, { dead });
+  for (let id = 1; id <= count; id += 1) {
     const read = (): Uint8Array | undefined => {
       if (has.includes(-id)) throw new Error("EIO");
-      return has.includes(id) ? BYTES : undefined;
+      return has.includes(id) ? bytes : undefined;
     };
-    exchanges.set(
-      id,
-      new BundleExchange({ send, peers: () => ids.filter((one) => one !== id).reverse(), read, log: () => {} }),
-    );
+    serveBundles(network.node(id), read, () => {});
   }
-  const [first] = exchanges.values();
-  assert.ok(first);
-  return { first, asked };
+  return { ...network, fetch: bundleFetcher(network.node(1)) };
 }
 
-test("the members are asked in turn until one has the bytes; twice at once is one question", async () => {
-  const { first, asked } = nodes(4, [3]);
-  const both = await Promise.all([first.fetch(SHA), first.fetch(SHA)]);
-  assert.deepEqual(both, [BYTES, BYTES]);
-  assert.deepEqual(asked, ["1>2 bundle-wanted", "2>1 bundle-missing", "1>3 bundle-wanted", "3>1 bundle-given"]);
+test("peers are tried in turn, and concurrent fetches share their requests", async () => {
+  const { fetch, sent } = nodes(4, [3]);
+  assert.deepEqual(await Promise.all([fetch(sha512), fetch(sha512)]), [bytes, bytes]);
+  assert.deepEqual(sent, [
+    { from: 1, to: 2, message: { type: "bundle-wanted", sha512 } },
+    { from: 2, to: 1, message: { type: "bundle-missing", sha512 } },
+    { from: 1, to: 3, message: { type: "bundle-wanted", sha512 } },
+    { from: 3, to: 1, message: { type: "bundle-given", sha512, bytes } },
+  ]);
 });
 
-test("when nobody has them, or nobody is there, there are none", async () => {
-  assert.equal(await nodes(3, []).first.fetch(SHA), undefined);
-  assert.equal(await nodes(3, [-2, -3]).first.fetch(SHA), undefined);
-  assert.equal(await nodes(1, []).first.fetch(SHA), undefined);
+test("resolves with undefined if no peer can supply the bundle", async () => {
+  assert.equal(await nodes(3, []).fetch(sha512), undefined);
+  assert.equal(await nodes(3, [-2, -3]).fetch(sha512), undefined);
+  assert.equal(await nodes(1, []).fetch(sha512), undefined);
 });
 
-test("one that does not answer is not waited for for ever, and what nobody asked for is dropped", async (t) => {
-  mock.timers.enable({ apis: ["setTimeout"] });
-  t.after(() => mock.timers.reset());
-  const { first } = nodes(3, [3], [2]);
-  const fetched = first.fetch(SHA);
-  await Promise.resolve();
-  first.hear(3, { type: "bundle-given", sha512: SHA, bytes: Uint8Array.of(6) });
-  first.hear(2, { type: "bundle-given", sha512: SHA.replace("a", "b"), bytes: Uint8Array.of(6) });
-  mock.timers.tick(5_000);
-  assert.deepEqual(await fetched, BYTES);
+test("a silent peer times out, and unsolicited bundles are dropped", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const { fetch, node } = nodes(3, [3], [2]);
+  const fetched = fetch(sha512);
+  await nextTurn();
+  await node(1).receive(3, { type: "bundle-given", sha512, bytes: Uint8Array.of(6) });
+  await node(1).receive(2, { type: "bundle-given", sha512: sha512.replace("aa", "bb"), bytes: Uint8Array.of(6) });
+  t.mock.timers.tick(5_000);
+  assert.deepEqual(await fetched, bytes);
 });

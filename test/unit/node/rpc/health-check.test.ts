@@ -1,38 +1,25 @@
 // What each node finds wrong comes together, and clocks are compared without taking the time on the way for a difference.
 
 import assert from "node:assert/strict";
-import { mock, test } from "node:test";
-import { CheckupExchange } from "../../../../runtime/node/rpc/health-check.ts";
-import { createMessageCodec } from "../../../../runtime/protocol/codec-message.ts";
-import type { CheckupMessage, Finding } from "../../../../runtime/protocol/peer/health-check.ts";
+import { test } from "node:test";
+import { collectHealthChecks, serveHealthCheck } from "../../../../runtime/node/rpc/health-check.ts";
+import type { Finding } from "../../../../runtime/protocol/peer/health-check.ts";
+import { rpcNetwork } from "./network.ts";
 
 const FULL: Finding = { topic: "space", text: "The disk is full.", command: "df" };
 
 /** Two nodes; each message is `wayMs` on its way. The second one's clock is ahead, and it examines for 100 ms. */
 function twoNodes(aheadMs: number, wayMs: number) {
   let nowMs = 1_000_000;
-  const codec = createMessageCodec();
-  const exchanges = new Map<number, CheckupExchange>();
-  for (const self of [1, 2]) {
-    const send = (to: number, message: CheckupMessage): void => {
-      const [decoded] = codec.decodeAll(codec.encode(message));
-      assert.ok(decoded !== undefined && "value" in decoded);
-      const heard = decoded.value;
-      assert.ok(heard.type === "checkup-wanted" || heard.type === "checkup-given");
-      queueMicrotask(() => {
-        nowMs += wayMs;
-        void exchanges.get(to)?.hear(self, heard);
-      });
-    };
-    const examine = async (): Promise<readonly Finding[]> => {
-      if (self === 2) nowMs += 100;
-      return self === 2 ? [FULL] : [];
-    };
-    const clock = () => nowMs + (self === 2 ? aheadMs : 0);
-    const exchange = new CheckupExchange({ self, version: `${self}.0`, peers: () => [3 - self], send, examine, clock });
-    exchanges.set(self, exchange);
-  }
-  return exchanges;
+  const { node } = rpcNetwork(2, { onDeliver: () => (nowMs += wayMs) });
+  const check = async (): Promise<readonly Finding[]> => {
+    nowMs += 100;
+    return [FULL];
+  };
+  const [own, ahead] = [() => nowMs, () => nowMs + aheadMs];
+  serveHealthCheck(node(1), "1.0", async () => [], own);
+  serveHealthCheck(node(2), "2.0", check, ahead);
+  return collectHealthChecks(node(1), own);
 }
 
 test("each node says what it finds, its release, and how its clock goes", async () => {
@@ -43,7 +30,7 @@ test("each node says what it finds, its release, and how its clock goes", async 
     [5_000, 4_600],
     [-5_000, -4_600],
   ] as const) {
-    assert.deepEqual(await twoNodes(aheadMs, 400).get(1)?.ask(), [
+    assert.deepEqual(await twoNodes(aheadMs, 400), [
       { from: 1, answer: { version: "1.0", findings: [], clockAheadMs: 0 } },
       { from: 2, answer: { version: "2.0", findings: [FULL], clockAheadMs } },
     ]);
@@ -51,10 +38,8 @@ test("each node says what it finds, its release, and how its clock goes", async 
 });
 
 test("who does not answer is named, after a while", async (t) => {
-  t.after(() => mock.timers.reset());
-  mock.timers.enable({ apis: ["setTimeout"] });
-  const options = { self: 1, version: "1.0", peers: () => [2], send: () => {}, examine: async () => [] };
-  const asked = new CheckupExchange(options).ask();
-  mock.timers.tick(15_000);
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const asked = collectHealthChecks(rpcNetwork(2, { dead: [2] }).node(1));
+  t.mock.timers.tick(15_000);
   assert.deepEqual((await asked)[1], { from: 2 });
 });

@@ -1,0 +1,144 @@
+// Method table and wire format of the RPC between nodes (node/rpc/peer-rpc.ts). Kernel and services never see these messages.
+//
+// A request is `{ type: "<method>-wanted", request: <id>, ...params }` and a response `{ type: "<method>-given", request: <id>, ...result }`.
+// Three methods were released with another format; `toWire` and `fromWire` hide that.
+
+import type { Static, TObject, TProperties } from "typebox";
+import * as Type from "typebox";
+import { isRecord } from "../../kernel/objects.ts";
+import { agentQuestionSchema } from "./agent-requests.ts";
+import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
+import { eventQuestionSchema, MAX_EVENTS } from "./events.ts";
+import { findingSchema } from "./health-check.ts";
+import { accountFiles } from "./node-report.ts";
+import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
+import { eventSchema, requestOutcomeSchema } from "./services.ts";
+import { settingsStepSchema } from "./settings.ts";
+import type { Immutable } from "./type-equality.ts";
+
+export const MAX_RPC_TEXT = 4_096;
+/** Allowance for the round trip, beyond a time limit that the peer enforces itself. */
+const TRANSIT_MS = 5_000;
+
+const closed = { additionalProperties: false } as const;
+const request = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER });
+const epochMs = Type.Number({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
+const text = Type.String({ maxLength: MAX_RPC_TEXT });
+
+interface MethodSpec {
+  readonly params: TProperties;
+  readonly result: TProperties;
+  /** Added to the duration that the request itself names, if any. */
+  readonly timeoutMs: number;
+  /** Changes nothing and is open to read-only users, so its failure must not end the node. Unknown at feature level 1. */
+  readonly isDiagnostic?: true;
+}
+
+const METHODS = {
+  /** Runs an operator action or a veto. */
+  agent: {
+    params: { question: agentQuestionSchema },
+    result: { outcome: requestOutcomeSchema },
+    timeoutMs: TRANSIT_MS,
+  },
+  /** Fetches a plugin bundle. An idle node responds in a fraction of the timeout. */
+  bundle: { params: { sha512 }, result: { bytes: Type.Optional(bundleSchema) }, timeoutMs: 5_000 },
+  /** Tries a plugin version. The timeout covers fetching it, starting it and monitoring every resource. */
+  proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text }, timeoutMs: 45_000 },
+  /** Takes one step of a settings change: writes and syncs a small file, perhaps on a busy disk. */
+  settings: { params: { step: settingsStepSchema }, result: { problem: Type.Optional(text) }, timeoutMs: 15_000 },
+  /** Searches the event history. An idle node responds in a fraction of the timeout. */
+  events: {
+    params: { question: eventQuestionSchema },
+    result: { events: Type.Array(eventSchema, { maxItems: MAX_EVENTS }) },
+    timeoutMs: 5_000,
+    isDiagnostic: true,
+  },
+  /** Reads the power state of all nodes. Early builds send neither `self` nor `known`. */
+  powers: {
+    params: {},
+    result: {
+      readings: powerReadingsSchema,
+      self: Type.Optional(machineSchema),
+      known: Type.Optional(knownMachinesSchema),
+    },
+    timeoutMs: POWER_CHECK_TIMEOUT_MS + TRANSIT_MS,
+    isDiagnostic: true,
+  },
+  /** Runs the health check. The timeout is several times that of the programs it starts. */
+  checkup: {
+    params: {},
+    result: {
+      /** When the request arrived and when the response left, by the peer's clock. */
+      heardEpochMs: epochMs,
+      saidEpochMs: epochMs,
+      version: Type.String({ maxLength: 64 }),
+      findings: Type.Array(findingSchema, { maxItems: 1_024 }),
+    },
+    timeoutMs: 15_000,
+    isDiagnostic: true,
+  },
+  /** Collects the node report: some megabytes from the disk or the journal. */
+  account: { params: {}, result: { files: accountFiles }, timeoutMs: 30_000, isDiagnostic: true },
+} satisfies Record<string, MethodSpec>;
+
+export type RpcMethod = keyof typeof METHODS;
+export type RpcParams<Method extends RpcMethod> = Immutable<Static<TObject<(typeof METHODS)[Method]["params"]>>>;
+export type RpcResult<Method extends RpcMethod> = Immutable<Static<TObject<(typeof METHODS)[Method]["result"]>>>;
+export const RPC_METHODS: Readonly<Record<RpcMethod, MethodSpec>> = METHODS;
+
+export interface RpcMessage {
+  readonly type: `${RpcMethod}-${"wanted" | "given"}` | "bundle-missing" | "machines-given";
+  readonly [member: string]: unknown;
+}
+
+const message = (type: string, members: TProperties) => Type.Object({ type: Type.Literal(type), ...members }, closed);
+
+/** Of two schemas for one type, the codec uses the later. */
+export const rpcMessageSchemas = [
+  ...Object.entries(RPC_METHODS).flatMap(([method, { params, result }]) => [
+    message(`${method}-wanted`, { request, ...params }),
+    message(`${method}-given`, { request, ...result }),
+  ]),
+  message("bundle-wanted", { sha512 }),
+  message("bundle-given", { sha512, bytes: bundleSchema }),
+  message("bundle-missing", { sha512 }),
+  message("proof-wanted", { wish: Type.Object({ request, ...trialSchema.properties }, closed) }),
+  // Sent before the readings and apart from them, because early builds drop this message and accept the other.
+  message("machines-given", { request, self: machineSchema, known: knownMachinesSchema }),
+  message("powers-given", { request, readings: powerReadingsSchema }),
+];
+
+/** A message, independent of its wire format. A `partial` carries members of the response that follows it. */
+export interface Envelope {
+  readonly method: RpcMethod;
+  readonly kind: "request" | "partial" | "response";
+  /** The request number; for `bundle`, the digest. */
+  readonly id: unknown;
+  readonly body: object;
+}
+
+export function toWire({ method, kind, id, body }: Envelope): RpcMessage[] {
+  const type = kind === "request" ? (`${method}-wanted` as const) : (`${method}-given` as const);
+  if (type === "proof-wanted") return [{ type, wish: { ...body, request: id } }];
+  if (type === "bundle-given" && !("bytes" in body)) return [{ type: "bundle-missing", sha512: id }];
+  if (method === "bundle") return [{ type, sha512: id, ...body }];
+  if (type !== "powers-given" || !("readings" in body)) return [{ type, request: id, ...body }];
+  const { readings, ...machines } = body;
+  return [
+    { type: "machines-given", request: id, ...machines },
+    { type, request: id, readings },
+  ];
+}
+
+export function fromWire({ type, ...members }: RpcMessage): Envelope {
+  const { request: id, ...body } = isRecord(members["wish"]) ? members["wish"] : members;
+  const method = type.slice(0, type.indexOf("-"));
+  if (!isMethod(method)) return { method: "powers", kind: "partial", id, body };
+  const kind = type.endsWith("-wanted") ? "request" : "response";
+  return { method, kind, id: method === "bundle" ? body["sha512"] : id, body };
+}
+
+function isMethod(name: string): name is RpcMethod {
+  return name in METHODS;
+}
