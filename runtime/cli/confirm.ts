@@ -23,8 +23,8 @@ export function askerFor(io: CliIo): (client: ApiClient, now: Element, next: Ele
     const { disturbances } = await import("./commands/cib/plan.ts");
     const { actions, lines } = disturbances(now, next);
     if (actions.length === 0 || lines.join("\n") === agreed) return;
-    const { interruptionsOf, interruptionText } = await import("./commands/cib/downtime.ts");
-    const interruptions = await interruptionsOf(client, actions);
+    const { estimateDowntime, interruptionText } = await import("../client/change/downtime.ts");
+    const interruptions = await estimateDowntime(client, actions);
     io.err(`${["This interrupts services:", ...lines, ...interruptions.map(interruptionText)].join("\n")}\n`);
     if (!(await askYes(io, "Go on?"))) throw refused("not-confirmed", "Nothing was changed.");
     agreed = lines.join("\n");

@@ -17,7 +17,7 @@ import { askerFor } from "./confirm.ts";
 import { CliFailure, refused } from "./failure.ts";
 import type { CliIo } from "./io.ts";
 import { socketPath } from "./options.ts";
-import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
+import { createSession, queryCib, type Session, type VersionedCib } from "../client/session.ts";
 import { whoAsks } from "./who-asks.ts";
 
 /** How long the cluster may take to decide about a change: a view may form in between. */
@@ -78,14 +78,14 @@ export function authorOf(io: CliIo, options: ChangeOptions): Author {
 export async function withClient<T>(
   io: CliIo,
   options: SessionOptions,
-  work: (client: ApiClient) => Promise<T>,
+  work: (session: Session) => Promise<T>,
 ): Promise<T> {
   const path = socketPath(io, options);
   const client = await connectApi(path).catch((error: unknown) => {
     throw withLastWords(error, path);
   });
   try {
-    return await work(client);
+    return await work(createSession(client, whoAsks(io)));
   } finally {
     client.close();
   }
@@ -102,16 +102,7 @@ function withLastWords(error: unknown, path: string): unknown {
   );
 }
 
-export interface VersionedCib {
-  readonly version: CibVersion;
-  readonly cib: Element;
-}
-
-/** The running CIB. */
-export async function queryCib(client: ApiClient): Promise<VersionedCib> {
-  const { version, element } = await client.call("cib-query", {}, { timeoutMs: QUERY_TIMEOUT_MS });
-  return { version, cib: element };
-}
+export { queryCib };
 
 /** What became of a change. */
 export interface Changed {
@@ -276,8 +267,8 @@ export async function preview(
   // The scheduler is large.
   const { previewOf } = await import("./commands/cib/plan.ts");
   const { lines, data } = previewOf(io, cib, edited.cib);
-  const { interruptionsOf, interruptionText } = await import("./commands/cib/downtime.ts");
-  const interruptions = await interruptionsOf(client, data.actions);
+  const { estimateDowntime, interruptionText } = await import("../client/change/downtime.ts");
+  const interruptions = await estimateDowntime(client, data.actions);
   const shown = made.edits.length === 0 ? [made.summary] : [...lines, ...interruptions.map(interruptionText)];
   // The other notes report what was done.
   const notes = made.notes.filter((note) => note.startsWith("Warning:"));

@@ -32,8 +32,10 @@ const DEFAULT_HELLO_TIMEOUT_MS = 5_000;
 /** The group may write to the file. */
 const FOR_GROUP = 0o020;
 
-/** A connection to one node. */
-export interface ApiClient {
+export type ApiClient = Connection;
+
+/** A connection to one node: its control socket, or anything else that answers the control API. */
+export interface Connection {
   /** Who is at the other end. */
   readonly hello: Hello;
   /**
@@ -45,8 +47,8 @@ export interface ApiClient {
     params: ApiParams<Method>,
     options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal },
   ): Promise<ApiResult<Method>>;
-  /** From now on `onPush` is called with each event and change; resolves to the last `recent` events. */
-  subscribe(recent: number, onPush: (push: Push) => void): Promise<ApiResult<"subscribe">["events"]>;
+  /** Calls `onPush` with each event and change until `signal` aborts. Resolves to the last `recent` events. */
+  subscribe(recent: number, onPush: (push: Push) => void, signal?: AbortSignal): Promise<ApiResult<"subscribe">["events"]>;
   /** Resolves when the connection has ended, with the cause in words. */
   readonly closed: Promise<string>;
   /** Ends the connection. May be called twice. */
@@ -57,10 +59,10 @@ export interface ApiClient {
  * Connects to the node whose control socket is at `path`.
  * @throws SystoleError `not-running` (no socket, or one that a dead node left), `socket-permission`, `no-answer`, `api-version`.
  */
-export async function connectApi(path: string, options: { readonly timeoutMs?: number } = {}): Promise<ApiClient> {
+export async function connectApi(path: string, options: { readonly timeoutMs?: number } = {}): Promise<Connection> {
   const timeoutMs = options.timeoutMs ?? DEFAULT_HELLO_TIMEOUT_MS;
   const socket = await openSocket(path, timeoutMs);
-  const connection = new Connection(socket, path);
+  const connection = new SocketConnection(socket, path);
   connection.hello = await connection.waitForHello(timeoutMs);
   return connection;
 }
@@ -158,7 +160,7 @@ function resultValidator(method: ApiMethod): { Check(value: unknown): boolean } 
   return made;
 }
 
-class Connection implements ApiClient {
+class SocketConnection implements Connection {
   hello: Hello = { push: "hello", api: 0, version: "", cluster: "", node: "", pid: 0, startedEpochMs: 0 };
   readonly closed: Promise<string>;
   readonly #socket: Socket;
@@ -167,7 +169,7 @@ class Connection implements ApiClient {
   readonly #waiting = new Map<number, Waiting>();
   #nextId = 1;
   #onHello: ((hello: Hello) => void) | undefined;
-  #onPush: ((push: Push) => void) | undefined;
+  readonly #subscribers = new Set<(push: Push) => void>();
   #end: SystoleError | undefined;
   #finish: (cause: string) => void = () => {};
 
@@ -269,8 +271,9 @@ class Connection implements ApiClient {
     return new SystoleError("node-too-old", text);
   }
 
-  async subscribe(recent: number, onPush: (push: Push) => void): Promise<ApiResult<"subscribe">["events"]> {
-    this.#onPush = onPush;
+  async subscribe(recent: number, onPush: (push: Push) => void, signal?: AbortSignal) {
+    if (!signal?.aborted) this.#subscribers.add(onPush);
+    signal?.addEventListener("abort", () => this.#subscribers.delete(onPush), { once: true });
     return (await this.call("subscribe", { recent })).events;
   }
 
@@ -311,7 +314,7 @@ class Connection implements ApiClient {
       this.#onHello?.(said);
     } else if (this.hello.api === API_VERSION && isRecord(said) && "push" in said) {
       const known = narrow(pushShape(), said);
-      if (checkPush().Check(known)) this.#onPush?.(known);
+      if (checkPush().Check(known)) for (const onPush of this.#subscribers) onPush(known);
     } else this.#nonsense();
   }
 

@@ -2,19 +2,19 @@
 
 import type { ClusterStatus } from "../model/status/schema.ts";
 import { SystoleError } from "../os/errors.ts";
-import type { ApiClient } from "./connection.ts";
+import type { Connection } from "./connection.ts";
 import { statusOfReport } from "./status-of-report.ts";
 
 /** A node answers from memory. By default, its peers give it up after a third of this. */
 const TIMEOUT_MS = 10_000;
 
 /** Without events: `subscribe` tells them. @throws SystoleError as `call` does */
-export async function readStatus(client: ApiClient, timeoutMs = TIMEOUT_MS): Promise<ClusterStatus> {
+export async function readStatus(connection: Connection, timeoutMs = TIMEOUT_MS): Promise<ClusterStatus> {
   try {
-    return await client.call("overview", {}, { timeoutMs });
+    return await connection.call("overview", {}, { timeoutMs });
   } catch (error) {
     if (!(error instanceof SystoleError) || error.code !== "node-too-old") throw error;
     // After an upgrade of the package, the node of the release before runs on.
-    return statusOfReport(await client.call("status", {}, { timeoutMs }));
+    return statusOfReport(await connection.call("status", {}, { timeoutMs }));
   }
 }

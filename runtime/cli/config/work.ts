@@ -16,7 +16,7 @@ import { type Problem, problemText, validateCib } from "../../model/validate.ts"
 import { EXIT } from "../../os/errors.ts";
 import { redact } from "../../plugin-host/catalogue/redact.ts";
 import { refuseBlotted, refuseUnusable } from "../commands/cib/agent-check.ts";
-import { interruptionsOf, interruptionText } from "../commands/cib/downtime.ts";
+import { estimateDowntime, interruptionText } from "../../client/change/downtime.ts";
 import { interruptedBy, type Preview, previewOf } from "../commands/cib/plan.ts";
 import { warnIfVetoed } from "../commands/resource/veto.ts";
 import { askYes } from "../confirm.ts";
@@ -88,7 +88,7 @@ async function prepare(io: CliIo, client: ApiClient, file: string, force: boolea
   const warnings = await refuseUnusable(client, configuration, running, { force, sentence });
   const secrets = [running, configuration].flatMap((one) => withoutSecrets(one, agents).secrets);
   const { lines, data } = previewOf(io, cib, next);
-  const times = data.changes.length === 0 ? [] : await interruptionsOf(client, data.actions);
+  const times = data.changes.length === 0 ? [] : await estimateDowntime(client, data.actions);
   const clean = (texts: readonly string[]): string[] => texts.map((text) => redact(text, secrets));
   const preview = {
     lines: [...clean(lines), ...times.map(interruptionText)],

@@ -38,7 +38,7 @@ import { tellAndWait } from "../../tell-change.ts";
 import { whoAsks } from "../../who-asks.ts";
 import { warnIfVetoed } from "../resource/veto.ts";
 import { refuseBlotted, refuseUnusable } from "./agent-check.ts";
-import { interruptionsOf, interruptionText } from "./downtime.ts";
+import { estimateDowntime, interruptionText } from "../../../client/change/downtime.ts";
 import { isNumber, numberedDocument, onlyRecordsChangedSince } from "./history.ts";
 import { planAfter, withConfiguration } from "./plan.ts";
 import { environmentProblems } from "./verify.ts";
@@ -104,7 +104,7 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
     if (options.plan) {
       await warnIfVetoed(io, options, client, cib, withConfiguration(cib, configuration));
       const planned = planAfter(cib, configuration);
-      const interruptions = await interruptionsOf(client, planned.data.actions);
+      const interruptions = await estimateDowntime(client, planned.data.actions);
       const lines = [...warnings, ...words.lines, ...planned.lines, ...interruptions.map(interruptionText)];
       return tell(
         io,

@@ -26,7 +26,7 @@ import {
 import { tellAndWait } from "../../tell-change.ts";
 import { QUERY_TIMEOUT_MS } from "../../timeouts.ts";
 import { warnIfVetoed } from "../resource/veto.ts";
-import { interruptionsOf, interruptionText } from "./downtime.ts";
+import { estimateDowntime, interruptionText } from "../../../client/change/downtime.ts";
 import { planAfter, withConfiguration } from "./plan.ts";
 
 type Told = ApiResult<"cib-history">["changes"][number];
@@ -175,7 +175,7 @@ async function preview(
   if (!options.plan) return { data: { changes: words.plain }, lines: words.lines };
   await warnIfVetoed(io, options, client, cib, withConfiguration(cib, configuration));
   const planned = planAfter(cib, configuration);
-  const interruptions = await interruptionsOf(client, planned.data.actions);
+  const interruptions = await estimateDowntime(client, planned.data.actions);
   return {
     data: { changes: words.plain, ...planned.data, interruptions },
     lines: [...words.lines, ...planned.lines, ...interruptions.map(interruptionText)],

@@ -15,8 +15,8 @@ import { schedule } from "../../../services/scheduler/schedule.ts";
 import { CliFailure } from "../../failure.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { describeChanges } from "../../render/changes.ts";
-import { deferredRestarts } from "../resource/deferred-restarts.ts";
-import { guessedActions } from "./pending-probes.ts";
+import { deferredRestarts } from "../../../client/change/deferred-restarts.ts";
+import { guessedActions } from "../../../client/change/pending-probes.ts";
 
 /** What would follow, for people and as data. */
 export interface PlanAfter {

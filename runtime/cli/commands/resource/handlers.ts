@@ -28,7 +28,7 @@ import {
 import { changeAndTell } from "../../tell-change.ts";
 import { awaitGoal } from "../../wait/await-goal.ts";
 import type { MoveGoal } from "../../wait/goal.ts";
-import { moveGoal } from "../../wait/move-goal.ts";
+import { moveGoal } from "../../../client/wait/move-goal.ts";
 
 /** Prints the tree of resources. */
 export async function listResources(io: CliIo, options: SessionOptions): Promise<void> {

@@ -8,7 +8,7 @@ import { Related } from "../../../services/controller/planning/related.ts";
 import { refused } from "../../failure.ts";
 import type { Check } from "../../session.ts";
 import { Snapshot } from "../../wait/snapshot.ts";
-import { type Unmanaged, unmanagedIn } from "./deferred-restarts.ts";
+import { type Unmanaged, unmanagedIn } from "../../../client/change/deferred-restarts.ts";
 
 export function checkRestart(resources: readonly string[], ignoreFailedReload: boolean): Check {
   return async (now, next) => {

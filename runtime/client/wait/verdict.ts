@@ -1,17 +1,16 @@
 // The verdict of every command that waits. Snapshots of the cluster go in; it does no I/O and has no clock.
 
-import { failedFences } from "../../client/status-of-report.ts";
+import { failedFences } from "../status-of-report.ts";
 import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
 import { clusterStatus } from "../../model/status.ts";
-import { EXIT } from "../../os/errors.ts";
+import { SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { GraphAction } from "../../services/transition.ts";
-import { deferredRestarts } from "../commands/resource/deferred-restarts.ts";
-import { whyLines } from "../explain/explain.ts";
-import { CliFailure } from "../failure.ts";
-import type { Change } from "../session.ts";
+import { deferredRestarts } from "../change/deferred-restarts.ts";
+import { whyLines } from "../explain.ts";
+import type { CibPair } from "../change/types.ts";
 import { type Failure, FailureLog, failuresIn, failureText } from "./failures.ts";
 import { type Goal, namedBy, otherwiseText, type Problem, reachedText, UNFINISHED, unmet } from "./goal.ts";
 import { type Scope, scopeOf } from "./scope.ts";
@@ -34,10 +33,10 @@ const WORK: ReadonlySet<string> = new Set([
 ]);
 
 export type Result =
-  /** `text` may be empty. */
-  | { readonly state: "waiting"; readonly text: string }
+  /** `text` may be empty. At `dueAtMs` the verdict changes even if the cluster does not. */
+  | { readonly state: "waiting"; readonly text: string; readonly dueAtMs?: number }
   | { readonly state: "reached"; readonly text: string }
-  | { readonly state: "failed"; readonly failure: CliFailure };
+  | { readonly state: "failed"; readonly failure: SystoleError };
 
 export class Verdict {
   readonly #goal: Goal;
@@ -51,11 +50,11 @@ export class Verdict {
   #idleSinceMs: number | undefined;
   #observationMs = 0;
 
-  constructor(goal: Goal, { before, changed }: Change, epochMs: number) {
+  constructor(goal: Goal, { before, after }: CibPair, epochMs: number) {
     const at = (cib: Element) => new Snapshot(cib, clusterStatus(cib, undefined, { epochMs, zoneMinutes: localZone }));
     this.#goal = goal;
     this.#before = at(before);
-    this.#after = changed === before ? this.#before : at(changed);
+    this.#after = after === before ? this.#before : at(after);
     this.#last = this.#after;
     this.#scope = scopeOf(goal, this.#before, this.#after);
     this.#failures = new FailureLog(this.#before, this.#after);
@@ -84,12 +83,14 @@ export class Verdict {
     const hasFailed = problems.some(({ resource }) => this.#failures.of(resource).length > 0);
     const attribute = hasFailed ? undefined : this.#awaitedAttribute(now, problems.length > 0);
     if (attribute !== undefined) return this.#busy(attribute);
-    this.#idleSinceMs ??= nowMs;
-    const idleMs = nowMs - this.#idleSinceMs;
-    if (problems.length === 0) return idleMs < this.#observationMs ? waiting("") : this.#reached(now);
+    const idleSinceMs = this.#idleSinceMs ?? nowMs;
+    this.#idleSinceMs = idleSinceMs;
+    const untilIdleFor = (durationMs: number, text = ""): Result | undefined =>
+      nowMs - idleSinceMs < durationMs ? { state: "waiting", text, dueAtMs: idleSinceMs + durationMs } : undefined;
+    if (problems.length === 0) return untilIdleFor(this.#observationMs) ?? this.#reached(now);
     const electing = hasFailed ? undefined : judged.find((id) => lacksPromotionScore(now, id));
-    if (electing !== undefined && idleMs < ELECTION_MS) return waiting(`Waiting for the promotion of ${electing}.`);
-    return idleMs < STABLE_MS ? waiting("") : this.#failed(problems);
+    if (electing === undefined) return untilIdleFor(STABLE_MS) ?? this.#failed(problems);
+    return untilIdleFor(ELECTION_MS, `Waiting for the promotion of ${electing}.`) ?? this.#failed(problems);
   }
 
   /** The node that answers has ended. After a failed stop that was a fence, not a shutdown. */
@@ -102,10 +103,10 @@ export class Verdict {
   }
 
   /** For a command that stops waiting. */
-  unfinished(): CliFailure {
+  unfinished(): SystoleError {
     const text = `The cluster has not finished, and this command has stopped waiting. "systole status" shows the progress.`;
     const details = [...this.#failures.all.map((one) => `Failed: ${failureText(one)}`), otherwiseText(this.#goal)];
-    return new CliFailure(UNFINISHED[this.#goal.kind], EXIT.unavailable, text, details);
+    return new SystoleError(UNFINISHED[this.#goal.kind], text, { details });
   }
 
   /** Who asks for a reload expects no interruption, so the restarts after a failed one are named. */
@@ -228,7 +229,7 @@ export class Verdict {
         this.#failures.of(id).length > 0 ? `After the fix: systole resource cleanup ${id}` : whyLines(cib, status, id),
       );
     const details = [...others, ...reasons, otherwiseText(this.#goal)];
-    return { state: "failed", failure: new CliFailure("held", EXIT.failed, `Failed: ${first}`, details) };
+    return { state: "failed", failure: new SystoleError("held", `Failed: ${first}`, { details }) };
   }
 }
 

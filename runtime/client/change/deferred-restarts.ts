@@ -1,14 +1,14 @@
 // Restarts that the cluster would put off, because it does not manage the service now. They are refused or announced, never silent.
 
-import type { Element } from "../../../kernel/cib/element.ts";
-import { configurationAt } from "../../../model/cib/configuration.ts";
-import { type Moment, momentAt } from "../../../model/cib/moment.ts";
-import { agentOf, primitivesOf, readParameters, readResource } from "../../../model/cib/resources.ts";
-import { resourcePlaces } from "../../../model/edits/plan.ts";
-import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
-import { clusterStatus } from "../../../model/status.ts";
-import { localZone } from "../../../os/time-zone.ts";
-import { leftRunning } from "../cluster/left-running.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { type Moment, momentAt } from "../../model/cib/moment.ts";
+import { agentOf, primitivesOf, readParameters, readResource } from "../../model/cib/resources.ts";
+import { resourcePlaces } from "../../model/edits/plan.ts";
+import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { leftRunning } from "../left-running.ts";
 
 /** A running primitive that the cluster neither stops nor starts. */
 export interface Unmanaged {

@@ -1,8 +1,8 @@
 // How long people will miss a service: as long as its last stops and starts took. Where nothing is recorded, nothing is said.
 
-import type { ApiClient } from "../../../client/connection.ts";
-import { baseId } from "../../../model/cib/resources.ts";
-import type { PlannedAction } from "../../../services/scheduler/result.ts";
+import type { Connection } from "../connection.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import type { PlannedAction } from "../../services/scheduler/result.ts";
 
 /** How far back the history is asked. */
 const SINCE_MS = 90 * 86_400_000;
@@ -24,15 +24,15 @@ export interface Interruption {
 }
 
 /** Of what a plan interrupts, for how long. */
-export async function interruptionsOf(
-  client: ApiClient,
+export async function estimateDowntime(
+  connection: Connection,
   actions: readonly PlannedAction[],
 ): Promise<readonly Interruption[]> {
   const ids = [...new Set(actions.filter(({ verb }) => INTERRUPTING.has(verb)).map(({ subject }) => baseId(subject)))];
   if (ids.length === 0) return [];
   const now = Date.now();
   const question = { sinceEpochMs: now - SINCE_MS, untilEpochMs: now, resources: ids, limit: EVENTS };
-  const { events } = await client.call("events", question, { timeoutMs: TIMEOUT_MS });
+  const { events } = await connection.call("events", question, { timeoutMs: TIMEOUT_MS });
   return ids.flatMap((resource): Interruption[] => {
     const last = (code: string): number[] =>
       events

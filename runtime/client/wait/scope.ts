@@ -2,7 +2,7 @@
 
 import { baseId } from "../../model/cib/resources.ts";
 import { Related } from "../../services/controller/planning/related.ts";
-import { hasNewParameters } from "../commands/resource/deferred-restarts.ts";
+import { hasNewParameters } from "../change/deferred-restarts.ts";
 import { type Goal, namedBy } from "./goal.ts";
 import type { Snapshot } from "./snapshot.ts";
 

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Goal } from "../../../runtime/cli/wait/goal.ts";
-import { Snapshot } from "../../../runtime/cli/wait/snapshot.ts";
-import { Verdict } from "../../../runtime/cli/wait/verdict.ts";
+import type { Goal } from "../../../runtime/client/wait/goal.ts";
+import { Snapshot } from "../../../runtime/client/wait/snapshot.ts";
+import { Verdict } from "../../../runtime/client/wait/verdict.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";

@@ -1,0 +1,134 @@
+// Runs a change of the client library for a command: --plan, --yes, --wait and --json.
+
+import type { Change } from "../client/change/change.ts";
+import { interruptionText } from "../client/change/downtime.ts";
+import type { Applied, ApplyOptions, Impact, Plan, Preview } from "../client/change/types.ts";
+import { isVeto } from "../client/change/veto.ts";
+import type { Session } from "../client/session.ts";
+import { childNamed } from "../kernel/cib/element.ts";
+import { given } from "../kernel/objects.ts";
+import { SystoleError } from "../os/errors.ts";
+import { askYes } from "./confirm.ts";
+import { type CliIo, renderOptions } from "./io.ts";
+import { FORCE_SWITCHOVER } from "./options.ts";
+import { describeChanges } from "./render/changes.ts";
+import { type ChangeOptions, tell, withClient } from "./session.ts";
+
+/** A command's deviations from the standard output. */
+export interface ChangeView {
+  readonly lines?: (applied: Applied) => readonly string[];
+  /** The --json document. */
+  readonly data?: (applied: Applied) => object;
+  /** The --json member for the result of --wait. Default: `now`. */
+  readonly settledKey?: string;
+  /** A line below the result of --wait. */
+  readonly next?: string;
+}
+
+export function runChange(
+  io: CliIo,
+  flags: ChangeOptions,
+  create: (session: Session) => Change | Promise<Change>,
+  view?: ChangeView,
+): Promise<void> {
+  return withClient(io, flags, async (session) => {
+    const change = await create(session);
+    if (flags.plan) await printPreview(io, flags, change);
+    else await printApplied(io, flags, await applyChange(io, flags, change), view);
+  });
+}
+
+/** An operator at a terminal is asked for confirmation; scripts are not. */
+export function applyOptions(io: CliIo, { reason, yes, json, forceSwitchover }: ChangeOptions): ApplyOptions {
+  const isInteractive = io.inIsTerminal && io.outIsTerminal && !yes && !json;
+  const confirm = isInteractive ? (impact: Impact) => confirmImpact(io, impact) : undefined;
+  return {
+    ...given({ reason, forceSwitchover, confirm }),
+    // A getter, because it takes over Ctrl-C: until the wait begins, that simply ends the command.
+    get signal() {
+      return io.interrupted();
+    },
+    onProgress: ({ kind, text }) => {
+      if (json && kind !== "warning") return;
+      if (kind === "step") io.out(`${text}\n`);
+      else io.err(`${text}\n`);
+    },
+  };
+}
+
+async function confirmImpact(io: CliIo, { actions, interruptions }: Impact): Promise<boolean> {
+  const { plannedLines } = await import("../compat/simulate/report.ts");
+  const lines = ["This interrupts services:", ...plannedLines(actions), ...interruptions.map(interruptionText)];
+  io.err(`${lines.join("\n")}\n`);
+  return askYes(io, "Go on?");
+}
+
+export function applyChange(io: CliIo, flags: ChangeOptions, change: Change): Promise<Applied> {
+  return withVetoHint(flags, change.apply(applyOptions(io, flags)));
+}
+
+/** Adds the flag that overrides a veto to its error. */
+export function withVetoHint<T>(flags: ChangeOptions, work: Promise<T>): Promise<T> {
+  return work.catch((error: unknown) => {
+    throw error instanceof SystoleError && isVeto(error) ? new SystoleError(error.code, formatVeto(flags, error)) : error;
+  });
+}
+
+function formatVeto({ forceFlag = FORCE_SWITCHOVER }: ChangeOptions, { message }: SystoleError): string {
+  return `${message} To go ahead without this check, at the risk of losing data, add ${forceFlag}.`;
+}
+
+/** With --wait, returns when the cluster has carried the change out. */
+export async function printApplied(
+  io: CliIo,
+  flags: ChangeOptions,
+  applied: Applied,
+  view: ChangeView = {},
+): Promise<void> {
+  const { changed, summary, notes, version, warnings, deferred } = applied;
+  const data = view.data?.(applied) ?? { changed, summary, notes, version, ...(warnings.length > 0 && { warnings }) };
+  const lines = view.lines?.(applied) ?? [...warnings, summary, ...notes];
+  if (!flags.wait)
+    return tell(io, flags, { ...data, ...(deferred.length > 0 && { deferred }) }, [...lines, ...deferred].join("\n"));
+  if (!flags.json) io.out(`${lines.join("\n")}\n`);
+  const result = await applied.settled(applyOptions(io, flags));
+  const text = view.next === undefined ? result : `${result}\n${view.next}`;
+  tell(io, flags, { ...data, [view.settledKey ?? "now"]: result }, text);
+}
+
+export async function printPreview(io: CliIo, flags: ChangeOptions, change: Change, extra = {}): Promise<void> {
+  const preview = await previewChange(io, flags, change);
+  const { edits, summary, warnings, version, interruptions } = preview;
+  const { lines, data } = await renderPreview(io, preview);
+  // The other notes report what was done.
+  const notes = preview.notes.filter((note) => note.startsWith("Warning:"));
+  const report = { ...data, ...extra, interruptions, changed: false, version, ...(notes.length > 0 && { notes }) };
+  const shown = edits.length === 0 ? [summary] : lines;
+  tell(io, flags, report, "Nothing was changed (--plan).", [...warnings, ...notes, ...shown]);
+}
+
+/** A veto is only a warning here, and the plan is still shown. */
+export async function previewChange(io: CliIo, flags: ChangeOptions, change: Change): Promise<Preview> {
+  const preview = await change.preview(applyOptions(io, flags));
+  if (preview.veto !== undefined) io.err(`This change would be refused: ${formatVeto(flags, preview.veto)}\n`);
+  return preview;
+}
+
+export async function renderPreview(io: CliIo, preview: Omit<Preview, "edits">) {
+  const { diff, before, actions, alreadyPlanned, interruptions } = preview;
+  const changes = describeChanges(diff, childNamed(before, "configuration"), renderOptions(io));
+  return {
+    lines: [...changes.lines, ...(await planLines(preview)), ...interruptions.map(interruptionText)],
+    data: { changes: changes.plain, actions, alreadyPlanned },
+  };
+}
+
+export async function planLines({ actions, alreadyPlanned, deferred, probesPending }: Plan): Promise<string[]> {
+  const { plannedLines } = await import("../compat/simulate/report.ts");
+  return [
+    ...(actions.length === 0 ? ["No action follows from this."] : ["What follows:", ...plannedLines(actions)]),
+    ...(alreadyPlanned.length === 0 ? [] : ["Under way or planned already:", ...plannedLines(alreadyPlanned)]),
+    ...deferred,
+    ...(probesPending ? ["Probes are pending. What they find may change this plan."] : []),
+  ];
+}

@@ -1,0 +1,40 @@
+// Requests to the agent of a resource: its description, and calls to one of its instances.
+
+import { given } from "../kernel/objects.ts";
+import { SystoleError } from "../os/errors.ts";
+import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
+import type { Connection } from "./connection.ts";
+import type { Session } from "./session.ts";
+import { DESCRIBE_TIMEOUT_MS } from "./timeouts.ts";
+
+/** The node responds shortly after the request's own timeout at the latest. */
+const RESPONSE_MARGIN_MS = 10_000;
+
+export type AgentDescription = ApiResult<"plugin-describe">["plugins"][number];
+
+/** `agent` is `ocf:systole:NAME`. Undefined if the connected node cannot load it, or not in time. */
+export async function describeAgent(connection: Connection, agent: string): Promise<AgentDescription | undefined> {
+  try {
+    const { plugins } = await connection.call("plugin-describe", { name: agent }, { timeoutMs: DESCRIBE_TIMEOUT_MS });
+    return plugins.find(({ problem }) => problem === undefined);
+  } catch (error) {
+    if (error instanceof SystoleError && (error.code === "not-found" || error.code === "no-answer")) return undefined;
+    throw error;
+  }
+}
+
+
+/** A node that is too old or does not respond counts as a refusal, be it the instance's node or the connected one. */
+export async function callAgent(
+  session: Session,
+  request: Omit<ApiParams<"agent-request">, "who">,
+  signal?: AbortSignal,
+): Promise<ApiResult<"agent-request">> {
+  const limits = { timeoutMs: request.timeoutMs + RESPONSE_MARGIN_MS, ...given({ signal }) };
+  try {
+    return await session.call("agent-request", { ...request, who: session.who }, limits);
+  } catch (error) {
+    if (!(error instanceof SystoleError) || (error.code !== "node-too-old" && error.code !== "no-answer")) throw error;
+    return { outcome: "refused", code: error.code === "no-answer" ? "timeout" : error.code, reason: error.message };
+  }
+}

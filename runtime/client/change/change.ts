@@ -1,0 +1,123 @@
+// A configuration change that can be previewed and applied. It is computed from the current CIB each time.
+
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import type { CibVersion } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
+import type { EditResult } from "../../model/edits/plan.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { accepted, queryCib, type Session, type VersionedCib } from "../session.ts";
+import type { Goal } from "../wait/goal.ts";
+import { commit, commitError } from "./commit.ts";
+import { deferredRestarts } from "./deferred-restarts.ts";
+import { estimateDowntime } from "./downtime.ts";
+import type { Applied, ApplyOptions, Draft, Preview, PreviewOptions } from "./types.ts";
+import { checkVetoes, previewVeto } from "./veto.ts";
+
+/** How often a change is recomputed because the configuration changed under it. */
+const STALE_ATTEMPTS = 5;
+
+/** Validates a change before it is sent. Returns warnings, and throws on errors. */
+export type Check = (before: Element, after: Element) => Promise<readonly string[]>;
+
+export interface ChangeSpec {
+  readonly edit: (cib: Element) => EditResult;
+  readonly check?: Check | undefined;
+  /** What `settled` requires besides the completion of the planned actions. Gets the CIB before the change. */
+  readonly goal?: (cib: Element) => Goal | undefined;
+  /** A step that `apply` runs first, and `preview` leaves out. */
+  readonly prepare?: (options: ApplyOptions) => Promise<void>;
+  /** Ties the change to this CIB: after another change it fails with `stale` instead of being recomputed. */
+  readonly base?: VersionedCib;
+  /** Overrides the node's check of agents and parameters. */
+  readonly force?: boolean | undefined;
+}
+
+// The scheduler is large, so the modules that need it are imported on demand.
+export class Change {
+  readonly #session: Session;
+  readonly #spec: ChangeSpec;
+
+  constructor(session: Session, spec: ChangeSpec) {
+    this.#session = session;
+    this.#spec = spec;
+  }
+
+  /** The edits and their checks alone, without the scheduler's plan. Changes nothing. */
+  async draft(): Promise<Draft> {
+    const { version, cib } = this.#spec.base ?? (await queryCib(this.#session));
+    const plan = accepted(this.#spec.edit(cib));
+    if (plan.edits.length === 0) return { ...plan, version, before: cib, after: cib, warnings: [] };
+    const edited = applyEdits(cib, plan.edits);
+    if (!edited.ok) throw new SystoleError(edited.code, edited.reason);
+    const warnings = (await this.#spec.check?.(cib, edited.cib)) ?? [];
+    return { ...plan, version, before: cib, after: edited.cib, warnings };
+  }
+
+  /** What would change, and what the cluster would do then. Changes nothing. */
+  async preview(options: PreviewOptions = {}): Promise<Preview> {
+    const draft = await this.draft();
+    const { before, after } = draft;
+    const veto = await previewVeto(this.#session, before, after, options, this.#spec.goal?.(before));
+    const { diffConfigurations, planChange, requireValid } = await import("./plan.ts");
+    requireValid(after);
+    const plan = planChange(before, after);
+    const interruptions = await estimateDowntime(this.#session, plan.actions);
+    return { ...draft, ...plan, diff: diffConfigurations(before, after), interruptions, ...given({ veto }) };
+  }
+
+  /**
+   * Commits the change. The cluster acts on it afterwards: see `settled`.
+   * @throws SystoleError if it is refused; with the code `unknown` if it may or may not have been committed
+   */
+  async apply(options: ApplyOptions = {}): Promise<Applied> {
+    const { prepare, base, goal, force } = this.#spec;
+    const confirm = this.#confirmer(options);
+    await prepare?.(options);
+    for (let attempt = 1; ; attempt += 1) {
+      const draft = await this.draft();
+      if (draft.edits.length === 0) return this.#applied(draft, draft.version);
+      await confirm?.(draft);
+      // An operator may have taken minutes to confirm, and agents must be asked about the present state.
+      const cib = confirm === undefined && base === undefined ? draft.before : (await queryCib(this.#session)).cib;
+      const edited = cib === draft.before ? ({ ok: true, cib: draft.after } as const) : applyEdits(cib, draft.edits);
+      if (edited.ok) await checkVetoes(this.#session, cib, edited.cib, options, goal?.(draft.before));
+      const outcome = edited.ok
+        ? await commit(this.#session, draft, { reason: options.reason, force })
+        : ({ outcome: "refused", code: "stale", reason: edited.reason } as const);
+      if (outcome.outcome === "done") return this.#applied(draft, outcome.version);
+      const isStale = outcome.outcome === "refused" && outcome.code === "stale";
+      if (!isStale || base !== undefined || attempt >= STALE_ATTEMPTS) throw commitError(outcome);
+    }
+  }
+
+  /** Does not ask again when a recomputed change has the same impact. */
+  #confirmer({ confirm }: ApplyOptions): ((draft: Draft) => Promise<void>) | undefined {
+    if (confirm === undefined) return undefined;
+    let confirmed = "";
+    return async ({ before, after }) => {
+      const actions = (await import("./plan.ts")).disruptions(before, after);
+      if (actions.length === 0 || JSON.stringify(actions) === confirmed) return;
+      const interruptions = await estimateDowntime(this.#session, actions);
+      if (!(await confirm({ actions, interruptions }))) throw new SystoleError("not-confirmed", "Nothing was changed.");
+      confirmed = JSON.stringify(actions);
+    };
+  }
+
+  #applied({ edits, summary, notes, warnings, before, after }: Draft, version: CibVersion): Applied {
+    return {
+      changed: edits.length > 0,
+      summary,
+      notes,
+      version,
+      warnings,
+      before,
+      after,
+      deferred: deferredRestarts(before, after).map(({ text }) => text),
+      settled: async (options) => {
+        const { awaitGoal } = await import("../wait/await-goal.ts");
+        return awaitGoal(this.#session, { before, after }, this.#spec.goal?.(before) ?? { kind: "settled" }, options);
+      },
+    };
+  }
+}

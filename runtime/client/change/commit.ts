@@ -1,0 +1,82 @@
+// Sends edits to the coordinator, with the retries that are safe.
+
+import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import type { ChangeOutcome, CibEdit, CibVersion } from "../../kernel/messages.ts";
+import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../../model/records/safety-state.ts";
+import { SystoleError } from "../../os/errors.ts";
+import type { ApiParams } from "../../protocol/control/schema.ts";
+import { queryCib, type Session, type VersionedCib } from "../session.ts";
+import { watch } from "../watch.ts";
+import type { Draft } from "./types.ts";
+
+/** A new view may have to form before the cluster can decide. */
+const CHANGE_TIMEOUT_MS = 60_000;
+/** How often a change is sent again because only the cluster's own records have changed. */
+const REBASE_ATTEMPTS = 20;
+/** The coordinator may refuse because of a version that this node commits only moments later. */
+const CATCH_UP_TIMEOUT_MS = 2_000;
+const MAX_REASON_CHARACTERS = 500;
+/** How often a change with an unknown outcome is sent. */
+const UNKNOWN_ATTEMPTS = 3;
+const UNKNOWN_PAUSE_MS = 500;
+
+/** Refusals by a node that cannot reach a coordinator. They say nothing about earlier attempts (`ChangeOutcome`). */
+const LOCAL_REFUSALS: ReadonlySet<string> = new Set(["no-quorum", "unavailable"]);
+
+/** The cluster's own records change at any time, so they do not make a draft stale. */
+export async function commit(
+  session: Session,
+  { edits, summary, before, version }: Draft,
+  { reason }: { readonly reason: string | undefined; readonly force: boolean | undefined },
+): Promise<ChangeOutcome> {
+  const text = reason === undefined ? summary : `${reason} (${summary})`;
+  const why = text.length > MAX_REASON_CHARACTERS ? `${text.slice(0, MAX_REASON_CHARACTERS)}…` : text;
+  let base = { cib: before, version };
+  for (let attempt = 1; ; attempt += 1) {
+    const rebased = edits.map((edit) => (attempt === 1 ? edit : withRecordsOf(base.cib, edit)));
+    const change = { id: randomUUID(), edits: rebased, base: base.version, who: session.who, why };
+    const outcome = await send(session, { change });
+    if (outcome.outcome !== "refused" || outcome.code !== "stale" || attempt >= REBASE_ATTEMPTS) return outcome;
+    const next = await cibAfter(session, base.version);
+    if (next === undefined || !differsOnlyInRecords(before, next.cib)) return outcome;
+    base = next;
+  }
+}
+
+/** A coordinator of an older release would accept the outdated records in a whole configuration. */
+function withRecordsOf(cib: Element, edit: CibEdit): CibEdit {
+  if (edit.edit !== "replace-configuration") return edit;
+  const kept = keepSafetyState(withChildren(cib, [edit.element]), cib, ({ kind }) => kind === PLUGIN_LOCK).cib;
+  return { ...edit, element: childNamed(kept, "configuration") ?? edit.element };
+}
+
+
+/** The first CIB with a later configuration; undefined if this node does not get there in time. */
+async function cibAfter(session: Session, { adminEpoch, epoch }: CibVersion): Promise<VersionedCib | undefined> {
+  for await (const _ of watch(session, { timeoutMs: CATCH_UP_TIMEOUT_MS })) {
+    const now = await queryCib(session);
+    if (now.version.adminEpoch !== adminEpoch || now.version.epoch !== epoch) return now;
+  }
+  return undefined;
+}
+
+/** Retries an unknown outcome under the same id, so the change is never applied twice. */
+async function send(session: Session, params: ApiParams<"cib-change">): Promise<ChangeOutcome> {
+  for (let attempt = 1; ; attempt += 1) {
+    const outcome = await session.call("cib-change", params, { timeoutMs: CHANGE_TIMEOUT_MS });
+    if (attempt > 1 && outcome.outcome === "refused" && LOCAL_REFUSALS.has(outcome.code)) {
+      return { outcome: "unknown", reason: `An earlier request has no answer yet, and now: ${outcome.reason}` };
+    }
+    if (outcome.outcome !== "unknown" || attempt >= UNKNOWN_ATTEMPTS) return outcome;
+    await sleep(UNKNOWN_PAUSE_MS);
+  }
+}
+
+export function commitError(outcome: Exclude<ChangeOutcome, { outcome: "done" }>): SystoleError {
+  if (outcome.outcome === "refused")
+    return new SystoleError(outcome.code, `Refused, nothing was changed: ${outcome.reason}`);
+  const text = `It is unknown whether the change was made: ${outcome.reason} Look with "systole status" or "systole cib query" before you ask again.`;
+  return new SystoleError("unknown", text);
+}

@@ -1,0 +1,66 @@
+// Plans a change. The scheduler runs on the changed and on the current CIB, so that what would happen anyway is not attributed to the change.
+
+import { diffElements } from "../../kernel/cib/diff.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { versionOf, withVersion } from "../../kernel/cib/version.ts";
+import type { CibChange } from "../../kernel/messages.ts";
+import { resourcePlaces } from "../../model/edits/plan.ts";
+import { problemText, validateCib } from "../../model/validate.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
+import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
+import { schedule } from "../../services/scheduler/schedule.ts";
+import { deferredRestarts } from "./deferred-restarts.ts";
+import { guessedActions } from "./pending-probes.ts";
+import type { Plan } from "./types.ts";
+
+/** Actions that the users of a service notice. */
+const INTERRUPTS = /^(Stop|Restart|Move|Demote|Re-promote|Fence)\b/;
+
+export function scheduleNow(cib: Element): Schedule {
+  return schedule(cib, { nowEpochSeconds: Math.floor(Date.now() / 1000), md5Hex, timeZoneOffsetMinutes: localZone });
+}
+
+export function planChange(before: Element, after: Element): Plan {
+  const version = versionOf(before);
+  const present = scheduleNow(before);
+  const planned = new Set(present.summary.map(keyOf));
+  const guesses = new Set(guessedActions(before, present).map(keyOf));
+  const all = scheduleNow(withVersion(after, { ...version, epoch: version.epoch + 1, numUpdates: 0 })).summary;
+  return {
+    actions: all.filter((action) => !planned.has(keyOf(action))),
+    alreadyPlanned: all.filter((action) => planned.has(keyOf(action)) && !guesses.has(keyOf(action))),
+    deferred: deferredRestarts(before, after).map(({ text }) => text),
+    probesPending: guesses.size > 0,
+  };
+}
+
+/** The actions that stop or move services. Fence devices do not count. */
+export function disruptions(before: Element, after: Element): PlannedAction[] {
+  const places = resourcePlaces(before);
+  const isDevice = (id: string) => places.get(id)?.element.attributes["class"] === "stonith";
+  return planChange(before, after).actions.filter(
+    ({ verb, subject }) => (INTERRUPTS.test(verb) || verb === "Migrate") && !isDevice(subject),
+  );
+}
+
+/** The resources that these actions interrupt, and the nodes that they fence. */
+export function interruptedBy(actions: readonly PlannedAction[]): string[] {
+  return [...new Set(actions.flatMap(({ verb, subject }) => (INTERRUPTS.test(verb) ? [subject] : [])))];
+}
+
+/** @throws SystoleError if the cluster would refuse this CIB */
+export function requireValid(cib: Element): void {
+  const error = validateCib(cib).find(({ severity }) => severity === "error");
+  if (error !== undefined) throw invalidData(error.code, `It would be refused: ${problemText(error)}`);
+}
+
+export function diffConfigurations(before: Element, after: Element): readonly CibChange[] {
+  const [old, next] = [before, after].map((cib) => childNamed(cib, "configuration"));
+  return old === undefined || next === undefined ? [] : diffElements(old, next);
+}
+
+function keyOf({ verb, subject, detail }: PlannedAction): string {
+  return JSON.stringify([verb, subject, detail]);
+}

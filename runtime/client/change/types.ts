@@ -1,0 +1,89 @@
+// The options and results of a configuration change.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { CibChange, CibVersion } from "../../kernel/messages.ts";
+import type { EditPlan } from "../../model/edits/plan.ts";
+import type { SystoleError } from "../../os/errors.ts";
+import type { PlannedAction } from "../../services/scheduler/result.ts";
+import type { Interruption } from "./downtime.ts";
+
+/** The CIB without a change and with it, both before the cluster has acted on it. */
+export interface CibPair {
+  readonly before: Element;
+  readonly after: Element;
+}
+
+export interface Progress {
+  /**
+   * `step`: a preparatory change was applied. `warning`: a safety check was skipped.
+   * `incident`: an operation failed or a node was fenced; the cluster may recover. `waiting`: the work that is pending.
+   */
+  readonly kind: "step" | "warning" | "incident" | "waiting";
+  readonly text: string;
+}
+
+export interface WaitOptions {
+  /** Ends the wait, not the cluster's work. */
+  readonly signal?: AbortSignal;
+  readonly onProgress?: (progress: Progress) => void;
+  /** Default: 10 minutes. */
+  readonly timeoutMs?: number;
+}
+
+export interface PreviewOptions extends Pick<WaitOptions, "onProgress"> {
+  /** Skips the veto of promoted instances, at the risk of losing data. */
+  readonly forceSwitchover?: boolean;
+}
+
+/** The running services that a change would stop or move. */
+export interface Impact {
+  readonly actions: readonly PlannedAction[];
+  readonly interruptions: readonly Interruption[];
+}
+
+/** The wait options apply to changes that wait between two steps, such as a stop before a deletion. */
+export interface ApplyOptions extends PreviewOptions, WaitOptions {
+  /** Recorded in the history. */
+  readonly reason?: string;
+  /** Called before running services are interrupted. False cancels the change with `not-confirmed`. */
+  readonly confirm?: (impact: Impact) => boolean | Promise<boolean>;
+}
+
+/** The scheduler's plan for a changed configuration. */
+export interface Plan {
+  /** The actions that the change causes. */
+  readonly actions: readonly PlannedAction[];
+  /** The actions that the cluster takes without the change, too. */
+  readonly alreadyPlanned: readonly PlannedAction[];
+  /** One sentence for each unmanaged service that keeps running with its old parameters. */
+  readonly deferred: readonly string[];
+  /** The results of pending probes may change the plan. */
+  readonly probesPending: boolean;
+}
+
+export interface Draft extends EditPlan, CibPair {
+  /** Of `before`. */
+  readonly version: CibVersion;
+  readonly warnings: readonly string[];
+}
+
+export interface Preview extends Draft, Plan {
+  /** The differences of the configuration section. Secrets are not redacted. */
+  readonly diff: readonly CibChange[];
+  /** Estimated downtime. */
+  readonly interruptions: readonly Interruption[];
+  /** The error that `apply` would throw because of an agent's veto. */
+  readonly veto?: SystoleError;
+}
+
+export interface Applied extends CibPair, Pick<EditPlan, "summary" | "notes">, Pick<Plan, "deferred"> {
+  /** False if the configuration was already as requested. */
+  readonly changed: boolean;
+  readonly version: CibVersion;
+  readonly warnings: readonly string[];
+  /**
+   * Waits until the cluster has carried the change out, and returns a sentence that says so.
+   * @throws SystoleError `held` if it failed; `still-starting` and the like on timeout or abort
+   */
+  settled(options?: WaitOptions): Promise<string>;
+}

@@ -1,0 +1,102 @@
+// Lets promoted instances veto a planned switchover, before anything is changed.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import type { ResourceStatus } from "../../model/status/schema.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { type Promoted, type Switchover, switchoversOf } from "../../services/switchovers.ts";
+import { callAgent, describeAgent } from "../agent-requests.ts";
+import type { Session } from "../session.ts";
+import type { Goal } from "../wait/goal.ts";
+import type { PreviewOptions } from "./types.ts";
+
+/** Includes the wait for a monitor that is running. */
+const VETO_TIMEOUT_MS = 30_000;
+
+interface VetoOptions extends PreviewOptions {
+  readonly isPreview?: true;
+}
+
+/**
+ * `goal` may name the node on which the operator wants a resource promoted.
+ * @throws SystoleError `vetoed`, or `veto-unknown` if an agent that has a veto could not be reached
+ */
+export async function checkVetoes(
+  session: Session,
+  before: Element,
+  after: Element,
+  options: VetoOptions,
+  goal?: Goal,
+): Promise<void> {
+  if (options.forceSwitchover) return;
+  const promoted = await promotedWithVeto(session, clusterStatus(before).resources);
+  if (promoted.length === 0) return;
+  // The scheduler is large.
+  const { scheduleNow } = await import("./plan.ts");
+  const target = goal?.kind === "moved" && goal.place === "promoted" ? goal : undefined;
+  for (const switchover of switchoversOf(before, after, promoted, scheduleNow, target))
+    await requestConsent(session, switchover, options);
+}
+
+/** Returns the error that `checkVetoes` would throw. */
+export async function previewVeto(
+  session: Session,
+  before: Element,
+  after: Element,
+  { forceSwitchover, onProgress }: PreviewOptions,
+  goal?: Goal,
+): Promise<SystoleError | undefined> {
+  try {
+    await checkVetoes(session, before, after, { ...given({ forceSwitchover, onProgress }), isPreview: true }, goal);
+  } catch (error) {
+    if (!(error instanceof SystoleError)) throw error;
+    if (isVeto(error)) return error;
+    if (error.code !== "not-allowed") throw error;
+    const text = "The agents were not asked whether they veto this: only operators may ask them.";
+    onProgress?.({ kind: "warning", text });
+  }
+  return undefined;
+}
+
+export function isVeto({ code }: SystoleError): boolean {
+  return code === "vetoed" || code === "veto-unknown";
+}
+
+/** Agents without a veto are not called, so a busy one delays nothing. */
+async function promotedWithVeto(session: Session, resources: readonly ResourceStatus[]): Promise<Promoted[]> {
+  const found: Promoted[] = [];
+  for (const { id, agent, activities, members } of resources) {
+    found.push(...(await promotedWithVeto(session, members)));
+    const healthy = activities.filter(({ role, failed, unclean }) => role === "Promoted" && !failed && !unclean);
+    if (healthy.length === 0 || !agent?.startsWith("ocf:systole:")) continue;
+    const description = await describeAgent(session, agent);
+    // An agent that this node cannot load may have a veto where it runs.
+    if (description !== undefined && !description.verbs.includes("veto")) continue;
+    found.push(...healthy.map(({ node }) => ({ resource: id, node })));
+  }
+  return found;
+}
+
+
+async function requestConsent(session: Session, switchover: Switchover, options: VetoOptions): Promise<void> {
+  const { resource, node, target } = switchover;
+  const call = { verb: "veto", ...given({ target, isPreview: options.isPreview }) } as const;
+  const outcome = await callAgent(session, { resource, node, call, timeoutMs: VETO_TIMEOUT_MS });
+  if (outcome.outcome === "done") return;
+  const instance = `"${resource}" on ${node}`;
+  const what = formatDemotion(switchover);
+  const reason = outcome.reason.replace(/\.?$/, ".");
+  if (outcome.code === "agent-refused")
+    throw new SystoleError("vetoed", `${instance} refuses to ${what}: ${reason} Nothing was changed.`);
+  if (outcome.code !== "node-too-old") {
+    const text = `It could not be checked whether ${instance} can safely ${what}: ${reason} Nothing was changed; try again.`;
+    throw new SystoleError("veto-unknown", text);
+  }
+  options.onProgress?.({ kind: "warning", text: `${instance} was not asked whether it can ${what}: ${reason}` });
+}
+
+function formatDemotion({ node, target }: Switchover): string {
+  if (target === undefined) return "be demoted";
+  return target === node ? "be demoted and promoted again" : `hand over to ${target}`;
+}

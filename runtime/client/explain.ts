@@ -1,0 +1,63 @@
+// Explains why the scheduler places resources as it does.
+
+import type { Element } from "../kernel/cib/element.ts";
+import { didYouMean } from "../model/nearest.ts";
+import type { ClusterStatus } from "../model/status/schema.ts";
+import { quorumReason } from "../model/status/words.ts";
+import { SystoleError } from "../os/errors.ts";
+import { md5Hex } from "../os/md5.ts";
+import { localZone } from "../os/time-zone.ts";
+import type { Planned } from "../services/scheduler/explain/remedies/searches.ts";
+import { type ExplainReport, explainReport, type ReportRequest } from "../services/scheduler/explain/report.ts";
+import { type ReportLine, reportLines } from "../services/scheduler/explain/words.ts";
+import { schedule } from "../services/scheduler/schedule.ts";
+import { failedFences } from "./status-of-report.ts";
+
+/** The output of `systole resource why`, as indented lines. */
+export function whyLines(cib: Element, status: ClusterStatus, resource: string): string[] {
+  const report = reportOn(cib, Math.floor(Date.now() / 1000), { resource, brief: true });
+  return explanationLines(report, status).flatMap(({ depth, text }) => (text === "" ? [] : "  ".repeat(depth) + text));
+}
+
+/** @throws SystoleError `not-found` for an unknown resource */
+export function reportOn(
+  cib: Element,
+  nowEpochSeconds: number,
+  request: Omit<ReportRequest, keyof Planned>,
+): ExplainReport {
+  const fixed = { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone, secretsRemoved: true };
+  const report = explainReport({
+    cib,
+    schedule: (document, options) => schedule(document, { ...fixed, ...options }),
+    ...request,
+  });
+  if (report !== undefined) return report;
+  const { resource = "" } = request;
+  throw new SystoleError("not-found", `There is no resource "${resource}".${didYouMean(resource, resourceIds(cib))}`);
+}
+
+function resourceIds({ name, attributes: { id }, children }: Element): string[] {
+  const isResource = ["primitive", "group", "clone", "bundle"].includes(name) && id !== undefined;
+  return [...(isResource ? [id] : []), ...children.flatMap(resourceIds)];
+}
+
+/** With `status`, also what only a running cluster knows: why it lacks quorum, and the progress of fencing. */
+export function explanationLines(report: ExplainReport, status?: ClusterStatus): ReportLine[] {
+  const lines = reportLines(report);
+  const notes = status === undefined ? [] : liveNotes(status, report);
+  return notes.length === 0 ? lines : [...lines, { depth: 0, text: "" }, ...notes.map((text) => ({ depth: 0, text }))];
+}
+
+function liveNotes(status: ClusterStatus, report: ExplainReport): string[] {
+  const { quorate, primary } = status.quorum;
+  const reason = quorumReason(status);
+  const fenced = new Set(report.nodeActions.filter(({ operation }) => operation === "stonith").map(({ node }) => node));
+  const unclean = status.nodes.filter(({ name, state }) => state === "unclean" && fenced.has(name));
+  return [
+    ...(quorate ? (primary ? [] : [`Nothing is started yet. ${reason}`]) : [reason]),
+    ...unclean.map(
+      (node) =>
+        failedFences({ ...status, nodes: [node] })[0] ?? `"systole status" shows how the fencing of ${node.name} goes.`,
+    ),
+  ];
+}

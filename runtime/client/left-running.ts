@@ -1,0 +1,39 @@
+// The services that keep running when their node or the whole cluster stops, because the cluster does not manage them.
+
+import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { configurationAt } from "../model/cib/configuration.ts";
+import { momentAt } from "../model/cib/moment.ts";
+import { baseId } from "../model/cib/resources.ts";
+import { localZone } from "../os/time-zone.ts";
+import { unmanagedServices } from "../services/controller/maintenance/unmanaged.ts";
+import { isDown } from "../services/controller/status/node-states.ts";
+
+/** The unmanaged primitives that are active on one node. */
+export interface LeftRunning {
+  readonly node: string;
+  /** The node has stopped already, for example with `stop --keep-services`. */
+  readonly offline: boolean;
+  readonly resources: readonly string[];
+}
+
+/** One entry for each node that has such services. */
+export function leftRunning(cib: Element): LeftRunning[] {
+  const configuration = configurationAt(cib, momentAt(Date.now(), localZone));
+  return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
+    const { id = "", uname: node = id } = state.attributes;
+    const resources = [...new Set(unmanagedServices(cib, configuration, id).map(baseId))].sort();
+    return resources.length === 0 ? [] : [{ node, offline: isDown(state), resources }];
+  });
+}
+
+/** Whether this primitive is left running on this node. */
+export function isLeftOn(left: readonly LeftRunning[], resource: string, node: string): boolean {
+  return left.some((one) => one.node === node && one.resources.includes(resource));
+}
+
+/** "db, web on n1; mail on n3 (offline)" */
+export function leftRunningText(left: readonly LeftRunning[]): string {
+  return left
+    .map(({ node, offline, resources }) => `${resources.join(", ")} on ${node}${offline ? " (offline)" : ""}`)
+    .join("; ");
+}

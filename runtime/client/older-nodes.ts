@@ -1,0 +1,42 @@
+// Refuses commands that a node of the first release would accept and then never carry out. Requests that it does not know, it refuses itself.
+
+import type { Connection } from "./connection.ts";
+import type { Element } from "../kernel/cib/element.ts";
+import type { Problem } from "../model/validate.ts";
+import { WATCHDOG } from "../model/watchdog.ts";
+import { SystoleError } from "../os/errors.ts";
+import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
+
+const FIRST_LEVEL = 1;
+
+/** The members that run the first release, by name. */
+export function firstReleaseMembers(connection: Connection): Promise<string[]> {
+  return membersBelow(connection, FIRST_LEVEL + 1);
+}
+
+/** The members with a lower feature level, by name. */
+export async function membersBelow(connection: Connection, level: number): Promise<string[]> {
+  const { node, nodes, standing } = await connection.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS });
+  const old = (standing?.view.members ?? [node]).filter(({ featureLevel }) => featureLevel < level);
+  return old.map(({ id }) => nodes.find((one) => one.id === id)?.name ?? `node ${id}`);
+}
+
+/** @throws SystoleError `node-too-old` if there are such nodes. `what` follows "cannot". */
+export function refuseOlderNodes(names: readonly string[], what: string, remedy: string): void {
+  if (names.length === 0) return;
+  const subject = `${names.join(", ")} ${names.length === 1 ? "runs" : "run"}`;
+  const text = `${subject} an older release of Systole, which cannot ${what}. Nothing was changed. ${remedy}`;
+  throw new SystoleError("node-too-old", text);
+}
+
+/** The first release cannot check a configuration, and runs only plugins: no OCF, LSB or systemd resource and no `fence_*` agent. */
+export function problemsOnFirstRelease(each: Element, node: string): Problem[] {
+  const { id = "", class: agentClass, provider, type = "" } = each.attributes;
+  if (each.name !== "primitive" && each.name !== "template")
+    return each.children.flatMap((child) => problemsOnFirstRelease(child, node));
+  const isPlugin = provider === "systole" || (type.startsWith("systole:") && type !== WATCHDOG);
+  if (agentClass === undefined || isPlugin) return [];
+  const text = `${node} runs an older release of Systole, which cannot run ${agentClass}:${type}. Upgrade and restart the node first.`;
+  const path = `//${each.name}[@id='${id}']`;
+  return [{ severity: "warning", code: "agent-unsupported", element: each.name, id, path, text }];
+}

@@ -1,0 +1,52 @@
+// The loop of all operations that wait: reads the status after each push, reports progress, and ends with the verdict.
+
+import { SystoleError } from "../../os/errors.ts";
+import type { CibPair, WaitOptions } from "../change/types.ts";
+import type { Connection } from "../connection.ts";
+import { queryReport } from "../session.ts";
+import { statusOfReport } from "../status-of-report.ts";
+import { watch } from "../watch.ts";
+import type { Goal } from "./goal.ts";
+import { Snapshot } from "./snapshot.ts";
+import { type Result, Verdict } from "./verdict.ts";
+
+/** Ends the wait of an unattended script. The cluster goes on, and the error says that the result is unknown. */
+const WAIT_TIMEOUT_MS = 10 * 60_000;
+const THROTTLE_MS = 250;
+
+/**
+ * Waits until the goal is reached and the cluster has done what follows from the change. Returns a sentence that says so.
+ * @throws SystoleError otherwise, with the failed operations in its details
+ */
+export async function awaitGoal(
+  connection: Connection,
+  change: CibPair,
+  goal: Goal,
+  { signal, onProgress, timeoutMs = WAIT_TIMEOUT_MS }: WaitOptions = {},
+): Promise<string> {
+  const verdict = new Verdict(goal, change, Date.now());
+  let dueAtMs: number | undefined;
+  let reported = "";
+  for await (const _ of watch(connection, { timeoutMs, signal, throttleMs: THROTTLE_MS, dueAtMs: () => dueAtMs })) {
+    const result = await observe(connection, verdict, goal);
+    if (result.state === "failed") throw result.failure;
+    for (const text of verdict.takeNotices()) onProgress?.({ kind: "incident", text });
+    if (result.state === "reached") return result.text;
+    dueAtMs = result.dueAtMs;
+    if (result.text === "" || result.text === reported) continue;
+    reported = result.text;
+    onProgress?.({ kind: "waiting", text: reported });
+  }
+  throw verdict.unfinished();
+}
+
+async function observe(connection: Connection, verdict: Verdict, goal: Goal): Promise<Result> {
+  try {
+    const report = await queryReport(connection);
+    return verdict.observe(new Snapshot(report.cib, statusOfReport(report)), performance.now());
+  } catch (error) {
+    if (goal.kind !== "shut-down" || !(error instanceof SystoleError)) throw error;
+    // A node that cannot even report its status must still be stoppable.
+    return error.code === "connection-lost" ? verdict.disconnected() : { state: "waiting", text: "" };
+  }
+}

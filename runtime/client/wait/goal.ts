@@ -1,0 +1,160 @@
+// What a command asks for, as data, and whether the cluster is in that state.
+
+import { isRestartDue } from "../../model/edits/restart.ts";
+import type { Activity } from "../../model/status/schema.ts";
+import type { ErrorCode } from "../../os/errors.ts";
+import { isLeftOn, type LeftRunning } from "../left-running.ts";
+import { reportOn } from "../explain.ts";
+import { isRunning, type Snapshot } from "./snapshot.ts";
+
+export interface MoveGoal {
+  readonly kind: "moved";
+  readonly resource: string;
+  readonly node: string;
+  /** It is to run on the node, be promoted there, or leave it. */
+  readonly place: "runs" | "promoted" | "absent";
+  /** Only the promoted instance is meant. */
+  readonly promoted: boolean;
+}
+
+export type Goal = (
+  | /** Only what follows from the change. */ { readonly kind: "settled" }
+  | { readonly kind: "running" | "restarted"; readonly resources: readonly string[] }
+  | { readonly kind: "stopped"; readonly resources: readonly string[]; readonly left?: readonly LeftRunning[] }
+  | /** Nothing runs on the node. */ { readonly kind: "vacated"; readonly node: string }
+  | /** The node that answers has ended. */ { readonly kind: "shut-down"; readonly node: string }
+  | MoveGoal
+) & {
+  /** What holds if the goal is not reached, as a sentence. By default: the change stays in force. */
+  readonly otherwise?: string;
+};
+
+/** A difference between the requested state and the real one. */
+export interface Problem {
+  /** The primitive. */
+  readonly resource: string;
+  readonly text: string;
+  /** The text has the cause and the remedy. */
+  readonly isExplained?: true;
+}
+
+/** The primitives that the command names. */
+export function namedBy(goal: Goal, now: Snapshot): string[] {
+  if (goal.kind === "moved") return now.partsOf([goal.resource]);
+  return "resources" in goal ? now.partsOf(goal.resources) : [];
+}
+
+/** Empty when the goal is reached. */
+export function unmet(goal: Goal, now: Snapshot): Problem[] {
+  const named = namedBy(goal, now);
+  switch (goal.kind) {
+    case "settled":
+    case "shut-down":
+      return [];
+    case "running":
+      return named.flatMap((id) => notRunning(now, id));
+    case "restarted":
+      return named.flatMap((resource) => {
+        const isDue = now.running(resource).length > 0 && isRestartDue(now.cib, new Set([resource]));
+        return isDue ? [{ resource, text: `${resource} was not restarted.` }] : notRunning(now, resource);
+      });
+    case "stopped":
+      return named.flatMap((id) => notStopped(now, id, (node) => !isLeftOn(goal.left ?? [], id, node)));
+    case "vacated":
+      return [...now.primitives.keys()].flatMap((id) => notStopped(now, id, (node) => node === goal.node));
+    case "moved":
+      return notMoved(goal, now);
+  }
+}
+
+export function notRunning(now: Snapshot, resource: string): Problem[] {
+  if (now.running(resource).length > 0) return [];
+  const unknown = now.activities(resource).find(({ unclean }) => unclean);
+  if (unknown === undefined) return [{ resource, text: `${resource} does not run.` }];
+  const { node, leftRunning } = unknown;
+  const remedy = `Start ${node}. If it cannot come back, run "systole fence ${node}".`;
+  if (!leftRunning) return [{ resource, text: `${resource} is UNCLEAN on ${node}: it may still run there. ${remedy}` }];
+  const text = `${resource} was left running on ${node}, which is offline, so its state cannot be checked. ${remedy}`;
+  return [{ resource, text, isExplained: true }];
+}
+
+export function notStopped(now: Snapshot, resource: string, isMeant: (node: string) => boolean): Problem[] {
+  const active = now.active(resource).filter(({ node }) => isMeant(node));
+  return active.length === 0 ? [] : [{ resource, text: `${resource} has not stopped on ${nodesText(active)}.` }];
+}
+
+/** A resource that is stopped on purpose moves with its next start. */
+function isMoveDeferred(goal: MoveGoal, now: Snapshot): boolean {
+  return namedBy(goal, now).every((id) => now.primitives.get(id)?.disabled && now.activities(id).length === 0);
+}
+
+function notMoved(goal: MoveGoal, now: Snapshot): Problem[] {
+  if (isMoveDeferred(goal, now)) return [];
+  const { resource, node, place, promoted } = goal;
+  const missing = namedBy(goal, now).find((id) => {
+    const meant = now.running(id).filter(({ role }) => !promoted || role === "Promoted");
+    const isThere = meant.some((one) => one.node === node);
+    const isStuck = now.active(id).some((one) => one.node === node && !isRunning(one));
+    return place === "absent" ? isThere || isStuck || meant.length === 0 : !isThere;
+  });
+  if (missing === undefined) return [];
+  const [instance] = reportOn(now.cib, now.moment.nowEpochSeconds, { resource, node }).instances;
+  const [there] = instance?.nodes ?? [];
+  const cause = (place === "absent" ? undefined : there?.excluded) ?? instance?.because[0];
+  const because = cause === undefined ? "" : `, because ${cause.text}`;
+  const change = there?.changes.find((one) => one.goal === place)?.change;
+  const commands = (change?.parts ?? []).map(({ command, text }) => command ?? text);
+  const next = commands.length === 0 ? "" : ` This would let it: ${commands.join("; ")}.`;
+  const what = `does not move ${place === "absent" ? "off" : "to"} ${node}`;
+  return [{ resource: missing, text: `"${resource}" ${what}${because}.${next}`, isExplained: true }];
+}
+
+/** The last line of a command that has reached its goal. */
+export function reachedText(goal: Goal, now: Snapshot): string {
+  const where = nodesText(namedBy(goal, now).flatMap((id) => now.running(id)));
+  switch (goal.kind) {
+    case "settled":
+    case "vacated":
+      return "Done.";
+    case "shut-down":
+      return `${goal.node} has stopped.`;
+    case "running":
+    case "restarted": {
+      const { resources } = goal;
+      return resources.length === 1
+        ? `"${resources[0]}" runs on ${where} now.`
+        : `All ${resources.length} run now, on ${where}.`;
+    }
+    case "stopped":
+      return goal.resources.length === 1
+        ? `"${goal.resources[0]}" is stopped.`
+        : `All ${goal.resources.length} are stopped.`;
+    case "moved": {
+      const { resource, node, place } = goal;
+      if (isMoveDeferred(goal, now)) return `"${resource}" is stopped. The move counts when it is started again.`;
+      if (place === "promoted") return `"${resource}" is promoted on ${node} now.`;
+      return `"${resource}" runs on ${place === "absent" ? where : node} now.`;
+    }
+  }
+}
+
+export function otherwiseText(goal: Goal): string {
+  if (goal.otherwise !== undefined) return goal.otherwise;
+  if (goal.kind === "moved") return `The move stays in force until "systole resource clear ${goal.resource}".`;
+  return "The change stays in force.";
+}
+
+/** The error code of a command that has stopped waiting. */
+export const UNFINISHED: Readonly<Record<Goal["kind"], ErrorCode>> = {
+  settled: "still-working",
+  vacated: "still-working",
+  running: "still-starting",
+  restarted: "still-starting",
+  stopped: "still-stopping",
+  "shut-down": "still-stopping",
+  moved: "still-moving",
+};
+
+function nodesText(activities: readonly Activity[]): string {
+  return [...new Set(activities.map(({ node }) => node))].sort().join(" and ");
+}

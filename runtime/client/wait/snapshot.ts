@@ -1,0 +1,106 @@
+// The cluster at one moment, as a waiting command sees it: what runs where, and what the scheduler would do next.
+
+import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { type Moment, momentAt } from "../../model/cib/moment.ts";
+import { baseId, type ConfiguredResource, isResource, primitivesOf, readResource } from "../../model/cib/resources.ts";
+import { findResource } from "../../model/edits/plan.ts";
+import { historiesOf } from "../../model/status/history.ts";
+import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { byPrimitive, type PrimitivePlan, primitiveIds } from "../../services/scheduler/explain/remedies/goal.ts";
+import type { InstanceExplanation, Schedule } from "../../services/scheduler/result.ts";
+import { schedule } from "../../services/scheduler/schedule.ts";
+import { stripInstance } from "../../services/scheduler/state/tree.ts";
+
+/** Whether it is known to run there, and has not failed. On an unclean node the role is only the last that was known. */
+export const isRunning = ({ role, failed, unclean }: Activity): boolean => role !== "Stopped" && !failed && !unclean;
+
+export class Snapshot {
+  readonly cib: Element;
+  readonly status: ClusterStatus;
+  readonly moment: Moment;
+  /** By id, orphans included. */
+  readonly primitives: ReadonlyMap<string, ResourceStatus>;
+  #configured: ReadonlyMap<string, ConfiguredResource> | undefined;
+  #plan: Schedule | undefined;
+  #explained: readonly InstanceExplanation[] | undefined;
+
+  constructor(cib: Element, status: ClusterStatus) {
+    this.cib = cib;
+    this.status = status;
+    this.moment = momentAt(status.epochMs, localZone);
+    this.primitives = new Map(status.resources.flatMap(primitivesIn).map((one) => [one.id, one]));
+  }
+
+  activities(primitive: string): readonly Activity[] {
+    return this.primitives.get(primitive)?.activities ?? [];
+  }
+
+  running(primitive: string): readonly Activity[] {
+    return this.activities(primitive).filter(isRunning);
+  }
+
+  /** Where it runs, or may: after a failed stop the history no longer has its role. */
+  active(primitive: string): readonly Activity[] {
+    const hasFailedStop = (node: string): boolean =>
+      this.status.failedOperations.some(
+        (one) => one.operation === "stop" && one.node === node && baseId(one.resource) === primitive,
+      );
+    return this.activities(primitive).filter(
+      ({ role, failed, node }) => role !== "Stopped" || (failed && hasFailedStop(node)),
+    );
+  }
+
+  /** The transition keys of the successful starts and promotions that are the last operation of an instance. */
+  activations(primitive: string): string[] {
+    return childrenNamed(childNamed(this.cib, "status"), "node_state")
+      .flatMap(historiesOf)
+      .filter(({ attributes }) => baseId(attributes["id"] ?? "") === primitive)
+      .flatMap(({ children }) => children)
+      .filter(
+        ({ attributes: { operation = "", "rc-code": rc } }) => ["start", "promote"].includes(operation) && rc === "0",
+      )
+      .map(({ attributes }) => attributes["transition-key"] ?? "");
+  }
+
+  /** The primitives that these resources consist of. */
+  partsOf(resources: readonly string[]): string[] {
+    return resources.flatMap((id) => {
+      const place = findResource(this.cib, id);
+      return "refused" in place ? [] : primitiveIds(place.element);
+    });
+  }
+
+  configured(primitive: string): ConfiguredResource | undefined {
+    if (this.#configured === undefined) {
+      const configuration = configurationAt(this.cib, this.moment);
+      const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
+      const all = tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
+      this.#configured = new Map(all.map((one) => [one.id, one]));
+    }
+    return this.#configured.get(primitive);
+  }
+
+  planned(primitive: string): PrimitivePlan {
+    this.#plan ??= this.#schedule(false);
+    return byPrimitive(this.#plan).get(primitive) ?? { placements: [], actions: [] };
+  }
+
+  /** Why the scheduler places its instances as it does. Costs a second plan. */
+  explained(primitive: string): readonly InstanceExplanation[] {
+    this.#explained ??= this.#schedule(true).explanation?.instances ?? [];
+    return this.#explained.filter(({ resource }) => stripInstance(resource) === primitive);
+  }
+
+  /** Who may change something sees the secrets, so a restart for a new password is planned, too. */
+  #schedule(explain: boolean): Schedule {
+    const { nowEpochSeconds } = this.moment;
+    return schedule(this.cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone, explain });
+  }
+}
+
+function primitivesIn(resource: ResourceStatus): ResourceStatus[] {
+  return resource.kind === "primitive" ? [resource] : resource.members.flatMap(primitivesIn);
+}
