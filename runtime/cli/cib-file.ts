@@ -55,7 +55,8 @@ async function cibInReport(tar: string, file: string): Promise<string> {
   const { readTar } = await import("../plugin-host/package/tarball.ts");
   const { PluginError } = await import("../plugin-host/plugin-error.ts");
   try {
-    const entry = readTar(Buffer.from(tar), file).find(({ path }) => /^[^/]+\/cib\.xml$/.test(path));
+    const entries = await readTar(Buffer.from(tar), file);
+    const entry = entries.find(({ path }) => /^[^/]+\/cib\.xml$/.test(path));
     if (entry?.bytes !== undefined) return decode(entry.bytes, file);
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;

@@ -70,7 +70,9 @@ export function applyChange(io: CliIo, flags: ChangeOptions, change: Change): Pr
 /** Adds the flag that overrides a veto to its error. */
 export function withVetoHint<T>(flags: ChangeOptions, work: Promise<T>): Promise<T> {
   return work.catch((error: unknown) => {
-    throw error instanceof SystoleError && isVeto(error) ? new SystoleError(error.code, formatVeto(flags, error)) : error;
+    throw error instanceof SystoleError && isVeto(error)
+      ? new SystoleError(error.code, formatVeto(flags, error))
+      : error;
   });
 }
 

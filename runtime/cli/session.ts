@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { type ApiClient, connectApi } from "../client/connection.ts";
+import { createSession, queryCib, type Session, type VersionedCib } from "../client/session.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import type { ChangeOutcome, CibEdit, CibVersion } from "../kernel/messages.ts";
@@ -17,7 +18,6 @@ import { askerFor } from "./confirm.ts";
 import { CliFailure, refused } from "./failure.ts";
 import type { CliIo } from "./io.ts";
 import { socketPath } from "./options.ts";
-import { createSession, queryCib, type Session, type VersionedCib } from "../client/session.ts";
 import { whoAsks } from "./who-asks.ts";
 
 /** How long the cluster may take to decide about a change: a view may form in between. */

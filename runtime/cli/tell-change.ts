@@ -1,9 +1,9 @@
 // The end of most commands that change something: say what came of it, and with --wait, what the cluster has made of it.
 
+import { deferredRestarts } from "../client/change/deferred-restarts.ts";
 import type { ApiClient } from "../client/connection.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { EditResult } from "../model/edits/plan.ts";
-import { deferredRestarts } from "../client/change/deferred-restarts.ts";
 import type { CliIo } from "./io.ts";
 import { authorOf, type ChangeOptions, type Check, changeCib, preview, queryCib, tell, withClient } from "./session.ts";
 import type { Goal } from "./wait/goal.ts";

@@ -23,7 +23,6 @@ export async function describeAgent(connection: Connection, agent: string): Prom
   }
 }
 
-
 /** A node that is too old or does not respond counts as a refusal, be it the instance's node or the connected one. */
 export async function callAgent(
   session: Session,

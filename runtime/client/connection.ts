@@ -48,7 +48,11 @@ export interface Connection {
     options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal },
   ): Promise<ApiResult<Method>>;
   /** Calls `onPush` with each event and change until `signal` aborts. Resolves to the last `recent` events. */
-  subscribe(recent: number, onPush: (push: Push) => void, signal?: AbortSignal): Promise<ApiResult<"subscribe">["events"]>;
+  subscribe(
+    recent: number,
+    onPush: (push: Push) => void,
+    signal?: AbortSignal,
+  ): Promise<ApiResult<"subscribe">["events"]>;
   /** Resolves when the connection has ended, with the cause in words. */
   readonly closed: Promise<string>;
   /** Ends the connection. May be called twice. */

@@ -1,10 +1,10 @@
 // Refuses commands that a node of the first release would accept and then never carry out. Requests that it does not know, it refuses itself.
 
-import type { Connection } from "./connection.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import type { Problem } from "../model/validate.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
 import { SystoleError } from "../os/errors.ts";
+import type { Connection } from "./connection.ts";
 import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
 
 const FIRST_LEVEL = 1;

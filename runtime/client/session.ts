@@ -4,8 +4,7 @@ import { randomUUID } from "node:crypto";
 import type { Element } from "../kernel/cib/element.ts";
 import type { CibVersion } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
-import type { Refused } from "../model/edits/plan.ts";
-import { type ErrorCode, SystoleError } from "../os/errors.ts";
+import { refused } from "../os/errors.ts";
 import type { ApiParams, StatusReport } from "../protocol/control/schema.ts";
 import type { Connection } from "./connection.ts";
 import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
@@ -41,12 +40,6 @@ export function queryReport(connection: Connection): Promise<StatusReport> {
   return connection.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS });
 }
 
-/** Unwraps a result of model/edits. @throws SystoleError if it is a refusal, with `code` instead of its own if given */
-export function accepted<T extends object>(result: T | Refused, code?: ErrorCode): T {
-  if ("refused" in result) throw new SystoleError(code ?? result.code ?? "not-found", result.refused);
-  return result;
-}
-
 type WithoutSender<T> = T extends unknown ? Omit<T, "id" | "who"> : never;
 export type ServiceRequest = WithoutSender<ApiParams<"request">["request"]>;
 
@@ -56,5 +49,5 @@ export async function sendRequest(session: Session, body: ServiceRequest, signal
   const outcome = await session.call("request", { request }, given({ signal }));
   if (outcome.outcome !== "refused") return outcome.text;
   const mayBeDone = outcome.code === "coordinator-changed";
-  throw new SystoleError(outcome.code, mayBeDone ? outcome.reason : `Not done: ${outcome.reason}`);
+  throw refused({ relayed: outcome.code }, mayBeDone ? outcome.reason : `Not done: ${outcome.reason}`);
 }

@@ -1,5 +1,6 @@
 // What `config export, plan, apply` do.
 
+import { estimateDowntime, interruptionText } from "../../client/change/downtime.ts";
 import type { ApiClient } from "../../client/connection.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
@@ -16,7 +17,6 @@ import { type Problem, problemText, validateCib } from "../../model/validate.ts"
 import { EXIT } from "../../os/errors.ts";
 import { redact } from "../../plugin-host/catalogue/redact.ts";
 import { refuseBlotted, refuseUnusable } from "../commands/cib/agent-check.ts";
-import { estimateDowntime, interruptionText } from "../../client/change/downtime.ts";
 import { interruptedBy, type Preview, previewOf } from "../commands/cib/plan.ts";
 import { warnIfVetoed } from "../commands/resource/veto.ts";
 import { askYes } from "../confirm.ts";

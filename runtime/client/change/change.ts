@@ -5,8 +5,8 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
-import { SystoleError } from "../../os/errors.ts";
-import { accepted, queryCib, type Session, type VersionedCib } from "../session.ts";
+import { orThrow, refused } from "../../os/errors.ts";
+import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 import { commit, commitError } from "./commit.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
@@ -46,10 +46,10 @@ export class Change {
   /** The edits and their checks alone, without the scheduler's plan. Changes nothing. */
   async draft(): Promise<Draft> {
     const { version, cib } = this.#spec.base ?? (await queryCib(this.#session));
-    const plan = accepted(this.#spec.edit(cib));
+    const plan = orThrow(this.#spec.edit(cib));
     if (plan.edits.length === 0) return { ...plan, version, before: cib, after: cib, warnings: [] };
     const edited = applyEdits(cib, plan.edits);
-    if (!edited.ok) throw new SystoleError(edited.code, edited.reason);
+    if (!edited.ok) throw refused({ relayed: edited.code }, edited.reason);
     const warnings = (await this.#spec.check?.(cib, edited.cib)) ?? [];
     return { ...plan, version, before: cib, after: edited.cib, warnings };
   }
@@ -99,7 +99,7 @@ export class Change {
       const actions = (await import("./plan.ts")).disruptions(before, after);
       if (actions.length === 0 || JSON.stringify(actions) === confirmed) return;
       const interruptions = await estimateDowntime(this.#session, actions);
-      if (!(await confirm({ actions, interruptions }))) throw new SystoleError("not-confirmed", "Nothing was changed.");
+      if (!(await confirm({ actions, interruptions }))) throw refused("not-confirmed", "Nothing was changed.");
       confirmed = JSON.stringify(actions);
     };
   }

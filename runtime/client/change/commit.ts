@@ -6,6 +6,7 @@ import { childNamed, type Element, withChildren } from "../../kernel/cib/element
 import type { ChangeOutcome, CibEdit, CibVersion } from "../../kernel/messages.ts";
 import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../../model/records/safety-state.ts";
 import { SystoleError } from "../../os/errors.ts";
+import { changeParams } from "../../protocol/control/change-check.ts";
 import type { ApiParams } from "../../protocol/control/schema.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import { watch } from "../watch.ts";
@@ -29,7 +30,7 @@ const LOCAL_REFUSALS: ReadonlySet<string> = new Set(["no-quorum", "unavailable"]
 export async function commit(
   session: Session,
   { edits, summary, before, version }: Draft,
-  { reason }: { readonly reason: string | undefined; readonly force: boolean | undefined },
+  { reason, force = false }: { readonly reason: string | undefined; readonly force: boolean | undefined },
 ): Promise<ChangeOutcome> {
   const text = reason === undefined ? summary : `${reason} (${summary})`;
   const why = text.length > MAX_REASON_CHARACTERS ? `${text.slice(0, MAX_REASON_CHARACTERS)}…` : text;
@@ -37,7 +38,7 @@ export async function commit(
   for (let attempt = 1; ; attempt += 1) {
     const rebased = edits.map((edit) => (attempt === 1 ? edit : withRecordsOf(base.cib, edit)));
     const change = { id: randomUUID(), edits: rebased, base: base.version, who: session.who, why };
-    const outcome = await send(session, { change });
+    const outcome = await send(session, changeParams(session.hello, change, force));
     if (outcome.outcome !== "refused" || outcome.code !== "stale" || attempt >= REBASE_ATTEMPTS) return outcome;
     const next = await cibAfter(session, base.version);
     if (next === undefined || !differsOnlyInRecords(before, next.cib)) return outcome;
@@ -51,7 +52,6 @@ function withRecordsOf(cib: Element, edit: CibEdit): CibEdit {
   const kept = keepSafetyState(withChildren(cib, [edit.element]), cib, ({ kind }) => kind === PLUGIN_LOCK).cib;
   return { ...edit, element: childNamed(kept, "configuration") ?? edit.element };
 }
-
 
 /** The first CIB with a later configuration; undefined if this node does not get there in time. */
 async function cibAfter(session: Session, { adminEpoch, epoch }: CibVersion): Promise<VersionedCib | undefined> {
@@ -75,8 +75,10 @@ async function send(session: Session, params: ApiParams<"cib-change">): Promise<
 }
 
 export function commitError(outcome: Exclude<ChangeOutcome, { outcome: "done" }>): SystoleError {
-  if (outcome.outcome === "refused")
-    return new SystoleError(outcome.code, `Refused, nothing was changed: ${outcome.reason}`);
+  if (outcome.outcome === "refused") {
+    const category = outcome.code.startsWith("invalid") ? "data" : "failed";
+    return new SystoleError({ relayed: outcome.code }, `Refused, nothing was changed: ${outcome.reason}`, { category });
+  }
   const text = `It is unknown whether the change was made: ${outcome.reason} Look with "systole status" or "systole cib query" before you ask again.`;
   return new SystoleError("unknown", text);
 }

@@ -1,8 +1,8 @@
 // How long people will miss a service: as long as its last stops and starts took. Where nothing is recorded, nothing is said.
 
-import type { Connection } from "../connection.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import type { PlannedAction } from "../../services/scheduler/result.ts";
+import type { Connection } from "../connection.ts";
 
 /** How far back the history is asked. */
 const SINCE_MS = 90 * 86_400_000;

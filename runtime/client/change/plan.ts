@@ -6,7 +6,7 @@ import { versionOf, withVersion } from "../../kernel/cib/version.ts";
 import type { CibChange } from "../../kernel/messages.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
-import { SystoleError } from "../../os/errors.ts";
+import { invalidData } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
@@ -53,7 +53,7 @@ export function interruptedBy(actions: readonly PlannedAction[]): string[] {
 /** @throws SystoleError if the cluster would refuse this CIB */
 export function requireValid(cib: Element): void {
   const error = validateCib(cib).find(({ severity }) => severity === "error");
-  if (error !== undefined) throw invalidData(error.code, `It would be refused: ${problemText(error)}`);
+  if (error !== undefined) throw invalidData({ relayed: error.code }, `It would be refused: ${problemText(error)}`);
 }
 
 export function diffConfigurations(before: Element, after: Element): readonly CibChange[] {

@@ -78,7 +78,6 @@ async function promotedWithVeto(session: Session, resources: readonly ResourceSt
   return found;
 }
 
-
 async function requestConsent(session: Session, switchover: Switchover, options: VetoOptions): Promise<void> {
   const { resource, node, target } = switchover;
   const call = { verb: "veto", ...given({ target, isPreview: options.isPreview }) } as const;

@@ -1,6 +1,5 @@
 // The verdict of every command that waits. Snapshots of the cluster go in; it does no I/O and has no clock.
 
-import { failedFences } from "../status-of-report.ts";
 import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
@@ -9,8 +8,9 @@ import { SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { GraphAction } from "../../services/transition.ts";
 import { deferredRestarts } from "../change/deferred-restarts.ts";
-import { whyLines } from "../explain.ts";
 import type { CibPair } from "../change/types.ts";
+import { whyLines } from "../explain.ts";
+import { failedFences } from "../status-of-report.ts";
 import { type Failure, FailureLog, failuresIn, failureText } from "./failures.ts";
 import { type Goal, namedBy, otherwiseText, type Problem, reachedText, UNFINISHED, unmet } from "./goal.ts";
 import { type Scope, scopeOf } from "./scope.ts";

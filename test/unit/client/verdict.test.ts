@@ -14,8 +14,8 @@ import { startEdits, stopEdits } from "../../../runtime/model/edits/resource.ts"
 import { restartEdits } from "../../../runtime/model/edits/restart.ts";
 import { holdEdits, releaseEdits } from "../../../runtime/model/edits/standstill.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
+import { FaultyCluster, SETTLE_MS } from "../cli/simulated-node.ts";
 import { EPOCH_MS } from "../services/cluster.ts";
-import { FaultyCluster, SETTLE_MS } from "./simulated-node.ts";
 
 const meta = (id: string, name: string, value: string) =>
   `<meta_attributes id="${id}-${name}s"><nvpair id="${id}-${name}" name="${name}" value="${value}"/></meta_attributes>`;
@@ -37,7 +37,7 @@ function change(cluster: FaultyCluster, make: (cib: Element) => EditResult) {
   assert.ok(edited.ok);
   const request = { id: `${cluster.nowMs}`, who: "test", why: "test", edits: made.edits };
   assert.equal(cluster.change(request).outcome, "done");
-  return { before, changed: edited.cib };
+  return { before, after: edited.cib };
 }
 
 /** Makes a change, and polls as a command does. `text`: all that it would print. */

@@ -1,5 +1,6 @@
 // What the cib commands do.
 
+import { estimateDowntime, interruptionText } from "../../../client/change/downtime.ts";
 import type { ApiClient } from "../../../client/connection.ts";
 import { patchsetToXml } from "../../../compat/diff.ts";
 import { formatXml } from "../../../compat/xml.ts";
@@ -38,7 +39,6 @@ import { tellAndWait } from "../../tell-change.ts";
 import { whoAsks } from "../../who-asks.ts";
 import { warnIfVetoed } from "../resource/veto.ts";
 import { refuseBlotted, refuseUnusable } from "./agent-check.ts";
-import { estimateDowntime, interruptionText } from "../../../client/change/downtime.ts";
 import { isNumber, numberedDocument, onlyRecordsChangedSince } from "./history.ts";
 import { planAfter, withConfiguration } from "./plan.ts";
 import { environmentProblems } from "./verify.ts";

@@ -1,5 +1,6 @@
 // The history of the configuration: who changed what, when and why; and taking a change back.
 
+import { estimateDowntime, interruptionText } from "../../../client/change/downtime.ts";
 import type { ApiClient } from "../../../client/connection.ts";
 import { diffElements } from "../../../kernel/cib/diff.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
@@ -26,7 +27,6 @@ import {
 import { tellAndWait } from "../../tell-change.ts";
 import { QUERY_TIMEOUT_MS } from "../../timeouts.ts";
 import { warnIfVetoed } from "../resource/veto.ts";
-import { estimateDowntime, interruptionText } from "../../../client/change/downtime.ts";
 import { planAfter, withConfiguration } from "./plan.ts";
 
 type Told = ApiResult<"cib-history">["changes"][number];

@@ -1,6 +1,8 @@
 // What the cluster would do if the configuration were another one: the scheduler is asked with the changed CIB, and with the running
 // one, so that what would happen anyway is not taken for a consequence of the change.
 
+import { deferredRestarts } from "../../../client/change/deferred-restarts.ts";
+import { guessedActions } from "../../../client/change/pending-probes.ts";
 import { plannedLines } from "../../../compat/simulate/report.ts";
 import { diffElements } from "../../../kernel/cib/diff.ts";
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
@@ -15,8 +17,6 @@ import { schedule } from "../../../services/scheduler/schedule.ts";
 import { CliFailure } from "../../failure.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { describeChanges } from "../../render/changes.ts";
-import { deferredRestarts } from "../../../client/change/deferred-restarts.ts";
-import { guessedActions } from "../../../client/change/pending-probes.ts";
 
 /** What would follow, for people and as data. */
 export interface PlanAfter {

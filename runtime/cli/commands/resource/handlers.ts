@@ -1,6 +1,7 @@
 // What the resource commands do.
 
 import { readStatus } from "../../../client/read-status.ts";
+import { moveGoal } from "../../../client/wait/move-goal.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { given } from "../../../kernel/objects.ts";
 import { clearEdits, moveEdits } from "../../../model/edits/move.ts";
@@ -28,7 +29,6 @@ import {
 import { changeAndTell } from "../../tell-change.ts";
 import { awaitGoal } from "../../wait/await-goal.ts";
 import type { MoveGoal } from "../../wait/goal.ts";
-import { moveGoal } from "../../../client/wait/move-goal.ts";
 
 /** Prints the tree of resources. */
 export async function listResources(io: CliIo, options: SessionOptions): Promise<void> {

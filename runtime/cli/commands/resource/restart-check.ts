@@ -1,5 +1,6 @@
 // Preconditions of `resource restart`: it happens now, and is not known to end with a service that cannot start.
 
+import { type Unmanaged, unmanagedIn } from "../../../client/change/deferred-restarts.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { isRestartDue } from "../../../model/edits/restart.ts";
 import { hasFailedReload } from "../../../model/failed-reload.ts";
@@ -8,7 +9,6 @@ import { Related } from "../../../services/controller/planning/related.ts";
 import { refused } from "../../failure.ts";
 import type { Check } from "../../session.ts";
 import { Snapshot } from "../../wait/snapshot.ts";
-import { type Unmanaged, unmanagedIn } from "../../../client/change/deferred-restarts.ts";
 
 export function checkRestart(resources: readonly string[], ignoreFailedReload: boolean): Check {
   return async (now, next) => {
