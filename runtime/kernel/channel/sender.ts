@@ -4,6 +4,7 @@
 // The window shrinks when pieces are lost and grows while they are not, so a receiver whose socket buffer overflows is
 // not flooded; and a step sends a bounded burst, so heartbeats never wait behind bulk data.
 
+import { backoff } from "../backoff.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
 
@@ -262,7 +263,7 @@ export class Sender {
     }
     this.#shrinkWindow();
     this.#repeats += 1;
-    this.#timeoutMs = Math.min(MAX_TIMEOUT_MS, this.#timeoutMs * 2);
+    this.#timeoutMs = backoff(1, this.#timeoutMs, MAX_TIMEOUT_MS);
     this.#timeoutAtMs = nowMs + this.#timeoutMs;
     return true;
   }

@@ -6,6 +6,7 @@
 // A program (an alert agent of Pacemaker) is called once for each alert and hears of no count, as it is used to.
 
 import type { Alert, DroppedAlert } from "../../../sdk/mod.ts";
+import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
 import type { AlertCall, AlertOutcome } from "../calls.ts";
 import type { UntimedEvent } from "../node-events.ts";
@@ -131,9 +132,9 @@ export class Recipient {
     if (outcome.outcome === "gone") this.#leave();
     if (isRefused || this.#isProgram) return;
     this.#failuresInARow += 1;
-    const pauseMs = FIRST_PAUSE_MS * 2 ** Math.min(this.#failuresInARow - 1, MAX_ATTEMPTS);
+    const pauseMs = backoff(this.#failuresInARow - 1, FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
     const wishedMs = outcome.outcome === "error" ? Math.min(outcome.retryAfterMs ?? 0, LONGEST_WISHED_PAUSE_MS) : 0;
-    this.#pausedUntilMs = nowMs + Math.max(wishedMs, Math.min(pauseMs, LONGEST_PAUSE_MS));
+    this.#pausedUntilMs = nowMs + Math.max(wishedMs, pauseMs);
   }
 
   /** Nothing more is sent there until the configuration changes; what was lost is told then. */

@@ -17,6 +17,7 @@
 // After a failed reload the service is read, too. If it still runs, recovery would only stop it and then fail to start it with the same bad
 // configuration. So the operation counts as done, and keeps the error as its reason (model/failed-reload.ts).
 
+import { backoff } from "../../kernel/backoff.ts";
 import { isReload } from "../../model/failed-reload.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, Outdated } from "../calls.ts";
 import type { Operation, OperationResult } from "../messages.ts";
@@ -271,7 +272,7 @@ export class Run {
 
   #pause(nowMs: number): Next {
     const untilMs = nowMs + this.#pauseMs;
-    this.#pauseMs = Math.min(this.#pauseMs * 2, READ_BACK_MAX_MS);
+    this.#pauseMs = backoff(1, this.#pauseMs, READ_BACK_MAX_MS);
     return { next: "pause", untilMs };
   }
 }

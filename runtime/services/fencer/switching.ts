@@ -6,6 +6,7 @@
 // A reading counts only after a switch that ran to its end. Some devices read "off" as soon as the order is placed, and only their "off" command
 // waits until the machine is dead.
 
+import { backoff } from "../../kernel/backoff.ts";
 import { earliest } from "../../kernel/machine.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
@@ -192,12 +193,12 @@ export class Switching {
       return;
     }
     this.#wakeMs = nowMs + this.#pauseMs;
-    this.#pauseMs = Math.min(this.#pauseMs * 2, READ_AGAIN_MAX_MS);
+    this.#pauseMs = backoff(1, this.#pauseMs, READ_AGAIN_MAX_MS);
   }
 
   #attemptFailed(reason: string, nowMs: number): void {
     const { attempts, backoffMs } = this.order;
-    const retryMs = nowMs + Math.min(backoffMs * 2 ** (this.#attempt - 1), RETRY_MAX_MS);
+    const retryMs = nowMs + backoff(this.#attempt - 1, backoffMs, RETRY_MAX_MS);
     this.#lastFailure = reason;
     if (this.#isHopeless || this.isEnding || this.#attempt >= attempts || retryMs >= this.endsMs) {
       this.#fail(reason);

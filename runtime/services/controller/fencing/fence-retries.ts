@@ -2,6 +2,7 @@
 //
 // Plans are made faster than fences are answered: several results that arrive together make several plans, and each wants the same fence.
 
+import { backoff } from "../../../kernel/backoff.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { FenceAction } from "../../fencer/fencer.ts";
 import type { TransitionGraph } from "../../transition.ts";
@@ -70,7 +71,7 @@ export class FenceRetries {
     this.#asked.delete(target);
     if (this.isPaused(target, nowMs)) return;
     const failures = this.#troubles.get(target)?.failures ?? 0;
-    const pauseMs = Math.min(FENCE_RETRY_FIRST_MS * 2 ** Math.min(failures, 16), FENCE_RETRY_MAX_MS);
+    const pauseMs = backoff(failures, FENCE_RETRY_FIRST_MS, FENCE_RETRY_MAX_MS);
     this.#troubles.set(target, { failures: failures + 1, notBeforeMs: nowMs + pauseMs });
   }
 

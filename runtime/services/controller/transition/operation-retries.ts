@@ -3,6 +3,7 @@
 // The first recovery is at once: it is what the cluster is for. What goes on failing is tried after pauses that grow, so that a service that
 // cannot run, or an action that cannot work, takes no node's time away. People end the pauses by changing the configuration or cleaning up.
 
+import { backoff } from "../../../kernel/backoff.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { Operation, OperationResult } from "../../messages.ts";
@@ -39,8 +40,8 @@ export class OperationRetries {
     trouble.actions.add(operation.action);
     trouble.failures += 1;
     trouble.lastMs = nowMs;
-    const pauseMs = trouble.failures < 2 ? 0 : RETRY_FIRST_MS * 2 ** Math.min(trouble.failures - 2, 16);
-    trouble.notBeforeMs = nowMs + Math.min(pauseMs, RETRY_MAX_MS);
+    const pauseMs = trouble.failures < 2 ? 0 : backoff(trouble.failures - 2, RETRY_FIRST_MS, RETRY_MAX_MS);
+    trouble.notBeforeMs = nowMs + pauseMs;
   }
 
   /** The pause before this one is still on. */
