@@ -5,32 +5,25 @@
 
 import { assert } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
-import { createKernel, type Kernel, type KernelInitial } from "../kernel/kernel.ts";
-import { earliest } from "../kernel/machine.ts";
+import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, KernelEffect, KernelInput, Standing } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
-import { isBugInjected } from "../kernel/planted-fault.ts";
-import { operationParameterNames } from "../model/cib/operation-parameters.ts";
 import { hasServices } from "../model/watchdog.ts";
-import { Alerts, type AlertsEffect } from "./alerts/alerts.ts";
-import { ArbiterWatch, type ArbiterWatchEffect } from "./arbiter/arbiter-watch.ts";
+import type { AlertsEffect } from "./alerts/alerts.ts";
+import type { ArbiterWatchEffect } from "./arbiter/arbiter-watch.ts";
 import { callOfArbiter } from "./arbiter/call.ts";
-import { Attributes, type AttributesEffect } from "./attributes/attributes.ts";
-import { callNumbersBegin, type PluginOutcome } from "./calls.ts";
-import { Controller, type ControllerEffect } from "./controller/controller.ts";
-import { Executor, type ExecutorEffect } from "./executor/executor.ts";
-import { rememberingDigest } from "./executor/operation-digest.ts";
-import { ownNodeState, withOwnWord } from "./executor/own-word.ts";
-import { Fencer, type FencerEffect } from "./fencer/fencer.ts";
-import { duelWaits } from "./fencer/head-start.ts";
-import { guardChange } from "./guard.ts";
+import type { AttributesEffect } from "./attributes/attributes.ts";
+import type { PluginOutcome } from "./calls.ts";
+import { Components } from "./components.ts";
+import type { ControllerEffect } from "./controller/controller.ts";
+import type { ExecutorEffect } from "./executor/executor.ts";
+import type { FencerEffect } from "./fencer/fencer.ts";
 import { type Asker, type Handover, PARTS, type Surroundings } from "./handover.ts";
 import type { NodeMachineConfig } from "./node-config.ts";
 import { fenceEvent } from "./node-events.ts";
-import { type RosterEffect, RosterService } from "./roster/roster.ts";
-import { RuleClock } from "./rule-clock.ts";
-import { Watchdogs, type WatchdogsEffect } from "./watchdog/watchdogs.ts";
+import type { RosterEffect } from "./roster/roster.ts";
+import type { WatchdogsEffect } from "./watchdog/watchdogs.ts";
 
 export type { Surroundings } from "./handover.ts";
 
@@ -40,125 +33,23 @@ export const MAX_HANDOVERS_PER_STEP = 1_000_000;
 /** Members of this level end when they learn that they have survived their fence; others stay, and are looked at like newcomers. */
 const LEVEL_OF_SURVIVORS = 2;
 
-export class Parts {
-  readonly kernel: Kernel;
-  readonly controller: Controller;
-  readonly executor: Executor;
-  readonly fencer: Fencer;
-  readonly attributes: Attributes;
-  readonly alerts: Alerts;
-  readonly arbiter: ArbiterWatch;
-  readonly watchdogs: Watchdogs;
-  readonly roster: RosterService;
-  readonly #config: NodeMachineConfig;
-  readonly #rules: RuleClock;
+export class Parts extends Components {
   readonly #around: Surroundings;
-  readonly #name: string;
   #handovers: Handover[] = [];
   #isQuiet = true;
   /** An incarnation that leaves services running withdraws its watchdog promise or is reset. So if the promise still stands, it left nothing. */
   readonly #startedEmpty: boolean;
   #nowMs = 0;
-  #lastCallId: number;
-  /** Which part waits for the answer to a change, by the id of the request; the answers to all others are for outside. */
-  readonly #askers = new Map<string, Asker>();
   /** Lives that were read as off and live, and do not know it yet. */
   readonly #survivors = new Map<NodeId, { readonly incarnation: Incarnation; readonly device: string }>();
 
   constructor(config: NodeMachineConfig, initial: KernelInitial, around: Surroundings) {
-    const { self, nodes, runId, incarnation, schedule, md5Hex, planted } = config;
-    this.#config = config;
+    super(config, initial);
     this.#around = around;
-    this.#name = nodes.find((node) => node.id === self)?.name ?? `node ${self}`;
-    this.#lastCallId = isBugInjected(config, "late-answer-believed") ? 0 : callNumbersBegin(incarnation);
-    const nextCallId = () => this.nextCallId();
-    const digest = rememberingDigest(md5Hex);
-    this.kernel = createKernel(
-      {
-        ...config.kernel,
-        self,
-        mergeNodeState: (recorded, own) => withOwnWord(recorded, own, config),
-        // The cluster's own changes are those that a part of the coordinator has asked for.
-        guard: (change) =>
-          change.from === self && this.#askers.has(change.request.id) ? change.next : guardChange(config, change),
-      },
-      initial,
-    );
-    this.executor = new Executor({
-      self,
-      name: this.#name,
-      incarnation,
-      digest,
-      nextCallId,
-      planted,
-      gatherMonitors: config.gatherMonitors === true,
-      operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
-    });
-    this.fencer = new Fencer({
-      self,
-      nodes,
-      random: config.random,
-      nextCallId,
-      planted,
-      duelWaits: (cib) => duelWaits(config.kernel.quorum(cib), config.detectionTimeoutMs, this.kernel.standing),
-    });
-    this.attributes = new Attributes({ self, nodes, runId });
-    this.arbiter = new ArbiterWatch({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
-    const { detectionTimeoutMs } = config;
-    const { quorum } = config.kernel;
-    const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs, planted };
-    this.watchdogs = new Watchdogs(own, this.kernel.cib);
     this.#startedEmpty = this.watchdogs.binds;
-    const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;
-    this.#rules = new RuleClock(timeZoneOffsetMinutes, this.kernel.cib);
-    this.alerts = new Alerts({
-      self,
-      nodes,
-      runId,
-      timeZoneOffsetMinutes,
-      nextCallId,
-      isIdle: () => this.controller.transition === undefined,
-      ...given({ cluster: config.cluster }),
-    });
-    const controllerConfig = {
-      self,
-      nodes,
-      ...given({ voters: config.voters }),
-      schedule,
-      plansAside: config.plansAside,
-      md5Hex,
-      digest,
-      runId,
-      timeZoneOffsetMinutes,
-      planted,
-    };
-    this.controller = new Controller(controllerConfig, this.kernel.cib);
-    const workingCib = () => this.controller.workingCib;
-    this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, planted }, this.kernel.cib);
     for (const part of ["fencer", "attributes", "alerts"] as const) {
       this.hand({ part, input: { type: "cib", cib: this.kernel.cib } });
     }
-  }
-
-  /** Numbers for calls of agents and devices, unique among all lives of the node. */
-  nextCallId(): number {
-    this.#lastCallId += 1;
-    return this.#lastCallId;
-  }
-
-  deadlineMs(): number | undefined {
-    return earliest(
-      this.kernel.deadlineMs(),
-      this.#rules.deadlineMs(),
-      this.controller.deadlineMs(),
-      this.executor.deadlineMs(),
-      this.fencer.deadlineMs(),
-      this.attributes.deadlineMs(),
-      this.alerts.deadlineMs(),
-      this.arbiter.deadlineMs(),
-      this.watchdogs.deadlineMs(),
-      this.roster.deadlineMs(),
-    );
   }
 
   /** Gives a tick to those whose time has come. */
@@ -176,7 +67,7 @@ export class Parts {
   /** Hands over until nobody has anything for anybody. */
   settle(nowMs: number): void {
     this.#nowMs = nowMs;
-    if (nowMs >= (this.#rules.deadlineMs() ?? Number.POSITIVE_INFINITY)) this.#checkRules();
+    if (nowMs >= (this.rules.deadlineMs() ?? Number.POSITIVE_INFINITY)) this.#checkRules();
     for (let count = 0; this.#handovers.length > 0; ) {
       const batch = this.#handovers;
       this.#handovers = [];
@@ -208,7 +99,7 @@ export class Parts {
       case "kernel":
         for (const effect of this.kernel.step(handover.input, nowMs)) this.#fromKernel(effect);
         if (handover.input.type !== "wall-clock") break;
-        this.#rules.setWallClock(handover.input.epochMs, nowMs);
+        this.rules.setWallClock(handover.input.epochMs, nowMs);
         this.#checkRules();
         break;
       case "controller":
@@ -239,14 +130,14 @@ export class Parts {
   }
 
   #handCib(cib: Element): void {
-    const input = { type: "cib", cib, moment: this.#rules.momentAt(this.#nowMs) } as const;
+    const input = { type: "cib", cib, moment: this.rules.momentAt(this.#nowMs) } as const;
     for (const part of ["watchdogs", "controller", "fencer", "attributes", "alerts", "arbiter", "roster"] as const)
       this.hand({ part, input });
   }
 
   /** The same CIB means something else when a date rule has changed its result. */
   #checkRules(): void {
-    if (this.#rules.read(this.kernel.cib, this.#nowMs)) this.#handCib(this.kernel.cib);
+    if (this.rules.read(this.kernel.cib, this.#nowMs)) this.#handCib(this.kernel.cib);
   }
 
   #fromKernel(effect: KernelEffect): void {
@@ -262,7 +153,7 @@ export class Parts {
         break;
       case "cib":
         this.#around.emit({ type: "cib", cib: effect.cib });
-        this.#rules.read(effect.cib, this.#nowMs);
+        this.rules.read(effect.cib, this.#nowMs);
         this.#handCib(effect.cib);
         break;
       case "standing":
@@ -273,7 +164,7 @@ export class Parts {
         this.#changeAnswered(effect.requestId, effect.outcome);
         break;
       case "note": {
-        const node = this.#config.nodes.find((candidate) => candidate.id === effect.node)?.name;
+        const node = this.config.nodes.find((candidate) => candidate.id === effect.node)?.name;
         const { code, text } = effect;
         this.#around.tell({ kind: "note", code, text, severity: "warning", ...given({ node }) });
         break;
@@ -303,14 +194,14 @@ export class Parts {
   }
 
   #changeAnswered(requestId: string, outcome: ChangeOutcome): void {
-    const part = this.#askers.get(requestId);
-    this.#askers.delete(requestId);
+    const part = this.requesters.get(requestId);
+    this.requesters.delete(requestId);
     if (part !== undefined) this.hand({ part, input: { type: "answer", requestId, outcome } });
     else this.#around.emit({ type: "change-answer", requestId, outcome });
   }
 
   #change(asker: Asker, input: Extract<KernelInput, { type: "change" }>): void {
-    this.#askers.set(input.request.id, asker);
+    this.requesters.set(input.request.id, asker);
     this.hand({ part: "kernel", input });
   }
 
@@ -366,7 +257,7 @@ export class Parts {
   }
 
   #fromFencer(effect: FencerEffect): void {
-    const { self } = this.#config;
+    const { self } = this.config;
     switch (effect.type) {
       case "plugin-call":
         if (effect.node === self) this.#around.emit(effect);
@@ -395,7 +286,7 @@ export class Parts {
           this.hand({ part: "controller", input: effect });
           break;
         }
-        const name = this.#config.nodes.find((candidate) => candidate.id === node)?.name ?? `node ${node}`;
+        const name = this.config.nodes.find((candidate) => candidate.id === node)?.name ?? `node ${node}`;
         this.#around.tell({ kind: "fence", code: "fence-survived", text, severity: "error", node: name });
         this.#survivors.set(node, effect);
         this.#tellSurvivors();
@@ -493,10 +384,5 @@ export class Parts {
    */
   tellKernelOfItself(): void {
     this.hand({ part: "kernel", input: { type: "node-state", element: this.ownState } });
-  }
-
-  /** This node's <node_state> as it would write it itself. */
-  get ownState(): Element {
-    return ownNodeState(this.kernel.cib, this.executor.lrm, { ...this.#config, name: this.#name });
   }
 }

@@ -1,0 +1,138 @@
+// Constructs the state machines that make up a node. router.ts routes between them.
+
+import type { Element } from "../kernel/cib/element.ts";
+import { createKernel, type Kernel, type KernelInitial } from "../kernel/kernel.ts";
+import { earliest } from "../kernel/machine.ts";
+import { given } from "../kernel/objects.ts";
+import { isBugInjected } from "../kernel/planted-fault.ts";
+import { operationParameterNames } from "../model/cib/operation-parameters.ts";
+import { Alerts } from "./alerts/alerts.ts";
+import { ArbiterWatch } from "./arbiter/arbiter-watch.ts";
+import { Attributes } from "./attributes/attributes.ts";
+import { callNumbersBegin } from "./calls.ts";
+import { Controller } from "./controller/controller.ts";
+import { Executor } from "./executor/executor.ts";
+import { rememberingDigest } from "./executor/operation-digest.ts";
+import { ownNodeState, withOwnWord } from "./executor/own-word.ts";
+import { Fencer } from "./fencer/fencer.ts";
+import { duelWaits } from "./fencer/head-start.ts";
+import { guardChange } from "./guard.ts";
+import type { Asker } from "./handover.ts";
+import type { NodeMachineConfig } from "./node-config.ts";
+import { RosterService } from "./roster/roster.ts";
+import { RuleClock } from "./rule-clock.ts";
+import { Watchdogs } from "./watchdog/watchdogs.ts";
+
+export class Components {
+  readonly kernel: Kernel;
+  readonly controller: Controller;
+  readonly executor: Executor;
+  readonly fencer: Fencer;
+  readonly attributes: Attributes;
+  readonly alerts: Alerts;
+  readonly arbiter: ArbiterWatch;
+  readonly watchdogs: Watchdogs;
+  readonly roster: RosterService;
+  protected readonly config: NodeMachineConfig;
+  protected readonly rules: RuleClock;
+  /** The component that awaits each change, by request id. Other changes were requested from outside. */
+  protected readonly requesters = new Map<string, Asker>();
+  readonly #name: string;
+  #lastCallId: number;
+
+  constructor(config: NodeMachineConfig, initial: KernelInitial) {
+    const { self, nodes, runId, incarnation, schedule, md5Hex, planted } = config;
+    this.config = config;
+    this.#name = nodes.find((node) => node.id === self)?.name ?? `node ${self}`;
+    this.#lastCallId = isBugInjected(config, "late-answer-believed") ? 0 : callNumbersBegin(incarnation);
+    const nextCallId = () => this.nextCallId();
+    const digest = rememberingDigest(md5Hex);
+    this.kernel = createKernel(
+      {
+        ...config.kernel,
+        self,
+        mergeNodeState: (recorded, own) => withOwnWord(recorded, own, config),
+        // Changes requested by a component of the coordinator itself bypass the guard.
+        guard: (change) =>
+          change.from === self && this.requesters.has(change.request.id) ? change.next : guardChange(config, change),
+      },
+      initial,
+    );
+    this.executor = new Executor({
+      self,
+      name: this.#name,
+      incarnation,
+      digest,
+      nextCallId,
+      planted,
+      gatherMonitors: config.gatherMonitors === true,
+      operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
+    });
+    this.fencer = new Fencer({
+      self,
+      nodes,
+      random: config.random,
+      nextCallId,
+      planted,
+      duelWaits: (cib) => duelWaits(config.kernel.quorum(cib), config.detectionTimeoutMs, this.kernel.standing),
+    });
+    this.attributes = new Attributes({ self, nodes, runId });
+    this.arbiter = new ArbiterWatch({ self, nodes, runId, wanted: config.voters }, this.kernel.cib);
+    const { detectionTimeoutMs } = config;
+    const { quorum } = config.kernel;
+    const own = { self, name: this.#name, incarnation, nodes, runId, quorum, detectionTimeoutMs, planted };
+    this.watchdogs = new Watchdogs(own, this.kernel.cib);
+    const timeZoneOffsetMinutes = config.timeZoneOffsetMinutes ?? 0;
+    this.rules = new RuleClock(timeZoneOffsetMinutes, this.kernel.cib);
+    this.alerts = new Alerts({
+      self,
+      nodes,
+      runId,
+      timeZoneOffsetMinutes,
+      nextCallId,
+      isIdle: () => this.controller.transition === undefined,
+      ...given({ cluster: config.cluster }),
+    });
+    const controllerConfig = {
+      self,
+      nodes,
+      ...given({ voters: config.voters }),
+      schedule,
+      plansAside: config.plansAside,
+      md5Hex,
+      digest,
+      runId,
+      timeZoneOffsetMinutes,
+      planted,
+    };
+    this.controller = new Controller(controllerConfig, this.kernel.cib);
+    const workingCib = () => this.controller.workingCib;
+    this.roster = new RosterService({ self, nodes, runId, quorum, workingCib, planted }, this.kernel.cib);
+  }
+
+  /** Ids for agent and device calls, unique across all incarnations of the node. */
+  nextCallId(): number {
+    this.#lastCallId += 1;
+    return this.#lastCallId;
+  }
+
+  deadlineMs(): number | undefined {
+    return earliest(
+      this.kernel.deadlineMs(),
+      this.rules.deadlineMs(),
+      this.controller.deadlineMs(),
+      this.executor.deadlineMs(),
+      this.fencer.deadlineMs(),
+      this.attributes.deadlineMs(),
+      this.alerts.deadlineMs(),
+      this.arbiter.deadlineMs(),
+      this.watchdogs.deadlineMs(),
+      this.roster.deadlineMs(),
+    );
+  }
+
+  /** This node's <node_state> as it would write it itself. */
+  get ownState(): Element {
+    return ownNodeState(this.kernel.cib, this.executor.lrm, { ...this.config, name: this.#name });
+  }
+}
