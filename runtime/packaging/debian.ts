@@ -32,38 +32,37 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const OWN = join(ROOT, "runtime/packaging");
 $.cwd = ROOT;
 
-/** Names of processors: Node's, and Debian's. */
+/** Debian's architecture for each of Node's. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "arm64" };
 
-/** Has the same program as the package for this platform, a second time. */
+/** It duplicates the binary of the platform package. */
 const LEFT_OUT = "deno";
 
-/** What of the project is installed beside its packages. */
+/** The project files that are installed besides the npm packages. */
 const PROGRAM = ["dist", "templates", "docs", "package.json", "CHANGELOG.md"];
 
-/** Of these: our source maps, and libraries for another libc. */
+/** Our source maps, and libraries for another libc. */
 const UNUSED = /^dist\/.*\.map$|\/musl_\w+\//;
 
 /** The only programs of the packages that are executed. The others are scripts, for a Node.js that the machine need not have. */
 const NATIVE_PROGRAMS = /^node_modules\/(@deno\/[^/]+\/deno|(@esbuild\/[^/]+|esbuild)\/bin\/esbuild)$/;
 
-/** Whoever builds the package, by Debian's convention. The project has no mail address. */
+/** The builder, by Debian's convention. The project has no mail address. */
 const MAINTAINER = `${process.env["DEBFULLNAME"] ?? "The Systole authors"} <${process.env["DEBEMAIL"] ?? "nobody@systole.invalid"}>`;
 
-/** Files of the administrator: an upgrade keeps their changes. */
+/** Conffiles: an upgrade keeps local changes. */
 const CONFIGURATION = {
   "etc/logrotate.d/systole": "logrotate",
   "etc/needrestart/conf.d/systole.conf": "needrestart.conf",
 };
 
-/** Where each shell looks for what it completes. */
 const COMPLETIONS = {
   bash: "usr/share/bash-completion/completions/systole",
   zsh: "usr/share/zsh/vendor-completions/_systole",
   fish: "usr/share/fish/vendor_completions.d/systole.fish",
 };
 
-/** Folders that only root may enter: keys, configuration with passwords, log. */
+/** Root-only directories: they hold keys, passwords and the log. */
 const PRIVATE = ["etc/systole", "etc/systole/plugins.d", "var/log/systole"];
 
 function fail(text: string): never {
@@ -71,7 +70,6 @@ function fail(text: string): never {
   process.exit(1);
 }
 
-/** The manual pages, which the program writes of itself. */
 async function putManual(tree: string): Promise<void> {
   const folder = join(tree, "manual");
   await $`${process.execPath} --import tsx runtime/cli/docs/manual.ts ${folder}`;
@@ -82,7 +80,7 @@ async function putManual(tree: string): Promise<void> {
   rmSync(folder, { recursive: true });
 }
 
-/** A file of the package, with the folders above it. */
+/** Writes a file of the package, creating its parent directories. */
 function put(tree: string, path: string, from: string | { readonly text: string | Uint8Array }, mode = 0o644): void {
   const file = join(tree, path);
   mkdirSync(dirname(file), { recursive: true });
@@ -91,7 +89,6 @@ function put(tree: string, path: string, from: string | { readonly text: string 
   chmodSync(file, mode);
 }
 
-/** The program with everything that it needs to run. */
 async function putProgram(tree: string, node: NodeRelease, brought: readonly Package[]): Promise<void> {
   const release = join(tree, "usr/lib/systole/release");
   mkdirSync(join(release, "node_modules"), { recursive: true });
@@ -138,7 +135,7 @@ Description: keeps services alive on a set of machines
 `;
 }
 
-/** What dpkg wants to know of the files. */
+/** Writes the DEBIAN control files. */
 function putControl(tree: string, version: string, architecture: string): void {
   const files = filesBelow(tree);
   const sizes = files.map((path) => Math.ceil(statSync(join(tree, path)).size / 1024));
@@ -180,14 +177,14 @@ async function putTogether(tree: string, version: string, architecture: string):
   put(tree, "usr/share/doc/systole/third-party-licences.gz", { text: gzipSync(notices, { level: 9 }) });
   put(tree, "usr/share/doc/systole/changelog.gz", { text: gzipSync(changelog(version), { level: 9 }) });
   put(tree, "usr/share/lintian/overrides/systole", join(OWN, "debian/lintian-overrides"));
-  // Plugins run as another user, who has to read all this.
+  // Plugins run as another user, who must be able to read all of this.
   await $`chmod -R u=rwX,go=rX ${tree}`;
   for (const folder of PRIVATE) chmodSync(join(tree, folder), 0o700);
   putControl(tree, version, architecture);
 }
 
 const { values } = parseArgs({
-  // quick: for trials, large and soon there.
+  // quick: no compression, for tests.
   options: { version: { type: "string" }, folder: { type: "string", default: ROOT }, quick: { type: "boolean" } },
 });
 const architecture = ARCHITECTURES[process.arch];
@@ -200,7 +197,7 @@ try {
   await putTogether(tree, version, architecture);
   const file = resolve(values.folder, `systole_${version}_${architecture}.deb`);
   const compression = values.quick ? "none" : "xz";
-  // Packing takes minutes: what was broken off must not look like a package.
+  // Compression takes minutes, and an interrupted file must not look like a package.
   const unfinished = `${file}.unfinished`;
   try {
     await $`dpkg-deb --root-owner-group -Z${compression} --build ${tree} ${unfinished}`;

@@ -1,13 +1,13 @@
-// The packages that are brought along, and the licences of all of them in one text.
+// Lists the bundled npm packages, and collects their licences into one text.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { NODE_VERSION } from "./node-release.ts";
 
-/** A package that the program needs, as it is installed here. */
+/** An installed runtime dependency. */
 export interface Package {
   readonly name: string;
-  /** From the folder of the project on. */
+  /** Relative to the project's root. */
   readonly path: string;
   readonly version: string;
   readonly licence: string;
@@ -19,13 +19,13 @@ interface Locked {
   readonly dev?: boolean;
 }
 
-/** Packages for one platform come without a licence of their own: it is with the package that they belong to. */
+/** Platform packages have no licence file; their parent package has it. */
 const BELONGS_TO: Readonly<Record<string, string>> = { "@deno": "deno", "@esbuild": "esbuild", "@koromix": "koffi" };
 
-/** Packages that have others compiled into them, and the file in which they list those with their licences. */
+/** Packages that bundle others, and the file that lists those licences. */
 const THIRD_PARTIES: Readonly<Record<string, string>> = { zx: "build/3rd-party-licenses" };
 
-/** All that are installed here and are not only for work on the project. */
+/** The installed packages, without development dependencies. */
 export function packages(root: string): readonly Package[] {
   const lock: { readonly packages: Readonly<Record<string, Locked>> } = JSON.parse(
     readFileSync(join(root, "package-lock.json"), "utf8"),
@@ -43,7 +43,6 @@ function licenceIn(folder: string): string | undefined {
   return name === undefined ? undefined : readFileSync(join(folder, name), "utf8").trim();
 }
 
-/** The notices of all that the package contains besides Systole. */
 export function licences(root: string, brought: readonly Package[], nodeLicence: string): string {
   const part = (title: string, text: string) => `${"=".repeat(78)}\n${title}\n${"=".repeat(78)}\n\n${text}\n`;
   const node = part(`Node.js ${NODE_VERSION}`, nodeLicence.trim());

@@ -1,4 +1,4 @@
-// The Debian packages that the Systole package relates to.
+// The dependencies of the Debian package.
 
 /** Libraries of Node.js and Deno, and groupadd for the installation. */
 const RUNTIME = ["libc6 (>= 2.28)", "libstdc++6", "libgcc-s1", "passwd"];
@@ -11,7 +11,7 @@ export const DEPENDS: readonly string[] = [...RUNTIME, ...AGENT_TOOLS];
 /** The outer sandbox. Plugins also run without it, and on kernels where it does not work. */
 export const RECOMMENDS: readonly string[] = ["bubblewrap"];
 
-/** What some plugins manage or call, and only their users need. */
+/** Programs that only some plugins manage or call. */
 export const SUGGESTS: readonly string[] = [
   "fence-agents",
   "haproxy",

@@ -1,11 +1,11 @@
-// `systole agent …`: a resource agent at work without a cluster, for its author.
+// `systole agent …`: runs a resource agent without a cluster, for its author.
 
 import { Argument, type Command, Option } from "commander";
 import type { CliIo } from "../io.ts";
 import { family, verb } from "../options.ts";
 import type { RunFlags } from "./run.ts";
 
-/** What can be asked of an agent. `validate` only looks at the parameters. */
+/** `validate` only checks the parameters. */
 const VERBS = [
   "monitor",
   "start",
@@ -19,7 +19,6 @@ const VERBS = [
   "validate",
 ] as const;
 
-/** The commands. */
 export function agentCommand(io: CliIo): Command {
   return family("agent", "try a resource agent on this machine, without a cluster", [
     verb("run", "run one operation of an agent as the cluster would, and show everything that the agent does", [

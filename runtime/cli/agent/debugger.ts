@@ -1,4 +1,4 @@
-// What changes when the author of an agent looks at it in a debugger: the command says how to attach, and time stands still during calls.
+// Support for `agent run --inspect`: prints how to attach a debugger, and suspends the timeouts of calls.
 
 import { nowMs } from "../../os/clock.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
@@ -6,7 +6,7 @@ import type { CliIo } from "../io.ts";
 
 type Perform = (call: AgentCall) => Promise<AgentOutcome>;
 
-/** What to open. `address`: ws://127.0.0.1:9229/... */
+/** `address` has the form ws://127.0.0.1:9229/... */
 export function tellAddress(io: CliIo, address: string): void {
   const { host, port } = new URL(address);
   io.err(
@@ -20,7 +20,7 @@ export function tellAddress(io: CliIo, address: string): void {
   );
 }
 
-/** Calls without a time limit, and a clock that does not count the time in them. */
+/** Calls without a timeout, and a clock that stops during them. */
 export function withoutLimits(perform: Perform): { readonly perform: Perform; readonly nowMs: () => number } {
   let inCallsMs = 0;
   return {

@@ -1,4 +1,4 @@
-// What a notification tells an agent that runs alone: the event that was asked for, and who runs in the pretended cluster.
+// Builds the notification for `agent run notify` from the requested event and the instances of the simulated cluster.
 
 import { SystoleError } from "../../os/errors.ts";
 import type { PretendedCluster } from "./pretended-cluster.ts";
@@ -15,7 +15,7 @@ export function notificationMeta(
   const running = cluster.instances(resource);
   const meta: Record<string, string> = { notify_type: type, notify_operation: operation };
   const put = (kind: string, nodes: readonly string[]): void => {
-    // Instances are numbered here as a coordinator does it.
+    // Instances are numbered as a coordinator numbers them.
     meta[`notify_${kind}_resource`] = nodes.map((_, index) => `${resource}:${index}`).join(" ") || " ";
     meta[`notify_${kind}_uname`] = nodes.join(" ") || " ";
   };

@@ -1,5 +1,5 @@
-// The cluster that an agent sees when it runs alone: each node is a folder, with its attributes and with what the last command saw of each resource there.
-// So two instances on one machine can be tried as primary and replica.
+// The simulated cluster of `agent run`. Each node is a directory that holds its attributes and the last observed role of each resource, so two instances on one
+// machine can be tried as primary and replica.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,18 +15,17 @@ const nodeSchema = Type.Object({
   attributes: Type.Record(Type.String(), Type.String()),
   /** By resource. */
   roles: Type.Record(Type.String(), Type.Union([Type.Literal("running"), Type.Literal("promoted")])),
-  /** The resources that were ever stopped here. */
+  /** The resources that have been stopped here. */
   stopped: Type.Optional(Type.Array(Type.String())),
 });
 type PretendedNode = Static<typeof nodeSchema>;
 const nodeForm = Compile(nodeSchema);
 
-/** The nodes of a folder. */
 export class PretendedCluster implements ClusterView {
   readonly #folder: string;
   readonly #own: string;
 
-  /** `own`: the node on which the agent runs. */
+  /** `own` is the node on which the agent runs. */
   constructor(folder: string, own: string) {
     this.#folder = folder;
     this.#own = own;
@@ -50,7 +49,7 @@ export class PretendedCluster implements ClusterView {
     return this.#names().includes(node) ? new Map(Object.entries(this.#read(node).attributes)).get(name) : undefined;
   }
 
-  /** Sets an attribute of the own node; null takes it back. */
+  /** Sets an attribute of the local node; null deletes it. */
   setAttribute(name: string, value: string | null): void {
     this.#change(({ attributes }) => {
       if (value === null) delete attributes[name];
@@ -63,24 +62,22 @@ export class PretendedCluster implements ClusterView {
     return existsSync(file) ? readFileSync(file, "utf8") : undefined;
   }
 
-  /** Compare and swap, for one command at a time. */
+  /** Compare and swap. It is atomic only because commands run one at a time. */
   replaceRecord(resource: string, expected: string | undefined, value: string): boolean {
     if (this.record(resource) !== expected) return false;
     writeFileSync(this.#recordFile(resource), value, { mode: 0o600 });
     return true;
   }
 
-  /** No node has such a name. */
+  /** The leading underscore keeps it apart from the node directories. */
   #recordFile(resource: string): string {
     return join(this.#folder, `_record-${encodeURIComponent(baseId(resource))}`);
   }
 
-  /** The role of a resource on the own node. */
   roleOf(resource: string): RunningInstance["role"] | undefined {
     return this.#read(this.#own).roles[resource];
   }
 
-  /** Remembers what was seen of a resource on the own node. */
   setRole(resource: string, role: RunningInstance["role"] | undefined): void {
     this.#change(({ roles }) => {
       if (role === undefined) delete roles[resource];
@@ -110,7 +107,7 @@ export class PretendedCluster implements ClusterView {
       const read: unknown = JSON.parse(readFileSync(join(this.#folder, node, FILE), "utf8"));
       if (nodeForm.Check(read)) return read;
     } catch {
-      // A new node, or a file that was changed by hand: nothing is known of it.
+      // A new node, or a file that was damaged by hand, has no state.
     }
     return { attributes: {}, roles: {} };
   }

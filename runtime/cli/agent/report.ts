@@ -1,4 +1,4 @@
-// What the author of an agent reads of one operation: each call of the agent, in it each wish with its result, and the end.
+// Prints the trace of `agent run`: each agent call, its capability calls with their results, and the final outcome.
 
 import { isDeepStrictEqual } from "node:util";
 import { ocfResultText } from "../../model/cib/ocf-codes.ts";
@@ -10,33 +10,32 @@ import type { Ending } from "../../services/executor/ocf.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { line, type RenderOptions, type Span, span } from "../render/text.ts";
 
-/** What is run, and where. */
 export interface Heading {
   readonly verb: string;
   readonly resource: string;
   readonly agent: string;
   readonly node: string;
-  /** The folder that remembers it. */
+  /** The state directory. */
   readonly state: string;
 }
 
-/** Milliseconds before a wish stand in so many columns. */
+/** Width of the duration column. */
 const TIME_COLUMNS = 8;
 const LEVEL_TONES = { debug: "dim", info: "dim", warn: "warn", error: "bad" } as const;
 
 interface Call {
   readonly verb: string;
   outcome?: AgentOutcome;
-  /** Of a monitor. */
+  /** Only for a monitor. */
   report?: MonitorReport;
   readonly wishes: PluginWish[];
-  /** So many calls after it saw the same. */
+  /** The number of following calls with the same result. */
   repeated?: number;
 }
 
 /**
- * Writes as things happen, or everything as one JSON document at the end. The cluster looks until it sees what it waits for: looks that see the same as the
- * one before are counted.
+ * Prints as the operation proceeds, or one JSON document at the end. The executor polls until the expected state is reached, so consecutive calls with the
+ * same result are only counted.
  */
 export class Report {
   readonly #io: CliIo;
@@ -44,7 +43,7 @@ export class Report {
   readonly #asJson: boolean;
   #heading: Heading | undefined;
   readonly #calls: Call[] = [];
-  /** Lines of a call that may see the same as the one before; undefined while they are written at once. */
+  /** Buffered lines of a call that may turn out to repeat the previous one; undefined while output is unbuffered. */
   #held: string[] | undefined;
   readonly #log: Pick<PluginLogLine, "level" | "text">[] = [];
 
@@ -63,7 +62,6 @@ export class Report {
     ]);
   }
 
-  /** The agent is called. */
   call(verb: string): void {
     if (this.#calls.at(-1)?.verb === verb) this.#held = [];
     else this.#tellRepeated(this.#calls.at(-1));
@@ -84,16 +82,16 @@ export class Report {
   }
 
   log({ level, text, plugin, resource }: PluginLogLine): void {
-    // What belongs to neither the agent nor its resource is about the machinery around them.
+    // Without a plugin or resource, the line comes from the plugin host.
     if (plugin === undefined && resource === undefined && (level === "debug" || level === "info")) return;
     this.#log.push({ level, text });
-    // A repeated call is only counted, but not what its author has printed.
+    // A repeated call is only counted, but its author's own output is always shown.
     if (resource === undefined) this.#release();
     this.#say([span(`${level}  `.padStart(TIME_COLUMNS + 2), "dim"), span(text, LEVEL_TONES[level])]);
   }
 
   event({ kind, text, severity }: PluginEvent): void {
-    // A denial stands with its wish.
+    // A denial is printed with its capability call.
     if (kind !== "denied") this.log({ level: severity === "warning" ? "warn" : severity, text, resource: "" });
   }
 
@@ -137,7 +135,7 @@ export class Report {
     return rc;
   }
 
-  /** Shows the current call, whatever it will see. */
+  /** Flushes the current call, whatever its result will be. */
   #release(): void {
     const held = this.#held;
     if (held === undefined) return;

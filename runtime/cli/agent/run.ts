@@ -1,5 +1,5 @@
-// What `systole agent run` does: it carries out one operation with the executor's own steps (start, then look until it runs), and shows each call of the agent
-// and each wish of the agent.
+// Implements `systole agent run`: performs one operation with the executor's own steps (start, then monitor until running), and traces each agent call and
+// capability call.
 
 import { randomUUID } from "node:crypto";
 import { homedir } from "node:os";
@@ -30,7 +30,6 @@ import { notificationMeta } from "./notification.ts";
 import { PretendedCluster } from "./pretended-cluster.ts";
 import { Report } from "./report.ts";
 
-/** Options of the command. */
 export interface RunFlags {
   readonly params?: readonly string[];
   readonly resource?: string;
@@ -45,13 +44,13 @@ export interface RunFlags {
   readonly json?: true;
 }
 
-/** An OCF exit code for parameters that can work nowhere. */
+/** OCF_ERR_CONFIGURED: the parameters are invalid on every node. */
 const NOT_CONFIGURED = 6;
-/** With it, what runs is looked at as it was started, whatever is given now. */
+/** A recurring monitor uses the parameters with which the service was started, whatever is given now. */
 const REGULAR_INTERVAL_MS = 10_000;
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 
-/** systole agent run; the OCF exit code. */
+/** Returns the OCF exit code. */
 export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: string): Promise<number> {
   const parameters = readGiven(flags.params ?? []);
   if (!NAME.test(flags.node)) throw new SystoleError("request-invalid", `${flags.node} cannot be the name of a node.`);
@@ -113,7 +112,7 @@ function readGiven(written: readonly string[]): Record<string, string> {
   );
 }
 
-/** Two commands at once would each forget what the other one has started. */
+/** Two concurrent commands would overwrite each other's state. */
 function takeFolder(folder: string): { release(): void } {
   try {
     return takeStateDirectory(folder, Date.now());
@@ -161,7 +160,7 @@ function refuseOther({ kind, name }: Manifest): void {
   throw new CliFailure("plugin-kind", EXIT.data, `${name} is a ${kind}. Only resource agents can be run in this way.`);
 }
 
-/** Only looks at the parameters; nothing is remembered of it. */
+/** Checks the parameters, and stores nothing. */
 async function validate(
   source: PluginSource,
   parameters: Readonly<Record<string, string>>,
@@ -174,13 +173,16 @@ async function validate(
     return { rc: OCF_OK, status: "done", reason: "" };
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
-    // The remedy speaks of a cluster.
+    // The remedy applies only to a cluster.
     const reason = error.message.replace(` ${PLUGIN_ERRORS[error.code]}`, "");
     return { rc: NOT_CONFIGURED, status: "done", reason };
   }
 }
 
-/** The host passes on a stop or demotion whatever its parameters are, for what may run. Where nothing is remembered, the agent would get none. */
+/**
+ * The host performs a stop or demotion even with invalid parameters, because something may be running. Without stored state, the agent would get no
+ * parameters.
+ */
 function endWithoutParameters(agent: LoneAgent, operation: Operation, cluster: PretendedCluster): Ending | undefined {
   const { action, parameters, resource } = operation;
   if ((action !== "stop" && action !== "demote") || agent.mayRun(resource.id)) return undefined;
@@ -233,7 +235,7 @@ function requestMeta({ manifest }: LoneAgent, verb: RequestVerb, { name, on }: R
   throw new SystoleError("request-invalid", `${manifest.name} ${text}.`);
 }
 
-/** Tells the other instances what was seen. */
+/** Records the observed role for the other instances. */
 function remember(cluster: PretendedCluster, { action, resource: { id } }: Operation, ending: Ending): Ending {
   const { rc } = ending;
   if (action === "stop" && rc === OCF_OK) cluster.setStopped(id);

@@ -1,4 +1,4 @@
-// `systole completion`: prints what a shell needs to complete commands, and answers it afterwards.
+// `systole completion`: prints a shell's completion script, and answers that script's queries.
 
 import { Argument, type Command } from "commander";
 import type { CliIo } from "../io.ts";
@@ -6,7 +6,7 @@ import { nodeVerb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
 import { SHELLS, type Shell } from "./typed.ts";
 
-/** The command; `program` makes all others, which are what is completed. */
+/** `program` builds the command tree to complete. */
 export function completionCommand(io: CliIo, program: () => Command): Command {
   return nodeVerb("completion", "print a script that lets your shell complete commands, resources and nodes", [
     "source <(systole completion bash)    # in ~/.bashrc",

@@ -1,4 +1,4 @@
-// What can follow the words that are typed so far. The commands and options come from the program's own definitions.
+// Computes the completions of a partial command line from the program's own command definitions.
 
 import type { Command, Option } from "commander";
 import { aliasesAfter, withoutAlias } from "../aliases.ts";
@@ -7,10 +7,10 @@ import type { SessionOptions } from "../session.ts";
 import { namesFor } from "./names.ts";
 import type { Shell, Typed } from "./typed.ts";
 
-/** A shell puts what it gets into its line as it is, so there is nothing in it that a shell would read. */
+/** A shell inserts a completion unquoted, so it must contain no shell metacharacters. */
 const HARMLESS = /^[\p{L}\p{N}_][\p{L}\p{N}._:=@%+,/-]*$|^--?[a-z][a-z-]*$/u;
 
-/** All words that can stand in the place of the last one. */
+/** The candidates for the last word. */
 export async function complete(
   io: CliIo,
   options: SessionOptions,
@@ -25,7 +25,7 @@ export async function complete(
   const found = await candidates(io, options, command, at, open, last);
   const aliases = aliasesAfter(typed.slice(1, -1)).map(([word]) => word);
   const fitting = [...new Set([...found, ...aliases])].filter((word) => word.startsWith(last) && HARMLESS.test(word));
-  // bash replaces only what stands behind the last of these.
+  // bash replaces only the text after the last "=" or ":".
   const kept = shell === "bash" ? Math.max(last.lastIndexOf("="), last.lastIndexOf(":")) + 1 : 0;
   return fitting.map((word) => word.slice(kept));
 }
@@ -67,7 +67,7 @@ interface Followed {
   readonly path: readonly string[];
   readonly args: readonly string[];
   readonly given: readonly string[];
-  /** An option that waits for its value. */
+  /** The option that still needs its value. */
   readonly open: Option | undefined;
 }
 
@@ -97,7 +97,7 @@ function follow(program: Command, words: readonly string[]): Followed {
   return { command, path, args, given, open };
 }
 
-/** The words of a line, as a shell splits it; the last one may be empty, or still open. */
+/** Splits a line as a shell does. The last word may be empty, or lack its closing quote. */
 function split(line: string): string[] {
   const words: string[] = [];
   let word = "";

@@ -1,4 +1,4 @@
-// Names that only the cluster knows: resources, nodes, agents and their parameters. Without an answer there are none, and no complaint.
+// Completes names from the running cluster: resources, nodes, agents and their parameters. An unreachable node yields no names and no error.
 
 import type { ApiClient } from "../../client/connection.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
@@ -15,11 +15,11 @@ import type { CliIo } from "../io.ts";
 import { type SessionOptions, withClient } from "../session.ts";
 import type { Typed } from "./typed.ts";
 
-/** Nobody waits longer for a Tab. */
+/** Nobody waits longer for a completion. */
 const PATIENCE_MS = 2_000;
 const VERB_WITH_NODES = /^(prefers|avoids|never-on|only-on)$/;
 
-/** The names that an argument or an option can have, by what the help calls it. */
+/** The possible values of an argument or option. `what` is its placeholder in the help. */
 export async function namesFor(
   io: CliIo,
   options: SessionOptions,
@@ -89,7 +89,7 @@ function nodesOf(cib: Element): string[] {
   return sectionOf(cib, "nodes").flatMap(({ attributes }) => attributes["uname"] ?? []);
 }
 
-/** `name=` of each parameter that is not there yet. */
+/** `name=` for each parameter that is not given yet. */
 async function pairNames(client: ApiClient, cib: Element, at: Typed): Promise<string[]> {
   const agent = await agentMeant(client, cib, at);
   const names = (agent?.parameters ?? []).map(({ name }) => `${name}=`);

@@ -1,8 +1,8 @@
-// The scripts for each shell. They hold no names: what can follow is asked of the program each time, so they never grow old.
+// The completion scripts of each shell. They query the program for every completion, so they never become outdated.
 
 import type { Shell } from "./typed.ts";
 
-/** bash splits words at `=` and `:`, so it passes the line as it is. Without an answer, it completes names of files. */
+/** bash splits words at `=` and `:`, so it passes the whole line. Without candidates, it completes file names. */
 const BASH = `_systole() {
   COMPREPLY=()
   local word
@@ -16,7 +16,7 @@ const BASH = `_systole() {
 complete -o default -F _systole systole
 `;
 
-/** As a file of the shell's own folder it is loaded by the first completion, which it then has to answer. */
+/** When autoloaded, the script runs during the first completion and must serve it. */
 const ZSH = `#compdef systole
 _systole() {
   local -a found open

@@ -1,15 +1,14 @@
-// What the parts of the completion tell each other.
+// Types shared by the parts of shell completion.
 
-/** The shells that are known. */
 export const SHELLS = ["bash", "zsh", "fish"] as const;
 export type Shell = (typeof SHELLS)[number];
 
-/** Where the person is on the command line. */
+/** The part of the command line before the cursor. */
 export interface Typed {
   /** The command without `systole`: `resource create`. */
   readonly command: string;
-  /** Its arguments before the word that is completed. */
+  /** The arguments before the word being completed. */
   readonly args: readonly string[];
-  /** Values of `--param` and the like that are there already. */
+  /** The values of `--param` and similar options so far. */
   readonly given: readonly string[];
 }

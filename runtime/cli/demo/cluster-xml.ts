@@ -1,8 +1,8 @@
-// The configuration that the demonstration gives to its cluster, as an operator would with `systole cib apply`.
+// The CIB configuration of the demo cluster.
 
 import { escapeXml } from "../../compat/xml.ts";
 
-/** What differs from run to run. */
+/** The values that differ between runs. */
 export interface DemoSettings {
   readonly nodes: readonly { readonly id: number; readonly name: string }[];
   readonly webAddress: string;
@@ -10,7 +10,7 @@ export interface DemoSettings {
   /** The program that serves `web`, and the Node executable that runs it. */
   readonly nodeProgram: string;
   readonly webProgram: string;
-  /** Name of the environment variable that every process of a node carries, with `PREFIX/NODE` as its value. */
+  /** The environment variable that marks every process of a node, with the value `PREFIX/NODE`. */
   readonly powerMarker: string;
   readonly powerPrefix: string;
 }
@@ -37,7 +37,7 @@ function dummy(id: string): string {
   );
 }
 
-/** The <configuration> of the demonstration: fencing, a web server, a group on the promoted database, two clones. */
+/** Fencing, a web server, a group on the promoted database, and two clones. */
 export function demoConfiguration(settings: DemoSettings): string {
   const { nodes, webAddress, webPort } = settings;
   const url = `http://${webAddress}:${webPort}/`;

@@ -1,5 +1,5 @@
-// Three nodes on this machine, each an operating system process of its own, in one temporary directory. The launcher is to
-// them what hands and a power button are to servers: it starts them and breaks them, and tells them nothing.
+// Launches the three demo nodes as local processes in one temporary directory. The launcher only starts and signals them, so they detect every fault
+// themselves.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -25,10 +25,10 @@ import { SystoleError } from "../../os/errors.ts";
 import { findProcesses, signalProcess } from "../../os/processes/find.ts";
 import { type Patience, whenOver } from "./standstill.ts";
 
-/** Every process of a node carries this variable, with `DIRECTORY/NODE` as its value: what its power supply feeds. */
+/** Marks every process of a node, with the value `DIRECTORY/NODE`. The simulated power switch kills by it. */
 export const POWER_MARKER = "SYSTOLE_POWER_DOMAIN";
 
-/** The whole of 127.0.0.0/8 is this machine: each link is a network of its own there. */
+/** All of 127.0.0.0/8 is local, so each link can have its own network. */
 const LINK_NETWORKS = ["127.10.0.", "127.20.0."] as const;
 const WEB_ADDRESS = "127.0.0.80";
 const NODE_COUNT = 3;
@@ -36,7 +36,7 @@ const NODE_COUNT = 3;
 const FIRST_PORT = 20_000;
 const PORT_RANGE = 20_000;
 const PORT_TRIES = 50;
-/** Killed processes are gone within a few milliseconds; this is for a machine that swaps, or is very busy. */
+/** Killed processes exit within milliseconds; this allows for a machine that swaps or is overloaded. */
 const KILL_TIMEOUT_MS = 60_000;
 
 export interface DemoNode {
@@ -49,12 +49,11 @@ export interface DemoNode {
 }
 
 export interface DemoOptions {
-  /** The built program, dist/systole.mjs; by default the one that is running. */
+  /** The built program, dist/systole.mjs; by default the running one. */
   readonly program?: string;
   readonly detectionTimeoutMs?: number;
 }
 
-/** The cluster as files and processes. */
 export class DemoCluster {
   readonly directory: string;
   readonly nodes: readonly DemoNode[];
@@ -66,7 +65,7 @@ export class DemoCluster {
   readonly #children = new Map<string, ChildProcess>();
 
   private constructor(directory: string, port: number, webPort: number, options: DemoOptions) {
-    // Behind `npx` it is a link, and what lies beside the program does not lie beside the link.
+    // Under `npx` the path is a symlink, and demo-web.mjs is next to its target.
     const program = realpathSync(options.program ?? process.argv[1] ?? "");
     this.directory = directory;
     this.webPort = webPort;
@@ -77,14 +76,13 @@ export class DemoCluster {
     for (const node of this.nodes) this.#writeConfig(node, port, options);
   }
 
-  /** Makes the directory, the key and the configurations; starts nothing. */
+  /** Creates the directory, the key and the configuration files, and starts nothing. */
   static async create(options: DemoOptions = {}): Promise<DemoCluster> {
     const port = await freeUdpPort();
     const webPort = await freeTcpPort(WEB_ADDRESS);
     return new DemoCluster(mkdtempSync(join(tmpdir(), "systole-demo-")), port, webPort, options);
   }
 
-  /** Starts a node's process. */
   start(node: DemoNode): void {
     const log = openSync(node.logPath, "a", 0o600);
     const child = spawn(process.execPath, [this.#program, "node", node.configPath], {
@@ -97,23 +95,23 @@ export class DemoCluster {
     child.on("error", () => {});
   }
 
-  /** Whether the process that `start` made still exists (a stopped one does). */
+  /** A process that is frozen by SIGSTOP counts as running. */
   isRunning(node: DemoNode): boolean {
     const child = this.#children.get(node.name);
     return child?.pid !== undefined && child.exitCode === null && child.signalCode === null;
   }
 
-  /** How the node's process ended: its exit status, or undefined while it runs and after a signal. */
+  /** Undefined while the process runs, and if a signal terminated it. */
   exitStatus(node: DemoNode): number | undefined {
     return this.#children.get(node.name)?.exitCode ?? undefined;
   }
 
-  /** Sends a signal to the node's own process, and to it alone: what it started lives on, as after a crash. */
+  /** Signals only the node's own process. Its children survive, as after a crash. */
   signal(node: DemoNode, signal: "SIGKILL" | "SIGSTOP" | "SIGCONT" | "SIGTERM"): void {
     this.#children.get(node.name)?.kill(signal);
   }
 
-  /** Resolves to true when the node's process has ended, to false when patience is over. */
+  /** Resolves to true when the node's process has exited, and to false on timeout. */
   ended(node: DemoNode, patience: Patience): Promise<boolean> {
     const child = this.#children.get(node.name);
     if (child === undefined || !this.isRunning(node)) return Promise.resolve(true);
@@ -129,11 +127,11 @@ export class DemoCluster {
     });
   }
 
-  /** Grows for as long as anything happens in the cluster: the nodes write down what they see and do. */
+  /** A progress counter: the total size of the logs, which grows while the cluster is active. */
   readonly moves = (): number =>
     this.nodes.reduce((sum, { logPath }) => sum + (statSync(logPath, { throwIfNoEntry: false })?.size ?? 0), 0);
 
-  /** The last lines of a node's log, for an error message. */
+  /** The tail of a node's log, for an error message. */
   lastLog(node: DemoNode, lines = 5): string {
     try {
       return readFileSync(node.logPath, "utf8").trimEnd().split("\n").slice(-lines).join("\n");
@@ -142,13 +140,13 @@ export class DemoCluster {
     }
   }
 
-  /** Whatever still runs with a node's marker. */
+  /** The processes that still carry a node's marker. */
   async leftovers(): Promise<readonly ProcessIdentity[]> {
     const found = this.nodes.map((node) => findProcesses({ marker: `${POWER_MARKER}=${this.#domain(node)}` }));
     return (await Promise.all(found)).flat();
   }
 
-  /** Ends every process of the cluster and removes its directory. May be called twice. */
+  /** Kills every process of the cluster and removes its directory. Idempotent. */
   async dispose(): Promise<void> {
     const deadline = performance.now() + KILL_TIMEOUT_MS;
     for (

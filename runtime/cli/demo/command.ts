@@ -1,4 +1,4 @@
-// `systole demo`: three nodes on this machine, to look at and to break.
+// `systole demo`: a local three-node cluster to watch and to break.
 
 import { Command, InvalidArgumentError, Option } from "commander";
 import { given } from "../../kernel/objects.ts";
@@ -12,16 +12,15 @@ function detection(text: string): number {
   throw new InvalidArgumentError(`It takes whole milliseconds from ${MIN_DETECTION_MS} to ${MAX_DETECTION_MS}.`);
 }
 
-/** A terminal that is closed, or a pipe that nobody reads, ends the writing and not the cleaning up. */
+/** A closed terminal or a broken pipe must not prevent the cleanup. */
 function survivesItsReader(): void {
   for (const stream of [process.stdin, process.stdout, process.stderr]) {
-    // Other commands end at once then; this one has three nodes to stop first.
+    // Other commands exit at once; this one must stop three nodes first.
     stream.removeAllListeners("error");
     stream.on("error", () => {});
   }
 }
 
-/** The command, for the program's table of verbs. */
 export function demoCommand(): Command {
   return new Command("demo")
     .description("start three nodes on this machine with resources and fencing, and show them live")

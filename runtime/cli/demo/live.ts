@@ -1,4 +1,4 @@
-// The demonstration for people: the cluster as it is now, and keys to break it. Without a terminal it prints what happens as lines.
+// The interactive demo: a live status screen, with keys that inject faults. Without a terminal it prints events as lines.
 
 import { statusOfReport } from "../../client/status-of-report.ts";
 import { SystoleError } from "../../os/errors.ts";
@@ -13,9 +13,8 @@ import { ClusterWatch } from "./watch.ts";
 
 const REDRAW_INTERVAL_MS = 100;
 const WEB_POLL_INTERVAL_MS = 100;
-/** The same thing said by several nodes within this time is one event. */
+/** Identical events from several nodes within this time are shown once. */
 const SAME_EVENT_MS = 5_000;
-/** On the screen. */
 const SHOWN_EVENTS = 4;
 
 const ESCAPE = "\u001b[";
@@ -24,7 +23,6 @@ const LEAVE_SCREEN = `${ESCAPE}?25h${ESCAPE}?1049l`;
 const CLEAR_LINE = `${ESCAPE}K`;
 const CLEAR_BELOW = `${ESCAPE}J`;
 
-/** Everything the live view needs at hand. */
 interface Live {
   readonly cluster: DemoCluster;
   readonly watch: ClusterWatch;
@@ -32,7 +30,7 @@ interface Live {
   readonly say: (text: string) => void;
 }
 
-/** Runs until the user quits or a signal comes; resolves to the exit status. */
+/** Runs until the user quits or a signal arrives. Resolves to the exit code. */
 export async function runLive(options: DemoOptions): Promise<number> {
   const terminal = process.stdout.isTTY === true && process.stdin.isTTY === true;
   const cluster = await DemoCluster.create(options);
@@ -74,7 +72,7 @@ export async function runLive(options: DemoOptions): Promise<number> {
   }
 }
 
-/** A promise that ends by a signal or by `now`. */
+/** A promise that is resolved by a signal or by `now`. */
 function untilQuit(): { asked: Promise<void>; now: () => void; forget: () => void } {
   let now = (): void => {};
   const asked = new Promise<void>((resolve) => {
@@ -118,7 +116,7 @@ async function end({ cluster, watch }: Live): Promise<number> {
   return status;
 }
 
-/** Draws the cluster and takes keys. */
+/** Draws the cluster and handles keys. */
 class Screen {
   readonly #live: Live;
   readonly #notes: readonly string[];
@@ -127,7 +125,7 @@ class Screen {
   #timer: NodeJS.Timeout | undefined;
   readonly #onKey = (bytes: Buffer): void => {
     const text = bytes.toString("utf8");
-    // An arrow, a function key: one key of several characters. Otherwise a fast typist, or a paste, sends several keys at once.
+    // An escape sequence (arrow or function key) is one key. Other input may hold several keys, as after a paste.
     for (const key of text.startsWith("\u001b") ? ["\u001b"] : text) this.#key(key);
   };
 
@@ -154,7 +152,7 @@ class Screen {
     try {
       process.stdin.setRawMode(false);
     } catch {
-      // The terminal is gone: nobody is left to type.
+      // The terminal is gone.
     }
     process.stdin.pause();
     process.stdout.write(LEAVE_SCREEN);
@@ -220,7 +218,7 @@ class Screen {
     return renderStatus(statusOfReport(best.report), options);
   }
 
-  /** What several nodes say is shown once. */
+  /** Identical events of several nodes are shown once. */
   #events(options: RenderOptions): string[] {
     const seen = new Set<string>();
     const recent = [...this.#live.watch.events].slice(-60);
@@ -228,7 +226,7 @@ class Screen {
     return renderEvents(events.slice(-SHOWN_EVENTS), options);
   }
 
-  /** Always there, however small the screen: what happens, and what can be done. */
+  /** Recent events and the key help, which are shown however small the screen is. */
   #footer(options: RenderOptions): string[] {
     const { cluster, probe } = this.#live;
     const name = cluster.nodes[this.#selected]?.name ?? "";

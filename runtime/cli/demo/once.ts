@@ -1,7 +1,7 @@
-// `npm start -- --once`: the whole life of the demonstration without anybody's hands, and its figures.
+// The unattended demo (`npm start -- --once`): starts the cluster, fails a node, and measures the failover.
 //
-// The figures are taken from outside: the launcher tells the nodes nothing, failoverMs ends with an answer of a process that
-// started after the signal, and the other three are what the surviving nodes noted of themselves.
+// failoverMs is measured from outside: from the signal to the first response of a process that started after it. The other three figures come from the events
+// of the surviving nodes.
 
 import { SystoleError } from "../../os/errors.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
@@ -11,10 +11,10 @@ import { WebProbe } from "./probe.ts";
 import { STANDSTILL_TEXT } from "./standstill.ts";
 import { ClusterWatch } from "./watch.ts";
 
-/** How the node is broken: by SIGKILL, by SIGSTOP, or by SIGKILL while it is also the coordinator. */
+/** The fault: SIGKILL, SIGSTOP, or SIGKILL of a node that is also the coordinator. */
 export type Kill = "kill" | "stop" | "coordinator";
 
-/** The last line of `--once`. Times in milliseconds; absent when it did not come to that. */
+/** The last output line of `--once`. A duration is absent if the run failed before that phase. */
 export interface OnceResult {
   readonly ok: boolean;
   readonly failoverMs?: number;
@@ -25,7 +25,7 @@ export interface OnceResult {
   readonly error?: string;
 }
 
-/** Says what happens, with the time since the start. */
+/** Prints progress with the elapsed time. */
 class Timeline {
   readonly #startedMs = performance.now();
   readonly #write: (line: string) => void;
@@ -40,7 +40,7 @@ class Timeline {
   }
 }
 
-/** Runs it; never rejects for what can be expected to fail. */
+/** Reports an expected failure in the result instead of rejecting. */
 export async function runOnce(kill: Kill, options: DemoOptions, write: (line: string) => void): Promise<OnceResult> {
   const timeline = new Timeline(write);
   const cluster = await DemoCluster.create(options);
@@ -81,7 +81,7 @@ async function live(kill: Kill, cluster: DemoCluster, watch: ClusterWatch, timel
   return figures;
 }
 
-/** Fails with a sentence when a wait ends with nothing. */
+/** Throws `failure` if the wait has timed out. */
 async function must<T>(waiting: Promise<T | undefined>, failure: string): Promise<T> {
   const value = await waiting;
   if (value === undefined) throw new SystoleError("no-answer", failure);

@@ -1,5 +1,4 @@
-// What the demonstration does as its cluster's operator: give it a configuration, move the web server, and judge from the
-// outside whether everything runs.
+// The demo's operator actions: configures the cluster, moves the web server, and checks that everything runs.
 
 import { randomUUID } from "node:crypto";
 import type { ApiClient } from "../../client/connection.ts";
@@ -15,11 +14,10 @@ import { type DemoCluster, type DemoNode, POWER_MARKER } from "./cluster.ts";
 import { type DemoSettings, demoConfiguration } from "./cluster-xml.ts";
 import type { NodeReport } from "./watch.ts";
 
-/** The client ends a call whose node has gone; this is for one that does not answer for another reason. */
+/** A call fails by itself when its node exits; this covers a node that hangs. */
 const CHANGE_TIMEOUT_MS = 300_000;
 const WHO = "demo";
 
-/** What the configuration of this cluster is made from. */
 export function configurationOf(cluster: DemoCluster): DemoSettings {
   return {
     nodes: cluster.nodes,
@@ -32,13 +30,12 @@ export function configurationOf(cluster: DemoCluster): DemoSettings {
   };
 }
 
-/** Gives the cluster its resources. */
 export async function configure(cluster: DemoCluster, client: ApiClient): Promise<void> {
   const element = parseXml(demoConfiguration(configurationOf(cluster)));
   await change(client, [{ edit: "replace-configuration", element }], "give the demonstration its resources");
 }
 
-/** Moves the web server to a node, or (undefined) gives it free again. */
+/** Moves the web server to a node; undefined clears the move. */
 export async function placeWeb(client: ApiClient, node: string | undefined): Promise<void> {
   const { element } = await client.call("cib-query", {}, { timeoutMs: CHANGE_TIMEOUT_MS });
   const edits = node === undefined ? clearEdits(element, "web") : moveEdits(element, "web", { to: node });
@@ -64,13 +61,13 @@ export function actingCoordinator(reports: readonly NodeReport[]): NodeReport | 
   });
 }
 
-/** The same, once its view has that many members. */
+/** The coordinator's report, once its view has `members` members. */
 export function settledCoordinator(reports: readonly NodeReport[], members: number): NodeReport | undefined {
   const coordinator = actingCoordinator(reports);
   return coordinator?.report.standing?.view.members.length === members ? coordinator : undefined;
 }
 
-/** Where `web` runs when every resource runs as it should and nobody is at work; undefined otherwise. */
+/** The node of `web` once all resources run and the cluster is idle; otherwise undefined. */
 export function settledWeb(
   reports: readonly NodeReport[],
   members: number,
@@ -112,7 +109,6 @@ function isActive(resource: ResourceStatus, instances: number): boolean {
   return active.length === instances;
 }
 
-/** The demo's node of that name. */
 export function nodeNamed(cluster: DemoCluster, name: string): DemoNode {
   const node = cluster.nodes.find((one) => one.name === name);
   if (node === undefined) throw new SystoleError("not-found", `The demonstration has no node called ${name}.`);

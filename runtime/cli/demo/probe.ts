@@ -1,27 +1,24 @@
-// Watches the demonstration's web address from outside, as its users would: a request every 2 ms, each on a connection of
-// its own, and a note of who answered. It learns nothing from Systole and tells it nothing.
+// An HTTP client that polls the demo's web server every 2 ms, on a new connection each time, and records which node responded. It is independent of Systole.
 
 import { request } from "node:http";
 import { type Patience, whenOver } from "./standstill.ts";
 
-/** How often the address is asked. */
 export const POLL_INTERVAL_MS = 2;
-/** A request without an answer for this long is given up. A server that is killed ends its requests by that. */
+/** Only for a server that hangs: the requests to a killed one fail at once. */
 const REQUEST_TIMEOUT_MS = 10_000;
-/** A server that accepts but does not answer (SIGSTOP) must not pile up requests without bound. */
+/** Bounds the requests that pile up at a frozen (SIGSTOP) server. */
 const MAX_IN_FLIGHT = 64;
 
-/** An answer with status 200. */
+/** A response with status 200. */
 export interface WebAnswer {
   readonly node: string;
-  /** When the process that answered started, by its own clock. */
+  /** The start time of the responding process, by its own clock. */
   readonly startedEpochMs: number;
   readonly pid: number;
-  /** When the answer was here. */
   readonly answeredEpochMs: number;
 }
 
-/** Asks the address until closed. */
+/** Polls until it is closed. */
 export class WebProbe {
   last: WebAnswer | undefined;
   #inFlight = 0;
@@ -36,7 +33,7 @@ export class WebProbe {
     this.#timer = setInterval(() => this.#ask(), intervalMs);
   }
 
-  /** The first answer from now on that `wanted` accepts; undefined when patience is over. */
+  /** The next response that `wanted` accepts; undefined on timeout. */
   waitFor(wanted: (answer: WebAnswer) => boolean, patience: Patience): Promise<WebAnswer | undefined> {
     return new Promise((resolve) => {
       const end = (answer: WebAnswer | undefined): void => {

@@ -1,19 +1,18 @@
-// How long the demonstration waits for its cluster: until nothing moves any more. On a busy machine everything takes longer, and
-// nothing is wrong with that.
+// The demo's idle timeout: a wait fails only when the cluster stops making progress, because a busy machine is merely slow.
 
-/** Quiet is counted in looks and not by the clock: while this process itself gets no processor, it is not losing patience. */
+/** Idle time is counted in polls, so time in which this process gets no CPU does not count. */
 const LOOK_INTERVAL_MS = 500;
 const QUIET_LOOKS = 120;
-/** What moves and gets nowhere ends, too. */
+/** Bounds a wait for a cluster that is active but never converges. */
 const MAXIMUM_LOOKS = 2_400;
 
-/** For the end of a sentence that says what did not happen. */
+/** The end of a timeout message. */
 export const STANDSTILL_TEXT = `and nothing has moved for ${(QUIET_LOOKS * LOOK_INTERVAL_MS) / 1000} s`;
 
-/** A time in milliseconds, or what grows for as long as something moves. */
+/** A duration in milliseconds, or a counter that grows while there is progress. */
 export type Patience = number | (() => number);
 
-/** Calls `end` when there is no more patience; the function returned stops that. */
+/** Calls `end` on timeout. Returns a function that cancels the timer. */
 export function whenOver(patience: Patience, end: () => void): () => void {
   if (typeof patience === "number") {
     const timer = setTimeout(end, patience);

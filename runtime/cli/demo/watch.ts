@@ -1,5 +1,4 @@
-// Looks at the demonstration's cluster through the nodes' control sockets, as any operator's second terminal could. It goes
-// on with another node when the one it looked at dies.
+// Monitors the demo cluster through the control sockets of all nodes, and reconnects to a node that restarts.
 
 import { type ApiClient, connectApi } from "../../client/connection.ts";
 import { SystoleError } from "../../os/errors.ts";
@@ -8,22 +7,20 @@ import type { ClusterEvent } from "../../services/messages.ts";
 import type { DemoNode } from "./cluster.ts";
 import { type Patience, whenOver } from "./standstill.ts";
 
-/** A node that is starting is tried again this often. */
 const CONNECT_INTERVAL_MS = 20;
-/** A node that is stopped keeps silent until it is killed, and one on a busy machine needs its time. */
+/** A frozen node stays silent until it is killed, and one on a busy machine is slow. */
 const CONNECT_TIMEOUT_MS = 30_000;
 /** Longer than for a command: all nodes of the demonstration share one machine. */
 const STATUS_TIMEOUT_MS = 30_000;
-/** Without a push, the state is read again after this long. */
+/** The status is also read without a push, at this interval. */
 const REFRESH_INTERVAL_MS = 250;
 
-/** What one node says. */
 export interface NodeReport {
   readonly node: DemoNode;
   readonly report: StatusReport;
 }
 
-/** One node's connection, made again whenever the node comes back. */
+/** The connection to one node, which is reopened whenever the node returns. */
 class NodeWatch {
   client: ApiClient | undefined;
   report: StatusReport | undefined;
@@ -85,7 +82,6 @@ class NodeWatch {
   }
 }
 
-/** All nodes at once. */
 export class ClusterWatch {
   readonly #nodes: readonly NodeWatch[];
   readonly #listeners = new Set<() => void>();
@@ -108,23 +104,23 @@ export class ClusterWatch {
     }, REFRESH_INTERVAL_MS);
   }
 
-  /** What each node that answers says now. */
+  /** The latest status of each reachable node. */
   reports(): NodeReport[] {
     return this.#nodes.flatMap(({ node, report }) => (report === undefined ? [] : [{ node, report }]));
   }
 
-  /** A node's connection; undefined while it does not answer. */
+  /** Undefined while the node is unreachable. */
   client(name: string): ApiClient | undefined {
     return this.#nodes.find(({ node }) => node.name === name)?.client;
   }
 
-  /** Called after every change; returns what ends that. */
+  /** Calls `listener` after every change. Returns a function that unsubscribes. */
   listen(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Resolves with what `wanted` returns as soon as that is something, or with undefined when patience is over. */
+  /** Resolves with the first defined result of `wanted`, or with undefined on timeout. */
   waitFor<T>(wanted: (reports: readonly NodeReport[]) => T | undefined, patience: Patience): Promise<T | undefined> {
     return new Promise((resolve) => {
       const finish = (value: T | undefined): void => {
@@ -142,7 +138,7 @@ export class ClusterWatch {
     });
   }
 
-  /** Resolves with the first event, past or to come, that `wanted` accepts. */
+  /** Resolves with the first past or future event that `wanted` accepts. */
   async waitForEvent(wanted: (event: ClusterEvent) => boolean, patience: Patience): Promise<ClusterEvent | undefined> {
     return this.waitFor(() => this.events.find(wanted), patience);
   }

@@ -1,5 +1,4 @@
-// The demonstration's service: a small HTTP server that says which node runs it and since when. The `process` agent
-// starts it as a program of its own; it knows nothing of Systole.
+// The demo's service: an HTTP server that reports its node and start time. The `process` agent runs it as an ordinary program.
 //
 // usage: web-server ADDRESS PORT
 

@@ -1,11 +1,11 @@
-// The manual pages of the program, from the same definitions as --help: systole(1), and one page for each word below it.
+// Generates the man pages of the commands from the same definitions as --help: systole(1), and one page for each top-level command.
 
 import type { Argument, Command, Option } from "commander";
 import { ALIASES } from "../aliases.ts";
 import { exitCodesText } from "../failure.ts";
 import { entry, section, text } from "./roff.ts";
 
-/** Name and text of each page; `commands`: those of the program, whole. */
+/** The text of each page, by name. `commands` must be fully loaded. */
 export function commandPages(program: Command, commands: readonly Command[]): ReadonlyMap<string, string> {
   const members = commands.map((command) => [`systole-${command.name()}`, command] as const);
   const overview = members.flatMap(([page, command]) => entry(`${page}(1)`, command.description(), ""));
@@ -31,7 +31,7 @@ export function commandPages(program: Command, commands: readonly Command[]): Re
   ]);
 }
 
-/** A page of any section of the manual. */
+/** A man page of any section. */
 export function page(name: string, summary: string, lines: readonly string[], part = "1"): string {
   const title = `.TH "${text(name.toUpperCase())}" ${part} "" "Systole" "Systole"`;
   const about = `${text(name)} \\- ${text(summary.replace(/\.$/, ""))}`;

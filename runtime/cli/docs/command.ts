@@ -1,11 +1,10 @@
-// `systole docs`: the pages of a plugin, for those who use it.
+// `systole docs`: generates the documentation of a plugin.
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
 import { verb } from "../options.ts";
 import type { DocsFlags } from "./work.ts";
 
-/** The command. */
 export function docsCommand(io: CliIo): Command {
   return verb("docs", "write a page (Markdown) and a manual page (man) of a plugin, from what it says of itself", [
     "systole docs ./my-agent",

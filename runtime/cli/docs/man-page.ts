@@ -1,4 +1,4 @@
-// The page of a plugin for `man`, in the macros that every system has.
+// Renders a plugin's man page, with portable macros only.
 // Source: man(7), groff_man(7).
 
 import { isFlag } from "../../plugin-host/capabilities/grants.ts";
@@ -7,12 +7,11 @@ import { PERMISSION_MEANINGS } from "../commands/plugin/trust-text.ts";
 import { entry, section, text } from "./roff.ts";
 import { exampleUse } from "./use.ts";
 
-/** What `man` is asked for, as for OCF agents: `ocf_systole_my-agent`. */
+/** Named like the pages of OCF agents: `ocf_systole_my-agent`. */
 export function manPageName({ reference, name }: PluginDescription): string {
   return (reference === "" ? name : reference).replaceAll(":", "_");
 }
 
-/** The whole text. */
 export function manPage(plugin: PluginDescription): string {
   const { name, summary, kind, reference, parameters, permissions, timeouts, verbs } = plugin;
   const page = manPageName(plugin);

@@ -1,6 +1,4 @@
-// The manual pages of the release: the program's from its own definitions of the commands, and those of the settings from what the tests
-// compare with the schema. Started as a program, it writes them into a folder: that is how
-// the packages get them.
+// Collects the man pages of the release: commands, the configuration file and the options. Run as a program, it writes them into a directory for packaging.
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -19,17 +17,17 @@ import { entry, section, text } from "./roff.ts";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 
-/** Files by their name, such as systole-resource.1. */
+/** The pages by file name, such as systole-resource.1. */
 export function manPages(): ReadonlyMap<string, string> {
   const io = processIo();
   const program = createProgram(io);
-  // The program loads this one late, and has only its name before.
+  // `simulate` is loaded lazily, so the program has only a stub of it.
   const commands = program.commands.map((one) => (one.name() === "simulate" ? simulateCommand(io) : one));
   const pages = [...commandPages(program, commands)].map(([name, own]) => [`${name}.1`, own] as const);
   return new Map([...pages, ["systole.json.5", configurationPage()], ["systole-options.7", optionsPage()]]);
 }
 
-/** The rows of the tables in docs/configuration.md. */
+/** Built from the tables in docs/configuration.md, which a test compares with the schema. */
 function configurationPage(): string {
   const source = readFileSync(join(ROOT, "docs/configuration.md"), "utf8");
   const plain = (cell: string): string => cell.replace(/\[(.+?)\]\(.+?\)/g, "$1").replaceAll("`", "");

@@ -1,4 +1,4 @@
-// The page of a plugin as Markdown.
+// Renders a plugin's documentation as Markdown.
 
 import { isFlag } from "../../plugin-host/capabilities/grants.ts";
 import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
@@ -10,7 +10,7 @@ function cell(text: string): string {
   return printable(text).replace(/[\\|<*_`]/g, "\\$&");
 }
 
-/** In backticks; a value that is empty or has such itself is shown as text. */
+/** Inline code. An empty value, or one with a backtick, is shown as plain text. */
 function code(text: string): string {
   return text === "" || text.includes("`") ? cell(text) : `\`${printable(text).replaceAll("|", "\\|")}\``;
 }
@@ -21,7 +21,6 @@ function table(heading: string, columns: readonly string[], rows: readonly (read
   return ["", `## ${heading}`, "", ...lines];
 }
 
-/** The whole text. */
 export function markdownPage(plugin: PluginDescription): string {
   const { name, summary, kind, reference, parameters, permissions, timeouts, verbs } = plugin;
   const use = exampleUse(plugin);

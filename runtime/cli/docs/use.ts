@@ -1,9 +1,9 @@
-// How a plugin stands in the configuration, as an example for its pages: with the parameters that it cannot do without.
+// Builds the example CIB element for a plugin's documentation, with its required parameters.
 
 import { escapeXml } from "../../compat/xml.ts";
 import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
 
-/** `password` as the value that a reader has to replace: `PASSWORD`. */
+/** `apiToken` becomes `API-TOKEN`. */
 function placeholder(name: string): string {
   return name.replace(/([a-z])([A-Z])/g, "$1-$2").toUpperCase();
 }
@@ -18,7 +18,7 @@ function parameterLines({ name: plugin, parameters }: PluginDescription, element
   return [`  <${element} id="${plugin}-parameters">`, ...pairs, `  </${element}>`];
 }
 
-/** The lines of an element of the CIB; none for a plugin that stands in a node's own configuration. */
+/** Empty for a plugin that is configured in the node's file instead of the CIB. */
 export function exampleUse(plugin: PluginDescription): readonly string[] {
   const { kind, name, reference, verbs, timeouts } = plugin;
   if (kind === "alert")
@@ -32,7 +32,7 @@ export function exampleUse(plugin: PluginDescription): readonly string[] {
   if (kind !== "resource-agent") return [];
   const timeout = timeouts["monitor"] ?? "20s";
   const isPromotable = verbs.includes("promote");
-  // Each role is looked at by an operation of its own, and two of a resource may not have the same interval.
+  // Each role needs its own monitor, and the monitors of a resource need different intervals.
   const monitors = [
     ["monitor", 'interval="10s"'],
     ...(isPromotable ? [["monitor-promoted", 'interval="9s" role="Promoted"']] : []),

@@ -1,4 +1,4 @@
-// What `systole docs` does: describes the plugin as `systole plugin describe` does, and writes or compares its pages.
+// Implements `systole docs`: writes or checks the generated pages of a plugin.
 
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -10,14 +10,13 @@ import type { CliIo } from "../io.ts";
 import { manPage, manPageName } from "./man-page.ts";
 import { markdownPage } from "./markdown-page.ts";
 
-/** Options of the command. */
 export interface DocsFlags {
   readonly out?: string;
   readonly check?: true;
   readonly json?: true;
 }
 
-/** The pages of a plugin by the names of their files. */
+/** The pages by file name. */
 export function pagesOf(plugin: PluginDescription): ReadonlyMap<string, string> {
   return new Map([
     [`${plugin.name}.md`, markdownPage(plugin)],
@@ -25,7 +24,6 @@ export function pagesOf(plugin: PluginDescription): ReadonlyMap<string, string> 
   ]);
 }
 
-/** systole docs */
 export async function writeDocs(io: CliIo, { out, check, json }: DocsFlags, spec: string): Promise<void> {
   const plugin = await describeFile(spec);
   const folder = out ?? (statSync(spec).isDirectory() ? spec : dirname(spec));

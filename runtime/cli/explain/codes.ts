@@ -1,7 +1,7 @@
-// The codes of reasons in the output of `systole explain --json`: what a program may rely on, while texts may be worded anew. A test
-// compares this table with the places where reasons are recorded.
+// The stable reason codes of `systole explain --json`. Texts may be reworded; codes may not. A test compares this table with the codes that the scheduler
+// records.
 
-/** What each code of a reason says. Further facts stand in the fields of the reason. */
+/** Details are in the other fields of a reason. */
 export const REASON_CODES: Readonly<Record<string, string>> = {
   "active-on-lost-node": "a resource may still run on a node that cannot be reached",
   "agent-changed": "the agent is another one than that which was used",
@@ -121,7 +121,7 @@ export const REASON_CODES: Readonly<Record<string, string>> = {
   "waits-for-nothing": "it would wait for what is not in the plan",
 };
 
-/** Why an action waits for another one (`waitsFor`). */
+/** The codes of `waitsFor`. */
 export const WAIT_CODES: Readonly<Record<string, string>> = {
   bundle: "both belong to one bundle",
   capacity: "the other one makes room on the node",

@@ -1,11 +1,10 @@
-// `systole explain`: why each resource is where it is, and what would change that.
+// `systole explain`: explains the placement of resources, and what would change it.
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
 import { nodeVerb } from "../options.ts";
 import type { ExplainOptions } from "./explain.ts";
 
-/** The command. */
 export function explainCommand(io: CliIo): Command {
   return nodeVerb("explain", "say why resources are where they are", [
     "systole explain cib.xml --resource db",

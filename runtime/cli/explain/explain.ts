@@ -1,4 +1,4 @@
-// What `systole explain` does: reads the CIB, has it explained, prints that.
+// Implements `systole explain` and `resource why`: reads a CIB, runs the scheduler with explanations, and prints the report.
 
 import { statusOfReport } from "../../client/status-of-report.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
@@ -36,7 +36,6 @@ import { type SessionOptions, withClient } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { liveNotes } from "./live-notes.ts";
 
-/** What the command was asked. */
 export interface ExplainOptions extends SessionOptions {
   readonly live?: true;
   readonly resource?: string;
@@ -44,13 +43,12 @@ export interface ExplainOptions extends SessionOptions {
   readonly setDatetime?: string;
 }
 
-/** What is explained: a CIB, and of a running cluster also how it is. */
+/** `status` is present for a running cluster. */
 interface Subject {
   readonly cib: Element;
   readonly status?: ClusterStatus;
 }
 
-/** The running cluster. */
 export async function readLive(io: CliIo, options: SessionOptions): Promise<Required<Subject>> {
   const report = await withClient(io, options, (client) => client.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS }));
   return { cib: report.cib, status: statusOfReport(report) };
@@ -82,7 +80,6 @@ function momentOf(cib: Element, options: ExplainOptions): number {
   return moment;
 }
 
-/** Explains a CIB. */
 export async function explain(io: CliIo, file: string | undefined, options: ExplainOptions): Promise<void> {
   const subject = await readSubject(io, file, options);
   const { cib } = subject;
@@ -110,7 +107,7 @@ export async function explainResource(io: CliIo, options: SessionOptions, resour
   io.out(`${JSON.stringify({ resource, placements, because })}\n`);
 }
 
-/** Why a resource is as it is: what `systole resource why` prints, as lines. */
+/** The output of `systole resource why`. */
 export function whyLines(cib: Element, status: ClusterStatus, resource: string): string[] {
   const report = reportOn(cib, Math.floor(Date.now() / 1000), { resource, brief: true });
   return linesOf({ cib, status }, report).flatMap(({ depth, text }) =>
@@ -118,7 +115,6 @@ export function whyLines(cib: Element, status: ClusterStatus, resource: string):
   );
 }
 
-/** The explanation of a CIB, as `systole explain` and `systole resource why` show it. */
 export function reportOn(
   cib: Element,
   nowEpochSeconds: number,
@@ -164,7 +160,7 @@ function print(io: CliIo, lines: readonly ReportLine[]): void {
   io.out(`${wrapped.join("\n")}\n`);
 }
 
-/** A change as data, with the patchset that makes it. */
+/** A change, with the patchset that applies it. */
 interface ChangeData extends Omit<ChangeReport, "change"> {
   readonly change?: SmallestChange & { readonly patchset?: Patchset };
 }
@@ -177,7 +173,7 @@ interface InstanceData extends Omit<InstanceReport, "nodes"> {
   readonly nodes: readonly NodeData[];
 }
 
-/** What `--json` prints (schema.ts): the report, with each change also as a patchset. */
+/** The output of `--json`; see schema.ts. */
 export interface ExplainData {
   readonly node?: NodeView;
   readonly nodeActions: readonly ActionExplanation[];

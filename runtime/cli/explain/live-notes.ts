@@ -1,11 +1,10 @@
-// What a running cluster knows and its CIB does not: why there is no quorum, and how a fence goes.
+// Adds facts to an explanation that are not in the CIB: why quorum is missing, and the progress of a fence.
 
 import { failedFences } from "../../client/status-of-report.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { quorumReason } from "../../model/status/words.ts";
 import type { ExplainReport } from "../../services/scheduler/explain/report.ts";
 
-/** Sentences to stand below an explanation. */
 export function liveNotes(status: ClusterStatus, report: ExplainReport): string[] {
   const { quorate, primary } = status.quorum;
   const reason = quorumReason(status);

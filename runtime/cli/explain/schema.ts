@@ -1,5 +1,4 @@
-// The form of `systole explain --json`, as a schema: what a program may rely on. Meaning is documented with the types in
-// runtime/services/scheduler/explain; codes stand in codes.ts.
+// The stable schema of `systole explain --json`. The members are documented in runtime/services/scheduler/explain, and the codes in codes.ts.
 
 import Type, { type Static } from "typebox";
 import { editSchema, patchsetSchema } from "../../protocol/peer/kernel.ts";
@@ -142,7 +141,6 @@ const nodeViewSchema = Type.Object(
   closed,
 );
 
-/** What `systole explain --json` prints. */
 export const ExplainSchema = Type.Object(
   {
     node: Type.Optional(nodeViewSchema),
@@ -153,7 +151,7 @@ export const ExplainSchema = Type.Object(
   closed,
 );
 
-/** The compiler's word that the schema says what is printed. */
+/** Compile-time proof that the schema matches the output. */
 export type ExplainProofs = [
   Proven<Same<Static<typeof flatReasonSchema>, Omit<Reason, "because">>>,
   Proven<Same<Static<typeof ExplainSchema>, ExplainData>>,

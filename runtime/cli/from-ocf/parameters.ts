@@ -1,4 +1,4 @@
-// One parameter of an OCF agent as a line of a plugin's schema, with the type that its metadata gives.
+// Converts a parameter in OCF metadata to the source text of a TypeBox property.
 
 import type { AgentParameter } from "../../compat/agent-metadata.ts";
 
@@ -17,7 +17,7 @@ function builder({ type, default: preset }: AgentParameter): { readonly call: st
   const text = preset === undefined || preset === "" ? {} : { preset };
   if (type.includes("|")) {
     const values = type.split("|");
-    // An agent may say that its default is none of the values.
+    // The default of an OCF agent may be none of its allowed values.
     return preset === undefined || preset === "" || values.includes(preset)
       ? { call: `Type.Enum(${JSON.stringify(values)}, `, ...text }
       : { call: "Type.String(", ...text };
@@ -35,7 +35,7 @@ function builder({ type, default: preset }: AgentParameter): { readonly call: st
 /** `port: Type.Integer({ description: "Port", default: 80 })` */
 export function parameterSchema(parameter: AgentParameter): string {
   const { name, summary, required } = parameter;
-  // Pacemaker hides the names of users, too. An author wants to see them.
+  // Pacemaker also treats user names as secret, but an author needs to see them.
   const secret = parameter.secret && name !== "user";
   const key = /^[A-Za-z_$][\w$]*$/.test(name) ? name : JSON.stringify(name);
   const { call, preset } = builder(parameter);

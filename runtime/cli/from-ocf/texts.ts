@@ -1,4 +1,4 @@
-// The files of a project that begins with an OCF agent: the plugin with typed parameters, its test, its first page.
+// Generates the files of a project that wraps an OCF agent: the plugin, its test and its README.
 
 import {
   type AgentMetadata,
@@ -9,31 +9,31 @@ import {
 import { README_END } from "../project/settings.ts";
 import { parameterSchema } from "./parameters.ts";
 
-/** An OCF agent of this machine. */
+/** An installed OCF agent. */
 export interface OcfOrigin {
   /** `ocf:heartbeat:Dummy` */
   readonly reference: string;
   readonly provider: string;
   readonly type: string;
   readonly path: string;
-  /** OCF_ROOT, below which it finds its helpers. */
+  /** OCF_ROOT, where the agent finds its shell library. */
   readonly root: string;
   readonly metadata: AgentMetadata;
 }
 
-/** What each part of the plugin needs of the OCF agent. */
+/** The optional plugin functions that the OCF agent supports. */
 function abilities({ metadata }: OcfOrigin) {
   const names = new Set(metadata.actions.map(({ name }) => name));
   return {
     promotion: names.has("promote") && names.has("demote"),
     migration: names.has("migrate_to") && names.has("migrate_from"),
-    // A plugin's reload takes every change.
+    // A plugin's `reload` must handle a change of any parameter.
     reload: restartParameters(metadata)?.length === 0 ? reloadAction(metadata) : undefined,
     notify: names.has("notify"),
   };
 }
 
-/** Operations for which a plugin suggests a time, by the names of OCF. */
+/** The plugin's timeout key for each OCF action. */
 const TIMED: Readonly<Record<string, string>> = {
   monitor: "monitor",
   start: "start",
@@ -55,7 +55,7 @@ function timeoutsOf({ metadata }: OcfOrigin): string {
   return [...found].map(([operation, timeout]) => `${operation}: ${JSON.stringify(timeout)}`).join(", ");
 }
 
-/** Permissions besides those to run the agent. Variables with unusual names decide which code runs, as far as the host knows. */
+/** Permissions besides `run`. The host treats unusual variables as able to load code, so they need a grant. */
 function otherPermissions(origin: OcfOrigin): string[] {
   const unusual = origin.metadata.parameters.filter(({ name }) => !/^\w+$/.test(name));
   const variables = unusual.map(({ name }) => `OCF_RESKEY_${name}=*`);
@@ -85,7 +85,7 @@ function optionalParts(origin: OcfOrigin): string {
   return parts.filter((part) => part !== false).join("\n");
 }
 
-/** The end of the plugin: what the exit codes of the OCF agent mean. */
+/** The part of the plugin that maps OCF exit codes to errors. */
 const ENDINGS = `async function act(surroundings: Surroundings, action: string, meta?: object): Promise<void> {
   const result = await ask(surroundings, action, meta);
   if (result.code !== 0) throw refusal(result);
@@ -109,7 +109,6 @@ function refusal({ code, stderr }: RunResult): AgentError {
 }
 `;
 
-/** The plugin. */
 export function agentText(name: string, origin: OcfOrigin): string {
   const { reference, provider, type, path, root, metadata } = origin;
   const { promotion } = abilities(origin);
@@ -171,14 +170,14 @@ function ask({ params, resource, run }: Surroundings, action: string, meta: obje
 ${ENDINGS}`;
 }
 
-/** A value that the schema takes. */
+/** A value that satisfies the schema. */
 function exampleValue({ type }: AgentParameter): unknown {
   if (type === "integer") return 1;
   if (type === "boolean") return true;
   return type.includes("|") ? type.split("|")[0] : "example";
 }
 
-/** Its test, with an OCF agent that is played. */
+/** The plugin's test, with a fake of the OCF agent. */
 export function testText(name: string, { reference, path, metadata }: OcfOrigin): string {
   const required = metadata.parameters.filter((one) => one.required && one.default === undefined);
   const parameters = Object.fromEntries(required.map((one) => [one.name, exampleValue(one)]));
@@ -208,7 +207,6 @@ testResourceAgent(agent, {
 `;
 }
 
-/** Its first page. */
 export function readmeText(name: string, { reference, metadata }: OcfOrigin): string {
   const required = metadata.parameters.filter((one) => one.required && one.default === undefined);
   const params = required.map((one) => ` ${one.name}=VALUE`).join("");

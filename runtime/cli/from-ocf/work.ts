@@ -1,5 +1,5 @@
-// `systole new resource-agent NAME --from ocf:PROVIDER:TYPE`: a project whose parameters are those of an OCF agent on this machine. It works at once,
-// because it calls that agent; its author replaces one function after the other.
+// `systole new resource-agent NAME --from ocf:PROVIDER:TYPE`: creates a project that wraps an installed OCF agent. It works at once, and its author replaces
+// one function at a time.
 
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,12 +12,12 @@ import { agentText, type OcfOrigin, readmeText, testText } from "./texts.ts";
 
 const NAME = /^ocf:([A-Za-z0-9][\w.-]*):([A-Za-z0-9][\w.-]*)$/;
 const USUAL_ROOT = "/usr/lib/ocf";
-/** No agent needs so long to print a text. */
+/** Ample for printing static text. */
 const METADATA_MS = 10_000;
-/** A resource that there is not: a default with its id in it is another one for each resource, and stays the OCF agent's business. */
+/** A dummy resource id. A default that contains it differs between resources, and is left to the OCF agent. */
 const ANY_RESOURCE = "id-of-any-resource";
 
-/** Only defaults that hold for every resource. */
+/** Removes the defaults that depend on the resource id. */
 function withCommonDefaults(metadata: AgentMetadata): AgentMetadata {
   const parameters = metadata.parameters.map((parameter) => {
     if (parameter.default?.includes(ANY_RESOURCE) !== true) return parameter;
@@ -42,7 +42,7 @@ async function metadataOf(reference: string, path: string, root: string): Promis
   throw new SystoleError("request-invalid", `${reference} (${path}) says nothing of its parameters that can be read.`);
 }
 
-/** Makes the project in `directory`/`name` and returns its path. Throws SystoleError as createProject does. */
+/** Creates the project in `directory`/`name`, and returns its path. Throws like createProject. */
 export async function createFromOcf(
   kind: string,
   name: string,

@@ -1,3 +1,3 @@
-/** What can carry the messages: docs/backends.md. */
+/** The transports that an import can choose; see docs/backends.md. */
 export const BACKENDS = ["udp", "corosync", "heartbeat"] as const;
 export type Backend = (typeof BACKENDS)[number];

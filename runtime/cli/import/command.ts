@@ -1,4 +1,4 @@
-// `systole import`: from the files of Corosync and Heartbeat to those of Systole.
+// `systole import`: converts configuration files of Corosync and Heartbeat.
 
 import { isIP } from "node:net";
 import { type Command, InvalidArgumentError, Option } from "commander";
@@ -8,7 +8,7 @@ import { BACKENDS } from "./backends.ts";
 import type { GivenAddresses } from "./members.ts";
 import type { ImportFlags } from "./work.ts";
 
-/** `n1=192.0.2.1,198.51.100.1`, once for each node. */
+/** Parses `n1=192.0.2.1,198.51.100.1`. */
 function addAddresses(text: string, before: GivenAddresses = new Map()): GivenAddresses {
   const [, name = "", list = ""] = /^([^=]+)=(.+)$/.exec(text) ?? [];
   const addresses = list.split(",").filter((address) => address !== "");
@@ -17,7 +17,6 @@ function addAddresses(text: string, before: GivenAddresses = new Map()): GivenAd
   return new Map([...before, [name, addresses]]);
 }
 
-/** The command. */
 export function importCommand(io: CliIo): Command {
   return verb(
     "import",

@@ -1,4 +1,4 @@
-// What a corosync.conf says as a whole: its nodes, the time after which a silent node has failed, and how votes are counted.
+// Derives the effective settings of a corosync.conf: nodes, failure detection time and quorum options.
 
 import type { CorosyncFile, Entry } from "./corosync-file.ts";
 import { brokenLine } from "./findings.ts";
@@ -8,10 +8,10 @@ import type { FoundNode } from "./members.ts";
 /** Source of all defaults: corosync.conf(5) and votequorum(5). */
 const TOKEN_MS = { 2: 1_000, 3: 3_000 } as const;
 const TOKEN_COEFFICIENT_MS = 650;
-/** What `detectionTimeoutMs` can be. */
+/** The range of `detectionTimeoutMs`. */
 const DETECTION_MS = { least: 50, most: 300_000 } as const;
 
-/** Corosync 3 accepts these, too: they count only where the file has nothing that is new in 3. */
+/** Corosync 3 also accepts these, so they count only if the file has no key that is new in version 3. */
 const SIGNS_OF_2 = ["totem.rrp_mode", "totem.interface.ringnumber"];
 const NEW_IN_3 = /^(system\.|totem\.(link_mode|crypto_model|knet_|interface\.(linknumber|knet_)))/;
 
@@ -22,18 +22,18 @@ const IP_VERSIONS: ReadonlyMap<string, IpVersions> = new Map([
   ["ipv6-4", [6, 4]],
 ]);
 
-/** With a wrong value in one of these, the result would silently differ from what the file means. */
+/** An invalid value here would silently change the meaning of the result. */
 const NUMBERS = ["totem.token", "totem.token_coefficient", "quorum.votes", "nodelist.node.quorum_votes"];
 const RING_ADDRESS = /^nodelist\.node\.ring([0-7])_addr$/;
 
 export interface CorosyncFacts {
   readonly nodes: readonly FoundNode[];
-  /** Whether the file has a list of nodes at all. */
+  /** The file has a nodelist. */
   readonly listed: boolean;
   readonly generation: 2 | 3;
   /** The numbers of the rings in which every node has an address. */
   readonly wholeRings: readonly number[];
-  /** How many networks the cluster uses. */
+  /** The number of networks. */
   readonly rings: number;
   readonly ipVersions: IpVersions;
   readonly detectionMs: number;
@@ -41,22 +41,21 @@ export interface CorosyncFacts {
   readonly hasDevice: boolean;
   readonly twoNode: boolean;
   readonly votes: number;
-  /** The last value of a key, which is the one that counts. */
+  /** The last value of a key, which wins. */
   value(path: string): string | undefined;
   isOn(path: string): boolean;
 }
 
-/** The words that Corosync takes for "on". */
+/** Corosync's spellings of true. */
 export function isOn(value: string | undefined): boolean {
   return value !== undefined && /^(1|yes|on|true)$/i.test(value);
 }
 
-/** A whole number; undefined for anything else. */
 export function wholeNumber(value: string | undefined): number | undefined {
   return value !== undefined && /^\d{1,10}$/.test(value) ? Number(value) : undefined;
 }
 
-/** The number of the ring, if the key is a node's address. */
+/** The ring number of a `ringN_addr` key. */
 export function ringOf({ path }: Entry): number | undefined {
   const number = RING_ADDRESS.exec(path)?.[1];
   return number === undefined ? undefined : Number(number);
@@ -72,13 +71,13 @@ function refuseWrongValues({ entries }: CorosyncFile): void {
   }
 }
 
-/** Before version 3, each ring is an `interface` with its network, and the nodes need not name their addresses in it. */
+/** Before version 3, each ring is an `interface` section, and the nodes need not list their addresses in it. */
 function interfaceCount({ entries }: CorosyncFile): number {
   return new Set(entries.filter(({ path }) => path === "totem.interface.bindnetaddr").map(({ section }) => section))
     .size;
 }
 
-/** `rings`: the numbers that any node uses, in order. They need not be consecutive. */
+/** `rings` are the sorted ring numbers in use. They need not be consecutive. */
 function nodesOf(
   { openings, entries }: CorosyncFile,
   rings: readonly number[],
@@ -104,8 +103,8 @@ function nodesOf(
 }
 
 /**
- * Reads them. `given`: how many nodes the command line names, for a file without a list. `keeps`: Corosync goes on, so it has version 3.
- * @throws CliFailure with the line of a value that Corosync would refuse.
+ * `given` is the number of nodes on the command line, for a file without a nodelist. `keeps` means that Corosync stays in use, which implies version 3.
+ * @throws with the line of a value that Corosync would refuse.
  */
 export function corosyncFacts(file: CorosyncFile, given: number, keeps: boolean): CorosyncFacts {
   refuseWrongValues(file);

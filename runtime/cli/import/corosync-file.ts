@@ -1,42 +1,41 @@
-// Reads the form of corosync.conf: sections in braces, and "key: value", one on each line. What the keys mean is in corosync.ts.
+// Parses the syntax of corosync.conf: sections in braces, and one "key: value" per line.
 
 import { brokenLine } from "./findings.ts";
 
-/** One "key: value". */
 export interface Entry {
   readonly line: number;
-  /** With its sections, in small letters: `totem.interface.mcastport`. */
+  /** The lowercase key with its sections: `totem.interface.mcastport`. */
   readonly path: string;
-  /** Which section of the file it stands in, counted by their beginnings; 0 for none. */
+  /** The ordinal of the enclosing section; 0 at the top level. */
   readonly section: number;
   readonly key: string;
   readonly value: string;
 }
 
-/** The beginning of a section. */
+/** The start of a section. */
 export interface Opening {
   readonly line: number;
   readonly path: string;
   readonly section: number;
-  /** The section around it; 0 for none. */
+  /** The enclosing section; 0 at the top level. */
   readonly parent: number;
 }
 
-/** All of a file, in its order. */
+/** In file order. */
 export interface CorosyncFile {
   readonly entries: readonly Entry[];
   readonly openings: readonly Opening[];
 }
 
-/** Of Jinja, ERB and the shell. */
+/** Template syntax of Jinja, ERB and the shell. */
 const PLACEHOLDER = /\{\{|<%|\$\{/;
 
-/** Corosync itself takes no comment at the end of a line; people write them all the same. */
+/** Corosync allows no trailing comments, but real files have them. */
 function withoutComment(line: string): string {
   return line.replace(/(^|\s)#.*$/, "").trim();
 }
 
-/** @throws CliFailure with the line, when Corosync could not read the file either. */
+/** @throws with the line number if Corosync could not read the file either. */
 export function parseCorosyncFile(text: string): CorosyncFile {
   const entries: Entry[] = [];
   const openings: Opening[] = [];

@@ -1,4 +1,4 @@
-// What a corosync.conf gives the nodes when Corosync goes on and carries their messages (`--transport corosync`). Most of the file stays with Corosync.
+// Imports a corosync.conf for `--transport corosync`, where Corosync keeps running and most settings stay with it.
 
 import { type CorosyncFacts, wholeNumber } from "./corosync-facts.ts";
 import type { CorosyncFile } from "./corosync-file.ts";
@@ -9,7 +9,7 @@ import type { FoundCluster } from "./node-result.ts";
 /** Source: corosync.conf(5). */
 const CONSENSUS_PER_TOKEN = 1.2;
 
-/** They mean the same as without Corosync. */
+/** These keys are imported as for any other transport. */
 const AS_ALWAYS = /^(totem\.cluster_name|nodelist\.node\.(name|nodeid|quorum_votes)|quorum\.(votes|auto_tie_breaker))$/;
 const TIMES = /^totem\.(token|token_coefficient|consensus)$/;
 
@@ -24,12 +24,11 @@ function answer(path: string): Answer | undefined {
 const TOO_OLD =
   'This file is for Corosync 2, and the transport "corosync" needs Corosync 3. Upgrade Corosync first, or leave out --transport.';
 
-/** Corosync 3 needs a list of nodes, and has several rings only with knet. Other settings of version 2 it ignores. */
+/** Corosync 3 needs a nodelist, and supports several rings only with knet. It ignores the other settings of version 2. */
 function needsVersion2({ listed, rings, value }: CorosyncFacts): boolean {
   return !listed || (rings > 1 && (value("totem.transport") ?? "knet") !== "knet");
 }
 
-/** What the file makes of a node that leaves its messages to Corosync. */
 export function keepCorosync(
   file: CorosyncFile,
   facts: CorosyncFacts,

@@ -1,4 +1,5 @@
-// What became of each key of a corosync.conf. Source of their meaning: corosync.conf(5), votequorum(5), corosync-qdevice(8).
+// The import rule for each key of corosync.conf.
+// Source: corosync.conf(5), votequorum(5), corosync-qdevice(8).
 
 import { didYouMean } from "../../model/nearest.ts";
 import { type CorosyncFacts, isOn, ringOf, wholeNumber } from "./corosync-facts.ts";
@@ -71,7 +72,7 @@ function logFile(_entry: Entry, facts: CorosyncFacts): Answer {
 
 const JOURNAL = changed("The log goes to the journal: journalctl -u systole.");
 
-/** Whether the log goes to a file alone. */
+/** Whether Corosync logs only to a file. */
 export function wantsLogFile(facts: CorosyncFacts): boolean {
   return (
     facts.isOn("logging.to_logfile") &&
@@ -153,7 +154,7 @@ const OTHERS: Readonly<Record<string, Rule>> = {
 
 const RULES: Readonly<Record<string, Rule>> = { ...TOTEM, ...QUORUM, ...OTHERS };
 
-/** Sections that are answered as a whole. */
+/** Sections with one verdict for all their keys. */
 const SECTIONS: Readonly<Record<string, Answer>> = {
   "quorum.device": unsupported(
     "Use an arbiter in its place: docs/quorum.md. Until then, half of the nodes have no quorum.",
@@ -203,7 +204,7 @@ function answer(entry: Entry, facts: CorosyncFacts): Answer {
   return unsupported(`This key is not known in "${section}", and it was left out.${hint}`);
 }
 
-/** The report, in the order of the lines. `keptAnswer`: says something else of some keys and sections. */
+/** The findings in line order. `keptAnswer` overrides the verdict of some keys and sections. */
 export function corosyncFindings(
   file: CorosyncFile,
   facts: CorosyncFacts,

@@ -1,4 +1,4 @@
-// From a corosync.conf to the configuration of a node.
+// Converts a corosync.conf to a node configuration.
 
 import { given } from "../../kernel/objects.ts";
 import { noFailoverText } from "../../model/two-nodes.ts";
@@ -34,14 +34,14 @@ function logOf(facts: CorosyncFacts): NodeFile["log"] {
   return Object.keys(log).length === 0 ? undefined : log;
 }
 
-/** Facts that count although no line says them. */
+/** Findings for defaults that apply without a line in the file. */
 function defaults(facts: CorosyncFacts): readonly Finding[] {
   if (facts.value("totem.token") !== undefined) return [];
   const says = `"detectionTimeoutMs" is ${facts.detectionMs}, as Corosync ${facts.generation} has it for this cluster.`;
   return [{ text: "token", ...taken(says) }];
 }
 
-/** Many such clusters relied on no-quorum-policy=ignore, which is in the CIB and not in this file. */
+/** Many two-node clusters relied on no-quorum-policy=ignore, which is in the CIB and not in this file. */
 function twoNodeStep(facts: CorosyncFacts, nodes: number, keeps: boolean): string | undefined {
   if (nodes !== 2 || facts.twoNode || (keeps && facts.hasDevice)) return undefined;
   const remedy = keeps ? 'Set "two_node: 1" in corosync.conf, or add a quorum device.' : undefined;
@@ -51,7 +51,6 @@ function twoNodeStep(facts: CorosyncFacts, nodes: number, keeps: boolean): strin
 const NO_LIST =
   'The file has no "nodelist", so it does not say which nodes there are. Give each node\'s name and address: --address n1=IP --address n2=IP';
 
-/** Reads it. */
 export async function importCorosync(text: string, wishes: ImportWishes, machine: Machine): Promise<Imported> {
   const file = parseCorosyncFile(text);
   const facts = corosyncFacts(file, wishes.addresses.size, wishes.keeps);

@@ -1,46 +1,42 @@
-// What an import says of each line of a file, and the errors that stop it.
+// The import report: a verdict for each line of the input, and the errors that abort an import.
 
 import { EXIT } from "../../os/errors.ts";
 import { CliFailure } from "../failure.ts";
 
-/** What became of a line. */
 export type Verdict = "taken" | "changed" | "stays" | "unneeded" | "unsupported";
 
-/** One line of the report. */
 export interface Finding {
-  /** From 1 on; missing when the file says nothing about it, and a default counts. */
+  /** Counted from 1. Absent for a default that the file does not mention. */
   readonly line?: number;
-  /** The line as it is in the file, without secrets. */
+  /** The line, with secrets redacted. */
   readonly text: string;
   readonly verdict: Verdict;
-  /** What follows, and what to do. */
+  /** The consequence, and what to do. */
   readonly says: string;
 }
 
-/** The part of a finding that follows from a key. */
 export type Answer = Pick<Finding, "verdict" | "says">;
 
 export const taken = (says: string): Answer => ({ verdict: "taken", says });
 export const changed = (says: string): Answer => ({ verdict: "changed", says });
-/** The other program goes on with it. */
+/** The setting stays with Corosync or Heartbeat. */
 export const stays = (says: string): Answer => ({ verdict: "stays", says });
 export const unneeded = (says: string): Answer => ({ verdict: "unneeded", says });
 export const unsupported = (says: string): Answer => ({ verdict: "unsupported", says });
 
-/** What comes out of a file. */
 export interface Imported {
   readonly findings: readonly Finding[];
-  /** What the file does not say and the result needs; nothing is written then. */
+  /** Required information that is missing. If there is any, nothing is written. */
   readonly gaps: readonly string[];
-  /** The text of the file to write. */
+  /** The text of the output file. */
   readonly content: string;
-  /** What the text is, for the last lines of the report. */
+  /** Describes the output at the end of the report. */
   readonly summary: string;
-  /** What to do next, one step each. */
+  /** The next steps for the user. */
   readonly steps: readonly string[];
 }
 
-/** A line that stops the import: what follows from the others would be wrong. */
+/** An error that aborts the import, because the other lines would give a wrong result. */
 export function brokenLine(line: number, says: string): CliFailure {
   return new CliFailure("import-invalid", EXIT.data, `line ${line}: ${says} Nothing was written.`);
 }
@@ -54,10 +50,9 @@ const WORDS: Readonly<Record<Verdict, string>> = {
 };
 
 const VERDICT_WIDTH = Math.max(...Object.values(WORDS).map((word) => word.length));
-/** Longer lines of the file are cut in the report. */
+/** Longer input lines are truncated in the report. */
 const MAX_TEXT = 60;
 
-/** One line for people. */
 export function findingText({ line, text, verdict, says }: Finding): string {
   const place = line === undefined ? "default " : `line ${`${line}`.padEnd(3)}`;
   const shown = text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT - 3)}...` : text;

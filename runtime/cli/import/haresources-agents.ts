@@ -1,22 +1,21 @@
-// Which agent does what a script of Heartbeat did, and which parameter each of its arguments is.
+// Maps the resource scripts of haresources to agents, and their positional arguments to parameters.
 // Source: the scripts in /etc/ha.d/resource.d, which call these OCF agents.
 
 import { isIP } from "node:net";
 
-/** A resource for the CIB. */
 export interface Service {
   readonly agent: { readonly class: string; readonly provider?: string; readonly type: string };
   readonly parameters: Readonly<Record<string, string>>;
-  /** The beginning of its id. */
+  /** The prefix of its id. */
   readonly called: string;
 }
 
-/** Why there is none, and what to do. */
+/** A script that cannot be imported, with the advice for it. */
 export interface NoService {
   readonly instead: string;
 }
 
-/** The parameters of OCF agents in the order of the arguments. */
+/** The OCF parameter of each positional argument. */
 const SCRIPTS: Readonly<Record<string, readonly string[]>> = {
   AudibleAlarm: ["nodelist"],
   Delay: ["startdelay", "stopdelay"],
@@ -43,7 +42,7 @@ const INSTEAD: Readonly<Record<string, string>> = {
   OCF: "Write the OCF agent itself into the CIB, with the parameters of its file in /etc/ha.d/conf",
 };
 
-/** How many bits of a netmask are set: 24 for 255.255.255.0. */
+/** 255.255.255.0 becomes 24. */
 function prefixLength(mask: string): string {
   if (isIP(mask) !== 4) return mask;
   const bits = mask.split(".").map((part) => Number(part).toString(2).padStart(8, "0"));
@@ -65,7 +64,7 @@ function address(text: string): Service | NoService {
   return { agent: { class: "ocf", provider: "heartbeat", type: "IPaddr2" }, parameters, called: "address" };
 }
 
-/** What one word of a line becomes. */
+/** Converts one resource of a haresources line. */
 export function serviceOf(word: string): Service | NoService {
   const [script = "", ...values] = word.split("::");
   if (values.length === 0 && isIP(word.split("/")[0] ?? "") !== 0) return address(word);

@@ -1,4 +1,4 @@
-// From a haresources to a CIB: each line is a group that prefers its node.
+// Converts haresources to a CIB. Each line becomes a group with a location preference for its node.
 
 import { formatXml } from "../../compat/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
@@ -8,17 +8,17 @@ import { type Service, serviceOf } from "./haresources-agents.ts";
 import { parseWordLines, type WordLine } from "./heartbeat-file.ts";
 import type { Machine } from "./machine.ts";
 
-/** The points for the preferred node. A node can outweigh it, and `resource-stickiness` can. */
+/** The score of the preferred node. It is finite, so that other constraints and stickiness can outweigh it. */
 const PREFERENCE = "100";
 
-/** Operations have the times that most agents ask for. */
+/** The timeouts that most agents advise. */
 const OPERATIONS = [
   { name: "start", interval: "0s", timeout: "60s" },
   { name: "stop", interval: "0s", timeout: "60s" },
   { name: "monitor", interval: "20s", timeout: "40s" },
 ] as const;
 
-/** Ids that are free: the name itself, then name-2, name-3 and so on. */
+/** Allocates unique ids: name, name-2, name-3 and so on. */
 class Ids {
   readonly #used = new Set<string>();
 
@@ -77,7 +77,7 @@ interface Group {
 
 function groupOf({ line, words }: WordLine, ids: Ids, machine: Machine): Group {
   const [written = "", ...resources] = words;
-  // Heartbeat knows its nodes by small letters.
+  // Heartbeat lowercases node names.
   const node = written.toLowerCase();
   if (resources.length === 0)
     return { findings: [{ line, text: written, ...unneeded("There is no resource on this line.") }] };
@@ -113,7 +113,6 @@ function groupOf({ line, words }: WordLine, ids: Ids, machine: Machine): Group {
   };
 }
 
-/** Reads it. */
 export function importHaresources(text: string, out: string, machine: Machine): Imported {
   const ids = new Ids();
   const groups = parseWordLines(text).map((line) => groupOf(line, ids, machine));

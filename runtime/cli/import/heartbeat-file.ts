@@ -1,12 +1,12 @@
-// Reads the form that ha.cf and haresources share: words on a line, "#" begins a comment, a backslash at the end goes on below.
+// Parses the syntax of ha.cf and haresources: lines of words, "#" comments, and backslash continuations.
 
-/** One line with words; the number is that of its beginning. */
+/** `line` is the number of the first physical line. */
 export interface WordLine {
   readonly line: number;
   readonly words: readonly string[];
 }
 
-/** The lines that say something. */
+/** Omits empty lines and comments. */
 export function parseWordLines(text: string): readonly WordLine[] {
   const found: WordLine[] = [];
   let begun: { line: number; text: string } | undefined;
@@ -33,7 +33,7 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   usec: 0.001,
 };
 
-/** A time as Heartbeat writes it, in milliseconds: `2`, `1.7`, `1500ms`. Undefined when it is none. */
+/** Converts a Heartbeat duration (`2`, `1.7`, `1500ms`) to milliseconds; undefined if it is invalid. */
 export function heartbeatTime(text: string | undefined): number | undefined {
   const [, amount = "", unit = ""] = /^(\d{1,9}(?:\.\d{1,9})?)([a-z]*)$/i.exec(text ?? "") ?? [];
   const factor = Object.hasOwn(UNITS_MS, unit.toLowerCase()) ? UNITS_MS[unit.toLowerCase()] : undefined;

@@ -1,4 +1,4 @@
-// What is different for the lines of an ha.cf when the nodes of Systole become members among Heartbeat's daemons (`--transport heartbeat`).
+// Import rules for `--transport heartbeat`, where Systole nodes join a running Heartbeat cluster.
 
 import { changed, stays, unsupported } from "./findings.ts";
 import type { HeartbeatFacts, Rule } from "./heartbeat-keys.ts";
@@ -20,11 +20,11 @@ export const KEPT: Readonly<Record<string, Rule>> = {
     program === "bz2" ? unsupported('Write "compression zlib" into ha.cf on all machines.') : READ,
 };
 
-/** The last step. */
+/** The last step in the report. */
 export const AS_MEMBER =
   "Stop Heartbeat on the nodes of Systole, and leave it running on the others: docs/backends.md has all steps.";
 
-/** Each network of the file is one link, so none can be left out. */
+/** Each network in ha.cf is a link, so none may be omitted. */
 export function missingLinks({ droppedLinks }: HeartbeatFacts): readonly string[] {
   if (droppedLinks === 0) return [];
   return ["Each network in the file needs an address of each node. Give them in the same order: --address NAME=IP,IP"];

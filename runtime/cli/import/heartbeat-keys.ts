@@ -1,15 +1,16 @@
-// What became of each directive of an ha.cf. Source of their meaning: ha.cf(5).
+// The import rule for each directive of ha.cf.
+// Source: ha.cf(5).
 
 import { didYouMean } from "../../model/nearest.ts";
 import { type Answer, changed, type Finding, taken, unneeded, unsupported } from "./findings.ts";
 import type { WordLine } from "./heartbeat-file.ts";
 import { PORT } from "./members.ts";
 
-/** What the file says as a whole. */
+/** The effective settings of the file. */
 export interface HeartbeatFacts {
   readonly nodes: number;
   readonly detectionMs: number;
-  /** Undefined when so many heartbeats do not fit into the detection time. */
+  /** Undefined if the interval is too long for the detection timeout. */
   readonly intervalMs: number | undefined;
   readonly droppedLinks: number;
 }
@@ -102,15 +103,15 @@ const RULES: Readonly<Record<string, Rule>> = {
 
 export const DIRECTIVES: readonly string[] = Object.keys(RULES);
 
-/** The directives by which an ha.cf is known. `node` and others stand in other files, too. */
+/** The directives that identify an ha.cf. The excluded ones also occur in other formats. */
 export const SIGNS_OF_HA_CF: readonly string[] = DIRECTIVES.filter(
   (key) => !["node", "cluster", "debug", "env", "ping"].includes(key),
 );
 
-/** Words after these may be passwords. */
+/** The words after this position may be passwords. */
 const SECRET_AFTER: Readonly<Record<string, number>> = { stonith_host: 3, stonith: 2 };
 
-/** The report, in the order of the lines. `kept`: what is said of some directives instead. */
+/** The findings in line order. `kept` overrides the rules of some directives. */
 export function heartbeatFindings(
   lines: readonly WordLine[],
   facts: HeartbeatFacts,

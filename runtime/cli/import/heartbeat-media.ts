@@ -1,14 +1,14 @@
-// The addresses of Heartbeat's nodes. An ha.cf has addresses without names, and names without addresses: they are brought together here.
+// Matches node names with addresses. An ha.cf lists both, but does not say which belong together.
 
 import { isIP } from "node:net";
 import type { WordLine } from "./heartbeat-file.ts";
 import { addressOf, type Machine, nameAmong } from "./machine.ts";
 import type { FoundNode } from "./members.ts";
 
-/** One network of a cluster. */
+/** One network. */
 interface Medium {
   readonly device: string;
-  /** The addresses that the file names there. */
+  /** The addresses of its `ucast` lines. */
   readonly peers: string[];
 }
 
@@ -31,7 +31,7 @@ function mediaOf(lines: readonly WordLine[]): readonly Medium[] {
   return [...media.values()];
 }
 
-/** The addresses of all nodes in one network, as far as they are certain. */
+/** The address of each node in one network, where it is certain. */
 function addressesIn(
   { device, peers }: Medium,
   names: readonly string[],
@@ -64,7 +64,6 @@ function addressesIn(
   return found;
 }
 
-/** The nodes of an ha.cf, with an address for each network where one is certain. */
 export async function heartbeatNodes(
   lines: readonly WordLine[],
   wanted: string | undefined,
@@ -75,9 +74,9 @@ export async function heartbeatNodes(
     if (words[0]?.toLowerCase() !== "node") continue;
     for (const name of words.slice(1)) if (!places.has(name.toLowerCase())) places.set(name.toLowerCase(), line);
   }
-  // Each machine may have them in an order of its own, and the ids must be the same everywhere.
+  // Each machine may list the nodes in another order, but the ids must be the same everywhere.
   const names = [...places.keys()].sort();
-  // The host name first: `--node` may name another machine, for which the file is made here.
+  // The host name comes first, because `--node` may name another machine for which the file is generated here.
   const own = nameAmong(machine.hostName, names) ?? (wanted === undefined ? undefined : nameAmong(wanted, names));
   const lookedUp = new Map<string, string>();
   for (const name of names) {

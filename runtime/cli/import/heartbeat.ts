@@ -1,4 +1,4 @@
-// From an ha.cf to the configuration of a node.
+// Converts an ha.cf to a node configuration.
 
 import { given } from "../../kernel/objects.ts";
 import { type Finding, type Imported, taken } from "./findings.ts";
@@ -11,12 +11,12 @@ import { findMembers, type ImportWishes } from "./members.ts";
 import { asName } from "./node-file.ts";
 import { finishNodeFile, replacing } from "./node-result.ts";
 
-/** Source: ha.cf(5) and the file that comes with Heartbeat. */
+/** Source: ha.cf(5) and Heartbeat's example file. */
 const DEADTIME_MS = 30_000;
 const DETECTION_MS = { least: 50, most: 300_000 } as const;
 const INTERVAL_MS = { least: 5, most: 60_000 } as const;
 
-/** The last line with this directive is the one that counts. */
+/** The last occurrence of a directive wins. */
 function lastValue(lines: readonly WordLine[], directive: string): string | undefined {
   return lines.findLast(({ words }) => words[0]?.toLowerCase() === directive)?.words[1];
 }
@@ -32,7 +32,7 @@ function timesOf(lines: readonly WordLine[]): Pick<HeartbeatFacts, "detectionMs"
 const NO_NODES =
   'The file has no "node" line, so it does not say which nodes there are. Give each node\'s name and address: --address n1=IP --address n2=IP';
 
-/** Facts that count although no line says them. */
+/** Findings for defaults that apply without a line in the file. */
 function defaults(lines: readonly WordLine[], { detectionMs, nodes }: HeartbeatFacts): readonly Finding[] {
   const two =
     '"twoNode" is on: one of two nodes goes on alone, after it has fenced the other. This needs a fence device for each.';
@@ -44,7 +44,6 @@ function defaults(lines: readonly WordLine[], { detectionMs, nodes }: HeartbeatF
   ];
 }
 
-/** Reads it. */
 export async function importHeartbeat(text: string, wishes: ImportWishes, machine: Machine): Promise<Imported> {
   const lines = parseWordLines(text);
   const found = await heartbeatNodes(lines, wishes.node, machine);

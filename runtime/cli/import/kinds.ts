@@ -1,4 +1,4 @@
-// Which file this is, seen from its content; and for files that no import takes, which command does.
+// Detects the format of an input file from its content, and names the right command for formats that cannot be imported.
 
 import { isIP } from "node:net";
 import { basename } from "node:path";
@@ -8,10 +8,9 @@ import { parseWordLines, type WordLine } from "./heartbeat-file.ts";
 import { DIRECTIVES, SIGNS_OF_HA_CF } from "./heartbeat-keys.ts";
 import { nameAmong } from "./machine.ts";
 
-/** A file that can be imported. */
 export type Kind = "corosync.conf" | "ha.cf" | "haresources";
 
-/** Files that people give by mistake. The first that fits is meant. */
+/** Files that users pass by mistake. The first match wins. */
 const OTHERS: readonly { readonly sign: RegExp; readonly is: string }[] = [
   {
     sign: /^<\?xml[^>]*>\s*<cluster[\s>]|^<cluster[\s>]/,
@@ -39,7 +38,7 @@ const OTHERS: readonly { readonly sign: RegExp; readonly is: string }[] = [
   { sign: /^\s*PCMK_\w+=/m, is: "the environment of Pacemaker. Systole needs none of it" },
 ];
 
-/** Other programs have sections `logging` and `quorum`, too. */
+/** Other programs also have sections named `logging` and `quorum`. */
 const SECTION = /^\s*(totem|nodelist)\s*\{/m;
 
 /** An address or a script, with or without `::` and arguments. */
@@ -51,7 +50,7 @@ const NO_SERVICE_ADDRESS = /^(0\.|127\.|::1?$)/;
 const NO_NODE =
   /^(nameserver|server|peer|pool|allow|deny|restrict|bind|listen\w*|address|gateway|host\w*|remote|route)$/i;
 
-/** Other files have a `logfile` or a `keepalive`, too, so most lines must be Heartbeat's. */
+/** Other formats also have `logfile` or `keepalive`, so most lines must be Heartbeat directives. */
 function isHaCf(lines: readonly WordLine[]): boolean {
   const directives = lines.map(({ words }) => (words[0] ?? "").toLowerCase());
   const known = directives.filter((directive) => DIRECTIVES.includes(directive));
@@ -63,7 +62,7 @@ function isResourceLine({ words: [node = "", ...resources] }: WordLine): boolean
   return isNode && resources.every((word) => RESOURCE.test(word));
 }
 
-/** Any two words have the form of a line of haresources, so there must be a further sign that the file is one. */
+/** Any two words form a valid haresources line, so further evidence is required. */
 function hasSignOfHaresources(lines: readonly WordLine[], hostName: string): boolean {
   const nodes = lines.map(({ words }) => words[0] ?? "");
   const hasAddress = ({ words }: WordLine) =>
@@ -75,7 +74,7 @@ function hasSignOfHaresources(lines: readonly WordLine[], hostName: string): boo
   );
 }
 
-/** What it is: a kind, or the end of a sentence that says it. The file's name counts only where the content leaves a doubt. */
+/** The format, or the rest of the sentence "FILE is …". The file name only breaks ties. */
 export function kindOf(
   text: string,
   file: string,

@@ -1,39 +1,37 @@
-// What an import asks the machine on which it runs: its name, its addresses, and which address a name has.
+// The import's view of the local host: its name, its addresses, name resolution and files.
 
 import { lookup } from "node:dns/promises";
 import { existsSync } from "node:fs";
 import { isIP } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 
-/** An address of this machine. */
 export interface OwnAddress {
   readonly device: string;
   readonly address: string;
 }
 
-/** The machine. Tests give their own. */
+/** Tests supply a fake. */
 export interface Machine {
   readonly hostName: string;
   readonly addresses: readonly OwnAddress[];
-  /** The addresses that other machines can use for this name. */
+  /** Resolves a name, without loopback addresses. */
   addressesOf(name: string): Promise<readonly string[]>;
   hasFile(path: string): boolean;
 }
 
-/** The IP versions in which a name is resolved, the preferred one first. */
+/** The IP versions to resolve, in order of preference. */
 export type IpVersions = readonly (4 | 6)[];
 
-/** The address of a host in the first of these versions that it has. */
+/** The host's address in the first of `versions` that it has. */
 export async function addressOf(host: string, versions: IpVersions, machine: Machine): Promise<string | undefined> {
   if (isIP(host) !== 0) return host;
   const addresses = await machine.addressesOf(host);
   return versions.flatMap((version) => addresses.filter((address) => isIP(address) === version))[0];
 }
 
-/** Debian gives a machine's own name to this address, which no other machine can reach. */
+/** Debian maps the local host name to a loopback address, which no peer can reach. */
 const LOOPBACK = /^(127\.|::1$|::ffff:127\.)/;
 
-/** This machine. */
 export function thisMachine(): Machine {
   const addresses = Object.entries(networkInterfaces()).flatMap(([device, found]) =>
     (found ?? []).filter(({ internal }) => !internal).map(({ address }) => ({ device, address })),
@@ -53,15 +51,11 @@ export function thisMachine(): Machine {
   };
 }
 
-/** The short form of a host name. */
 export function shortName(name: string): string {
   return name.split(".")[0] ?? name;
 }
 
-/**
- * Which of these names a host has: exactly that one, or one that differs in the domain or in upper and lower case.
- * Corosync and Heartbeat look in the same way.
- */
+/** Finds a host among `names`: exactly, then ignoring case, then ignoring the domain, as Corosync and Heartbeat do. */
 export function nameAmong(host: string, names: readonly string[]): string | undefined {
   const small = host.toLowerCase();
   return (

@@ -1,19 +1,19 @@
-// The nodes of an imported cluster: names, ids, and an address in each network, from what the file, the machine and `--address` say.
+// Builds the node list of an imported cluster (names, ids and addresses) from the file, the local host and `--address`.
 
 import { isIP } from "node:net";
 import { addressOf, type IpVersions, type Machine, nameAmong } from "./machine.ts";
 
-/** A node as a file has it. */
+/** A node as the input file describes it. */
 export interface FoundNode {
   readonly line?: number;
   readonly name?: string;
   readonly id?: number;
   readonly votes?: number;
-  /** One for each link: an address or a host name; undefined where the file has none. */
+  /** An address or host name for each link; undefined where the file has none. */
   readonly hosts: readonly (string | undefined)[];
 }
 
-/** A node as a configuration has it. */
+/** A node of the resulting configuration. */
 export interface Member {
   readonly id: number;
   readonly name: string;
@@ -21,27 +21,26 @@ export interface Member {
   readonly links: readonly { readonly address: string; readonly port: number }[];
 }
 
-/** What `--address` said: the addresses of each node. */
+/** The values of `--address`, by node. */
 export type GivenAddresses = ReadonlyMap<string, readonly string[]>;
 
-/** What the command line says besides the file. */
 export interface ImportWishes {
-  /** The program that the file belongs to goes on, or the nodes speak its language, instead of our own transport. */
+  /** The existing transport (Corosync or Heartbeat) stays in use. */
   readonly keeps: boolean;
   readonly node?: string;
   readonly addresses: GivenAddresses;
-  /** Where the result goes, as people are told of it. */
+  /** The output path, for messages. */
   readonly out: string;
 }
 
 export interface Members {
   readonly nodes: readonly Member[];
   readonly gaps: readonly string[];
-  /** Links that are left out, because not every node has an address there. */
+  /** The number of links that are omitted because some node has no address there. */
   readonly droppedLinks: number;
 }
 
-/** The port in all examples. It differs from those of Corosync (5405) and Heartbeat (694), so both can be there while you change over. */
+/** It differs from the ports of Corosync (5405) and Heartbeat (694), so both stacks can run during a migration. */
 export const PORT = 7405;
 const MAX_ID = 2 ** 31 - 1;
 const NAME = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$/;
@@ -52,7 +51,7 @@ function place({ line }: FoundNode): string {
 
 type Addresses = readonly (string | undefined)[];
 
-/** A node of the file without a usable name has that of the option with its address, that of this machine, or its host name there. */
+/** A node without a valid name is named by a matching `--address`, by the local host name, or by its host name in the file. */
 function nameOf(node: FoundNode, addresses: Addresses, given: GivenAddresses, machine: Machine): string | undefined {
   if (node.name !== undefined && NAME.test(node.name)) return node.name;
   const named = [...given].find(([, list]) => list.some((address) => addresses.includes(address)))?.[0];
@@ -69,12 +68,12 @@ function withGiven(inFile: Addresses, given: readonly string[] = []): Addresses 
   return inFile.map((address, at) => given[at] ?? address);
 }
 
-/** The value for `--address`, with a placeholder for each address that is not known. */
+/** The value to suggest for `--address`, with a placeholder for each unknown address. */
 function addressList(addresses: Addresses): string {
   return addresses.map((address) => address ?? "IP").join(",") || "IP";
 }
 
-/** Ids of the file stay. The others get the lowest that are free, in the order of the nodes. */
+/** Keeps the ids of the file, and gives the other nodes the lowest free ones in order. */
 function idsOf(nodes: readonly FoundNode[]): readonly number[] {
   const fits = (id: number | undefined): id is number => id !== undefined && id >= 1 && id <= MAX_ID;
   const used = new Set(nodes.flatMap(({ id }) => (fits(id) ? [id] : [])));
@@ -87,7 +86,7 @@ function idsOf(nodes: readonly FoundNode[]): readonly number[] {
   });
 }
 
-/** Puts the nodes together. What is missing is named with the option that says it. `rings`: how many networks the result must have. */
+/** Each gap names the option that fills it. `rings` is the required number of networks. */
 export async function findMembers(
   found: readonly FoundNode[],
   given: GivenAddresses,
@@ -156,7 +155,7 @@ function addressGap(
   return `${place(node)}${what} is not known${why}. Say it: --address ${name}=${known === 0 && rings < 2 ? "IP" : addressList(wanted)}`;
 }
 
-/** Which node this machine is: `--node`, or by its host name; else what to say. */
+/** Identifies the local node by `--node`, the host name or an address. */
 export function ownName(
   wanted: string | undefined,
   nodes: readonly Member[],

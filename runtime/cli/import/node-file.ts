@@ -1,4 +1,4 @@
-// Writes the configuration file of a node, and checks it as the node will do.
+// The node configuration that an import writes, and its validation.
 
 import { parseConfig } from "../../node/config/config.ts";
 import { SystoleError } from "../../os/errors.ts";
@@ -25,13 +25,12 @@ export interface NodeFile {
   readonly log?: { readonly level?: "debug"; readonly file?: string };
 }
 
-/** The file in which each node finds the key of the cluster, as in the documentation. */
+/** As in the manual. */
 export const KEY_FILE = "cluster.key";
 export const STATE_DIRECTORY = "/var/lib/systole";
-/** A log file beside the others. */
 export const LOG_FILE = "/var/log/systole.log";
 
-/** What a node would say against this configuration; undefined when it would start. */
+/** The error with which a node would refuse this configuration, if any. */
 export function nodeFileProblem(text: string): string | undefined {
   try {
     parseConfig(text, "that would be written");
@@ -42,7 +41,7 @@ export function nodeFileProblem(text: string): string | undefined {
   }
 }
 
-/** A name that the configuration takes, from any other. */
+/** Turns any text into a valid name. */
 export function asName(text: string): string {
   const name = text
     .replace(/[^A-Za-z0-9._-]+/g, "-")

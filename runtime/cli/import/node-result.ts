@@ -1,4 +1,4 @@
-// The end of every import that makes a node's configuration: which node this is, the text, and what to do next.
+// The last stage of a corosync.conf or ha.cf import: identifies the local node, renders the file, and lists the next steps.
 
 import { dirname, join } from "node:path";
 import { nodeFileText } from "../../node/config/node-file.ts";
@@ -7,26 +7,25 @@ import type { Machine } from "./machine.ts";
 import { type ImportWishes, type Member, ownName } from "./members.ts";
 import { KEY_FILE, type NodeFile, nodeFileProblem, STATE_DIRECTORY } from "./node-file.ts";
 
-/** What an import has found out. */
 export interface FoundCluster {
   readonly findings: readonly Finding[];
   readonly gaps: readonly string[];
   readonly members: readonly Member[];
   readonly cluster: string;
   readonly rest: Omit<NodeFile, "cluster" | "node" | "nodes" | "keyFile" | "stateDirectory">;
-  /** What has to be decided before the file is used. */
+  /** A decision to make before the file is used. */
   readonly firstStep?: string;
-  /** What to do with the program from which people come, before Systole starts. */
+  /** What to do with the previous cluster stack before Systole starts. */
   readonly lastStep: string;
   readonly wishes: ImportWishes;
   readonly machine: Machine;
 }
 
-/** The last step where Systole takes the place of another program. */
+/** The last step when Systole replaces another stack. */
 export const replacing = (stack: string): string =>
   `Stop ${stack} on all nodes before you start Systole: docs/pacemaker.md has all steps.`;
 
-/** Puts the file together. With a gap, there is none. */
+/** The content is empty if there are gaps. */
 export function finishNodeFile(found: FoundCluster): Imported {
   const { findings, members, cluster, rest, lastStep, wishes, machine } = found;
   const own = found.gaps.length > 0 || members.length === 0 ? undefined : ownName(wishes.node, members, machine);

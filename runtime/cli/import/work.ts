@@ -1,4 +1,4 @@
-// What `systole import` does: reads a file, finds out what it is, writes what comes out, and tells what became of each line.
+// Implements `systole import`: detects the format, converts the file, and reports the verdict for each line.
 
 import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { TextDecoder } from "node:util";
@@ -17,7 +17,6 @@ import { type Kind, kindOf } from "./kinds.ts";
 import { type Machine, thisMachine } from "./machine.ts";
 import type { GivenAddresses } from "./members.ts";
 
-/** Its options. */
 export interface ImportFlags {
   readonly out?: string;
   readonly node?: string;
@@ -27,17 +26,17 @@ export interface ImportFlags {
   readonly json?: true;
 }
 
-/** These files are a page or two. */
+/** Real files have a few kilobytes. */
 const MAX_BYTES = 1024 * 1024;
 
-/** Where the documentation has the files; for the next steps, when nothing else is said. */
+/** The paths of the manual, used in the next steps when there is no --out. */
 const USUAL_OUT: Readonly<Record<Kind, string>> = {
   "corosync.conf": "/etc/systole/node.json",
   "ha.cf": "/etc/systole/node.json",
   haresources: "cib.xml",
 };
 
-/** The backend that goes on with what the file describes. */
+/** The transport that keeps each format's own stack in use. */
 const OWN_BACKEND: Readonly<Record<Kind, Backend | undefined>> = {
   "corosync.conf": "corosync",
   "ha.cf": "heartbeat",
@@ -54,7 +53,7 @@ function refusedFile(code: string, message: string, details: readonly string[] =
   return new CliFailure(code, EXIT.data, message, details);
 }
 
-/** The text in whatever encoding. Old files have comments in Latin-1, and everything that counts is ASCII. */
+/** Decodes any encoding. Old files have Latin-1 comments, but everything that matters is ASCII. */
 export function decodeFile(bytes: Uint8Array, file: string): string {
   try {
     return readText(bytes, MAX_BYTES);
@@ -69,7 +68,7 @@ export function decodeFile(bytes: Uint8Array, file: string): string {
   }
 }
 
-/** The result for a text. @throws CliFailure when it is something else, or cannot be read. */
+/** @throws if the text has another format, or is malformed. */
 export async function importText(
   text: string,
   file: string,
@@ -88,7 +87,6 @@ export async function importText(
   return { kind, ...(await result) };
 }
 
-/** systole import */
 export async function importFile(io: CliIo, file: string, options: ImportFlags): Promise<void> {
   const called = file === "-" ? "The standard input" : file;
   const text = decodeFile(await readInput(io, file), called);

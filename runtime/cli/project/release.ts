@@ -1,4 +1,4 @@
-// The installed files of the running release, from which projects are made.
+// Locates the installed release, from which plugin projects are created.
 
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -14,7 +14,7 @@ const Versions = Type.Optional(Type.Record(Type.String(), Type.String()));
 const Manifest = Type.Object({ dependencies: Versions, devDependencies: Versions, optionalDependencies: Versions });
 export type Manifest = Static<typeof Manifest>;
 
-/** The package.json of a directory. Throws SystoleError: `not-found`, `request-invalid`. */
+/** Reads a directory's package.json. Throws SystoleError `not-found` or `request-invalid`. */
 export function readManifest(directory: string): Manifest {
   const file = join(directory, "package.json");
   if (!existsSync(file))

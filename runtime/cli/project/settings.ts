@@ -1,11 +1,11 @@
-// The settings of a new project: its dependencies, its scripts, and how it is type-checked.
+// Writes the package.json and TypeScript configuration of a new plugin project.
 
 import { appendFileSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
 
-/** What a project is tested with, besides Systole itself. */
+/** The development dependencies besides Systole. */
 const TOOLS = ["@types/node", "tsx", "typescript"];
 const COMMANDS = { systole: "systole/dist/systole.mjs", tsc: "typescript/bin/tsc" };
 /** These run in Node.js. All other files of a plugin run in the sandbox. */
@@ -29,7 +29,7 @@ const COMPILER_OPTIONS = {
   noEmit: true,
 };
 
-/** They take the place of Node's, also for libraries that ask for those: runtime/build-sandbox-types.ts. */
+/** These replace Node's types, also for libraries that import them; see runtime/build-sandbox-types.ts. */
 const SANDBOX_TYPES = "./node_modules/systole/dist/types/sandbox";
 const SANDBOX_CONFIGS = {
   "tsconfig.json": {
@@ -58,7 +58,6 @@ export const README_END = `
 - The SDK reference is \`node_modules/systole/docs/sdk.md\`, beside the rest of the manual.
 `;
 
-/** `isSandboxed`: it is a plugin that runs in the sandbox. */
 export function writeSettings(project: string, name: string, isSandboxed: boolean): void {
   const write = (file: string, content: unknown): void => writeFileSync(join(project, file), jsonText(content));
   const { dependencies, devDependencies } = readManifest(RELEASE_ROOT);

@@ -1,5 +1,5 @@
-// Copies the running release into a project as a tarball. Systole is in no registry: a project that asked one for "systole" would
-// get whatever a stranger has published under that name.
+// Vendors the running release into a project as a tarball. Systole is in no registry, so a dependency on "systole" would install whatever a stranger has
+// published under that name.
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
 import { type TarFile, tarball } from "./tar.ts";
 
 const DIRECTORIES = ["dist", "templates", "docs"];
-/** Source maps, manual pages, the time of the build, and the pages for Systole's own developers. */
+/** Source maps, man pages, the build stamp and the internal documentation. */
 const LEFT_OUT = /\.map$|^dist\/(man\/|\.built$)|^docs\/internals\//;
 /** Members of package.json that only concern building and packing. */
 const BUILD_MEMBERS = ["scripts", "files", "directories", "bundleDependencies"];
@@ -53,7 +53,7 @@ export function vendorRelease(project: string): string {
   const member = DEPENDENCY_MEMBERS.find((one) => manifest[one]?.["systole"] !== undefined) ?? "devDependencies";
   const previous = VENDORED.exec(manifest[member]?.["systole"] ?? "")?.[1];
   const bytes = tarball(releaseFiles());
-  // npm does not notice new contents under an old name.
+  // npm does not notice new contents under the same file name.
   const path = `vendor/systole-${SYSTOLE_VERSION}-${createHash("sha256").update(bytes).digest("hex").slice(0, 8)}.tgz`;
   try {
     mkdirSync(join(project, "vendor"), { recursive: true });

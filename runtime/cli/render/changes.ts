@@ -1,4 +1,4 @@
-// Changes of the configuration as people read them: one line each, what appears, what goes, what becomes different.
+// Renders a configuration diff, one line per added, removed or modified element.
 
 import { commentText } from "../../kernel/cib/comment.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -7,17 +7,16 @@ import type { CibChange, CibPath } from "../../kernel/messages.ts";
 import { constraintText, isConstraint } from "../../model/constraint-words.ts";
 import { line, type RenderOptions, span, type Tone } from "./text.ts";
 
-/** More lines than this nobody reads before applying. */
 const MAX_LINES = 60;
 
-/** Describes changes that were made of `before`; coloured for the terminal, and plain. */
+/** Returns the lines both coloured and plain. `before` supplies the old values. */
 export function describeChanges(
   changes: readonly CibChange[],
   before: Element | undefined,
   options: RenderOptions,
 ): { readonly lines: string[]; readonly plain: string[] } {
   const described = changes.map((change) => describe(change, before));
-  // Nothing is cut off here, however narrow the terminal: people decide by these lines.
+  // Never truncated, because users decide by these lines.
   const uncut = { ...options, width: Number.POSITIVE_INFINITY };
   const lines = described.slice(0, MAX_LINES).map(({ text, tone }) => line([span(text, tone)], uncut));
   if (described.length > MAX_LINES) lines.push(`and ${described.length - MAX_LINES} further changes`);
@@ -56,7 +55,7 @@ function elementBelow(root: Element | undefined, path: CibPath): Element | undef
   return root && elementAt(root, path);
 }
 
-/** The way to it by the ids on it: "resources / web / ". */
+/** The path as a list of ids: "resources / web / ". */
 function placeText(path: CibPath): string {
   return path.map((step) => `${step.id ?? step.name} / `).join("");
 }

@@ -1,4 +1,4 @@
-// Names and values, as the commands about attributes and options print them.
+// Prints name-value pairs for the commands about attributes and options.
 
 import { didYouMean } from "../../model/nearest.ts";
 import { refused } from "../failure.ts";
@@ -6,7 +6,7 @@ import { type CliIo, renderOptions } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
 import { columns, printable, span } from "./text.ts";
 
-/** Prints all; `none` when there are none. */
+/** Prints `none` if there are no pairs. */
 export function printPairs(
   io: CliIo,
   options: SessionOptions,
@@ -20,7 +20,7 @@ export function printPairs(
   }
 }
 
-/** Prints the value of one. @throws CliFailure when it is not set */
+/** @throws `not-found` if the name is not set. */
 export function printOne(
   io: CliIo,
   options: SessionOptions,

@@ -1,4 +1,4 @@
-// One resource on a screen: its state, failures, configuration and constraints.
+// Renders `resource show`: a resource's configuration, constraints, state and failures.
 
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { failedOperationTexts, failureText } from "../../model/status/words.ts";
@@ -15,7 +15,7 @@ const TIMEOUT_FROM: Readonly<Record<OperationDetails["timeoutFrom"], string>> = 
 
 export function renderDetails(details: ResourceDetails, status: ClusterStatus, screen: RenderOptions): string[] {
   const { state, parents, tags, constraints, fenceLevels, failures, failedOperations } = details;
-  // A value that is cut off would be a wrong value.
+  // A truncated value would be a wrong value.
   const options = { ...screen, width: Number.POSITIVE_INFINITY };
   const section = (title: string, lines: readonly string[]): string[] =>
     lines.length === 0 ? [] : ["", line([span(title, "bold")], options), ...lines];
@@ -89,7 +89,7 @@ function operationCells(operation: OperationDetails, indent: string): string[] {
   ];
 }
 
-/** As `--op` takes it. */
+/** In the syntax of `--op`. */
 function duration(milliseconds: number): string {
   return milliseconds % 1_000 === 0 ? `${milliseconds / 1_000}s` : `${milliseconds}ms`;
 }

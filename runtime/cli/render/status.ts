@@ -1,5 +1,4 @@
-// The cluster on a screen: who is in, quorum, what runs where, what failed, what just happened. Lines of text from data;
-// `status`, `status --watch` and the live view of the demo draw the same ones. The words are those of runtime/model/status/words.ts.
+// Renders the cluster status for a terminal. `status`, `status --watch` and the demo share it; the wording comes from runtime/model/status/.
 
 import { attributeRows } from "../../model/status/attributes.ts";
 import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
@@ -26,7 +25,7 @@ import { columns, line, type RenderOptions, type Span, span, wrap } from "./text
 
 export type { RenderOptions } from "./text.ts";
 
-/** How many recent events, failures, fencings and attributes are drawn; the JSON has all. */
+/** Display limits. The JSON output has all entries. */
 const MAX_EVENTS = 8;
 const MAX_FAILURES = 12;
 const MAX_FENCINGS = 5;
@@ -37,7 +36,7 @@ type Glyphs = Readonly<Record<Look["sign"], string>>;
 const UNICODE: Glyphs = { good: "●", idle: "○", bad: "✖", busy: "◐", open: "▾" };
 const ASCII: Glyphs = { good: "*", idle: "-", bad: "X", busy: "~", open: "+" };
 
-/** Draws the status; each returned line fits `options.width` columns. `isFull`: with all node attributes, and the whole reason for a missing quorum. */
+/** Each line fits `options.width`. `isFull` adds all node attributes, and the full reason for a missing quorum. */
 export function renderStatus(status: ClusterStatus, options: RenderOptions, isFull = false): string[] {
   const wrapped = ({ text, tone }: Words) => wrap(text, "  ", options, tone);
   const warning = (text: string) => wrap(text, "  ", options, "warn");
@@ -69,7 +68,7 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
   ];
 }
 
-/** What is special about the plugins of the node that answers. */
+/** Notes on the full-trust plugins and drop-ins of the local node. */
 function pluginWords({ plugins, localNode = "this node" }: ClusterStatus): Words[] {
   const { fullTrust = [], dropIns = [] } = plugins ?? {};
   return [
@@ -87,7 +86,7 @@ function heading(text: string, options: RenderOptions): string {
   return line([span(text, "bold")], options);
 }
 
-/** Nothing at all when there is nothing to say. */
+/** Empty if there are no lines. */
 function section(title: string, options: RenderOptions, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : ["", heading(title, options), ...lines];
 }
@@ -96,7 +95,6 @@ function glyph(sign: Look["sign"], options: RenderOptions): string {
   return (options.unicode ? UNICODE : ASCII)[sign];
 }
 
-/** Cluster, quorum and coordinator. */
 function headline(status: ClusterStatus, options: RenderOptions): string {
   const separator = span(options.unicode ? "  ·  " : "  |  ", "dim");
   const { text, tone } = quorumWords(status);
@@ -110,7 +108,6 @@ function headline(status: ClusterStatus, options: RenderOptions): string {
   return line(parts, options);
 }
 
-/** One line a node. */
 function renderNodes(status: ClusterStatus, options: RenderOptions): string[] {
   const rows = status.nodes.map((node): Span[] => {
     const { sign, text, tone, nameTone } = nodeLook(node);
@@ -125,7 +122,7 @@ function renderNodes(status: ClusterStatus, options: RenderOptions): string[] {
   return [heading("Nodes", options), ...columns(rows, "   ", options)];
 }
 
-/** A line for each attribute, however many nodes there are. */
+/** One line per attribute, however many nodes there are. */
 function renderAttributes({ nodes }: ClusterStatus, options: RenderOptions, isFull: boolean): string[] {
   const rows = attributeRows(nodes, isFull);
   if (isFull)
@@ -178,7 +175,6 @@ function renderInFlight({ transition, inFlight }: ClusterStatus, options: Render
   ];
 }
 
-/** A line each. */
 export function renderEvents(events: ClusterStatus["events"], options: RenderOptions): string[] {
   return events
     .slice(-MAX_EVENTS)

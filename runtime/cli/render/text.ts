@@ -1,31 +1,28 @@
-// Text for terminals: colour where it helps, glyphs with a plain fallback, columns that line up and lines that fit.
+// Terminal text layout: colour, aligned columns, wrapping and truncation.
 //
-// What agents and peers say ends up here too, so control characters are taken out before anything is drawn: a reason that
-// carries an escape sequence must not move somebody's cursor.
+// Text from agents and peers passes through here, so control characters are removed: an escape sequence in a failure reason must not reach the terminal.
 
 import type { Tone as StatusTone } from "../../model/status/words.ts";
 
-/** How to draw. */
 export interface RenderOptions {
-  /** Columns; nothing returned is wider. */
+  /** No returned line is wider. */
   readonly width: number;
   readonly colour: boolean;
-  /** False: ASCII only. */
+  /** False restricts the output to ASCII. */
   readonly unicode: boolean;
 }
 
-/** What words mean for the reader, and headings. */
 export type Tone = StatusTone | "bold";
 
 const SGR: Readonly<Record<Tone, string>> = { good: "32", warn: "33", bad: "31", dim: "2", bold: "1", plain: "" };
 
-/** A piece of a line in one tone. */
+/** A run of text in one tone. */
 export interface Span {
   readonly text: string;
   readonly tone: Tone;
 }
 
-/** Makes a span; control characters are replaced. */
+/** Replaces control characters. */
 export function span(text: string, tone: Tone = "plain"): Span {
   return { text: printable(text), tone };
 }
@@ -36,7 +33,7 @@ export function printable(text: string): string {
   return text.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]+/g, " ");
 }
 
-/** Columns that a text takes: combining marks none, East Asian wide characters and emoji two. */
+/** The width in terminal columns: 0 for combining marks, 2 for East Asian wide characters and emoji. */
 export function displayWidth(text: string): number {
   let width = 0;
   for (const character of text) width += characterWidth(character);
@@ -52,7 +49,7 @@ function characterWidth(character: string): number {
   return WIDE.test(character) ? 2 : 1;
 }
 
-/** One line of spans, cut to the width with an ellipsis. */
+/** Joins spans into a line, truncated to the width with an ellipsis. */
 export function line(spans: readonly Span[], options: RenderOptions): string {
   const total = spans.reduce((sum, part) => sum + displayWidth(part.text), 0);
   const dots = options.unicode ? "…" : "...";
@@ -81,18 +78,16 @@ function cut(text: string, width: number): string {
   return kept;
 }
 
-/** The text in its colour, where colour is wanted. */
 function paint(text: string, tone: Tone, options: { readonly colour: boolean }): string {
   const code = SGR[tone];
   return options.colour && code !== "" ? `\u001b[${code}m${text}\u001b[0m` : text;
 }
 
-/** Pads on the right to that many columns. */
 function pad(text: string, width: number): string {
   return text + " ".repeat(Math.max(0, width - displayWidth(text)));
 }
 
-/** Breaks a sentence into lines that fit, the later ones indented. */
+/** Wraps text to the width, and indents every line. */
 export function wrap(text: string, indent: string, options: RenderOptions, tone: Tone = "plain"): string[] {
   const room = Math.max(20, options.width - displayWidth(indent));
   const lines: string[] = [];
@@ -108,7 +103,7 @@ export function wrap(text: string, indent: string, options: RenderOptions, tone:
   return lines.map((each) => line([span(indent), span(each, tone)], options));
 }
 
-/** Rows of cells under one another; the last column takes what it needs. */
+/** Aligns rows of cells. The last column is not padded. */
 export function columns(rows: readonly (readonly Span[])[], gap: string, options: RenderOptions): string[] {
   const widths: number[] = [];
   for (const row of rows) {

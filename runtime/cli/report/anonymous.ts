@@ -1,12 +1,11 @@
-// Names of nodes, the name of the cluster and IP addresses replaced by others, the same in all files of a report.
+// Anonymises a report: replaces cluster, node and host names and IP addresses, consistently across its files.
 
 import { isIP } from "node:net";
 import type { ArchivedFile } from "../../compat/tar.ts";
 
-/** What could be an address: times look much the same, so the system says whether it is one. */
+/** Candidates only: timestamps look like IPv6 addresses, so `isIP` decides. */
 const ADDRESS = /(?<![\d.])(?:\d{1,3}\.){3}\d{1,3}(?!\.?\d)|(?<![\w:.])[\da-f]*(?::[\da-f]*){2,7}(?![\w:])/gi;
 
-/** `names`: of the cluster, and of its nodes. */
 export function anonymous(
   files: readonly ArchivedFile[],
   names: { readonly cluster: string; readonly nodes: readonly string[]; readonly hosts: readonly string[] },
@@ -25,7 +24,7 @@ export function anonymous(
   };
   const clean = (text: string): string =>
     text.replace(named, (name) => others.get(name) ?? name).replace(ADDRESS, addressed);
-  // A node can be called as an element or an attribute of the CIB is.
+  // Only attribute values, because a node may be named like an XML element or attribute.
   const cleanXml = (text: string): string => withoutDigests(text.replace(/"[^"]*"/g, clean));
   return files.map(({ path, text }) => ({
     path: clean(path),
@@ -37,7 +36,7 @@ function escaped(name: string): string {
   return name.replace(/[.*+?^${}()|[\]\\]/g, "\\$&");
 }
 
-/** They were made from parameters that are others now. Without them nothing is compared. */
+/** The digests no longer match the anonymised parameters. Without them, the scheduler compares nothing. */
 function withoutDigests(text: string): string {
   return text
     .replace(/ op-(?:secure|restart)-digest="[^"]*"/g, "")

@@ -1,11 +1,10 @@
-// `systole report`: everything that somebody needs who is to say from elsewhere what is wrong with a cluster.
+// `systole report`: collects a diagnostic archive of the cluster.
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
 import { nodeVerb } from "../options.ts";
 import type { ReportOptions } from "./work.ts";
 
-/** The command. */
 export function reportCommand(io: CliIo): Command {
   return nodeVerb("report", "write all that is known of the cluster to one file, without secrets", [
     "systole report",

@@ -1,4 +1,4 @@
-// What a report is made of, whether a node tells it or the disk of one that is down. Nothing in it has a secret.
+// The redacted data of a report, from a running node or from the disk of a stopped one.
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
@@ -10,40 +10,38 @@ import type { Located } from "../commands/doctor/handlers.ts";
 import { describeChanges } from "../render/changes.ts";
 import type { RenderOptions } from "../render/text.ts";
 
-/** Of so many changes, the report says what they did. */
+/** The number of recent changes that are shown with their diff. */
 const DETAILED_CHANGES = 20;
 
-/** For files, not for this terminal. */
+/** Rendering options for files. */
 export const PLAIN: RenderOptions = { width: 120, colour: false, unicode: false };
 
-/** A change of the configuration, and what it did, in lines. */
+/** A configuration change with its rendered diff. */
 export interface ToldChange extends Omit<PastChange, "patch"> {
   readonly did: readonly string[];
 }
 
-/** See the head of the file. */
 export interface ReportFacts {
   readonly cluster: string;
   readonly takenEpochMs: number;
   readonly cib: Element;
-  /** Absent where no node runs. */
+  /** Absent if no node is running. */
   readonly status?: StatusReport;
   /** Oldest first. */
   readonly history: readonly ToldChange[];
   readonly events: readonly ClusterEvent[];
   readonly findings: readonly Located[];
   readonly nodes: readonly { readonly node: string; readonly files: readonly AccountFile[] }[];
-  /** Nodes that say nothing in it. */
+  /** Nodes that did not respond. */
   readonly silent: readonly string[];
 }
 
-/** The time that a report is about. */
 export interface ReportTime {
   readonly sinceEpochMs: number;
   readonly untilEpochMs: number;
 }
 
-/** Says of the last changes what they did. `documentAt`: the configuration after the change of that number. */
+/** Adds the diffs of the most recent changes. `documentAt` returns the configuration after a change. */
 export async function toldChanges(
   changes: readonly Omit<PastChange, "patch">[],
   documentAt: (number: number) => Promise<Element | undefined>,

@@ -1,4 +1,4 @@
-// The files of a report, for people and for programs.
+// Renders the files of a report archive.
 
 import { statusOfReport } from "../../client/status-of-report.ts";
 import type { ArchivedFile } from "../../compat/tar.ts";
@@ -12,7 +12,7 @@ import { lineOf } from "../commands/events/handlers.ts";
 import { renderStatus } from "../render/status.ts";
 import { PLAIN, type ReportFacts, type ReportTime } from "./facts.ts";
 
-/** What `systole explain` and `systole simulate` read of a report. */
+/** `systole explain` and `systole simulate` read this file of a report. */
 export const REPORT_CIB = "cib.xml";
 
 const CONTENTS = `  cib.xml        configuration and status of the cluster
@@ -43,7 +43,7 @@ ${missing}
 ${CONTENTS}`;
 }
 
-/** `folder`: the one that they all are in. */
+/** `folder` is the archive's top-level directory. */
 export function reportFiles(facts: ReportFacts, time: ReportTime, folder: string): ArchivedFile[] {
   const { cib, takenEpochMs, status, history, events, findings, nodes } = facts;
   const told = status && statusOfReport(status, [...events]);

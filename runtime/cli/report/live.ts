@@ -1,4 +1,4 @@
-// Asks a running node, which asks the others, for everything that a report has. The connection may only look, so no answer has a secret.
+// Collects a report from a running cluster. The connection is made read-only first, so the node redacts every response.
 
 import type { ApiClient } from "../../client/connection.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -9,12 +9,11 @@ import type { ClusterEvent } from "../../services/messages.ts";
 import { findingsOf } from "../commands/doctor/handlers.ts";
 import { type ReportFacts, type ReportTime, toldChanges } from "./facts.ts";
 
-/** Nodes answer within 30 s, or not at all. */
+/** Nodes respond within 30 s, or not at all. */
 const TIMEOUT_MS = 60_000;
-/** A cluster in constant trouble has no end of events. */
+/** Bounds the paging: a cluster in constant trouble has endless events. */
 const MOST_QUESTIONS = 20;
 
-/** See the head of the file. */
 export async function factsOfCluster(client: ApiClient, time: ReportTime): Promise<ReportFacts> {
   const wait = { timeoutMs: TIMEOUT_MS };
   await client.call("look-only", {}, wait);
@@ -41,7 +40,7 @@ export async function factsOfCluster(client: ApiClient, time: ReportTime): Promi
   };
 }
 
-/** Undefined for what the history no longer has. */
+/** Undefined if the history no longer has it. */
 async function documentAt(client: ApiClient, number: number): Promise<Element | undefined> {
   try {
     return (await client.call("cib-document", { number }, { timeoutMs: TIMEOUT_MS })).element;
@@ -51,7 +50,7 @@ async function documentAt(client: ApiClient, number: number): Promise<Element | 
   }
 }
 
-/** One answer has a limited number, the latest ones; what was before them is asked for again. */
+/** Pages backwards through the events, because a response holds only the latest MAX_EVENTS. */
 async function eventsOf(
   client: ApiClient,
   { sinceEpochMs, untilEpochMs }: ReportTime,

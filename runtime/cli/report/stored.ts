@@ -1,4 +1,4 @@
-// What the disk of a node that is down says for a report: its configuration, the changes, its events and the end of its log.
+// Collects a report from the disk of a stopped node: its configuration, history, events and the tail of its log.
 
 import { join } from "node:path";
 import { documentAt, historyOf } from "../../api/history.ts";
@@ -22,12 +22,12 @@ import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { findingsWithoutNode } from "../commands/doctor/handlers.ts";
 import { type ReportFacts, type ReportTime, toldChanges } from "./facts.ts";
 
-/** Of the package. The journal has the log of a node whose configuration names no file. */
+/** The package's unit. A node without a log file logs to its journal. */
 const UNIT = "systole.service";
 
 /**
- * See the head of the file. `why`: no node runs here.
- * @throws SystoleError when the configuration file cannot be read.
+ * `why` is the error of the connection attempt.
+ * @throws SystoleError if the configuration file cannot be read.
  */
 export async function factsOnDisk(file: string, why: Error, time: ReportTime): Promise<ReportFacts> {
   const config = loadConfig(file);

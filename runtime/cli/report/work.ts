@@ -1,4 +1,4 @@
-// What `systole report` does: gathers the facts, and packs them.
+// Implements `systole report`: collects the data and writes the archive.
 
 import { writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
@@ -16,7 +16,6 @@ import { factsOnDisk } from "./stored.ts";
 
 const ONLY_OWNER = 0o600;
 
-/** What the command was asked. */
 export interface ReportOptions extends SessionOptions {
   readonly since: string;
   readonly until?: string;
@@ -24,7 +23,6 @@ export interface ReportOptions extends SessionOptions {
   readonly config: string;
 }
 
-/** See the head of the file. */
 export async function writeReport(io: CliIo, file: string | undefined, options: ReportOptions): Promise<void> {
   const time = timeOf(options);
   const facts = await withClient(io, options, (client) => factsOfCluster(client, time)).catch((error: unknown) => {

@@ -1,4 +1,4 @@
-// Simulating a folder of cases in one process: for comparing plans with plans that are known.
+// `simulate --batch`: simulates a directory of cases in one process, for comparison with reference plans.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,22 +16,21 @@ import { MAX_CIB_FILE_BYTES } from "../cib-file.ts";
 import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 
-/** One case of an index: what it is about, and arguments (`-t DATE` sets the date). */
+/** An entry of index.json. In `args`, `-t DATE` sets the date. */
 interface Case {
   readonly description?: string;
   readonly args?: readonly string[];
 }
 
-/** How a batch went. */
 interface BatchResult {
   readonly cases: number;
-  /** FAMILY/NAME and what went wrong. */
+  /** `name` is FAMILY/NAME. */
   readonly failures: readonly { readonly name: string; readonly problem: string }[];
 }
 
 /**
  * Reads index.json: families of named cases.
- * @throws CliFailure when there is none, it is no such thing, or a name in it leads out of its folder.
+ * @throws if it is missing or malformed, or if a name would escape the directory.
  */
 export function readIndex(folder: string): Map<string, Map<string, Case>> {
   const file = join(folder, "index.json");
@@ -76,19 +75,17 @@ function badIndex(said: string): CliFailure {
   return new CliFailure("bad-index", EXIT.data, `${said} Write it like {"FAMILY": {"CASE": {"args": []}}}.`);
 }
 
-/** Names become names of files, which must lie where they were asked for. */
+/** Names become file names, so they must not escape the directory. */
 function refuseOutside(file: string, name: string): void {
   if (name !== "" && name !== "." && name !== ".." && !/[/\0]/.test(name)) return;
   throw badIndex(`${file} has the name ${JSON.stringify(name.slice(0, 80))}, which is not the name of a file.`);
 }
 
-/** The moment that a case asks for. */
 export function dateOf(args: readonly string[]): string | undefined {
   const place = args.findIndex((argument) => argument === "-t" || argument === "--set-datetime");
   return place < 0 ? undefined : args[place + 1];
 }
 
-/** `simulate --batch`: the exit code. */
 export function runBatchCommand(io: CliIo, folder: string, outFolder: string, family: string | undefined): ExitCode {
   const result = runBatch(folder, outFolder, family);
   for (const { name, problem } of result.failures) io.err(`${name}: ${problem}\n`);
@@ -96,7 +93,7 @@ export function runBatchCommand(io: CliIo, folder: string, outFolder: string, fa
   return result.failures.length === 0 ? EXIT.ok : EXIT.failed;
 }
 
-/** Simulates all cases of a folder (or one family) and writes NAME.{summary,exp,dot,scores} for each. */
+/** Simulates all cases, or one family, and writes NAME.{summary,exp,dot,scores} for each. */
 function runBatch(folder: string, outFolder: string, onlyFamily: string | undefined): BatchResult {
   const failures: { name: string; problem: string }[] = [];
   let count = 0;
@@ -152,7 +149,7 @@ function runCase(input: string, output: string, date: string | undefined): void 
   writeFileSync(`${output}.scores`, scoresText(result.schedule?.assignment ?? []));
 }
 
-/** The scores as `--quiet --show-scores --simulate` prints them: an empty line ends them. */
+/** The scores as `--quiet --show-scores --simulate` prints them, with a trailing empty line. */
 export function scoresText(lines: readonly AssignmentLine[]): string {
   return `${lines.map((line) => `${assignmentText(line)}\n`).join("")}\n`;
 }

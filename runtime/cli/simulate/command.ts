@@ -1,4 +1,4 @@
-// `systole simulate`: the options, in the letters of crm_simulate.
+// `systole simulate`, with the options of crm_simulate.
 
 import { setFlagsFromString } from "node:v8";
 import { Command, Option } from "commander";
@@ -26,7 +26,6 @@ Examples:
 Exit codes: 0 done, 1 a file cannot be read, or the plan cannot be made or run to its end, 64 the command line is
 wrong, 65 the data is not a CIB or has no such node, 73 a file cannot be written.`;
 
-/** The verb, for the command line program. */
 export function simulateCommand(io: CliIo): Command {
   const command = new Command("simulate")
     .description("show what the cluster would do: the state of a CIB, the plan for it, and the state after it")
@@ -117,7 +116,7 @@ function parseYes(option: string): (text: string) => string {
   };
 }
 
-/** More passes would take days even over the smallest CIB. */
+/** More passes would take days even for the smallest CIB. */
 const MAX_REPEAT = 1_000_000;
 
 function parseRepeat(text: string): number {
@@ -130,16 +129,15 @@ function usage(text: string): CliFailure {
   return new CliFailure("usage", EXIT.usage, text);
 }
 
-/** It copies less of other functions into one that it compiles (its own bound is 920), so compiling is cheaper. */
+/** Less inlining (V8's default is 920) makes compilation cheaper for a short run. */
 const FEW_PLANS = ["--max-inlined-bytecode-size-cumulative=150"];
 
 /**
- * How the engine is to work where the same CIB is planned again: left to itself it prepares for a long life, and a plan of 1,000
- * resources costs a quarter more.
+ * V8 flags for planning one CIB. The defaults are tuned for long runs, and cost a quarter more for 1,000 resources.
  *
- * - It notes types from a function's first call on and compiles after fewer instructions (its own budget is 132 KiB), so a second
- *   plan runs compiled code. With the budget alone, it compiles for types that do not hold.
- * - It collects young garbage on one thread: a plan stays alive while it is made, and two threads copy it at twice the price.
+ * - Collect type feedback from the first call and optimise sooner (the default budget is 132 KiB), so that a second plan runs optimised code. With the
+ * lower budget alone, V8 optimises for the wrong types.
+ * - Scavenge on one thread: a plan stays live while it is built, and two threads copy it at twice the cost.
  */
 const ONE_CIB = ["--no-lazy-feedback-allocation", "--interrupt-budget=10000", "--no-parallel-scavenge"];
 

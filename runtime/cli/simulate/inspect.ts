@@ -1,7 +1,7 @@
-// What is wrong with a CIB that is to be simulated, before and after it was planned.
+// Validates a CIB before a simulation.
 //
-// As with crm_simulate, a document that is not built like a CIB is not planned at all: there would be half a plan, for what was
-// left of it. A value that cannot be is told and planned with the default that counts instead.
+// As with crm_simulate, a structurally invalid document is refused, because it would yield a partial plan. An invalid value is reported, and its default is
+// used.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { upgradeCib } from "../../model/upgrade.ts";
@@ -10,7 +10,7 @@ import { EXIT } from "../../os/errors.ts";
 import type { Problem } from "../../services/scheduler/result.ts";
 import { CliFailure } from "../failure.ts";
 
-/** Faults of single values: the element is used, with what counts where nothing is said. */
+/** Faults of single values. The element is used with the default value. */
 const TOLERATED_VALUES = new Set([
   "invalid-value",
   "invalid-option",
@@ -19,17 +19,17 @@ const TOLERATED_VALUES = new Set([
   "too-many-problems",
   "duplicate-operation",
 ]);
-/** Faults that no schema of Pacemaker knows: a running cluster may have them, and there is a plan for it. */
+/** Faults that Pacemaker's schemas allow, so a running cluster may have them. */
 const TOLERATED_SHAPES = new Set(["duplicate-node", "not-a-fence-device", "misdirected-reference", "missing-value"]);
-/** Faults between elements, which an upgrade can make: it takes one of two apart, or leaves out what another refers to. */
+/** Faults that a schema upgrade can introduce, by splitting an element or dropping a referenced one. */
 const FAULTS_OF_UPGRADES = new Set(["duplicate-id", "dangling-reference"]);
-/** Faults that are refused even in a document that names no schema to be held to: planning it could take for ever. */
+/** Refused even with validate-with="none", because planning might never finish. */
 const NEVER_TOLERATED = new Set(["too-large", "too-long", "not-a-cib"]);
-/** No plan asks for permissions, and those of schemas 1.x are written in other words. */
+/** ACLs do not affect a plan, and schemas 1.x spell them differently. */
 const PERMISSIONS = "/cib/configuration/acls/";
 
 function tolerated(cib: Element, { severity, code, element, path }: Fault): boolean {
-  // A resource without its template is none; crm_simulate breaks off on it.
+  // crm_simulate aborts on a primitive whose template is missing.
   if (code === "misdirected-reference" && element === "primitive") return cib.attributes["validate-with"] === "none";
   if (severity === "warning" || TOLERATED_VALUES.has(code) || TOLERATED_SHAPES.has(code)) return true;
   if (code === "unknown-element" && path.startsWith(PERMISSIONS)) return true;
@@ -38,7 +38,7 @@ function tolerated(cib: Element, { severity, code, element, path }: Fault): bool
   return cib.attributes["validate-with"] === "none" && !NEVER_TOLERATED.has(code);
 }
 
-/** The faults of a CIB in the words of the newest schema, without those that only came about by saying it so. */
+/** The faults under the newest schema, except those that the upgrade introduced. */
 function faultsOf(cib: Element): Fault[] {
   const faults = validateCib(upgradeCib(cib));
   if (!faults.some(({ code }) => FAULTS_OF_UPGRADES.has(code))) return faults;
@@ -47,9 +47,8 @@ function faultsOf(cib: Element): Fault[] {
 }
 
 /**
- * Looks for faults in a CIB; those with which it can be planned are returned.
- * @param called how the source of the CIB is called in messages
- * @throws CliFailure with all faults when it cannot be planned.
+ * Returns the faults that still allow a plan. `called` names the source in messages.
+ * @throws with all faults if the CIB cannot be planned.
  */
 export function inspectCib(cib: Element, called: string): Problem[] {
   const faults = faultsOf(cib);
@@ -74,7 +73,6 @@ function consequence({ severity, code }: Fault): string {
   return counts ? " The plan is made all the same." : " The plan is made without it.";
 }
 
-/** What is told on standard error: what is wrong, and what the plan says to it. */
 export function problemLines(problems: readonly Problem[]): string[] {
   return problems.map(({ severity, text }) => `${severity}: ${text}`);
 }

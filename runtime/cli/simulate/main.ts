@@ -1,4 +1,4 @@
-// Runs the verb straight from source: node --import tsx runtime/cli/simulate/main.ts --batch CASES --out-dir OUT
+// Runs `simulate` from source: node --import tsx runtime/cli/simulate/main.ts --batch CASES --out-dir OUT
 
 import { reportOf } from "../failure.ts";
 import { processIo } from "../io.ts";

@@ -1,7 +1,6 @@
-// How long scheduling takes: CIBs are scheduled again and again, and the processor time of the process is told for each.
+// `simulate --profile`: schedules each CIB repeatedly, and reports the CPU time.
 //
-// A pass is the whole work, from the document to the graph as data. Nothing is kept from one pass to the next, and no text
-// is made of what comes out; only reading the XML happens once for each file, before its time begins.
+// A pass covers everything from the parsed document to the graph, and shares nothing with other passes. XML parsing and output are not timed.
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -19,33 +18,30 @@ import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { momentOf } from "./work.ts";
 
-/** What a profile needs. */
 interface ProfileOptions {
-  /** Passes over each file. */
   readonly repeat: number;
-  /** The moment to pretend, epoch seconds; without it, what the CIB says, or the clock. */
+  /** The simulated time. It defaults to the CIB's execution date, then to the clock. */
   readonly nowEpochSeconds: number | undefined;
   readonly clockEpochSeconds: number;
   readonly md5Hex: (text: string) => string;
   readonly withScores: boolean;
   readonly withUtilization: boolean;
-  /** Called after each pass. */
   readonly afterPass: (plan: Schedule) => void;
 }
 
-/** The files that are meant: one file, or those of a folder that end in .xml and are not hidden, by the bytes of their names. */
+/** The file itself, or the non-hidden .xml files of a directory, sorted bytewise. */
 function profiledFiles(path: string): string[] {
   if (!statSync(path).isDirectory()) return [path];
   const isWanted = (name: string) =>
     !name.startsWith(".") && name.endsWith(".xml") && statSync(join(path, name), { throwIfNoEntry: false })?.isFile();
-  // The folder stays spelled as it was given, so that output can be compared.
+  // The directory is spelled as given, so that output can be compared.
   return readdirSync(path)
     .filter(isWanted)
     .sort(compareText)
     .map((name) => `${path}/${name}`);
 }
 
-/** Schedules a CIB as often as wished; the processor seconds of this process that it took. */
+/** Returns the CPU time of all passes in seconds. */
 function profileCib(cib: Element, options: ProfileOptions): number {
   const before = process.cpuUsage();
   for (let pass = 0; pass < options.repeat; pass += 1) {
@@ -58,7 +54,6 @@ function profileCib(cib: Element, options: ProfileOptions): number {
   return (user + system) / 1_000_000;
 }
 
-/** What the command was asked. */
 interface CommandOptions {
   readonly repeat: number;
   readonly setDatetime?: string;
@@ -68,7 +63,7 @@ interface CommandOptions {
   readonly json?: true;
 }
 
-/** `simulate --profile`: times what is at a path, and tells; the exit code. What is no CIB is left out, with the reason. */
+/** Returns the exit code. In a directory, files that are not CIBs are reported and skipped. */
 export async function runProfile(io: CliIo, path: string, options: CommandOptions): Promise<ExitCode> {
   const files = filesOf(path);
   const { repeat, setDatetime: date, showScores = false, showUtilization = false, quiet = false } = options;

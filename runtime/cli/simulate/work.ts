@@ -1,4 +1,4 @@
-// What `systole simulate` does with one CIB: reads it, simulates, prints, and writes the files that were asked for.
+// Implements `systole simulate` for one CIB: reads it, simulates, prints, and writes the requested files.
 
 import { accessSync, constants, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { isScore } from "../../compat/simulate/assignment-text.ts";
@@ -17,7 +17,6 @@ import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { inspectCib, problemLines } from "./inspect.ts";
 
-/** What the command was asked. */
 export interface SimulateCommandOptions {
   readonly xmlFile?: string;
   readonly xmlPipe?: true;
@@ -55,7 +54,7 @@ export interface SimulateCommandOptions {
   readonly family?: string;
 }
 
-/** Does it; the exit code. */
+/** Returns the exit code. */
 export async function runSimulation(io: CliIo, source: string, options: SimulateCommandOptions): Promise<ExitCode> {
   const { cib, text } = await readCibDocument(io, source);
   const found = inspectCib(cib, source === "-" ? "The standard input" : source);
@@ -90,7 +89,7 @@ export async function runSimulation(io: CliIo, source: string, options: Simulate
   return result.run?.complete === false ? EXIT.failed : EXIT.ok;
 }
 
-/** The moment that a text names, epoch seconds. */
+/** Parses a date to epoch seconds. */
 export function momentOf(date: string): number {
   const moment = parseInstant(date, localZone);
   if (moment !== undefined) return moment;
@@ -126,7 +125,7 @@ function nodeNames(element: Element): string[] {
   return [...(own === undefined ? [] : [own]), ...element.children.flatMap(nodeNames)];
 }
 
-/** Says of what was asked for in vain. */
+/** Warns of options that had no effect. */
 function tellOfNothing(io: CliIo, options: SimulateCommandOptions, injections: Injections, result: Simulation): void {
   if (options.quorum !== undefined && !hasInjections(injections)) {
     io.err(
@@ -164,7 +163,7 @@ function saveFiles(source: string, options: SimulateCommandOptions, result: Simu
   if (options.inPlace) writeText(source, xml(result.after));
 }
 
-/** A file that is there is whole at each moment; what is no file (a terminal, a pipe) is written to. */
+/** Replaces a regular file atomically. A terminal or pipe is written directly. */
 function replaceFile(file: string, text: string): void {
   const known = statSync(file, { throwIfNoEntry: false });
   if (known === undefined || !known.isFile()) {

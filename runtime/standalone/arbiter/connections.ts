@@ -1,16 +1,17 @@
-// Who may stay connected to an arbiter. Anybody who reaches its port can open connections and say nothing, and yet a node must get in at
-// once: the vote is asked for when everything else is failing. So nobody is turned away. When there are too many, one has to go that has not shown
-// the token, of the address that has the most of them, and there the oldest.
+// Bounds the open connections of an arbiter.
+//
+// Anyone who reaches the port can open idle connections, yet a node must get in at once, because it needs the vote when everything else is failing. So no
+// connection is refused. At the limit, the oldest unauthenticated connection of the address with the most is evicted.
 
 import type { Socket } from "node:net";
 
-/** A connection as it is known from outside, with or without TLS. */
+/** Identifies a connection, with or without TLS. */
 type Peer = Pick<Socket, "remoteAddress" | "remotePort">;
 
 interface Connection {
   readonly address: string;
   readonly end: () => void;
-  /** It has shown the token. */
+  /** It has presented the token. */
   known: boolean;
 }
 
@@ -18,10 +19,9 @@ function keyOf({ remoteAddress = "", remotePort = 0 }: Peer): string {
   return `${remoteAddress} ${remotePort}`;
 }
 
-/** The open connections, at most so many. */
 export class ArbiterConnections {
   readonly #limit: number;
-  /** In the order in which they came. */
+  /** In order of arrival. */
   readonly #open = new Map<string, Connection>();
 
   constructor(limit: number) {
@@ -37,7 +37,7 @@ export class ArbiterConnections {
     this.#open.set(keyOf(peer), { address: peer.remoteAddress ?? "", end, known: false });
   }
 
-  /** Whoever it is has shown the token. */
+  /** Marks a connection as authenticated. */
   know(peer: Peer): void {
     const connection = this.#open.get(keyOf(peer));
     if (connection !== undefined) connection.known = true;

@@ -1,44 +1,42 @@
-// The registers of an arbiter on a disk: one file each, replaced whole, and on the disk before anybody is told so.
+// The arbiter's durable compare-and-swap registers: one file each, replaced atomically and synced before the reply.
 //
-// A tag is the birth of the file and a count, so it never names two contents: not after a register has been removed and made
-// again, and not when the same text comes back.
+// A tag is a random id of the file plus a counter, so it never identifies two contents: not after the register is deleted and recreated, and not when the same
+// text returns.
 
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { realFiles, type StoreFiles } from "../../node/store/files.ts";
 import { SystoleError, systemCode } from "../../os/errors.ts";
 
-/** A content is a few hundred characters; nobody fills the disk with it. */
+/** Real contents have a few hundred characters. */
 export const MAX_REGISTER_BYTES = 65_536;
-/** Registers of one arbiter, which is clusters that use it. */
+/** Each cluster uses one register. */
 const MAX_REGISTERS = 1_024;
 
 const NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,126}[A-Za-z0-9])?$/;
 const SUFFIX = ".register";
 const UNFINISHED = ".new";
 
-/** What stands in a register. */
 export interface Register {
   readonly text: string;
   /** A strong entity tag without its quotes. */
   readonly tag: string;
 }
 
-/** What a replacement demands: that this stands there, that nothing does. */
+/** The precondition of a write: the current tag, or that the register does not exist. */
 export type Condition = { readonly tag: string } | "nothing";
 
 export type Replaced = { readonly replaced: true; readonly tag: string } | { readonly replaced: false };
 
-/** Whether this can be a register's name. */
 export function isRegisterName(name: string): boolean {
   return NAME.test(name);
 }
 
-/** All registers in a folder. The folder is this process's alone (see takeStateDirectory). */
+/** The registers of a directory, which this process must have locked (see takeStateDirectory). */
 export class RegisterStore {
   readonly #folder: string;
   readonly #files: StoreFiles;
-  /** Of each name the last thing that was asked for: the next one waits for it. */
+  /** The last queued request for each register, which serialises access to it. */
   readonly #queues = new Map<string, Promise<unknown>>();
   readonly #known = new Map<string, Register | undefined>();
 
@@ -47,12 +45,12 @@ export class RegisterStore {
     this.#files = files;
   }
 
-  /** Throws SystoleError when the file is not as it was written: then nobody may be told that it is empty. */
+  /** Throws SystoleError if the file is damaged, because it must never be reported as empty. */
   read(name: string): Promise<Register | undefined> {
     return this.#after(name, () => this.#load(name));
   }
 
-  /** Resolves when it is on the disk. Throws SystoleError `disk-…`: it may be done or not, and the process should end. */
+  /** Resolves when the write is durable. After SystoleError `disk-…` the outcome is unknown, and the process should exit. */
   replace(name: string, text: string, condition: Condition): Promise<Replaced> {
     return this.#after(name, async () => {
       const held = await this.#load(name);

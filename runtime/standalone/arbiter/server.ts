@@ -1,4 +1,4 @@
-// The server behind `systole arbiter`: registers over HTTP by conditional requests (RFC 9110, section 13), for those who know the token.
+// The HTTP server of `systole arbiter`: compare-and-swap registers by conditional requests (RFC 9110, section 13), with a bearer token.
 //
 //   GET /registers/NAME   200 with ETag, 404
 //   PUT /registers/NAME   with If-Match: "TAG" or If-None-Match: *   204 with ETag, 412; without either 428
@@ -10,15 +10,14 @@ import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { ArbiterConnections } from "./connections.ts";
 import { type Condition, isRegisterName, MAX_REGISTER_BYTES, type RegisterStore } from "./register-store.ts";
 
-/** A client that has not said what it wants by then is cut off. */
+/** A client that has not sent its request by then is disconnected. */
 const REQUEST_TIMEOUT_MS = 10_000;
-/** Node looks for those only so often, and by itself every 30 s. */
+/** How often Node checks that timeout; its default is 30 s. */
 const LOOK_INTERVAL_MS = 1_000;
 const MAX_CONNECTIONS = 256;
 const PATH = /^\/registers\/([^/?#]+)$/;
 const STRONG_TAG = /^"([^"]{1,1000})"$/;
 
-/** How a server is set up. */
 export interface ArbiterServerOptions {
   readonly address: string;
   readonly port: number;
@@ -26,19 +25,18 @@ export interface ArbiterServerOptions {
   readonly token: string;
   /** Certificate and key in PEM; plain HTTP without. */
   readonly tls?: { readonly cert: string; readonly key: string };
-  /** A line for people. */
   readonly log: (text: string) => void;
-  /** The disk has failed: what it has is unknown, so nobody may be answered any more. */
+  /** The disk has failed. Its contents are unknown, so the server must stop responding. */
   readonly onBroken: (error: unknown) => void;
 }
 
 export interface ArbiterServer {
-  /** Where it listens, which says the port when 0 was asked for. */
+  /** The actual port, also if 0 was requested. */
   readonly port: number;
   close(): Promise<void>;
 }
 
-/** An answer that is not what was hoped for, in a sentence. */
+/** An HTTP error response. */
 class Refusal extends Error {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -50,10 +48,7 @@ class Refusal extends Error {
   }
 }
 
-/**
- * Listens.
- * @throws SystoleError `config-invalid`, `port-used`, `port-permission`, `address-missing`, `socket-failed`.
- */
+/** @throws SystoleError `config-invalid`, `port-used`, `port-permission`, `address-missing`, `socket-failed`. */
 export async function openArbiterServer(options: ArbiterServerOptions): Promise<ArbiterServer> {
   const connections = new ArbiterConnections(MAX_CONNECTIONS);
   const listener: RequestListener = (request, response) => {
@@ -136,7 +131,7 @@ async function answer(
   else throw new Refusal(405, "A register is read with GET and replaced with PUT.", { allow: "GET, PUT" });
 }
 
-/** Compares digests, so that neither length nor content shows in the time that it takes. */
+/** Compares digests, so that timing reveals neither length nor content. */
 function authorize(token: string, { headers }: IncomingMessage): void {
   const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
   const given = /^Bearer +(\S+)$/i.exec(headers.authorization ?? "")?.[1] ?? "";
@@ -186,7 +181,7 @@ async function bodyOf(request: IncomingMessage): Promise<string> {
       pieces.push(buffer);
     }
   } catch (error) {
-    // Who has gone in the midst of it has asked for nothing.
+    // The client disconnected in the middle of its request.
     throw error instanceof Refusal ? error : new Refusal(400, errorText(error));
   }
   return Buffer.concat(pieces).toString("utf8");

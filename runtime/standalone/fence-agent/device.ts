@@ -1,4 +1,4 @@
-// The fence device in an exported agent: its bundle, loaded into this process.
+// Loads the bundled fence device plugin of an exported fence agent into this process.
 
 import { AgentError, type FenceDeviceSpec, type Plugin } from "../../../sdk/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
@@ -6,13 +6,12 @@ import { API_VERSIONS } from "../../plugin-host/catalogue/api-version.ts";
 import { checkManifest, type Manifest } from "../../plugin-host/catalogue/manifest.ts";
 import { summarize } from "../../plugin-host/catalogue/summary.ts";
 
-/** A device and what it says of itself. */
 export interface LoadedDevice {
   readonly plugin: Plugin<"fence-device", FenceDeviceSpec>;
   readonly manifest: Manifest;
 }
 
-/** `shown` begins the sentence of a refusal; `bundle`: an ES module in base64. Throws PluginError for what is no fence device. */
+/** `shown` names the agent in errors; `bundle` is an ES module in base64. Throws PluginError if it is not a fence device. */
 export async function loadDevice(shown: string, bundle: string): Promise<LoadedDevice> {
   const module: unknown = await import(`data:text/javascript;base64,${bundle}`);
   const plugin = isRecord(module) ? module["default"] : undefined;

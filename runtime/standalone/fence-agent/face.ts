@@ -1,34 +1,30 @@
-// The face of a fence agent: what it is called and takes, and what the fence device behind it gets of that.
+// Adapts the options of a ClusterLabs fence agent to the parameters and targets of a fence device plugin.
 
 import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
 import { describeParameters } from "../../plugin-host/catalogue/parameters.ts";
 import { type AgentOption, COMMON, PLUG, type Values } from "./options.ts";
 
-/** What the device is asked for. */
 export interface Wanted {
-  /** As in the CIB. */
   readonly parameters: Readonly<Record<string, string>>;
-  /** Absent: none was named. */
+  /** Absent if no plug was given. */
   readonly targets?: readonly string[] | undefined;
 }
 
-/** One face. */
 export interface Face {
-  /** The names that a program with this face can have. */
+  /** The program names that select this adapter. */
   readonly names: readonly string[];
-  /** The device that it is for. */
+  /** The name of the fence device plugin. */
   readonly device: string;
-  /** Besides those that all agents have; of the same name or letter, these count. */
+  /** Added to the common options. They override a common option with the same name or letter. */
   readonly options: readonly AgentOption[];
-  /** A device for one node needs no plug. */
+  /** A device for a single node needs no plug. */
   readonly needsPlug: boolean;
-  /** How it calls what messages of the device name. No word that sentences have otherwise. */
+  /** The option name for each parameter name in the device's messages. No key may be an ordinary word. */
   readonly calls?: Readonly<Record<string, string>>;
-  /** `mayAsk`: whether names may be resolved and devices asked. */
+  /** `mayAsk` allows name resolution and requests to the device. */
   readonly wanted: (values: Values, around: { readonly mayAsk: boolean }) => Promise<Wanted>;
 }
 
-/** All options of a program with this face. */
 export function allOptions({ options }: Pick<Face, "options">): AgentOption[] {
   const names = new Set(options.map(({ name }) => name));
   const letters = new Set(options.map(({ short }) => short));
@@ -39,18 +35,18 @@ export function allOptions({ options }: Pick<Face, "options">): AgentOption[] {
   ];
 }
 
-/** What every agent has under these names: action, version, and the plug, which Pacemaker calls port. */
+/** The names of the common options, including the plug and its alias `port`. */
 const TAKEN: ReadonlySet<string> = new Set(
   [...COMMON, PLUG].flatMap(({ name, before }) => [name, before ?? name]).concat("nodename"),
 );
 
-/** The port of a device is the ipport of all agents. */
+/** Fence agents call the device's port `ipport`. */
 function optionOf(parameter: string): string {
   if (parameter === "port") return "ipport";
   return TAKEN.has(parameter) ? `device_${parameter}` : parameter;
 }
 
-/** For a device that takes the place of no other agent: its own parameters, and the plug. */
+/** The adapter for a device that replaces no existing agent: its own parameters, plus the plug. */
 export function ownFace({ name, parameters }: Manifest): Face {
   const described = describeParameters(parameters);
   const options = described.map(({ name: option, type, required, default: preset, description }): AgentOption => {

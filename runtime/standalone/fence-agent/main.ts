@@ -1,5 +1,5 @@
-// The program that `systole export fence` writes: a fence device of Systole as a fence agent of Pacemaker. The device itself is a part of
-// the file, as text; everything that it does in the world is done here, as a node does it.
+// The runtime of `systole export fence`: runs a fence device plugin as a Pacemaker fence agent. The plugin is embedded in the exported file, and gets the same
+// capabilities as on a node.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { AgentError } from "../../../sdk/mod.ts";
@@ -17,24 +17,24 @@ import { metadataText } from "./metadata.ts";
 import { type AgentOption, readArguments, readLines, Values } from "./options.ts";
 import { type Device, inTime, type Patience, reboot, switchOff, switchOn, together } from "./power.ts";
 
-/** What the exported file says of itself. */
+/** The data embedded in the exported file. */
 export interface Exported {
-  /** The name under which it was written: a file can be renamed, and links have other names. */
+  /** The name at export time. The file may have been renamed or linked since. */
   readonly name: string;
-  /** Of the Systole that has written it. */
+  /** The version of Systole that exported it. */
   readonly version: string;
   /** The bundle of the device, an ES module, in base64. */
   readonly device: string;
 }
 
 const EXIT = { ok: 0, failed: 1, off: 2 } as const;
-/** Whatever the caller's time is, it ends the program then. */
+/** Effectively no limit: the caller kills the agent at its own timeout. */
 const NO_LIMIT_MS = 2_000_000_000;
 const WITHOUT_DEVICE: ReadonlySet<string> = new Set(["metadata", "meta-data", "manpage"]);
 
-/** Runs one command line, or what comes on standard input, and ends the process: a device may still wait for an answer that nobody needs. */
+/** Runs the action from the command line or standard input, then exits the process, because the device may still have requests pending. */
 export async function runAgent(exported: Exported): Promise<never> {
-  // Should nothing be left to wait for, Node.js ends the process: then nothing was done.
+  // If the event loop drains early, nothing was done.
   process.exitCode = EXIT.failed;
   try {
     const { plugin, manifest } = await loadDevice(exported.name, exported.device);
@@ -45,7 +45,7 @@ export async function runAgent(exported: Exported): Promise<never> {
   }
 }
 
-/** The exit code. */
+/** Returns the exit code. */
 async function perform(
   { name, version }: Exported,
   plugin: LoadedDevice["plugin"],
@@ -74,7 +74,7 @@ async function standardInput(): Promise<string> {
   }
 }
 
-/** An answer that was not written in full, to a full disk or a closed pipe, is a failure. */
+/** A partial write, to a full disk or a closed pipe, is a failure. */
 async function say(text: string): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     process.stdout.once("error", reject);
@@ -82,7 +82,6 @@ async function say(text: string): Promise<void> {
   });
 }
 
-/** One action on one device. */
 interface Task {
   readonly name: string;
   readonly face: Face;
@@ -145,7 +144,7 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
 
 const noPlug = () => new AgentError("not-configured", "The option plug is missing: what to switch.");
 
-/** Devices speak of their parameters; whoever reads it has given options. */
+/** Translates the device's parameter names in a message to the user's option names. */
 function inOptions(text: string, { calls = {} }: Face): string {
   return text.replace(/\w+/g, (word) => calls[word] ?? word);
 }
@@ -168,7 +167,7 @@ async function withTarget(
 ) {
   const power = async () => await inTime(patience.answerMs, (signal) => device.power(target, signal));
   const done = async (text: string): Promise<number> => {
-    // It is done, whoever hears it.
+    // The action has succeeded even if the output is lost.
     await say(`Success: ${text}`).catch(() => undefined);
     return EXIT.ok;
   };
@@ -196,7 +195,7 @@ async function withTarget(
   }
 }
 
-/** Pacemaker ends an agent itself when its time is over, and that time is configured there. */
+/** Under Pacemaker, the configured timeout there applies instead. */
 function patienceOf(values: Values, { device }: Manifest): Patience {
   const isOpen =
     values.text("disable_timeout")?.toLowerCase() ?? `${process.env["PCMK_service"] === "pacemaker-fenced"}`;
@@ -208,7 +207,7 @@ function patienceOf(values: Values, { device }: Manifest): Patience {
     changeMs: limit(values.milliseconds("power_timeout")),
     waitMs: values.milliseconds("power_wait"),
     timing: { settleMs: timeMs("settle_time", device?.settleMs), minOffMs: timeMs("min_off_time", device?.minOffMs) },
-    // Never without a limit: Pacemaker recovers nothing before the reboot has returned.
+    // Always limited: Pacemaker recovers nothing until the reboot has returned.
     refusalsMs: values.milliseconds("power_timeout"),
     pauseMs: values.milliseconds("stonith_status_sleep"),
     answerMs: limit(values.milliseconds("login_timeout") + values.milliseconds("shell_timeout")),
@@ -216,7 +215,7 @@ function patienceOf(values: Values, { device }: Manifest): Patience {
   };
 }
 
-/** There is no node and no cluster here: nothing is remembered, and nobody is told. */
+/** There is no node or cluster here, so state and events are discarded. */
 function surroundings(nodeName: string, isVerbose: boolean): InstanceSurroundings {
   const state = { get: () => undefined, set: () => undefined, remove: () => undefined };
   const noDaemon = (): never => {

@@ -1,10 +1,9 @@
-// What a fence agent says of itself to Pacemaker, as XML.
+// Renders the XML metadata of an exported fence agent.
 // Source: fence-agents, metadata.rng.
 
 import { escapeXml } from "../../compat/xml.ts";
 import type { AgentOption } from "./options.ts";
 
-/** What is said. */
 export interface About {
   readonly name: string;
   readonly summary: string;
@@ -31,7 +30,7 @@ ${actions.map((action) => `    <action name="${action}"/>`).join("\n")}
 `;
 }
 
-/** An option with an older name stands there twice. */
+/** An option with a deprecated name is listed under both. */
 function parametersOf(option: AgentOption): string[] {
   const { name, before, required } = option;
   const must = required === true ? "1" : "0";

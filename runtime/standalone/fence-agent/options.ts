@@ -1,17 +1,16 @@
-// The options of a fence agent: how they are called, and how they are read from standard input and from the command line.
+// Defines the common options of fence agents, and parses them from standard input or the command line.
 // Source: fence-agents, FenceAgentAPI.md; the metadata of the agents themselves.
 
 import { AgentError } from "../../../sdk/mod.ts";
 
-/** One option. */
 export interface AgentOption {
-  /** On standard input; on the command line with hyphens. */
+  /** As on standard input. The command line uses hyphens. */
   readonly name: string;
-  /** The name that it had before. It is still taken. */
+  /** A deprecated name that is still accepted. */
   readonly before?: string;
-  /** Of one letter, on the command line. */
+  /** The letter of the short option. */
   readonly short?: string;
-  /** On the command line, where it is not the name. */
+  /** The long option, if it differs from the name. */
   readonly long?: string;
   readonly type: "string" | "boolean" | "integer" | "second";
   readonly choices?: readonly string[];
@@ -20,7 +19,7 @@ export interface AgentOption {
   readonly text: string;
 }
 
-/** Whom to switch, where a device has several targets. */
+/** Selects the target on a device that has several. */
 export const PLUG: AgentOption = {
   name: "plug",
   before: "port",
@@ -29,7 +28,7 @@ export const PLUG: AgentOption = {
   text: "What to switch: the target, as the device calls it",
 };
 
-/** An option of the agents that people have, for which there is nothing to do here. */
+/** An option of the original agent that is accepted and ignored. */
 export function unused(
   name: string,
   type: "string" | "boolean" = "string",
@@ -38,7 +37,6 @@ export function unused(
   return { name, type, ...more, text: "Taken for the sake of older configurations, without effect" };
 }
 
-/** Options that every agent has. */
 export const COMMON: readonly AgentOption[] = [
   { name: "action", short: "o", type: "string", preset: "reboot", required: true, text: "What to do" },
   { name: "delay", type: "second", preset: "0", text: "Seconds to wait before off and reboot" },
@@ -75,7 +73,7 @@ function refuse(text: string): never {
   throw new AgentError("arguments", text);
 }
 
-/** What was given, with the defaults. Its functions refuse a value that is no number, or not one of the choices. */
+/** Option values with their defaults. The accessors refuse invalid numbers and choices. */
 export class Values {
   readonly #given: ReadonlyMap<string, string>;
   readonly #options: ReadonlyMap<string, AgentOption>;
@@ -85,14 +83,14 @@ export class Values {
     this.#given = new Map(
       [...given].flatMap(([name, value]) => {
         const option = known.get(name);
-        // Pacemaker passes everything that is configured.
+        // Pacemaker also passes parameters that are not for the agent.
         return option === undefined ? [] : [[option, value] as const];
       }),
     );
     this.#options = new Map(options.map((option) => [option.name, option]));
   }
 
-  /** Undefined for an empty one as well. */
+  /** Undefined for an empty value too. */
   text(name: string): string | undefined {
     const { preset, choices } = this.#options.get(name) ?? {};
     const value = this.#given.get(name) || preset || undefined;
@@ -117,7 +115,7 @@ export class Values {
   }
 }
 
-/** A line is `NAME=VALUE`. A name can have hyphens; a value can be in double quotes as a whole. */
+/** Parses `NAME=VALUE` lines. A name may have hyphens, and a value may be enclosed in double quotes. */
 export function readLines(text: string): Map<string, string> {
   const given = new Map<string, string>();
   for (const line of text.split("\n").map((one) => one.trim())) {
@@ -130,9 +128,8 @@ export function readLines(text: string): Map<string, string> {
 }
 
 /**
- * The command line, without node and program. An option may be shortened while only one begins so, and a value may begin with a hyphen,
- * as everywhere with getopt; `parseArgs` of Node.js knows neither. Whatever is no option is refused: it may be a slip in the action, and
- * without an action the machine is switched off.
+ * Parses arguments like getopt: a long option may be abbreviated, and a value may begin with a hyphen. Node's `parseArgs` supports neither. A positional
+ * argument is refused: it may be a mistyped action, and the default action powers the machine off.
  */
 export function readArguments(words: readonly string[], options: readonly AgentOption[]): Map<string, string> {
   const given = new Map<string, string>();

@@ -1,51 +1,45 @@
-// Switches a power and believes only what was read afterwards: "off" is a success when the power reads "off".
+// The power actions of an exported fence agent. Each one is verified: "off" succeeds only when the power state reads "off".
 
 import { setTimeout as wait } from "node:timers/promises";
 import { type FenceTarget, isAgentError, type Power, powerOfAll } from "../../../sdk/mod.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 
-/** What switches. */
 export interface Switch {
   power(target: string, signal: AbortSignal): Promise<Power>;
   setPower(target: string, want: "on" | "off", signal: AbortSignal): Promise<void>;
 }
 
-/** A fence device with its parameters. */
+/** A fence device, bound to its parameters. */
 export interface Device extends Switch {
   check(signal: AbortSignal): Promise<void>;
   list(signal: AbortSignal): Promise<readonly FenceTarget[]>;
 }
 
-/** How long things may take. */
 export interface Patience {
   /** Before off and reboot. */
   readonly delayMs: number;
-  /** Until the power has changed. */
+  /** Until the power state must have changed. */
   readonly changeMs: number;
-  /** After each switching. */
+  /** After each power command. */
   readonly waitMs: number;
-  /** From the moment the power reads "off": until that counts, and until a reboot switches on. */
+  /** From the first "off" reading: until it is trusted, and until a reboot powers on. */
   readonly timing: { readonly settleMs: number; readonly minOffMs: number };
-  /** In which an "on" that the device refuses is sent again. */
+  /** For how long a refused "on" is retried. */
   readonly refusalsMs: number;
   /** Between two readings. */
   readonly pauseMs: number;
-  /** For a question that changes nothing. */
+  /** For a read-only request. */
   readonly answerMs: number;
-  /** How often on is tried again. */
   readonly retriesOn: number;
 }
 
-/** The first readings come quickly after one another: most devices have switched at once. */
+/** Polling starts fast, because most devices switch at once. */
 const FIRST_PAUSE_MS = 20;
-/** So many readings may fail in a row: a device that has just switched may be busy. */
+/** The limit of consecutive failed readings. A device that has just switched may be busy. */
 const FAILED_READINGS = 3;
 
-/**
- * Work with a time; what is late says so with "timed out", by which Pacemaker knows it. Nobody waits for work that goes on after the
- * signal: it may never end.
- */
+/** Runs `work` with a timeout. The error says "timed out", which Pacemaker matches. Work that ignores the signal is abandoned. */
 export async function inTime<Result>(timeMs: number, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
   const text = `timed out after ${timeMs / 1_000} s. The device did not do it, or did not answer. Check its address, user and password.`;
   return await withDeadline(timeMs, async (signal) => {
@@ -56,7 +50,7 @@ export async function inTime<Result>(timeMs: number, work: (signal: AbortSignal)
   });
 }
 
-/** Several targets as one: off when all are off. */
+/** Combines several targets into one, which is off only when all are off. */
 export function together(device: Switch, targets: readonly string[]): Switch {
   return {
     async power(_all, signal) {
@@ -70,7 +64,7 @@ export function together(device: Switch, targets: readonly string[]): Switch {
   };
 }
 
-/** Switches, and reads until the power is as wanted. */
+/** Sends the power command, and polls until the state matches. */
 async function change(device: Switch, target: string, want: "on" | "off", patience: Patience): Promise<void> {
   const { changeMs, waitMs, answerMs } = patience;
   await inTime(Math.max(changeMs, answerMs) + waitMs, async (signal) => {
@@ -99,7 +93,7 @@ export async function switchOff(device: Switch, target: string, patience: Patien
   if (power !== "off") throw new Error(`The power read "off", but "${power}" when the settle time was over.`);
 }
 
-/** A BMC may refuse "on" for a while after "off". */
+/** Retries "on", which a BMC may refuse for a while after "off". */
 function insisting(device: Switch, { refusalsMs, pauseMs }: Patience): Switch {
   const untilMs = performance.now() + refusalsMs;
   return {
@@ -128,7 +122,7 @@ export async function switchOn(device: Switch, target: string, patience: Patienc
   }
 }
 
-/** The node is fenced when it was seen off; that it does not come back is no failure of that. Then it says why. */
+/** The fence succeeds once the node was seen off. If it does not power on again, the result is a warning. */
 export async function reboot(device: Switch, target: string, patience: Patience): Promise<string | undefined> {
   await switchOff(device, target, patience);
   await wait(Math.max(0, patience.timing.minOffMs - patience.timing.settleMs));

@@ -1,4 +1,4 @@
-// The resource agent in an exported file: its bundle, loaded into this process.
+// Loads the bundled resource agent plugin of an exported OCF agent into this process.
 
 import { AgentError } from "../../../sdk/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
@@ -8,10 +8,9 @@ import { API_VERSIONS } from "../../plugin-host/catalogue/api-version.ts";
 import { checkManifest } from "../../plugin-host/catalogue/manifest.ts";
 import { summarize } from "../../plugin-host/catalogue/summary.ts";
 
-/** An agent, and what it says of itself. */
 export type LoadedAgent = Awaited<ReturnType<AgentSource["load"]>>;
 
-/** `shown` begins the sentence of a refusal; `bundle`: an ES module in base64. Throws PluginError for what is no resource agent. */
+/** `shown` names the agent in errors; `bundle` is an ES module in base64. Throws PluginError if it is not a resource agent. */
 export async function loadAgent(shown: string, bundle: string): Promise<LoadedAgent> {
   const module: unknown = await import(`data:text/javascript;base64,${bundle}`);
   const plugin = isRecord(module) ? module["default"] : undefined;

@@ -1,4 +1,4 @@
-// The cluster of Pacemaker as an agent of Systole sees it: through the tools that every OCF agent uses. Where there is no cluster, nobody is there.
+// Implements `ctx.cluster` under Pacemaker with its command-line tools. Without a cluster, the lists are empty.
 // Source: crm_node(8), crm_resource(8), attrd_updater(8).
 
 import { spawnSync } from "node:child_process";
@@ -10,15 +10,14 @@ import type { ClusterView } from "../../plugin-host/types.ts";
 /** Half of Pacemaker's default timeout of an operation: a tool that hangs leaves the agent time to report it. */
 const TOOL_MS = 10_000;
 
-/** What is also told to the cluster. */
 export interface PacemakerCluster extends ClusterView {
   readonly setAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
 }
 
-/** The whole CIB of a large cluster. */
+/** Enough for the CIB of a large cluster. */
 const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
 
-/** Runs a tool of Pacemaker. `stderr` also says why it could not be run. */
+/** Runs a Pacemaker tool. `stderr` also reports a failure to start it. */
 export function runTool(tool: string, words: readonly string[], input?: string) {
   const env = { ...process.env, PATH: `${process.env["HA_SBIN_DIR"] ?? "/usr/sbin"}:${process.env["PATH"] ?? ""}` };
   const options = {
@@ -45,7 +44,7 @@ export function isCalledByCluster(): boolean {
 }
 
 export function clusterOfPacemaker(): PacemakerCluster {
-  // What was set where there is no cluster, so that an agent which waits for its own attribute sees it.
+  // Attributes that were set without a cluster, so that an agent can read back its own.
   const unsent = new Map<string, string | undefined>();
   return {
     nodes: () =>

@@ -1,5 +1,5 @@
-// The program that `systole export ocf` writes: a resource agent of Systole as an OCF agent, which Pacemaker runs. The agent itself is a part of the
-// file, as text. It is called as a node of Systole calls it: a start is looked at until the service runs.
+// The runtime of `systole export ocf`: runs a resource agent plugin as an OCF agent under Pacemaker. The plugin is embedded in the exported file, and is called
+// as on a node: a start is followed by monitors until the service runs.
 // Source: OCF Resource Agent API 1.1.
 
 import { randomUUID } from "node:crypto";
@@ -24,7 +24,7 @@ import { clusterOfPacemaker } from "./cluster.ts";
 import { metadataText } from "./metadata.ts";
 import { openRecord } from "./record.ts";
 
-/** What the exported file says of itself. */
+/** The data embedded in the exported file. */
 export interface Exported {
   readonly name: string;
   /** The bundle of the agent, an ES module, in base64. */
@@ -33,12 +33,12 @@ export interface Exported {
 
 const PARAMETER = "OCF_RESKEY_";
 const META = "OCF_RESKEY_CRM_meta_";
-/** Pacemaker ends an agent itself when its time is over; who tries one by hand waits no longer. */
+/** For manual calls. Pacemaker passes its own timeout. */
 const LONGEST_MS = 3_600_000;
 const DEFAULT_FOLDER = "/var/lib/pacemaker";
 const WITHOUT_CHECK: ReadonlySet<string> = new Set(["reload", "status"]);
 
-/** Performs the action of the command line and ends the process. */
+/** Performs the action of the command line, and exits the process. */
 export async function runAgent(exported: Exported): Promise<never> {
   process.exitCode = OCF_EXIT_CODES.generic;
   try {
@@ -49,7 +49,7 @@ export async function runAgent(exported: Exported): Promise<never> {
   }
 }
 
-/** The last line of this kind is what people see in Pacemaker's status. */
+/** Pacemaker shows the last such line in its status. */
 function complain(reason: string): void {
   if (reason !== "") process.stderr.write(`${process.env["OCF_EXIT_REASON_PREFIX"] ?? "ocf-exit-reason:"}${reason}\n`);
 }
@@ -71,7 +71,7 @@ async function perform({ name, agent }: Exported, wanted: string): Promise<numbe
   const { around, daemons } = surroundings(name, meta["on_node"] ?? hostname());
   const calls = new AgentCalls({ load: async () => loaded }, around);
   const operation = operationOf(name, action, parameters, meta);
-  // Whether it was promoted, the agent says with each look.
+  // The agent reports its role with each monitor.
   const ending = await carryOut(operation, false, async (call) => {
     const plan = calls.plan(call);
     return await withDeadline(call.timeoutMs, (signal) => plan.perform(Lifetime.until(signal))).catch(
@@ -120,7 +120,7 @@ function operationOf(
   };
 }
 
-/** Its state outlives a boot, as on a node of Systole: a database must still know whose data it has. */
+/** State survives a reboot, as on a Systole node: a database must still know whose data it has. */
 function surroundings(name: string, nodeName: string) {
   const folder = join(process.env["HA_VARLIB"] ?? DEFAULT_FOLDER, `systole-${name}`);
   mkdirSync(folder, { recursive: true, mode: 0o700 });

@@ -1,5 +1,4 @@
-// What an exported agent says of itself, as the XML of OCF agents. The document type satisfies the old tests, which know less than the standard of
-// today.
+// Renders the XML metadata of an exported OCF agent. The DOCTYPE extends the old DTD, so that older validators accept the attributes of version 1.1.
 // Source: OCF Resource Agent API 1.1; ra-api-1.dtd.
 
 import { escapeXml } from "../../compat/xml.ts";
@@ -10,7 +9,7 @@ const DOCUMENT_TYPE = `<!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd" [
  <!ATTLIST parameter unique-group CDATA #IMPLIED reloadable (1|0) #IMPLIED>
  <!ATTLIST action name CDATA #REQUIRED> ]>`;
 const DEFAULT_TIMEOUT = "20s";
-/** By the function of the agent. */
+/** The OCF actions that each plugin function enables. */
 const ACTIONS: Readonly<Record<string, readonly string[]>> = {
   "promotion.promote": ["promote", "demote"],
   "migration.to": ["migrate_to", "migrate_from"],

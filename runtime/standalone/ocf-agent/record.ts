@@ -1,5 +1,5 @@
-// `ctx.record` under Pacemaker: the same cluster property as in Systole. A patchset that names its source version applies to that version
-// only, which makes it a compare and swap.
+// Implements `ctx.record` under Pacemaker, in the same cluster property as Systole uses. A patchset that names its source version applies to that version only,
+// which makes it a compare and swap.
 // Source: cibadmin(8), crm_diff(8).
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -32,7 +32,7 @@ function patchFor(cib: Element, resource: string, value: string): string {
   return formatXml(patchsetToXml({ source, target, changes: diffElements(cib, next) }, next));
 }
 
-/** Throws where Pacemaker does not answer: "never written" would be a dangerous guess. */
+/** Throws if Pacemaker does not respond: "never written" would be a dangerous guess. */
 function readRecord(resource: string): string | undefined {
   return sharedRecord(queryCib(), resource);
 }
@@ -44,7 +44,7 @@ async function replaceRecord(resource: string, expected: string | undefined, val
     const cib = queryCib();
     if (cib.attributes["have-quorum"] !== "1") throw new Error("The shared record cannot be written without quorum.");
     const current = sharedRecord(cib, resource);
-    // The last attempt may have been applied although its answer was lost, or another node has written the same.
+    // The last attempt may have been applied although its response was lost, or another node has written the same value.
     if (failure !== undefined && current === value) break;
     if (current !== expected) return false;
     if (current === value) return true;

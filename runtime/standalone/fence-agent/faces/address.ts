@@ -1,4 +1,4 @@
-// What the faces of known agents share: where the device is, and who logs in.
+// The address and login options that the adapters share.
 
 import { lookup } from "node:dns/promises";
 import { AgentError } from "../../../../sdk/mod.ts";
@@ -6,7 +6,6 @@ import { withDeadline } from "../../../os/deadline.ts";
 import { runCommand } from "../../../os/programs/run.ts";
 import type { AgentOption, Values } from "../options.ts";
 
-/** Address and login. */
 export function accessOptions(port: string): readonly AgentOption[] {
   return [
     { name: "ip", before: "ipaddr", short: "a", type: "string", text: "Address or name of the device" },
@@ -30,17 +29,16 @@ export const PORT_AS_IP: AgentOption = {
   text: "The plug is the address of the device",
 };
 
-/** The address as it was given. */
 export function addressOf(values: Values): string {
   const plug = values.flag(PORT_AS_IP.name) ? values.text("plug") : undefined;
-  // An IPv6 address can stand in brackets, as in a URL.
+  // An IPv6 address may be in brackets, as in a URL.
   const address = (plug ?? values.text("ip"))?.replace(/^\[(.*)\]$/, "$1");
   if (address === undefined)
     throw new AgentError("not-configured", "The option ip is missing: the address of the device.");
   return address;
 }
 
-/** The same as numbers; where nobody may be asked, as it was given. */
+/** Resolves the address, unless network access is not allowed. */
 export async function resolvedAddress(values: Values, { mayAsk }: { readonly mayAsk: boolean }): Promise<string> {
   const name = addressOf(values);
   if (!mayAsk) return name;
@@ -51,7 +49,7 @@ export async function resolvedAddress(values: Values, { mayAsk }: { readonly may
   }
 }
 
-/** What a secret is: given, or printed by a program. */
+/** A secret from its option, or from the output of its script option. */
 export async function secretOf(values: Values, name: string, script: string): Promise<string | undefined> {
   const command = values.text(script);
   if (command === undefined) return values.text(name);
@@ -64,7 +62,6 @@ export async function secretOf(values: Values, name: string, script: string): Pr
 /** A password script must leave most of the caller's default of 60 s to the fence. */
 const SCRIPT_TIMEOUT_MS = 10_000;
 
-/** Parameters without those that are not there. */
 export function present(parameters: Readonly<Record<string, string | undefined>>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(parameters).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),

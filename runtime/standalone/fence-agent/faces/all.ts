@@ -1,4 +1,4 @@
-// The agents whose place our devices can take.
+// The ClusterLabs fence agents that our devices can replace.
 
 import type { Face } from "../face.ts";
 import { apcSnmp } from "./apc-snmp.ts";

@@ -1,4 +1,4 @@
-// The face of fence_apc_snmp, for the device `pdu`.
+// Adapts the options of fence_apc_snmp to the device `pdu`.
 
 import type { Face } from "../face.ts";
 import { PLUG, unused } from "../options.ts";
@@ -42,7 +42,7 @@ export const apcSnmp: Face = {
   },
   async wanted(values, around) {
     const reach = { address: await resolvedAddress(values, around), port: values.text("ipport") };
-    // SWITCH:OUTLET is what chained devices had.
+    // Chained devices use SWITCH:OUTLET.
     const plugs = values.text("plug")?.split(values.text("plug_separator") ?? ",");
     const targets = plugs && [plugs.map((plug) => plug.replace(/^\d+:(?=\d+$)/, "")).join(",")];
     const version = values.text("snmp_version")?.toLowerCase();
@@ -50,7 +50,7 @@ export const apcSnmp: Face = {
       return { parameters: present({ ...reach, version, community: values.text("community") }), targets };
     const level = values.text("snmp_sec_level")?.toLowerCase();
     const isOpen = level === "noauthnopriv";
-    // What net-snmp takes where nothing is said.
+    // The default of net-snmp.
     const hash = values.text("snmp_auth_prot")?.toLowerCase() ?? "md5";
     const parameters = present({
       ...reach,

@@ -1,4 +1,4 @@
-// The face of fence_ipmilan, for the device `ipmi`. IPMI 1.5 (without lanplus) is not spoken: nothing protects it.
+// Adapts the options of fence_ipmilan to the device `ipmi`. IPMI 1.5 (without lanplus) is not supported, because it is unprotected.
 
 import { AgentError } from "../../../../sdk/mod.ts";
 import type { Face } from "../face.ts";

@@ -1,4 +1,4 @@
-// The face of fence_redfish, for the device of the same name.
+// Adapts the options of fence_redfish to the device `redfish`.
 
 import { X509Certificate } from "node:crypto";
 import { connect } from "node:tls";
@@ -7,7 +7,7 @@ import type { Face } from "../face.ts";
 import { PLUG, unused, type Values } from "../options.ts";
 import { accessOptions, addressOf, PORT_AS_IP, present, secretOf } from "./address.ts";
 
-/** Of silence during the TLS handshake. A BMC that is down must leave time for the next fence device. */
+/** Idle timeout of the TLS handshake. A BMC that is down must leave time for the next fence device. */
 const GREETING_TIMEOUT_MS = 5_000;
 
 export const redfish: Face = {
@@ -54,7 +54,7 @@ export const redfish: Face = {
   },
 };
 
-/** Of the certificate that the device shows just now. To trust it is to trust whoever answers. */
+/** The fingerprint of whatever certificate the device presents now, so trusting it verifies nothing. */
 async function fingerprintThere(host: string, values: Values): Promise<string> {
   const port = values.number("ipport");
   return await new Promise((resolve, reject) => {
