@@ -8,7 +8,7 @@ import { PLUGIN_ERRORS } from "../../../sdk/errors.ts";
 import { given } from "../../kernel/objects.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { nowMs } from "../../os/clock.ts";
-import { EXIT, SystoleError } from "../../os/errors.ts";
+import { invalidData, SystoleError } from "../../os/errors.ts";
 import { takeStateDirectory } from "../../os/state-directory.ts";
 import type { PluginSource } from "../../plugin-host/catalogue/loader.ts";
 import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
@@ -23,7 +23,6 @@ import { type Ending, endingOf, OCF_NOT_RUNNING, OCF_OK, OCF_RUNNING_PROMOTED } 
 import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor/run.ts";
 import type { Operation } from "../../services/messages.ts";
 import { orPluginFailure, sourceForDebugger, sourceOfPlugin } from "../commands/plugin/file.ts";
-import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { tellAddress, withoutLimits } from "./debugger.ts";
 import { notificationMeta } from "./notification.ts";
@@ -157,7 +156,7 @@ async function start(source: PluginSource, { report, cluster, ...where }: Surrou
 
 function refuseOther({ kind, name }: Manifest): void {
   if (kind === "resource-agent") return;
-  throw new CliFailure("plugin-kind", EXIT.data, `${name} is a ${kind}. Only resource agents can be run in this way.`);
+  throw invalidData("plugin-kind", `${name} is a ${kind}. Only resource agents can be run in this way.`);
 }
 
 /** Checks the parameters, and stores nothing. */

@@ -1,5 +1,6 @@
 // Monitors the demo cluster through the control sockets of all nodes, and reconnects to a node that restarts.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { type ApiClient, connectApi } from "../../client/connection.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
@@ -77,7 +78,7 @@ class NodeWatch {
       this.client = undefined;
       this.report = undefined;
       this.#changed();
-      await new Promise((resolve) => setTimeout(resolve, CONNECT_INTERVAL_MS));
+      await sleep(CONNECT_INTERVAL_MS);
     }
   }
 }

@@ -2,10 +2,9 @@
 
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { EXIT, errorText, SystoleError } from "../../os/errors.ts";
+import { errorText, refused, SystoleError } from "../../os/errors.ts";
 import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
 import { describeFile } from "../commands/plugin/file.ts";
-import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { manPage, manPageName } from "./man-page.ts";
 import { markdownPage } from "./markdown-page.ts";
@@ -32,9 +31,8 @@ export async function writeDocs(io: CliIo, { out, check, json }: DocsFlags, spec
   const stale = pages.filter(({ file, text }) => readOr(file) !== text).map(({ file }) => file);
   if (check === true) {
     if (stale.length > 0)
-      throw new CliFailure(
+      throw refused(
         "docs-stale",
-        EXIT.failed,
         `${stale.join(" and ")} ${stale.length === 1 ? "is" : "are"} missing or not as the plugin is. Write the pages with "systole docs ${spec}${out === undefined ? "" : ` --out ${out}`}".`,
       );
   } else {

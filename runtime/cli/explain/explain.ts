@@ -10,7 +10,7 @@ import { findAnyNode } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { parseInstant } from "../../model/values/iso8601.ts";
-import { EXIT } from "../../os/errors.ts";
+import { refused, SystoleError } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { executionDate } from "../../services/scheduler/cluster.ts";
@@ -29,7 +29,6 @@ import { type ReportLine, reportLines } from "../../services/scheduler/explain/w
 import type { ActionExplanation } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { readCibFile, refuseInvalid } from "../cib-file.ts";
-import { CliFailure, refused } from "../failure.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { wrap } from "../render/text.ts";
 import { type SessionOptions, withClient } from "../session.ts";
@@ -57,10 +56,10 @@ export async function readLive(io: CliIo, options: SessionOptions): Promise<Requ
 async function readSubject(io: CliIo, file: string | undefined, options: ExplainOptions): Promise<Subject> {
   if (options.live) {
     if (file === undefined) return await readLive(io, options);
-    throw new CliFailure("usage", EXIT.usage, "A file and --live are two different CIBs. Give one of the two.");
+    throw new SystoleError("usage", "A file and --live are two different CIBs. Give one of the two.");
   }
   if (file === undefined) {
-    throw new CliFailure("usage", EXIT.usage, "No CIB was named. Name a file (- for standard input), or say --live.");
+    throw new SystoleError("usage", "No CIB was named. Name a file (- for standard input), or say --live.");
   }
   const cib = await readCibFile(io, file);
   refuseInvalid(cib, file);
@@ -75,7 +74,7 @@ function momentOf(cib: Element, options: ExplainOptions): number {
   const moment = parseInstant(options.setDatetime, localZone);
   if (moment === undefined) {
     const text = `"${options.setDatetime}" is not a date. Write it like 2026-11-22 08:00:00Z.`;
-    throw new CliFailure("invalid-date", EXIT.usage, text);
+    throw new SystoleError("invalid-date", text);
   }
   return moment;
 }
@@ -136,7 +135,7 @@ export function reportOn(
   return report;
 }
 
-function unknownResource(cib: Element, id: string): CliFailure {
+function unknownResource(cib: Element, id: string): SystoleError {
   const ids: string[] = [];
   const collect = (element: Element): void => {
     const own = element.attributes["id"];

@@ -1,7 +1,6 @@
 // The import report: a verdict for each line of the input, and the errors that abort an import.
 
-import { EXIT } from "../../os/errors.ts";
-import { CliFailure } from "../failure.ts";
+import { invalidData, type SystoleError } from "../../os/errors.ts";
 
 export type Verdict = "taken" | "changed" | "stays" | "unneeded" | "unsupported";
 
@@ -37,8 +36,8 @@ export interface Imported {
 }
 
 /** An error that aborts the import, because the other lines would give a wrong result. */
-export function brokenLine(line: number, says: string): CliFailure {
-  return new CliFailure("import-invalid", EXIT.data, `line ${line}: ${says} Nothing was written.`);
+export function brokenLine(line: number, says: string): SystoleError {
+  return invalidData("import-invalid", `line ${line}: ${says} Nothing was written.`);
 }
 
 const WORDS: Readonly<Record<Verdict, string>> = {

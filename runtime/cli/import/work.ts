@@ -1,11 +1,11 @@
 // Implements `systole import`: detects the format, converts the file, and reports the verdict for each line.
 
-import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { TextDecoder } from "node:util";
 import { readText, TextError } from "../../compat/text.ts";
-import { EXIT, errorText, SystoleError } from "../../os/errors.ts";
+import { writeFileAtomic } from "../../os/atomic-file.ts";
+import { errorText, invalidData, SystoleError } from "../../os/errors.ts";
 import { readInput } from "../cib-file.ts";
-import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { printable } from "../render/text.ts";
 import type { Backend } from "./backends.ts";
@@ -49,22 +49,18 @@ function noSuch(kind: Kind, file: string): string {
   return `${file} is a ${kind}. Use --transport ${own}, or leave it out.`;
 }
 
-function refusedFile(code: string, message: string, details: readonly string[] = []): CliFailure {
-  return new CliFailure(code, EXIT.data, message, details);
-}
-
 /** Decodes any encoding. Old files have Latin-1 comments, but everything that matters is ASCII. */
 export function decodeFile(bytes: Uint8Array, file: string): string {
   try {
     return readText(bytes, MAX_BYTES);
   } catch (error) {
     if (!(error instanceof TextError)) throw error;
-    if (error.code !== "not-utf8") throw refusedFile(error.code, `${file} ${error.message}`);
+    if (error.code !== "not-utf8") throw invalidData(error.code, `${file} ${error.message}`);
     const isText = bytes.every((byte) => byte >= 0x20 || byte === 0x09 || byte === 0x0a || byte === 0x0d);
     if (isText) return new TextDecoder("windows-1252").decode(bytes);
     const says =
       'is no text. If it is the authkey of Corosync: Systole needs a key of its own ("systole key new FILE").';
-    throw refusedFile("import-unknown", `${file} ${says}`);
+    throw invalidData("import-unknown", `${file} ${says}`);
   }
 }
 
@@ -76,11 +72,11 @@ export async function importText(
   machine: Machine,
 ): Promise<Imported & { readonly kind: Kind }> {
   const found = kindOf(text, file, machine.hostName);
-  if ("other" in found) throw refusedFile("import-unknown", `${file} is ${found.other}.`);
+  if ("other" in found) throw invalidData("import-unknown", `${file} is ${found.other}.`);
   const { kind } = found;
   const out = options.out ?? USUAL_OUT[kind];
   const keeps = options.transport !== undefined && options.transport !== "udp";
-  if (keeps && options.transport !== OWN_BACKEND[kind]) throw refusedFile("import-transport", noSuch(kind, file));
+  if (keeps && options.transport !== OWN_BACKEND[kind]) throw invalidData("import-transport", noSuch(kind, file));
   if (kind === "haresources") return { kind, ...importHaresources(text, out, machine) };
   const wishes = { ...options, keeps, addresses: options.address ?? new Map(), out };
   const result = kind === "ha.cf" ? importHeartbeat(text, wishes, machine) : importCorosync(text, wishes, machine);
@@ -98,7 +94,7 @@ export async function importFile(io: CliIo, file: string, options: ImportFlags):
   if (gaps.length > 0) {
     if (!options.json) io.err(report);
     const what = gaps.length === 1 ? "Something is missing" : `${gaps.length} things are missing`;
-    throw refusedFile("import-incomplete", `${what}, so nothing was written:`, gaps.map(printable));
+    throw invalidData("import-incomplete", `${what}, so nothing was written:`, gaps.map(printable));
   }
   if (options.out !== undefined) write(options.out, content, options.force === true);
   if (options.json) {
@@ -116,10 +112,8 @@ export async function importFile(io: CliIo, file: string, options: ImportFlags):
 function write(out: string, content: string, force: boolean): void {
   if (!force && existsSync(out)) throw new SystoleError("file-exists", `${out} exists. Write over it with --force.`);
   try {
-    writeFileSync(`${out}.new`, content, { mode: 0o644 });
-    renameSync(`${out}.new`, out);
+    writeFileAtomic(out, content, { mode: 0o644 });
   } catch (error) {
-    rmSync(`${out}.new`, { force: true });
     throw new SystoleError("directory-unwritable", `${out} cannot be written: ${errorText(error)}.`);
   }
 }

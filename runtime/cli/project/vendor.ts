@@ -2,9 +2,10 @@
 // published under that name.
 
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { SYSTOLE_VERSION } from "../../kernel/release.ts";
+import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
 import { type TarFile, tarball } from "./tar.ts";
@@ -34,16 +35,6 @@ function releaseFiles(): TarFile[] {
   return [{ path: "package/package.json", bytes, isExecutable: false }, ...files];
 }
 
-function replaceFile(file: string, content: string | Uint8Array): void {
-  const temporary = `${file}.${process.pid}.tmp`;
-  try {
-    writeFileSync(temporary, content);
-    renameSync(temporary, file);
-  } finally {
-    rmSync(temporary, { force: true });
-  }
-}
-
 /**
  * Makes the project depend on a copy of this release, and removes the copy that it had. Returns the path of the copy within the project.
  * Throws SystoleError: `not-found` or `request-invalid` (package.json), `directory-unwritable`.
@@ -57,9 +48,9 @@ export function vendorRelease(project: string): string {
   const path = `vendor/systole-${SYSTOLE_VERSION}-${createHash("sha256").update(bytes).digest("hex").slice(0, 8)}.tgz`;
   try {
     mkdirSync(join(project, "vendor"), { recursive: true });
-    replaceFile(join(project, path), bytes);
+    writeFileAtomic(join(project, path), bytes, { concurrent: true });
     const changed = { ...manifest, [member]: { ...manifest[member], systole: `file:${path}` } };
-    replaceFile(join(project, "package.json"), jsonText(changed));
+    writeFileAtomic(join(project, "package.json"), jsonText(changed), { concurrent: true });
     if (previous !== undefined && previous !== path) rmSync(join(project, previous), { force: true });
   } catch (error) {
     throw new SystoleError("directory-unwritable", `Cannot copy Systole into ${project}: ${errorText(error)}.`);

@@ -1,7 +1,7 @@
 // Prints name-value pairs for the commands about attributes and options.
 
 import { didYouMean } from "../../model/nearest.ts";
-import { refused } from "../failure.ts";
+import { refused } from "../../os/errors.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
 import { columns, printable, span } from "./text.ts";

@@ -8,12 +8,11 @@ import { parseXml } from "../../compat/xml.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { readFileBounded } from "../../os/bounded-read.ts";
-import { EXIT, type ExitCode, errorText } from "../../os/errors.ts";
+import { EXIT, type ExitCode, errorText, invalidData, refused, SystoleError } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { AssignmentLine } from "../../services/scheduler/result.ts";
 import { MAX_CIB_FILE_BYTES } from "../cib-file.ts";
-import { CliFailure, refused } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 
 /** An entry of index.json. In `args`, `-t DATE` sets the date. */
@@ -56,7 +55,7 @@ function readIndexText(file: string): string {
     return readFileBounded(file, MAX_CIB_FILE_BYTES).toString();
   } catch (error) {
     const said = `${file} cannot be read (${errorText(error)}). --batch wants a folder with an index.json that names its cases.`;
-    throw new CliFailure("file-unreadable", EXIT.failed, said);
+    throw refused("file-unreadable", said);
   }
 }
 
@@ -71,8 +70,8 @@ function parseIndex(file: string, text: string): Record<string, unknown> {
   throw badIndex(`${file} is not an object of families, so nothing was simulated.`);
 }
 
-function badIndex(said: string): CliFailure {
-  return new CliFailure("bad-index", EXIT.data, `${said} Write it like {"FAMILY": {"CASE": {"args": []}}}.`);
+function badIndex(said: string): SystoleError {
+  return invalidData("bad-index", `${said} Write it like {"FAMILY": {"CASE": {"args": []}}}.`);
 }
 
 /** Names become file names, so they must not escape the directory. */
@@ -125,7 +124,7 @@ function makeFolder(folder: string): void {
     mkdirSync(folder, { recursive: true });
   } catch (error) {
     const said = `${folder} cannot be made (${errorText(error)}). Choose a place for --out-dir that this user may write to.`;
-    throw new CliFailure("file-unwritable", EXIT.cannotCreate, said);
+    throw new SystoleError("file-unwritable", said);
   }
 }
 

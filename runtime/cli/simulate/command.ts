@@ -4,8 +4,7 @@ import { setFlagsFromString } from "node:v8";
 import { Command, Option } from "commander";
 import { type OperationSpec, parseOperationSpec } from "../../compat/simulate/inject.ts";
 import { parseBoolean } from "../../model/values/text.ts";
-import { EXIT } from "../../os/errors.ts";
-import { CliFailure } from "../failure.ts";
+import { SystoleError } from "../../os/errors.ts";
 import type { CliIo } from "../io.ts";
 import { runBatchCommand } from "./batch.ts";
 import { runProfile } from "./profile.ts";
@@ -125,8 +124,8 @@ function parseRepeat(text: string): number {
   throw usage(`--repeat says how often each file is planned, and "${text}" is not a whole number up to ${MAX_REPEAT}.`);
 }
 
-function usage(text: string): CliFailure {
-  return new CliFailure("usage", EXIT.usage, text);
+function usage(text: string): SystoleError {
+  return new SystoleError("usage", text);
 }
 
 /** Less inlining (V8's default is 920) makes compilation cheaper for a short run. */

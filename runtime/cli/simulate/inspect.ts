@@ -6,9 +6,8 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { upgradeCib } from "../../model/upgrade.ts";
 import { type Problem as Fault, problemText, validateCib } from "../../model/validate.ts";
-import { EXIT } from "../../os/errors.ts";
+import { invalidData } from "../../os/errors.ts";
 import type { Problem } from "../../services/scheduler/result.ts";
-import { CliFailure } from "../failure.ts";
 
 /** Faults of single values. The element is used with the default value. */
 const TOLERATED_VALUES = new Set([
@@ -57,7 +56,7 @@ export function inspectCib(cib: Element, called: string): Problem[] {
   if (first !== undefined) {
     const count = fatal.length === 1 ? "an error" : `${fatal.length} errors`;
     const said = `${called} has ${count}, so nothing of it was planned:`;
-    throw new CliFailure(first.code, EXIT.data, said, fatal.map(problemText));
+    throw invalidData({ relayed: first.code }, said, fatal.map(problemText));
   }
   return faults.map((fault) => ({
     severity: fault.severity,

@@ -7,14 +7,13 @@ import { join } from "node:path";
 import { assignmentText } from "../../compat/simulate/assignment-text.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { compareText } from "../../model/values/text.ts";
-import { EXIT, type ExitCode, errorText } from "../../os/errors.ts";
+import { EXIT, type ExitCode, errorText, refused, SystoleError } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { executionDate } from "../../services/scheduler/cluster.ts";
 import type { Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { readCibFile } from "../cib-file.ts";
-import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { momentOf } from "./work.ts";
 
@@ -80,7 +79,7 @@ export async function runProfile(io: CliIo, path: string, options: CommandOption
   let exitCode: ExitCode = EXIT.ok;
   for (const file of files) {
     const cib = await readCibFile(io, file).catch((error: unknown) => {
-      if (files.length === 1 || !(error instanceof CliFailure)) throw error;
+      if (files.length === 1 || !(error instanceof SystoleError)) throw error;
       io.err(`${error.message}\n`);
       exitCode = EXIT.data;
       return undefined;
@@ -110,6 +109,6 @@ function filesOf(path: string): string[] {
     return profiledFiles(path);
   } catch (error) {
     const text = `${path} cannot be read (${errorText(error)}). Name a CIB, or a folder with CIBs in files that end in .xml.`;
-    throw new CliFailure("file-unreadable", EXIT.failed, text);
+    throw refused("file-unreadable", text);
   }
 }

@@ -1,6 +1,6 @@
 // Implements `systole simulate` for one CIB: reads it, simulates, prints, and writes the requested files.
 
-import { accessSync, constants, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { accessSync, constants, realpathSync, statSync, writeFileSync } from "node:fs";
 import { isScore } from "../../compat/simulate/assignment-text.ts";
 import { hasInjections, type Injections, type OperationSpec, unknownNodes } from "../../compat/simulate/inject.ts";
 import { type Simulation, simulate, textOf } from "../../compat/simulate/report.ts";
@@ -9,11 +9,11 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { parseInstant } from "../../model/values/iso8601.ts";
-import { EXIT, type ExitCode, errorText } from "../../os/errors.ts";
+import { writeFileAtomic } from "../../os/atomic-file.ts";
+import { EXIT, type ExitCode, errorText, invalidData, SystoleError } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { readCibDocument } from "../cib-file.ts";
-import { CliFailure } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { inspectCib, problemLines } from "./inspect.ts";
 
@@ -94,7 +94,7 @@ export function momentOf(date: string): number {
   const moment = parseInstant(date, localZone);
   if (moment !== undefined) return moment;
   const said = `"${date}" is not a date. Write it like 2026-11-22 08:00:00Z.`;
-  throw new CliFailure("usage", EXIT.usage, said);
+  throw new SystoleError("usage", said);
 }
 
 function injectionsOf(options: SimulateCommandOptions): Injections {
@@ -117,7 +117,7 @@ function refuseUnknownNodes(cib: Element, injections: Injections): void {
   const known = nodeNames(cib);
   const remedy = "Name a node of the CIB, or add this one with --node-up.";
   const said = `There is no node "${name}" in this CIB, so nothing can happen to it.${didYouMean(name, known)} ${remedy}`;
-  throw new CliFailure("unknown-node", EXIT.data, said);
+  throw invalidData("unknown-node", said);
 }
 
 function nodeNames(element: Element): string[] {
@@ -166,19 +166,10 @@ function saveFiles(source: string, options: SimulateCommandOptions, result: Simu
 /** Replaces a regular file atomically. A terminal or pipe is written directly. */
 function replaceFile(file: string, text: string): void {
   const known = statSync(file, { throwIfNoEntry: false });
-  if (known === undefined || !known.isFile()) {
-    writeFileSync(file, text);
-    return;
-  }
-  const path = realpathSync(file);
-  accessSync(path, constants.W_OK);
-  const fresh = `${path}.${process.pid}.new`;
-  try {
-    writeFileSync(fresh, text, { mode: known.mode });
-    renameSync(fresh, path);
-  } catch (error) {
-    rmSync(fresh, { force: true });
-    throw error;
+  if (known === undefined || !known.isFile()) writeFileSync(file, text);
+  else {
+    accessSync(file, constants.W_OK);
+    writeFileAtomic(realpathSync(file), text, { mode: known.mode, concurrent: true });
   }
 }
 
@@ -187,6 +178,6 @@ function writeText(file: string, text: string): void {
     replaceFile(file, text);
   } catch (error) {
     const said = `${file} cannot be written (${errorText(error)}). Choose a place that this user may write to.`;
-    throw new CliFailure("file-unwritable", EXIT.cannotCreate, said);
+    throw new SystoleError("file-unwritable", said);
   }
 }

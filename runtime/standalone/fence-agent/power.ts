@@ -2,6 +2,7 @@
 
 import { setTimeout as wait } from "node:timers/promises";
 import { type FenceTarget, isAgentError, type Power, powerOfAll } from "../../../sdk/mod.ts";
+import { backoff } from "../../kernel/backoff.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 
@@ -71,7 +72,7 @@ async function change(device: Switch, target: string, want: "on" | "off", patien
     await device.setPower(target, want, signal);
     await wait(waitMs, undefined, { signal });
     let failed = 0;
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, patience.pauseMs)) {
+    for (let retry = 0; ; retry += 1) {
       try {
         if ((await device.power(target, signal)) === want) return;
         failed = 0;
@@ -79,7 +80,7 @@ async function change(device: Switch, target: string, want: "on" | "off", patien
         failed += 1;
         if (failed === FAILED_READINGS) throw error;
       }
-      await wait(pauseMs, undefined, { signal });
+      await wait(backoff(retry, FIRST_PAUSE_MS, Math.max(patience.pauseMs, FIRST_PAUSE_MS)), undefined, { signal });
     }
   });
 }
