@@ -36,7 +36,7 @@ $.cwd = ROOT;
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "arm64" };
 
 /** It duplicates the binary of the platform package. */
-const LEFT_OUT = "deno";
+const DUPLICATE_PACKAGE = "deno";
 
 /** The project files that are installed besides the npm packages. */
 const PROGRAM = ["dist", "templates", "docs", "package.json", "CHANGELOG.md"];
@@ -51,7 +51,7 @@ const NATIVE_PROGRAMS = /^node_modules\/(@deno\/[^/]+\/deno|(@esbuild\/[^/]+|esb
 const MAINTAINER = `${process.env["DEBFULLNAME"] ?? "The Systole authors"} <${process.env["DEBEMAIL"] ?? "nobody@systole.invalid"}>`;
 
 /** Conffiles: an upgrade keeps local changes. */
-const CONFIGURATION = {
+const CONFFILES = {
   "etc/logrotate.d/systole": "logrotate",
   "etc/needrestart/conf.d/systole.conf": "needrestart.conf",
 };
@@ -71,13 +71,13 @@ function fail(text: string): never {
 }
 
 async function putManual(tree: string): Promise<void> {
-  const folder = join(tree, "manual");
-  await $`${process.execPath} --import tsx runtime/cli/docs/manual.ts ${folder}`;
-  for (const name of readdirSync(folder)) {
-    const text = gzipSync(readFileSync(join(folder, name)), { level: 9 });
+  const directory = join(tree, "manual");
+  await $`${process.execPath} --import tsx runtime/cli/docs/manual.ts ${directory}`;
+  for (const name of readdirSync(directory)) {
+    const text = gzipSync(readFileSync(join(directory, name)), { level: 9 });
     put(tree, `usr/share/man/man${name.at(-1)}/${name}.gz`, { text });
   }
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 }
 
 /** Writes a file of the package, creating its parent directories. */
@@ -89,10 +89,10 @@ function put(tree: string, path: string, from: string | { readonly text: string 
   chmodSync(file, mode);
 }
 
-async function putProgram(tree: string, node: NodeRelease, brought: readonly Package[]): Promise<void> {
+async function putProgram(tree: string, node: NodeRelease, bundled: readonly Package[]): Promise<void> {
   const release = join(tree, "usr/lib/systole/release");
   mkdirSync(join(release, "node_modules"), { recursive: true });
-  await $`cp -a --parents ${PROGRAM} ${brought.map(({ path }) => path)} ${release}`;
+  await $`cp -a --parents ${PROGRAM} ${bundled.map(({ path }) => path)} ${release}`;
   put(release, "bin/node", node.program, 0o755);
   for (const path of filesBelow(release)) {
     if (UNUSED.test(path)) rmSync(join(release, path));
@@ -140,7 +140,7 @@ function putControl(tree: string, version: string, architecture: string): void {
   const files = filesBelow(tree);
   const sizes = files.map((path) => Math.ceil(statSync(join(tree, path)).size / 1024));
   const sums = files
-    .filter((path) => !(path in CONFIGURATION))
+    .filter((path) => !(path in CONFFILES))
     .map(
       (path) =>
         `${createHash("md5")
@@ -151,7 +151,7 @@ function putControl(tree: string, version: string, architecture: string): void {
   put(tree, "DEBIAN/control", { text: control(version, architecture, total) });
   put(tree, "DEBIAN/md5sums", { text: sums.join("") });
   put(tree, "DEBIAN/conffiles", {
-    text: Object.keys(CONFIGURATION)
+    text: Object.keys(CONFFILES)
       .map((path) => `/${path}\n`)
       .join(""),
   });
@@ -159,27 +159,27 @@ function putControl(tree: string, version: string, architecture: string): void {
     put(tree, `DEBIAN/${script}`, join(OWN, "debian", script), 0o755);
 }
 
-async function putTogether(tree: string, version: string, architecture: string): Promise<void> {
-  const brought = packages(ROOT).filter(({ name }) => name !== LEFT_OUT);
+async function assemble(tree: string, version: string, architecture: string): Promise<void> {
+  const bundled = packages(ROOT).filter(({ name }) => name !== DUPLICATE_PACKAGE);
   const node = await nodeRelease();
-  await putProgram(tree, node, brought);
+  await putProgram(tree, node, bundled);
   put(tree, "usr/bin/systole", join(OWN, "debian/systole"), 0o755);
   put(tree, "usr/lib/systemd/system/systole.service", join(OWN, "systole.service"));
-  for (const [path, file] of Object.entries(CONFIGURATION)) put(tree, path, join(OWN, "debian", file));
-  for (const folder of PRIVATE) mkdirSync(join(tree, folder), { recursive: true });
+  for (const [path, file] of Object.entries(CONFFILES)) put(tree, path, join(OWN, "debian", file));
+  for (const directory of PRIVATE) mkdirSync(join(tree, directory), { recursive: true });
   for (const [shell, path] of Object.entries(COMPLETIONS)) {
     const { stdout } = await $`${process.execPath} dist/systole.mjs completion ${shell}`;
     put(tree, path, { text: stdout });
   }
   await putManual(tree);
   put(tree, "usr/share/doc/systole/copyright", join(OWN, "debian/copyright"));
-  const notices = licences(ROOT, brought, readFileSync(node.licence, "utf8"));
+  const notices = licences(ROOT, bundled, readFileSync(node.licence, "utf8"));
   put(tree, "usr/share/doc/systole/third-party-licences.gz", { text: gzipSync(notices, { level: 9 }) });
   put(tree, "usr/share/doc/systole/changelog.gz", { text: gzipSync(changelog(version), { level: 9 }) });
   put(tree, "usr/share/lintian/overrides/systole", join(OWN, "debian/lintian-overrides"));
   // Plugins run as another user, who must be able to read all of this.
   await $`chmod -R u=rwX,go=rX ${tree}`;
-  for (const folder of PRIVATE) chmodSync(join(tree, folder), 0o700);
+  for (const directory of PRIVATE) chmodSync(join(tree, directory), 0o700);
   putControl(tree, version, architecture);
 }
 
@@ -194,7 +194,7 @@ const manifest: { readonly version: string } = JSON.parse(readFileSync(join(ROOT
 const version = values.version ?? manifest.version;
 const tree = mkdtempSync(join(ROOT, "dist.package-"));
 try {
-  await putTogether(tree, version, architecture);
+  await assemble(tree, version, architecture);
   const file = resolve(values.folder, `systole_${version}_${architecture}.deb`);
   const compression = values.quick ? "none" : "xz";
   // Compression takes minutes, and an interrupted file must not look like a package.

@@ -38,15 +38,15 @@ export function packages(root: string): readonly Package[] {
     });
 }
 
-function licenceIn(folder: string): string | undefined {
-  const name = readdirSync(folder).find((file) => /^(licen[cs]e|copying)/i.test(file));
-  return name === undefined ? undefined : readFileSync(join(folder, name), "utf8").trim();
+function licenceIn(directory: string): string | undefined {
+  const name = readdirSync(directory).find((file) => /^(licen[cs]e|copying)/i.test(file));
+  return name === undefined ? undefined : readFileSync(join(directory, name), "utf8").trim();
 }
 
-export function licences(root: string, brought: readonly Package[], nodeLicence: string): string {
+export function licences(root: string, bundled: readonly Package[], nodeLicence: string): string {
   const part = (title: string, text: string) => `${"=".repeat(78)}\n${title}\n${"=".repeat(78)}\n\n${text}\n`;
   const node = part(`Node.js ${NODE_VERSION}`, nodeLicence.trim());
-  const others = brought.map(({ name, path, version, licence }) => {
+  const others = bundled.map(({ name, path, version, licence }) => {
     const [scope = ""] = name.split("/");
     const owner = BELONGS_TO[scope];
     const text = licenceIn(join(root, owner === undefined ? path : `node_modules/${owner}`));

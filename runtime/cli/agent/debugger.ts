@@ -7,7 +7,7 @@ import type { CliIo } from "../io.ts";
 type Perform = (call: AgentCall) => Promise<AgentOutcome>;
 
 /** `address` has the form ws://127.0.0.1:9229/... */
-export function tellAddress(io: CliIo, address: string): void {
+export function printDebuggerAddress(io: CliIo, address: string): void {
   const { host, port } = new URL(address);
   io.err(
     [
@@ -21,7 +21,7 @@ export function tellAddress(io: CliIo, address: string): void {
 }
 
 /** Calls without a timeout, and a clock that stops during them. */
-export function withoutLimits(perform: Perform): { readonly perform: Perform; readonly nowMs: () => number } {
+export function withoutTimeouts(perform: Perform): { readonly perform: Perform; readonly nowMs: () => number } {
   let inCallsMs = 0;
   return {
     async perform(call) {

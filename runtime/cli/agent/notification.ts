@@ -1,13 +1,13 @@
 // Builds the notification for `agent run notify` from the requested event and the instances of the simulated cluster.
 
 import { SystoleError } from "../../os/errors.ts";
-import type { PretendedCluster } from "./pretended-cluster.ts";
+import type { SimulatedCluster } from "./pretended-cluster.ts";
 
 /** The meta attributes of a notification, under Pacemaker's names. */
 export function notificationMeta(
   resource: string,
   { event, on, node }: { readonly event?: string; readonly on?: string; readonly node: string },
-  cluster: PretendedCluster,
+  cluster: SimulatedCluster,
 ): Record<string, string> {
   const [type, operation] = event?.split("-") ?? [];
   if (type === undefined || operation === undefined)

@@ -18,18 +18,18 @@ const nodeSchema = Type.Object({
   /** The resources that have been stopped here. */
   stopped: Type.Optional(Type.Array(Type.String())),
 });
-type PretendedNode = Static<typeof nodeSchema>;
-const nodeForm = Compile(nodeSchema);
+type SimulatedNode = Static<typeof nodeSchema>;
+const nodeValidator = Compile(nodeSchema);
 
-export class PretendedCluster implements ClusterView {
-  readonly #folder: string;
-  readonly #own: string;
+export class SimulatedCluster implements ClusterView {
+  readonly #directory: string;
+  readonly #localNode: string;
 
   /** `own` is the node on which the agent runs. */
-  constructor(folder: string, own: string) {
-    this.#folder = folder;
-    this.#own = own;
-    mkdirSync(join(folder, own), { recursive: true, mode: 0o700 });
+  constructor(directory: string, own: string) {
+    this.#directory = directory;
+    this.#localNode = own;
+    mkdirSync(join(directory, own), { recursive: true, mode: 0o700 });
     this.#change(() => undefined);
   }
 
@@ -71,11 +71,11 @@ export class PretendedCluster implements ClusterView {
 
   /** The leading underscore keeps it apart from the node directories. */
   #recordFile(resource: string): string {
-    return join(this.#folder, `_record-${encodeURIComponent(baseId(resource))}`);
+    return join(this.#directory, `_record-${encodeURIComponent(baseId(resource))}`);
   }
 
   roleOf(resource: string): RunningInstance["role"] | undefined {
-    return this.#read(this.#own).roles[resource];
+    return this.#read(this.#localNode).roles[resource];
   }
 
   setRole(resource: string, role: RunningInstance["role"] | undefined): void {
@@ -86,7 +86,7 @@ export class PretendedCluster implements ClusterView {
   }
 
   wasStopped(resource: string): boolean {
-    return this.#read(this.#own).stopped?.includes(resource) === true;
+    return this.#read(this.#localNode).stopped?.includes(resource) === true;
   }
 
   setStopped(resource: string): void {
@@ -97,24 +97,24 @@ export class PretendedCluster implements ClusterView {
   }
 
   #names(): string[] {
-    return readdirSync(this.#folder)
-      .filter((name) => existsSync(join(this.#folder, name, FILE)))
+    return readdirSync(this.#directory)
+      .filter((name) => existsSync(join(this.#directory, name, FILE)))
       .sort();
   }
 
-  #read(node: string): PretendedNode {
+  #read(node: string): SimulatedNode {
     try {
-      const read: unknown = JSON.parse(readFileSync(join(this.#folder, node, FILE), "utf8"));
-      if (nodeForm.Check(read)) return read;
+      const read: unknown = JSON.parse(readFileSync(join(this.#directory, node, FILE), "utf8"));
+      if (nodeValidator.Check(read)) return read;
     } catch {
       // A new node, or a file that was damaged by hand, has no state.
     }
     return { attributes: {}, roles: {} };
   }
 
-  #change(edit: (node: PretendedNode) => void): void {
-    const node = this.#read(this.#own);
+  #change(edit: (node: SimulatedNode) => void): void {
+    const node = this.#read(this.#localNode);
     edit(node);
-    writeFileSync(join(this.#folder, this.#own, FILE), `${JSON.stringify(node, null, 2)}\n`, { mode: 0o600 });
+    writeFileSync(join(this.#directory, this.#localNode, FILE), `${JSON.stringify(node, null, 2)}\n`, { mode: 0o600 });
   }
 }

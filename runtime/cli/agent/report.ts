@@ -37,14 +37,14 @@ interface Call {
  * Prints as the operation proceeds, or one JSON document at the end. The executor polls until the expected state is reached, so consecutive calls with the
  * same result are only counted.
  */
-export class Report {
+export class TracePrinter {
   readonly #io: CliIo;
   readonly #options: RenderOptions;
   readonly #asJson: boolean;
   #heading: Heading | undefined;
   readonly #calls: Call[] = [];
   /** Buffered lines of a call that may turn out to repeat the previous one; undefined while output is unbuffered. */
-  #held: string[] | undefined;
+  #buffered: string[] | undefined;
   readonly #log: Pick<PluginLogLine, "level" | "text">[] = [];
 
   constructor(io: CliIo, asJson: boolean) {
@@ -56,29 +56,29 @@ export class Report {
   begin(heading: Heading): void {
     this.#heading = heading;
     const { agent, resource, node, state } = heading;
-    this.#say([
+    this.#print([
       span(resource, "bold"),
       span(` (${agent}) on node ${node}; what runs is remembered in ${state}`, "dim"),
     ]);
   }
 
   call(verb: string): void {
-    if (this.#calls.at(-1)?.verb === verb) this.#held = [];
-    else this.#tellRepeated(this.#calls.at(-1));
+    if (this.#calls.at(-1)?.verb === verb) this.#buffered = [];
+    else this.#printRepeats(this.#calls.at(-1));
     this.#calls.push({ verb, wishes: [] });
-    this.#say([span(verb, "bold")]);
+    this.#print([span(verb, "bold")]);
   }
 
-  wish(wish: PluginWish): void {
-    this.#calls.at(-1)?.wishes.push(wish);
-    const { name, args, tookMs, failure, result, cutOff } = wish;
+  capabilityCall(traced: PluginWish): void {
+    this.#calls.at(-1)?.wishes.push(traced);
+    const { name, args, tookMs, failure, result, cutOff } = traced;
     const time = span(`${tookMs.toFixed(0)} ms  `.padStart(TIME_COLUMNS + 2), "dim");
-    this.#say([time, span(`${name}(${args.map(written).join(", ")})`)]);
+    this.#print([time, span(`${name}(${args.map(written).join(", ")})`)]);
     const indent = span(" ".repeat(TIME_COLUMNS + 2));
-    if (cutOff) this.#say([indent, span("ended with its call, which did not wait for it", "dim")]);
+    if (cutOff) this.#print([indent, span("ended with its call, which did not wait for it", "dim")]);
     else if (failure !== undefined)
-      this.#say([indent, span(`${failure.denied ? "denied" : "failed"}: ${failure.text}`, "bad")]);
-    else if (result !== undefined && result !== null) this.#say([indent, span(`= ${written(result)}`, "dim")]);
+      this.#print([indent, span(`${failure.denied ? "denied" : "failed"}: ${failure.text}`, "bad")]);
+    else if (result !== undefined && result !== null) this.#print([indent, span(`= ${written(result)}`, "dim")]);
   }
 
   log({ level, text, plugin, resource }: PluginLogLine): void {
@@ -86,8 +86,8 @@ export class Report {
     if (plugin === undefined && resource === undefined && (level === "debug" || level === "info")) return;
     this.#log.push({ level, text });
     // A repeated call is only counted, but its author's own output is always shown.
-    if (resource === undefined) this.#release();
-    this.#say([span(`${level}  `.padStart(TIME_COLUMNS + 2), "dim"), span(text, LEVEL_TONES[level])]);
+    if (resource === undefined) this.#flush();
+    this.#print([span(`${level}  `.padStart(TIME_COLUMNS + 2), "dim"), span(text, LEVEL_TONES[level])]);
   }
 
   event({ kind, text, severity }: PluginEvent): void {
@@ -99,26 +99,26 @@ export class Report {
     const call = this.#calls.at(-1);
     if (call === undefined || report === undefined) return;
     call.report = report;
-    this.#say([span(`  reports ${written(report)}`, report.degraded === undefined ? "dim" : "warn")]);
+    this.#print([span(`  reports ${written(report)}`, report.degraded === undefined ? "dim" : "warn")]);
   }
 
   outcome(outcome: AgentOutcome): void {
     const call = this.#calls.at(-1);
     const before = this.#calls.at(-2);
     const isRepeated =
-      this.#held !== undefined && isDeepStrictEqual([before?.outcome, before?.report], [outcome, call?.report]);
+      this.#buffered !== undefined && isDeepStrictEqual([before?.outcome, before?.report], [outcome, call?.report]);
     if (isRepeated && before !== undefined) {
-      this.#held = undefined;
+      this.#buffered = undefined;
       this.#calls.pop();
       before.repeated = (before.repeated ?? 0) + 1;
       return;
     }
     if (call !== undefined) call.outcome = outcome;
-    this.#release();
-    const said = outcome.outcome === "state" ? outcome.state : outcome.outcome;
+    this.#flush();
+    const summary = outcome.outcome === "state" ? outcome.state : outcome.outcome;
     const reason = outcome.reason === undefined ? "" : `: ${outcome.reason}`;
     const isGood = outcome.outcome === "done" || (outcome.outcome === "state" && outcome.state !== "failed");
-    this.#say([span(`  ${said}${reason}`, isGood ? "good" : "bad")]);
+    this.#print([span(`  ${summary}${reason}`, isGood ? "good" : "bad")]);
   }
 
   /** Returns the exit code. */
@@ -128,7 +128,7 @@ export class Report {
       this.#io.out(`${JSON.stringify(document)}\n`);
       return rc;
     }
-    this.#tellRepeated(this.#calls.at(-1));
+    this.#printRepeats(this.#calls.at(-1));
     const words = status === "timeout" ? "timed out" : ocfResultText(rc);
     const why = reason === "" ? "" : `: ${reason}`;
     this.#io.out(`${verb}: ${words} (exit code ${rc})${why}\n`);
@@ -136,25 +136,25 @@ export class Report {
   }
 
   /** Flushes the current call, whatever its result will be. */
-  #release(): void {
-    const held = this.#held;
-    if (held === undefined) return;
-    this.#held = undefined;
-    this.#tellRepeated(this.#calls.at(-2));
-    for (const text of held) this.#io.out(text);
+  #flush(): void {
+    const buffered = this.#buffered;
+    if (buffered === undefined) return;
+    this.#buffered = undefined;
+    this.#printRepeats(this.#calls.at(-2));
+    for (const text of buffered) this.#io.out(text);
   }
 
-  #tellRepeated(call: Call | undefined): void {
+  #printRepeats(call: Call | undefined): void {
     if (call?.repeated !== undefined)
-      this.#say([
+      this.#print([
         span(`  (${call.repeated} more ${call.repeated === 1 ? "look" : "looks"} with the same result)`, "dim"),
       ]);
   }
 
-  #say(spans: readonly Span[]): void {
+  #print(spans: readonly Span[]): void {
     if (this.#asJson) return;
     const text = `${line(spans, this.#options)}\n`;
-    if (this.#held === undefined) this.#io.out(text);
-    else this.#held.push(text);
+    if (this.#buffered === undefined) this.#io.out(text);
+    else this.#buffered.push(text);
   }
 }

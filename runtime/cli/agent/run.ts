@@ -24,10 +24,10 @@ import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor
 import type { Operation } from "../../services/messages.ts";
 import { orPluginFailure, sourceForDebugger, sourceOfPlugin } from "../commands/plugin/file.ts";
 import type { CliIo } from "../io.ts";
-import { tellAddress, withoutLimits } from "./debugger.ts";
+import { printDebuggerAddress, withoutTimeouts } from "./debugger.ts";
 import { notificationMeta } from "./notification.ts";
-import { PretendedCluster } from "./pretended-cluster.ts";
-import { Report } from "./report.ts";
+import { SimulatedCluster } from "./pretended-cluster.ts";
+import { TracePrinter } from "./report.ts";
 
 export interface RunFlags {
   readonly params?: readonly string[];
@@ -46,26 +46,26 @@ export interface RunFlags {
 /** OCF_ERR_CONFIGURED: the parameters are invalid on every node. */
 const NOT_CONFIGURED = 6;
 /** A recurring monitor uses the parameters with which the service was started, whatever is given now. */
-const REGULAR_INTERVAL_MS = 10_000;
+const RECURRING_INTERVAL_MS = 10_000;
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 
 /** Returns the OCF exit code. */
 export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: string): Promise<number> {
-  const parameters = readGiven(flags.params ?? []);
+  const parameters = parseParameters(flags.params ?? []);
   if (!NAME.test(flags.node)) throw new SystoleError("request-invalid", `${flags.node} cannot be the name of a node.`);
   const { source, name } = await (flags.inspect
     ? sourceForDebugger(spec, flags)
     : sourceOfPlugin("resource-agent", spec, flags));
-  const report = new Report(io, flags.json === true);
+  const report = new TracePrinter(io, flags.json === true);
   if (verb === "validate") return report.end(verb, await validate(source, parameters, flags.resource));
-  const folder = resolve(
+  const directory = resolve(
     flags.state ?? join(io.env["XDG_STATE_HOME"] || join(homedir(), ".local/state"), "systole", name),
   );
-  const cluster = new PretendedCluster(folder, flags.node);
-  const stateDirectory = join(folder, flags.node);
-  const lock = takeFolder(stateDirectory);
+  const cluster = new SimulatedCluster(directory, flags.node);
+  const stateDirectory = join(directory, flags.node);
+  const lock = lockDirectory(stateDirectory);
   try {
-    const debugging = flags.inspect && { onListening: (address: string) => tellAddress(io, address) };
+    const debugging = flags.inspect && { onListening: (address: string) => printDebuggerAddress(io, address) };
     const agent = await start(source, {
       nodeName: flags.node,
       stateDirectory,
@@ -75,7 +75,7 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
     });
     try {
       const resource = flags.resource ?? agent.manifest.name;
-      report.begin({ verb, resource, agent: agent.manifest.name, node: flags.node, state: folder });
+      report.begin({ verb, resource, agent: agent.manifest.name, node: flags.node, state: directory });
       const operation = operationOf(agent, verb, resource, parameters, flags, cluster);
       const ended = endWithoutParameters(agent, operation, cluster);
       if (ended !== undefined) return report.end(verb, ended);
@@ -85,14 +85,14 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
         report.outcome(outcome);
         return outcome;
       };
-      const paced = flags.inspect ? withoutLimits(perform) : { perform, nowMs };
+      const paced = flags.inspect ? withoutTimeouts(perform) : { perform, nowMs };
       if (verb === "veto" || verb === "action") {
         const call = { ...agentCall(1, operation, verb, operation.timeoutMs), meta: requestMeta(agent, verb, flags) };
         return report.end(verb, endingOf(await paced.perform(call), false));
       }
       const wasPromoted = cluster.roleOf(resource) === "promoted";
       const ending = await carryOut(operation, wasPromoted, paced.perform, paced.nowMs);
-      return report.end(verb, remember(cluster, operation, ending));
+      return report.end(verb, recordRole(cluster, operation, ending));
     } finally {
       await agent.close();
     }
@@ -101,7 +101,7 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
   }
 }
 
-function readGiven(written: readonly string[]): Record<string, string> {
+function parseParameters(written: readonly string[]): Record<string, string> {
   return Object.fromEntries(
     written.map((one) => {
       const at = one.indexOf("=");
@@ -112,28 +112,28 @@ function readGiven(written: readonly string[]): Record<string, string> {
 }
 
 /** Two concurrent commands would overwrite each other's state. */
-function takeFolder(folder: string): { release(): void } {
+function lockDirectory(directory: string): { release(): void } {
   try {
-    return takeStateDirectory(folder, Date.now());
+    return takeStateDirectory(directory, Date.now());
   } catch (error) {
     if (error instanceof SystoleError && error.code === "already-running")
       throw new SystoleError(
         "already-running",
-        `Another command uses ${folder}. Wait for its end, or give another --node or --state.`,
+        `Another command uses ${directory}. Wait for its end, or give another --node or --state.`,
       );
     throw error;
   }
 }
 
-interface Surroundings {
+interface AgentDeps {
   readonly nodeName: string;
   readonly stateDirectory: string;
-  readonly cluster: PretendedCluster;
-  readonly report: Report;
+  readonly cluster: SimulatedCluster;
+  readonly report: TracePrinter;
   readonly debugging?: Debugging;
 }
 
-async function start(source: PluginSource, { report, cluster, ...where }: Surroundings): Promise<LoneAgent> {
+async function start(source: PluginSource, { report, cluster, ...where }: AgentDeps): Promise<LoneAgent> {
   const opening = openLoneAgent(source, {
     ...where,
     cluster,
@@ -141,12 +141,12 @@ async function start(source: PluginSource, { report, cluster, ...where }: Surrou
     onEvent: (event) => report.event(event),
     onAttribute: (name, value) => cluster.setAttribute(name, value),
     replaceRecord: async (resource, expected, value) => cluster.replaceRecord(resource, expected, value),
-    onWish: (wish) => report.wish(wish),
+    onWish: (traced) => report.capabilityCall(traced),
     onReport: (_, reported) => report.monitorReport(reported),
   });
   const agent = await orPluginFailure(opening);
   try {
-    refuseOther(agent.manifest);
+    requireResourceAgent(agent.manifest);
     return agent;
   } catch (error) {
     await agent.close();
@@ -154,7 +154,7 @@ async function start(source: PluginSource, { report, cluster, ...where }: Surrou
   }
 }
 
-function refuseOther({ kind, name }: Manifest): void {
+function requireResourceAgent({ kind, name }: Manifest): void {
   if (kind === "resource-agent") return;
   throw invalidData("plugin-kind", `${name} is a ${kind}. Only resource agents can be run in this way.`);
 }
@@ -166,7 +166,7 @@ async function validate(
   resource: string | undefined,
 ): Promise<Ending> {
   const { manifest } = await orPluginFailure(describeInSandbox(source));
-  refuseOther(manifest);
+  requireResourceAgent(manifest);
   try {
     readParameters(manifest.parameters, parameters, resource ?? manifest.name);
     return { rc: OCF_OK, status: "done", reason: "" };
@@ -182,7 +182,7 @@ async function validate(
  * The host performs a stop or demotion even with invalid parameters, because something may be running. Without stored state, the agent would get no
  * parameters.
  */
-function endWithoutParameters(agent: LoneAgent, operation: Operation, cluster: PretendedCluster): Ending | undefined {
+function endWithoutParameters(agent: LoneAgent, operation: Operation, cluster: SimulatedCluster): Ending | undefined {
   const { action, parameters, resource } = operation;
   if ((action !== "stop" && action !== "demote") || agent.mayRun(resource.id)) return undefined;
   const names = Object.keys(parameters);
@@ -196,11 +196,11 @@ function endWithoutParameters(agent: LoneAgent, operation: Operation, cluster: P
 }
 
 function timeoutOf({ manifest }: LoneAgent, verb: string, { timeout }: RunFlags): number {
-  const wished = timeout ?? manifest.timeouts[verb];
-  if (wished === undefined) return DEFAULT_OPERATION_TIMEOUT_MS;
-  const timeoutMs = parseMilliseconds(wished) ?? 0;
+  const requested = timeout ?? manifest.timeouts[verb];
+  if (requested === undefined) return DEFAULT_OPERATION_TIMEOUT_MS;
+  const timeoutMs = parseMilliseconds(requested) ?? 0;
   if (timeoutMs > 0) return timeoutMs;
-  throw new SystoleError("request-invalid", `${wished} is not a length of time such as 500ms, 20s or 5min.`);
+  throw new SystoleError("request-invalid", `${requested} is not a length of time such as 500ms, 20s or 5min.`);
 }
 
 function operationOf(
@@ -209,10 +209,10 @@ function operationOf(
   resource: string,
   parameters: Readonly<Record<string, string>>,
   flags: RunFlags,
-  cluster: PretendedCluster,
+  cluster: SimulatedCluster,
 ): Operation {
-  const isRegular = verb === "monitor" && flags.params === undefined;
-  const intervalMs = isRegular ? REGULAR_INTERVAL_MS : 0;
+  const isRecurring = verb === "monitor" && flags.params === undefined;
+  const intervalMs = isRecurring ? RECURRING_INTERVAL_MS : 0;
   return {
     transitionKey: `1:1:0:${randomUUID()}`,
     operationKey: `${resource}_${verb}_${intervalMs}`,
@@ -235,7 +235,7 @@ function requestMeta({ manifest }: LoneAgent, verb: RequestVerb, { name, on }: R
 }
 
 /** Records the observed role for the other instances. */
-function remember(cluster: PretendedCluster, { action, resource: { id } }: Operation, ending: Ending): Ending {
+function recordRole(cluster: SimulatedCluster, { action, resource: { id } }: Operation, ending: Ending): Ending {
   const { rc } = ending;
   if (action === "stop" && rc === OCF_OK) cluster.setStopped(id);
   else if (action === "promote" && rc === OCF_OK) cluster.setRole(id, "promoted");

@@ -5,10 +5,10 @@ import { aliasesAfter, withoutAlias } from "../aliases.ts";
 import type { CliIo } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
 import { namesFor } from "./names.ts";
-import type { Shell, Typed } from "./typed.ts";
+import type { CompletionContext, Shell } from "./typed.ts";
 
 /** A shell inserts a completion unquoted, so it must contain no shell metacharacters. */
-const HARMLESS = /^[\p{L}\p{N}_][\p{L}\p{N}._:=@%+,/-]*$|^--?[a-z][a-z-]*$/u;
+const SHELL_SAFE = /^[\p{L}\p{N}_][\p{L}\p{N}._:=@%+,/-]*$|^--?[a-z][a-z-]*$/u;
 
 /** The candidates for the last word. */
 export async function complete(
@@ -20,11 +20,11 @@ export async function complete(
 ): Promise<string[]> {
   const typed = shell === "bash" ? split(words.join(" ")) : words;
   const last = typed.at(-1) ?? "";
-  const { command, path, args, given, open } = follow(program, withoutAlias(typed.slice(1, -1)));
-  const at: Typed = { command: path.join(" "), args, given };
+  const { command, path, args, given, open } = parseCommandLine(program, withoutAlias(typed.slice(1, -1)));
+  const at: CompletionContext = { command: path.join(" "), args, given };
   const found = await candidates(io, options, command, at, open, last);
   const aliases = aliasesAfter(typed.slice(1, -1)).map(([word]) => word);
-  const fitting = [...new Set([...found, ...aliases])].filter((word) => word.startsWith(last) && HARMLESS.test(word));
+  const fitting = [...new Set([...found, ...aliases])].filter((word) => word.startsWith(last) && SHELL_SAFE.test(word));
   // bash replaces only the text after the last "=" or ":".
   const kept = shell === "bash" ? Math.max(last.lastIndexOf("="), last.lastIndexOf(":")) + 1 : 0;
   return fitting.map((word) => word.slice(kept));
@@ -34,7 +34,7 @@ async function candidates(
   io: CliIo,
   options: SessionOptions,
   command: Command,
-  at: Typed,
+  at: CompletionContext,
   open: Option | undefined,
   last: string,
 ): Promise<readonly string[]> {
@@ -48,7 +48,13 @@ async function candidates(
 }
 
 /** Of `n1,n2` only the last part is completed. */
-async function valuesOf(io: CliIo, options: SessionOptions, what: string, at: Typed, last: string): Promise<string[]> {
+async function valuesOf(
+  io: CliIo,
+  options: SessionOptions,
+  what: string,
+  at: CompletionContext,
+  last: string,
+): Promise<string[]> {
   const isList = what.endsWith(",...");
   const before = isList ? last.slice(0, last.lastIndexOf(",") + 1) : "";
   const names = await namesFor(io, options, what.replace(",...", ""), at);
@@ -62,7 +68,7 @@ function placeholder({ flags, long }: Option): string {
   return /[<[](.+)[>\]]/.exec(flags)?.[1] ?? "";
 }
 
-interface Followed {
+interface ParsedCommandLine {
   readonly command: Command;
   readonly path: readonly string[];
   readonly args: readonly string[];
@@ -71,7 +77,7 @@ interface Followed {
   readonly open: Option | undefined;
 }
 
-function follow(program: Command, words: readonly string[]): Followed {
+function parseCommandLine(program: Command, words: readonly string[]): ParsedCommandLine {
   let command = program;
   let open: Option | undefined;
   const path: string[] = [];

@@ -13,10 +13,10 @@ import { type Agent, agentOf, findAgent, findDevice } from "../agents.ts";
 import { reportOf } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { type SessionOptions, withClient } from "../session.ts";
-import type { Typed } from "./typed.ts";
+import type { CompletionContext } from "./typed.ts";
 
 /** Nobody waits longer for a completion. */
-const PATIENCE_MS = 2_000;
+const COMPLETION_TIMEOUT_MS = 2_000;
 const VERB_WITH_NODES = /^(prefers|avoids|never-on|only-on)$/;
 
 /** The possible values of an argument or option. `what` is its placeholder in the help. */
@@ -24,7 +24,7 @@ export async function namesFor(
   io: CliIo,
   options: SessionOptions,
   what: string,
-  at: Typed,
+  at: CompletionContext,
 ): Promise<readonly string[]> {
   if (at.command.endsWith(" create") && at.args.length === 0 && !what.includes("=")) return [];
   if (what === "name" && at.command.startsWith("property")) return Object.keys(CLUSTER_PROPERTIES);
@@ -37,20 +37,20 @@ export async function namesFor(
   if (what === "on|off") return ["on", "off"];
   if (what === "words" && at.args.length === (at.args[0] === "promoted" ? 2 : 1)) return VERBS;
   try {
-    return await withClient(io, options, (client) => ask(client, what, at));
+    return await withClient(io, options, (client) => queryNames(client, what, at));
   } catch (error) {
     if (reportOf(error) !== undefined) return [];
     throw error;
   }
 }
 
-async function ask(client: ApiClient, what: string, at: Typed): Promise<readonly string[]> {
+async function queryNames(client: ApiClient, what: string, at: CompletionContext): Promise<readonly string[]> {
   if (what === "agent" || what === "type" || what === "plugin") {
-    const { plugins } = await client.call("plugin-list", {}, { timeoutMs: PATIENCE_MS });
+    const { plugins } = await client.call("plugin-list", {}, { timeoutMs: COMPLETION_TIMEOUT_MS });
     const kind = { agent: "resource-agent", type: "fence-device", plugin: undefined }[what];
     return plugins.filter((plugin) => kind === undefined || plugin.kind === kind).map(({ name }) => name);
   }
-  const { element: cib } = await client.call("cib-query", {}, { timeoutMs: PATIENCE_MS });
+  const { element: cib } = await client.call("cib-query", {}, { timeoutMs: COMPLETION_TIMEOUT_MS });
   if (what === "name=value") return await pairNames(client, cib, at);
   const resources = [...resourcePlaces(cib)];
   switch (what) {
@@ -90,13 +90,17 @@ function nodesOf(cib: Element): string[] {
 }
 
 /** `name=` for each parameter that is not given yet. */
-async function pairNames(client: ApiClient, cib: Element, at: Typed): Promise<string[]> {
-  const agent = await agentMeant(client, cib, at);
+async function pairNames(client: ApiClient, cib: Element, at: CompletionContext): Promise<string[]> {
+  const agent = await agentInContext(client, cib, at);
   const names = (agent?.parameters ?? []).map(({ name }) => `${name}=`);
   return names.filter((name) => !at.given.some((pair) => pair.startsWith(name)));
 }
 
-async function agentMeant(client: ApiClient, cib: Element, { command, args }: Typed): Promise<Agent | undefined> {
+async function agentInContext(
+  client: ApiClient,
+  cib: Element,
+  { command, args }: CompletionContext,
+): Promise<Agent | undefined> {
   const [id = "", word] = args;
   const isDevice = command.startsWith("fence-device");
   if (command.endsWith(" create")) {

@@ -4,7 +4,7 @@ export const SHELLS = ["bash", "zsh", "fish"] as const;
 export type Shell = (typeof SHELLS)[number];
 
 /** The part of the command line before the cursor. */
-export interface Typed {
+export interface CompletionContext {
   /** The command without `systole`: `resource create`. */
   readonly command: string;
   /** The arguments before the word being completed. */

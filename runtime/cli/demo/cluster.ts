@@ -23,7 +23,7 @@ import { given } from "../../kernel/objects.ts";
 import { createKeyFile } from "../../node/config/key.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { findProcesses, signalProcess } from "../../os/processes/find.ts";
-import { type Patience, whenOver } from "./standstill.ts";
+import { onTimeout, type WaitTimeout } from "./standstill.ts";
 
 /** Marks every process of a node, with the value `DIRECTORY/NODE`. The simulated power switch kills by it. */
 export const POWER_MARKER = "SYSTOLE_POWER_DOMAIN";
@@ -35,7 +35,7 @@ const NODE_COUNT = 3;
 /** Ports are tried at random in this range until one is free on every address. */
 const FIRST_PORT = 20_000;
 const PORT_RANGE = 20_000;
-const PORT_TRIES = 50;
+const PORT_ATTEMPTS = 50;
 /** Killed processes exit within milliseconds; this allows for a machine that swaps or is overloaded. */
 const KILL_TIMEOUT_MS = 60_000;
 
@@ -112,14 +112,14 @@ export class DemoCluster {
   }
 
   /** Resolves to true when the node's process has exited, and to false on timeout. */
-  ended(node: DemoNode, patience: Patience): Promise<boolean> {
+  exited(node: DemoNode, timeout: WaitTimeout): Promise<boolean> {
     const child = this.#children.get(node.name);
     if (child === undefined || !this.isRunning(node)) return Promise.resolve(true);
     return new Promise((resolve) => {
-      const forget = whenOver(patience, () => finish(false));
+      const cancel = onTimeout(timeout, () => finish(false));
       const onExit = (): void => finish(true);
       const finish = (value: boolean): void => {
-        forget();
+        cancel();
         child.off("exit", onExit);
         resolve(value);
       };
@@ -128,7 +128,7 @@ export class DemoCluster {
   }
 
   /** A progress counter: the total size of the logs, which grows while the cluster is active. */
-  readonly moves = (): number =>
+  readonly progress = (): number =>
     this.nodes.reduce((sum, { logPath }) => sum + (statSync(logPath, { throwIfNoEntry: false })?.size ?? 0), 0);
 
   /** The tail of a node's log, for an error message. */
@@ -200,14 +200,14 @@ async function freeUdpPort(): Promise<number> {
   const addresses = LINK_NETWORKS.flatMap((network) =>
     Array.from({ length: NODE_COUNT }, (_, index) => `${network}${index + 1}`),
   );
-  for (let tries = 0; tries < PORT_TRIES; tries += 1) {
+  for (let tries = 0; tries < PORT_ATTEMPTS; tries += 1) {
     const port = FIRST_PORT + (randomBytes(2).readUInt16BE() % PORT_RANGE);
     const free = await Promise.all(addresses.map((address) => udpPortIsFree(address, port)));
     if (free.every(Boolean)) return port;
   }
   throw new SystoleError(
     "port-used",
-    `No UDP port is free on ${addresses[0]} and its neighbours after ${PORT_TRIES} tries, so the nodes cannot talk. Close what listens there and start again.`,
+    `No UDP port is free on ${addresses[0]} and its neighbours after ${PORT_ATTEMPTS} tries, so the nodes cannot talk. Close what listens there and start again.`,
   );
 }
 

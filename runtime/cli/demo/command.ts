@@ -13,7 +13,7 @@ function detection(text: string): number {
 }
 
 /** A closed terminal or a broken pipe must not prevent the cleanup. */
-function survivesItsReader(): void {
+function ignoreStreamErrors(): void {
   for (const stream of [process.stdin, process.stdout, process.stderr]) {
     // Other commands exit at once; this one must stop three nodes first.
     stream.removeAllListeners("error");
@@ -43,17 +43,17 @@ export function demoCommand(): Command {
       "\nExample:\n  npm start -- --once --kill stop\n\nExit status: 0 if everything happened, 1 if anything did not.",
     )
     .action(
-      async (asked: { once?: true; kill: "kill" | "stop" | "coordinator"; detectionTimeout?: number; json?: true }) => {
-        survivesItsReader();
-        const options = given({ detectionTimeoutMs: asked.detectionTimeout });
-        if (!asked.once) {
+      async (flags: { once?: true; kill: "kill" | "stop" | "coordinator"; detectionTimeout?: number; json?: true }) => {
+        ignoreStreamErrors();
+        const options = given({ detectionTimeoutMs: flags.detectionTimeout });
+        if (!flags.once) {
           const { runLive } = await import("./live.ts");
           process.exitCode = await runLive(options);
           return;
         }
         const { runOnce } = await import("./once.ts");
-        const write = asked.json ? () => {} : (line: string) => void process.stdout.write(`${line}\n`);
-        const result = await runOnce(asked.kill, options, write);
+        const write = flags.json ? () => {} : (line: string) => void process.stdout.write(`${line}\n`);
+        const result = await runOnce(flags.kill, options, write);
         process.stdout.write(`${JSON.stringify(result)}\n`);
         process.exitCode = result.ok ? 0 : 1;
       },

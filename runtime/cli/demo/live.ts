@@ -8,7 +8,7 @@ import type { RenderOptions } from "../render/text.ts";
 import { DemoCluster, type DemoNode, type DemoOptions } from "./cluster.ts";
 import { actingCoordinator, configure, placeWeb, settledCoordinator } from "./operator.ts";
 import { WebProbe } from "./probe.ts";
-import { STANDSTILL_TEXT } from "./standstill.ts";
+import { IDLE_TIMEOUT_TEXT } from "./standstill.ts";
 import { ClusterWatch } from "./watch.ts";
 
 const REDRAW_INTERVAL_MS = 100;
@@ -27,7 +27,7 @@ interface Live {
   readonly cluster: DemoCluster;
   readonly watch: ClusterWatch;
   readonly probe: WebProbe;
-  readonly say: (text: string) => void;
+  readonly note: (text: string) => void;
 }
 
 /** Runs until the user quits or a signal arrives. Resolves to the exit code. */
@@ -45,11 +45,11 @@ export async function runLive(options: DemoOptions): Promise<number> {
   const watch = new ClusterWatch(cluster.nodes, onEvent);
   const probe = new WebProbe(cluster.webAddress, cluster.webPort, WEB_POLL_INTERVAL_MS);
   const notes: string[] = [];
-  const say = (text: string): void => {
+  const note = (text: string): void => {
     notes.push(text);
     if (!terminal) process.stdout.write(`${new Date().toISOString()} ${text}\n`);
   };
-  const live: Live = { cluster, watch, probe, say };
+  const live: Live = { cluster, watch, probe, note };
   const quit = untilQuit();
   const screen = terminal ? new Screen(live, notes, quit.now) : undefined;
   try {
@@ -80,25 +80,25 @@ function untilQuit(): { asked: Promise<void>; now: () => void; forget: () => voi
   });
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
   for (const signal of signals) process.on(signal, now);
-  const forget = (): void => {
+  const cancel = (): void => {
     for (const signal of signals) process.off(signal, now);
   };
-  return { asked, now, forget };
+  return { asked, now, forget: cancel };
 }
 
-async function begin({ cluster, watch, say }: Live): Promise<void> {
+async function begin({ cluster, watch, note }: Live): Promise<void> {
   for (const node of cluster.nodes) cluster.start(node);
-  say("Three nodes started; waiting for their first common view.");
+  note("Three nodes started; waiting for their first common view.");
   const all = cluster.nodes.length;
-  const coordinator = await watch.waitFor((reports) => settledCoordinator(reports, all), cluster.moves);
+  const coordinator = await watch.waitFor((reports) => settledCoordinator(reports, all), cluster.progress);
   const client = coordinator && watch.client(coordinator.node.name);
   if (client === undefined) {
     const logs = cluster.nodes.map((node) => `--- ${node.name}\n${cluster.lastLog(node)}`).join("\n");
-    throw new SystoleError("no-answer", `The nodes did not form one view, ${STANDSTILL_TEXT}.\n${logs}`);
+    throw new SystoleError("no-answer", `The nodes did not form one view, ${IDLE_TIMEOUT_TEXT}.\n${logs}`);
   }
   await configure(cluster, client);
-  say(`Resources configured; web will answer at http://${cluster.webAddress}:${cluster.webPort}/`);
-  say(`From a second terminal: npx systole status --socket ${cluster.nodes[0]?.socketPath ?? ""}`);
+  note(`Resources configured; web will answer at http://${cluster.webAddress}:${cluster.webPort}/`);
+  note(`From a second terminal: npx systole status --socket ${cluster.nodes[0]?.socketPath ?? ""}`);
 }
 
 async function end({ cluster, watch }: Live): Promise<number> {
@@ -109,8 +109,8 @@ async function end({ cluster, watch }: Live): Promise<number> {
   }
   let status = 0;
   for (const node of cluster.nodes) {
-    if (await cluster.ended(node, cluster.moves)) continue;
-    process.stderr.write(`${node.name} did not stop, ${STANDSTILL_TEXT}: it was killed.\n`);
+    if (await cluster.exited(node, cluster.progress)) continue;
+    process.stderr.write(`${node.name} did not stop, ${IDLE_TIMEOUT_TEXT}: it was killed.\n`);
     status = 1;
   }
   return status;
@@ -159,7 +159,7 @@ class Screen {
   }
 
   #key(key: string): void {
-    const { cluster, watch, say } = this.#live;
+    const { cluster, watch, note } = this.#live;
     const index = "123".indexOf(key);
     if (index >= 0) this.#selected = index;
     const node = cluster.nodes[this.#selected];
@@ -168,36 +168,36 @@ class Screen {
     else if (key === "k") this.#break(node, "SIGKILL", "killed");
     else if (key === "f") this.#break(node, "SIGSTOP", "frozen");
     else if (key === "s") {
-      if (cluster.isRunning(node)) say(`${node.name} runs already.`);
+      if (cluster.isRunning(node)) note(`${node.name} runs already.`);
       else {
         cluster.start(node);
-        say(`${node.name} started again.`);
+        note(`${node.name} started again.`);
       }
     } else if (key === "m") {
       const other = watch.reports()[0];
       const client = other && watch.client(other.node.name);
-      if (client === undefined) say("No node answers, so web cannot be moved.");
+      if (client === undefined) note("No node answers, so web cannot be moved.");
       else {
-        say(`You asked for web on ${node.name}.`);
+        note(`You asked for web on ${node.name}.`);
         placeWeb(client, node.name).catch((error: unknown) =>
-          say(error instanceof Error ? error.message : String(error)),
+          note(error instanceof Error ? error.message : String(error)),
         );
       }
     } else if (index < 0) {
       const name = /^[\p{L}\p{N}\p{P}\p{S}]$/u.test(key) ? `The key ${key}` : "That key";
-      say(`${name} has no meaning here. Use 1, 2, 3, k, f, s, m or q.`);
+      note(`${name} has no meaning here. Use 1, 2, 3, k, f, s, m or q.`);
     }
     this.#draw();
   }
 
   #break(node: DemoNode, signal: "SIGKILL" | "SIGSTOP", word: string): void {
-    const { cluster, say } = this.#live;
+    const { cluster, note } = this.#live;
     if (!cluster.isRunning(node)) {
-      say(`${node.name} is off already; press s to start it.`);
+      note(`${node.name} is off already; press s to start it.`);
       return;
     }
     cluster.signal(node, signal);
-    say(`You have ${word} ${node.name} (${signal}).`);
+    note(`You have ${word} ${node.name} (${signal}).`);
   }
 
   #draw(): void {

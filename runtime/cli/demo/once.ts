@@ -8,7 +8,7 @@ import type { ClusterEvent } from "../../services/messages.ts";
 import { DemoCluster, type DemoNode, type DemoOptions } from "./cluster.ts";
 import { configure, nodeNamed, placeWeb, settledCoordinator, settledWeb } from "./operator.ts";
 import { WebProbe } from "./probe.ts";
-import { STANDSTILL_TEXT } from "./standstill.ts";
+import { IDLE_TIMEOUT_TEXT } from "./standstill.ts";
 import { ClusterWatch } from "./watch.ts";
 
 /** The fault: SIGKILL, SIGSTOP, or SIGKILL of a node that is also the coordinator. */
@@ -82,7 +82,7 @@ async function live(kill: Kill, cluster: DemoCluster, watch: ClusterWatch, timel
 }
 
 /** Throws `failure` if the wait has timed out. */
-async function must<T>(waiting: Promise<T | undefined>, failure: string): Promise<T> {
+async function orTimeout<T>(waiting: Promise<T | undefined>, failure: string): Promise<T> {
   const value = await waiting;
   if (value === undefined) throw new SystoleError("no-answer", failure);
   return value;
@@ -92,18 +92,18 @@ async function bringUp(cluster: DemoCluster, watch: ClusterWatch, timeline: Time
   for (const node of cluster.nodes) cluster.start(node);
   timeline.note(`three nodes started: ${cluster.nodes.map((node) => node.name).join(", ")}`);
   const all = cluster.nodes.length;
-  const coordinator = await must(
-    watch.waitFor((reports) => settledCoordinator(reports, all), cluster.moves),
-    `The nodes did not form one quorate view, ${STANDSTILL_TEXT}.`,
+  const coordinator = await orTimeout(
+    watch.waitFor((reports) => settledCoordinator(reports, all), cluster.progress),
+    `The nodes did not form one quorate view, ${IDLE_TIMEOUT_TEXT}.`,
   );
   timeline.note(`one view of all three, quorate; coordinator ${coordinator.node.name}`);
   const client = watch.client(coordinator.node.name);
   if (client === undefined) throw new SystoleError("connection-lost", `${coordinator.node.name} does not answer.`);
   await configure(cluster, client);
   timeline.note("configuration acknowledged by every node");
-  const { web } = await must(
-    watch.waitFor((reports) => settledWeb(reports, all), cluster.moves),
-    `Not every resource ran, ${STANDSTILL_TEXT}.`,
+  const { web } = await orTimeout(
+    watch.waitFor((reports) => settledWeb(reports, all), cluster.progress),
+    `Not every resource ran, ${IDLE_TIMEOUT_TEXT}.`,
   );
   timeline.note(`every resource runs; web on ${web} at http://${cluster.webAddress}:${cluster.webPort}/`);
 }
@@ -117,8 +117,8 @@ async function chooseVictim(
 ): Promise<DemoNode> {
   const all = cluster.nodes.length;
   const failure = "The cluster did not come to rest.";
-  const before = await must(
-    watch.waitFor((reports) => settledWeb(reports, all), cluster.moves),
+  const before = await orTimeout(
+    watch.waitFor((reports) => settledWeb(reports, all), cluster.progress),
     failure,
   );
   const coordinator = before.status.coordinator;
@@ -128,14 +128,14 @@ async function chooseVictim(
   const client = watch.client(coordinator);
   if (client === undefined) throw new SystoleError("connection-lost", `${coordinator} does not answer.`);
   await placeWeb(client, coordinator);
-  await must(
-    watch.waitFor((reports) => (settledWeb(reports, all)?.web === coordinator ? true : undefined), cluster.moves),
+  await orTimeout(
+    watch.waitFor((reports) => (settledWeb(reports, all)?.web === coordinator ? true : undefined), cluster.progress),
     `web did not move to the coordinator ${coordinator}.`,
   );
   await placeWeb(client, undefined);
   timeline.note(`web moved to the coordinator ${coordinator}`);
-  await must(
-    watch.waitFor((reports) => settledWeb(reports, all), cluster.moves),
+  await orTimeout(
+    watch.waitFor((reports) => settledWeb(reports, all), cluster.progress),
     failure,
   );
   return nodeNamed(cluster, coordinator);
@@ -150,24 +150,24 @@ async function failOver(
 ): Promise<Figures> {
   const probe = new WebProbe(cluster.webAddress, cluster.webPort);
   try {
-    await must(
-      probe.waitFor((answer) => answer.node === victim.name, cluster.moves),
+    await orTimeout(
+      probe.waitFor((answer) => answer.node === victim.name, cluster.progress),
       `web does not answer from ${victim.name}.`,
     );
     const signal = kill === "stop" ? "SIGSTOP" : "SIGKILL";
     const killedEpochMs = Date.now();
     cluster.signal(victim, signal);
     timeline.note(`${signal} to ${victim.name}`);
-    const answer = await must(
-      probe.waitFor((one) => one.startedEpochMs >= killedEpochMs && one.node !== victim.name, cluster.moves),
-      `web did not answer from another node, ${STANDSTILL_TEXT}.`,
+    const answer = await orTimeout(
+      probe.waitFor((one) => one.startedEpochMs >= killedEpochMs && one.node !== victim.name, cluster.progress),
+      `web did not answer from another node, ${IDLE_TIMEOUT_TEXT}.`,
     );
     const failoverMs = answer.answeredEpochMs - killedEpochMs;
     timeline.note(`web answers from ${answer.node} after ${failoverMs} ms`);
     const after = (event: ClusterEvent): boolean => event.epochMs >= killedEpochMs && event.durationMs !== undefined;
     const duration = async (what: string, wanted: (event: ClusterEvent) => boolean): Promise<number> => {
-      const event = await must(
-        watch.waitForEvent((one) => after(one) && wanted(one), cluster.moves),
+      const event = await orTimeout(
+        watch.waitForEvent((one) => after(one) && wanted(one), cluster.progress),
         `No node noted ${what}.`,
       );
       timeline.note(event.text);
@@ -193,14 +193,14 @@ async function bringBack(
   watch: ClusterWatch,
   timeline: Timeline,
 ): Promise<void> {
-  if (!(await cluster.ended(victim, cluster.moves))) {
+  if (!(await cluster.exited(victim, cluster.progress))) {
     throw new SystoleError("no-answer", `${victim.name} still runs although it was fenced.`);
   }
   cluster.start(victim);
   timeline.note(`${victim.name} started again`);
-  const { web } = await must(
-    watch.waitFor((reports) => settledWeb(reports, cluster.nodes.length), cluster.moves),
-    `${victim.name} did not come back to a healthy cluster, ${STANDSTILL_TEXT}.`,
+  const { web } = await orTimeout(
+    watch.waitFor((reports) => settledWeb(reports, cluster.nodes.length), cluster.progress),
+    `${victim.name} did not come back to a healthy cluster, ${IDLE_TIMEOUT_TEXT}.`,
   );
   timeline.note(`${victim.name} is back, every resource runs; web stays on ${web}`);
 }
@@ -209,8 +209,8 @@ async function stopCleanly(cluster: DemoCluster, watch: ClusterWatch, timeline: 
   watch.close();
   for (const node of cluster.nodes) cluster.signal(node, "SIGTERM");
   for (const node of cluster.nodes) {
-    if (!(await cluster.ended(node, cluster.moves))) {
-      throw new SystoleError("no-answer", `${node.name} did not stop, ${STANDSTILL_TEXT}.`);
+    if (!(await cluster.exited(node, cluster.progress))) {
+      throw new SystoleError("no-answer", `${node.name} did not stop, ${IDLE_TIMEOUT_TEXT}.`);
     }
     const status = cluster.exitStatus(node);
     if (status !== 0)

@@ -1,7 +1,7 @@
 // An HTTP client that polls the demo's web server every 2 ms, on a new connection each time, and records which node responded. It is independent of Systole.
 
 import { request } from "node:http";
-import { type Patience, whenOver } from "./standstill.ts";
+import { onTimeout, type WaitTimeout } from "./standstill.ts";
 
 export const POLL_INTERVAL_MS = 2;
 /** Only for a server that hangs: the requests to a killed one fail at once. */
@@ -10,7 +10,7 @@ const REQUEST_TIMEOUT_MS = 10_000;
 const MAX_IN_FLIGHT = 64;
 
 /** A response with status 200. */
-export interface WebAnswer {
+export interface WebResponse {
   readonly node: string;
   /** The start time of the responding process, by its own clock. */
   readonly startedEpochMs: number;
@@ -20,31 +20,31 @@ export interface WebAnswer {
 
 /** Polls until it is closed. */
 export class WebProbe {
-  last: WebAnswer | undefined;
+  last: WebResponse | undefined;
   #inFlight = 0;
   readonly #address: string;
   readonly #port: number;
   readonly #timer: NodeJS.Timeout;
-  readonly #waiters = new Set<(answer: WebAnswer) => void>();
+  readonly #waiters = new Set<(answer: WebResponse) => void>();
 
   constructor(address: string, port: number, intervalMs = POLL_INTERVAL_MS) {
     this.#address = address;
     this.#port = port;
-    this.#timer = setInterval(() => this.#ask(), intervalMs);
+    this.#timer = setInterval(() => this.#send(), intervalMs);
   }
 
   /** The next response that `wanted` accepts; undefined on timeout. */
-  waitFor(wanted: (answer: WebAnswer) => boolean, patience: Patience): Promise<WebAnswer | undefined> {
+  waitFor(wanted: (answer: WebResponse) => boolean, timeout: WaitTimeout): Promise<WebResponse | undefined> {
     return new Promise((resolve) => {
-      const end = (answer: WebAnswer | undefined): void => {
-        forget();
+      const end = (answer: WebResponse | undefined): void => {
+        cancel();
         this.#waiters.delete(waiter);
         resolve(answer);
       };
-      const waiter = (answer: WebAnswer): void => {
+      const waiter = (answer: WebResponse): void => {
         if (wanted(answer)) end(answer);
       };
-      const forget = whenOver(patience, () => end(undefined));
+      const cancel = onTimeout(timeout, () => end(undefined));
       this.#waiters.add(waiter);
     });
   }
@@ -53,34 +53,34 @@ export class WebProbe {
     clearInterval(this.#timer);
   }
 
-  #ask(): void {
+  #send(): void {
     if (this.#inFlight >= MAX_IN_FLIGHT) return;
     this.#inFlight += 1;
-    const asked = request({
+    const outgoing = request({
       host: this.#address,
       port: this.#port,
       path: "/",
       agent: false,
       timeout: REQUEST_TIMEOUT_MS,
     });
-    asked.on("close", () => {
+    outgoing.on("close", () => {
       this.#inFlight -= 1;
     });
-    asked.on("timeout", () => asked.destroy());
-    asked.on("error", () => {});
-    asked.on("response", (response) => {
+    outgoing.on("timeout", () => outgoing.destroy());
+    outgoing.on("error", () => {});
+    outgoing.on("response", (response) => {
       let text = "";
       response.setEncoding("utf8");
       response.on("data", (chunk: string) => {
         text += chunk;
       });
-      response.on("end", () => this.#answered(response.statusCode, text));
+      response.on("end", () => this.#onResponse(response.statusCode, text));
       response.on("error", () => {});
     });
-    asked.end();
+    outgoing.end();
   }
 
-  #answered(status: number | undefined, text: string): void {
+  #onResponse(status: number | undefined, text: string): void {
     const answeredEpochMs = Date.now();
     const body = status === 200 ? parseBody(text) : undefined;
     if (body === undefined) return;
@@ -89,7 +89,7 @@ export class WebProbe {
   }
 }
 
-function parseBody(text: string): Omit<WebAnswer, "answeredEpochMs"> | undefined {
+function parseBody(text: string): Omit<WebResponse, "answeredEpochMs"> | undefined {
   let body: unknown;
   try {
     body = JSON.parse(text);

@@ -6,7 +6,7 @@ import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { DemoNode } from "./cluster.ts";
-import { type Patience, whenOver } from "./standstill.ts";
+import { onTimeout, type WaitTimeout } from "./standstill.ts";
 
 const CONNECT_INTERVAL_MS = 20;
 /** A frozen node stays silent until it is killed, and one on a busy machine is slow. */
@@ -122,26 +122,29 @@ export class ClusterWatch {
   }
 
   /** Resolves with the first defined result of `wanted`, or with undefined on timeout. */
-  waitFor<T>(wanted: (reports: readonly NodeReport[]) => T | undefined, patience: Patience): Promise<T | undefined> {
+  waitFor<T>(wanted: (reports: readonly NodeReport[]) => T | undefined, timeout: WaitTimeout): Promise<T | undefined> {
     return new Promise((resolve) => {
       const finish = (value: T | undefined): void => {
-        forget();
+        cancel();
         stop();
         resolve(value);
       };
-      const look = (): void => {
+      const check = (): void => {
         const value = wanted(this.reports());
         if (value !== undefined) finish(value);
       };
-      const forget = whenOver(patience, () => finish(undefined));
-      const stop = this.listen(look);
-      look();
+      const cancel = onTimeout(timeout, () => finish(undefined));
+      const stop = this.listen(check);
+      check();
     });
   }
 
   /** Resolves with the first past or future event that `wanted` accepts. */
-  async waitForEvent(wanted: (event: ClusterEvent) => boolean, patience: Patience): Promise<ClusterEvent | undefined> {
-    return this.waitFor(() => this.events.find(wanted), patience);
+  async waitForEvent(
+    wanted: (event: ClusterEvent) => boolean,
+    timeout: WaitTimeout,
+  ): Promise<ClusterEvent | undefined> {
+    return this.waitFor(() => this.events.find(wanted), timeout);
   }
 
   close(): void {

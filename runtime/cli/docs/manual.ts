@@ -72,8 +72,8 @@ function optionsPage(): string {
   );
 }
 
-const [, program, folder] = process.argv;
-if (program === fileURLToPath(import.meta.url) && folder !== undefined) {
-  mkdirSync(folder, { recursive: true });
-  for (const [name, own] of manPages()) writeFileSync(join(folder, name), own);
+const [, program, directory] = process.argv;
+if (program === fileURLToPath(import.meta.url) && directory !== undefined) {
+  mkdirSync(directory, { recursive: true });
+  for (const [name, own] of manPages()) writeFileSync(join(directory, name), own);
 }

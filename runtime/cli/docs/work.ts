@@ -25,10 +25,10 @@ export function pagesOf(plugin: PluginDescription): ReadonlyMap<string, string> 
 
 export async function writeDocs(io: CliIo, { out, check, json }: DocsFlags, spec: string): Promise<void> {
   const plugin = await describeFile(spec);
-  const folder = out ?? (statSync(spec).isDirectory() ? spec : dirname(spec));
-  const pages = [...pagesOf(plugin)].map(([name, text]) => ({ file: join(folder, name), text }));
+  const directory = out ?? (statSync(spec).isDirectory() ? spec : dirname(spec));
+  const pages = [...pagesOf(plugin)].map(([name, text]) => ({ file: join(directory, name), text }));
   const files = pages.map(({ file }) => file);
-  const stale = pages.filter(({ file, text }) => readOr(file) !== text).map(({ file }) => file);
+  const stale = pages.filter(({ file, text }) => readIfPresent(file) !== text).map(({ file }) => file);
   if (check === true) {
     if (stale.length > 0)
       throw refused(
@@ -37,17 +37,20 @@ export async function writeDocs(io: CliIo, { out, check, json }: DocsFlags, spec
       );
   } else {
     try {
-      mkdirSync(folder, { recursive: true });
+      mkdirSync(directory, { recursive: true });
       for (const { file, text } of pages) writeFileSync(file, text);
     } catch (error) {
-      throw new SystoleError("directory-unwritable", `The pages cannot be written to ${folder}: ${errorText(error)}.`);
+      throw new SystoleError(
+        "directory-unwritable",
+        `The pages cannot be written to ${directory}: ${errorText(error)}.`,
+      );
     }
   }
   if (json) io.out(`${JSON.stringify({ ok: true, files })}\n`);
   else io.out(`${files.join(" and ")} ${check === true ? "are as the plugin is" : "are written"}.\n`);
 }
 
-function readOr(file: string): string | undefined {
+function readIfPresent(file: string): string | undefined {
   try {
     return readFileSync(file, "utf8");
   } catch {

@@ -66,7 +66,7 @@ async function readSubject(io: CliIo, file: string | undefined, options: Explain
   return { cib };
 }
 
-function momentOf(cib: Element, options: ExplainOptions): number {
+function effectiveTime(cib: Element, options: ExplainOptions): number {
   if (options.setDatetime === undefined) {
     const recorded = options.live ? undefined : executionDate(cib);
     return recorded ?? Math.floor(Date.now() / 1000);
@@ -82,7 +82,7 @@ function momentOf(cib: Element, options: ExplainOptions): number {
 export async function explain(io: CliIo, file: string | undefined, options: ExplainOptions): Promise<void> {
   const subject = await readSubject(io, file, options);
   const { cib } = subject;
-  const nowEpochSeconds = momentOf(cib, options);
+  const nowEpochSeconds = effectiveTime(cib, options);
   if (options.node !== undefined) {
     const node = findAnyNode(cib, options.node);
     if ("refused" in node) throw refused("not-found", node.refused);
@@ -117,21 +117,21 @@ export function whyLines(cib: Element, status: ClusterStatus, resource: string):
 export function reportOn(
   cib: Element,
   nowEpochSeconds: number,
-  asked: Omit<ReportRequest, keyof Planned>,
+  request: Omit<ReportRequest, keyof Planned>,
 ): ExplainReport {
   const report = explainReport({
     cib,
-    schedule: (document, wish) =>
+    schedule: (document, overrides) =>
       schedule(document, {
         nowEpochSeconds,
         md5Hex,
         timeZoneOffsetMinutes: localZone,
         secretsRemoved: true,
-        ...wish,
+        ...overrides,
       }),
-    ...asked,
+    ...request,
   });
-  if (report === undefined) throw unknownResource(cib, asked.resource ?? "");
+  if (report === undefined) throw unknownResource(cib, request.resource ?? "");
   return report;
 }
 
@@ -181,11 +181,11 @@ export interface ExplainData {
 }
 
 function asData(cib: Element, report: ExplainReport): ExplainData {
-  const withPatch = (asked: ChangeReport): ChangeData => {
-    if (asked.change === undefined) return { goal: asked.goal, ...given({ none: asked.none }) };
-    const changed = applyEdits(cib, asked.change.edits);
+  const withPatch = (request: ChangeReport): ChangeData => {
+    if (request.change === undefined) return { goal: request.goal, ...given({ none: request.none }) };
+    const changed = applyEdits(cib, request.change.edits);
     const patchset = changed.ok ? { patchset: makePatchset(cib, changed.cib) } : {};
-    return { goal: asked.goal, change: { ...asked.change, ...patchset } };
+    return { goal: request.goal, change: { ...request.change, ...patchset } };
   };
   const nodeData = (node: NodeReport): NodeData => ({ ...node, changes: node.changes.map(withPatch) });
   return {

@@ -13,21 +13,24 @@ const BOOLEANS: Readonly<Record<string, boolean>> = {
   "0": false,
 };
 
-function builder({ type, default: preset }: AgentParameter): { readonly call: string; readonly preset?: unknown } {
-  const text = preset === undefined || preset === "" ? {} : { preset };
+function builder({ type, default: defaultValue }: AgentParameter): {
+  readonly call: string;
+  readonly preset?: unknown;
+} {
+  const text = defaultValue === undefined || defaultValue === "" ? {} : { preset: defaultValue };
   if (type.includes("|")) {
     const values = type.split("|");
     // The default of an OCF agent may be none of its allowed values.
-    return preset === undefined || preset === "" || values.includes(preset)
+    return defaultValue === undefined || defaultValue === "" || values.includes(defaultValue)
       ? { call: `Type.Enum(${JSON.stringify(values)}, `, ...text }
       : { call: "Type.String(", ...text };
   }
-  if (type === "integer" && (preset === undefined || preset === "" || /^-?\d{1,15}$/.test(preset)))
-    return { call: "Type.Integer(", ...(preset ? { preset: Number(preset) } : {}) };
+  if (type === "integer" && (defaultValue === undefined || defaultValue === "" || /^-?\d{1,15}$/.test(defaultValue)))
+    return { call: "Type.Integer(", ...(defaultValue ? { preset: Number(defaultValue) } : {}) };
   if (type === "boolean") {
-    const value = BOOLEANS[(preset ?? "").toLowerCase()];
+    const value = BOOLEANS[(defaultValue ?? "").toLowerCase()];
     if (value !== undefined) return { call: "Type.Boolean(", preset: value };
-    if (!preset) return { call: "Type.Boolean(" };
+    if (!defaultValue) return { call: "Type.Boolean(" };
   }
   return { call: "Type.String(", ...text };
 }
@@ -38,15 +41,15 @@ export function parameterSchema(parameter: AgentParameter): string {
   // Pacemaker also treats user names as secret, but an author needs to see them.
   const secret = parameter.secret && name !== "user";
   const key = /^[A-Za-z_$][\w$]*$/.test(name) ? name : JSON.stringify(name);
-  const { call, preset } = builder(parameter);
+  const { call, preset: defaultValue } = builder(parameter);
   const options = [
     ...(summary === "" || secret ? [] : [`description: ${JSON.stringify(summary)}`]),
-    ...(preset === undefined ? [] : [`default: ${JSON.stringify(preset)}`]),
+    ...(defaultValue === undefined ? [] : [`default: ${JSON.stringify(defaultValue)}`]),
   ].join(", ");
   const isText = call === "Type.String(";
   const schema =
     secret && isText
       ? `Secret(${JSON.stringify(summary || name)}${options === "" ? "" : `, { ${options} }`})`
       : `${call}{ ${options} })`;
-  return `${key}: ${required || preset !== undefined ? schema : `Type.Optional(${schema})`}`;
+  return `${key}: ${required || defaultValue !== undefined ? schema : `Type.Optional(${schema})`}`;
 }

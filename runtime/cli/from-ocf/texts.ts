@@ -22,7 +22,7 @@ export interface OcfOrigin {
 }
 
 /** The optional plugin functions that the OCF agent supports. */
-function abilities({ metadata }: OcfOrigin) {
+function supportedFunctions({ metadata }: OcfOrigin) {
   const names = new Set(metadata.actions.map(({ name }) => name));
   return {
     promotion: names.has("promote") && names.has("demote"),
@@ -34,7 +34,7 @@ function abilities({ metadata }: OcfOrigin) {
 }
 
 /** The plugin's timeout key for each OCF action. */
-const TIMED: Readonly<Record<string, string>> = {
+const TIMEOUT_KEYS: Readonly<Record<string, string>> = {
   monitor: "monitor",
   start: "start",
   stop: "stop",
@@ -48,7 +48,7 @@ const TIMED: Readonly<Record<string, string>> = {
 function timeoutsOf({ metadata }: OcfOrigin): string {
   const found = new Map<string, string>();
   for (const { name, timeout = "" } of metadata.actions) {
-    const operation = TIMED[name];
+    const operation = TIMEOUT_KEYS[name];
     if (operation !== undefined && /^\d+(ms|s|min|m)?$/.test(timeout) && !found.has(operation))
       found.set(operation, /\d$/.test(timeout) ? `${timeout}s` : timeout);
   }
@@ -62,12 +62,12 @@ function otherPermissions(origin: OcfOrigin): string[] {
   if (origin.root !== "/usr/lib/ocf") variables.push(`OCF_ROOT=${origin.root}`);
   return [
     ...(variables.length === 0 ? [] : [`env: ${JSON.stringify(variables)}`]),
-    ...(abilities(origin).promotion ? ["promotionScore: true"] : []),
+    ...(supportedFunctions(origin).promotion ? ["promotionScore: true"] : []),
   ];
 }
 
 function optionalParts(origin: OcfOrigin): string {
-  const { promotion, migration, reload, notify } = abilities(origin);
+  const { promotion, migration, reload, notify } = supportedFunctions(origin);
   const parts = [
     promotion &&
       `  promotion: {
@@ -86,7 +86,7 @@ function optionalParts(origin: OcfOrigin): string {
 }
 
 /** The part of the plugin that maps OCF exit codes to errors. */
-const ENDINGS = `async function act(surroundings: Surroundings, action: string, meta?: object): Promise<void> {
+const EXIT_CODE_SOURCE = `async function act(surroundings: Surroundings, action: string, meta?: object): Promise<void> {
   const result = await ask(surroundings, action, meta);
   if (result.code !== 0) throw refusal(result);
 }
@@ -111,7 +111,7 @@ function refusal({ code, stderr }: RunResult): AgentError {
 
 export function agentText(name: string, origin: OcfOrigin): string {
   const { reference, provider, type, path, root, metadata } = origin;
-  const { promotion } = abilities(origin);
+  const { promotion } = supportedFunctions(origin);
   const parameters = metadata.parameters.map(parameterSchema);
   const isSecret = parameters.some((text) => /\bSecret\(/.test(text));
   const score = `
@@ -167,7 +167,7 @@ function ask({ params, resource, run }: Surroundings, action: string, meta: obje
   return run(OCF_AGENT, [action], { env, allowFailure: true });
 }
 
-${ENDINGS}`;
+${EXIT_CODE_SOURCE}`;
 }
 
 /** A value that satisfies the schema. */

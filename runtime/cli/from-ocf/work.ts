@@ -11,9 +11,9 @@ import { createProject } from "../new.ts";
 import { agentText, type OcfOrigin, readmeText, testText } from "./texts.ts";
 
 const NAME = /^ocf:([A-Za-z0-9][\w.-]*):([A-Za-z0-9][\w.-]*)$/;
-const USUAL_ROOT = "/usr/lib/ocf";
+const DEFAULT_OCF_ROOT = "/usr/lib/ocf";
 /** Ample for printing static text. */
-const METADATA_MS = 10_000;
+const METADATA_TIMEOUT_MS = 10_000;
 /** A dummy resource id. A default that contains it differs between resources, and is left to the OCF agent. */
 const ANY_RESOURCE = "id-of-any-resource";
 
@@ -31,7 +31,7 @@ async function metadataOf(reference: string, path: string, root: string): Promis
   let printed: string;
   try {
     const how = { env: { OCF_ROOT: root, OCF_RESOURCE_INSTANCE: ANY_RESOURCE }, allowFailure: true };
-    printed = await withDeadline(METADATA_MS, async (signal) => {
+    printed = await withDeadline(METADATA_TIMEOUT_MS, async (signal) => {
       return (await runCommand(path, ["meta-data"], how, { signal, childEnvironment: {} })).stdout;
     });
   } catch (error) {
@@ -48,7 +48,7 @@ export async function createFromOcf(
   name: string,
   directory: string,
   reference: string,
-  root = USUAL_ROOT,
+  root = DEFAULT_OCF_ROOT,
 ): Promise<string> {
   const [, provider, type] = NAME.exec(reference) ?? [];
   if (kind !== "resource-agent" || provider === undefined || type === undefined)

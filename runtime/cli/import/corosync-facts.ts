@@ -1,7 +1,7 @@
 // Derives the effective settings of a corosync.conf: nodes, failure detection time and quorum options.
 
 import type { CorosyncFile, Entry } from "./corosync-file.ts";
-import { brokenLine } from "./findings.ts";
+import { lineError } from "./findings.ts";
 import type { IpVersions } from "./machine.ts";
 import type { FoundNode } from "./members.ts";
 
@@ -12,7 +12,7 @@ const TOKEN_COEFFICIENT_MS = 650;
 const DETECTION_MS = { least: 50, most: 300_000 } as const;
 
 /** Corosync 3 also accepts these, so they count only if the file has no key that is new in version 3. */
-const SIGNS_OF_2 = ["totem.rrp_mode", "totem.interface.ringnumber"];
+const VERSION_2_KEYS = ["totem.rrp_mode", "totem.interface.ringnumber"];
 const NEW_IN_3 = /^(system\.|totem\.(link_mode|crypto_model|knet_|interface\.(linknumber|knet_)))/;
 
 const IP_VERSIONS: ReadonlyMap<string, IpVersions> = new Map([
@@ -26,7 +26,7 @@ const IP_VERSIONS: ReadonlyMap<string, IpVersions> = new Map([
 const NUMBERS = ["totem.token", "totem.token_coefficient", "quorum.votes", "nodelist.node.quorum_votes"];
 const RING_ADDRESS = /^nodelist\.node\.ring([0-7])_addr$/;
 
-export interface CorosyncFacts {
+export interface CorosyncSettings {
   readonly nodes: readonly FoundNode[];
   /** The file has a nodelist. */
   readonly listed: boolean;
@@ -65,9 +65,9 @@ function refuseWrongValues({ entries }: CorosyncFile): void {
   for (const { line, path, key, value } of entries) {
     if (value === "") continue;
     if (NUMBERS.includes(path) && wholeNumber(value) === undefined)
-      throw brokenLine(line, `"${key}" must be a whole number. Correct it.`);
+      throw lineError(line, `"${key}" must be a whole number. Correct it.`);
     if (path === "totem.ip_version" && !IP_VERSIONS.has(value.toLowerCase()))
-      throw brokenLine(line, `"${key}" must be one of ${[...IP_VERSIONS.keys()].join(", ")}. Correct it.`);
+      throw lineError(line, `"${key}" must be one of ${[...IP_VERSIONS.keys()].join(", ")}. Correct it.`);
   }
 }
 
@@ -106,7 +106,7 @@ function nodesOf(
  * `given` is the number of nodes on the command line, for a file without a nodelist. `keeps` means that Corosync stays in use, which implies version 3.
  * @throws with the line of a value that Corosync would refuse.
  */
-export function corosyncFacts(file: CorosyncFile, given: number, keeps: boolean): CorosyncFacts {
+export function corosyncSettings(file: CorosyncFile, given: number, keepsTransport: boolean): CorosyncSettings {
   refuseWrongValues(file);
   const last = new Map(file.entries.map((entry: Entry) => [entry.path, entry.value]));
   const value = (path: string): string | undefined => last.get(path);
@@ -116,8 +116,8 @@ export function corosyncFacts(file: CorosyncFile, given: number, keeps: boolean)
   const count = nodes.length === 0 ? given : nodes.length;
   const multicast = value("totem.transport") === undefined && last.has("totem.interface.bindnetaddr");
   const transport = value("totem.transport");
-  const isNew = keeps || transport === "knet" || file.entries.some(({ path }) => NEW_IN_3.test(path));
-  const generation = !isNew && (multicast || SIGNS_OF_2.some((path) => last.has(path))) ? 2 : 3;
+  const isNew = keepsTransport || transport === "knet" || file.entries.some(({ path }) => NEW_IN_3.test(path));
+  const generation = !isNew && (multicast || VERSION_2_KEYS.some((path) => last.has(path))) ? 2 : 3;
   const hasRedundantRing = generation === 2 && value("totem.rrp_mode") !== "none";
   const coefficientMs =
     nodes.length >= 3

@@ -1,6 +1,6 @@
 // Parses the syntax of corosync.conf: sections in braces, and one "key: value" per line.
 
-import { brokenLine } from "./findings.ts";
+import { lineError } from "./findings.ts";
 
 export interface Entry {
   readonly line: number;
@@ -47,7 +47,7 @@ export function parseCorosyncFile(text: string): CorosyncFile {
     const path = (name: string): string => (inside === undefined ? "" : `${inside.path}.`) + name.trim().toLowerCase();
     if (content === "") continue;
     if (content === "}") {
-      if (open.pop() === undefined) throw brokenLine(line, `This "}" ends no section. Take it out.`);
+      if (open.pop() === undefined) throw lineError(line, `This "}" ends no section. Take it out.`);
       continue;
     }
     const section = /^([^:{}]+)\{$/.exec(content)?.[1];
@@ -59,12 +59,12 @@ export function parseCorosyncFile(text: string): CorosyncFile {
     }
     const [, key = "", value = ""] = /^([^:{}]+):(.*)$/.exec(content) ?? [];
     if (key === "")
-      throw brokenLine(line, `This is neither "key: value" nor a section. Write one of them on each line.`);
-    if (PLACEHOLDER.test(value)) throw brokenLine(line, "This is a template. Import the file that is made from it.");
+      throw lineError(line, `This is neither "key: value" nor a section. Write one of them on each line.`);
+    if (PLACEHOLDER.test(value)) throw lineError(line, "This is a template. Import the file that is made from it.");
     entries.push({ line, path: path(key), section: inside?.section ?? 0, key: key.trim(), value: value.trim() });
   }
   const unfinished = open.at(-1);
   if (unfinished !== undefined)
-    throw brokenLine(unfinished.line, `The section "${unfinished.path}" does not end. Is the file whole?`);
+    throw lineError(unfinished.line, `The section "${unfinished.path}" does not end. Is the file whole?`);
   return { entries, openings };
 }

@@ -1,20 +1,21 @@
 // Imports a corosync.conf for `--transport corosync`, where Corosync keeps running and most settings stay with it.
 
-import { type CorosyncFacts, wholeNumber } from "./corosync-facts.ts";
+import { type CorosyncSettings, wholeNumber } from "./corosync-facts.ts";
 import type { CorosyncFile } from "./corosync-file.ts";
 import { corosyncFindings } from "./corosync-keys.ts";
-import { type Answer, stays, taken } from "./findings.ts";
+import { type Judgement, stays, taken } from "./findings.ts";
 import type { FoundCluster } from "./node-result.ts";
 
 /** Source: corosync.conf(5). */
 const CONSENSUS_PER_TOKEN = 1.2;
 
 /** These keys are imported as for any other transport. */
-const AS_ALWAYS = /^(totem\.cluster_name|nodelist\.node\.(name|nodeid|quorum_votes)|quorum\.(votes|auto_tie_breaker))$/;
+const TRANSPORT_INDEPENDENT =
+  /^(totem\.cluster_name|nodelist\.node\.(name|nodeid|quorum_votes)|quorum\.(votes|auto_tie_breaker))$/;
 const TIMES = /^totem\.(token|token_coefficient|consensus)$/;
 
-function answer(path: string): Answer | undefined {
-  if (AS_ALWAYS.test(path)) return undefined;
+function judge(path: string): Judgement | undefined {
+  if (TRANSPORT_INDEPENDENT.test(path)) return undefined;
   if (TIMES.test(path)) return taken('This is part of "detectionTimeoutMs", and stays with Corosync.');
   if (path.startsWith("quorum."))
     return stays("Corosync counts with it, and the cluster acts only when Corosync has a quorum, too.");
@@ -25,22 +26,23 @@ const TOO_OLD =
   'This file is for Corosync 2, and the transport "corosync" needs Corosync 3. Upgrade Corosync first, or leave out --transport.';
 
 /** Corosync 3 needs a nodelist, and supports several rings only with knet. It ignores the other settings of version 2. */
-function needsVersion2({ listed, rings, value }: CorosyncFacts): boolean {
+function needsVersion2({ listed, rings, value }: CorosyncSettings): boolean {
   return !listed || (rings > 1 && (value("totem.transport") ?? "knet") !== "knet");
 }
 
 export function keepCorosync(
   file: CorosyncFile,
-  facts: CorosyncFacts,
+  settings: CorosyncSettings,
   gaps: readonly string[],
 ): Pick<FoundCluster, "findings" | "gaps" | "rest" | "lastStep"> {
-  const consensusMs = wholeNumber(facts.value("totem.consensus")) ?? Math.ceil(facts.detectionMs * CONSENSUS_PER_TOKEN);
-  const detectionTimeoutMs = facts.detectionMs + consensusMs;
+  const consensusMs =
+    wholeNumber(settings.value("totem.consensus")) ?? Math.ceil(settings.detectionMs * CONSENSUS_PER_TOKEN);
+  const detectionTimeoutMs = settings.detectionMs + consensusMs;
   const says = `"detectionTimeoutMs" is ${detectionTimeoutMs}: Corosync needs so long to say that a machine is lost.`;
-  const autoTieBreaker = facts.isOn("quorum.auto_tie_breaker") && !facts.hasDevice && !facts.twoNode;
+  const autoTieBreaker = settings.isOn("quorum.auto_tie_breaker") && !settings.hasDevice && !settings.twoNode;
   return {
-    findings: [...corosyncFindings(file, facts, answer), { text: "token and consensus", ...taken(says) }],
-    gaps: needsVersion2(facts) ? [TOO_OLD, ...gaps] : gaps,
+    findings: [...corosyncFindings(file, settings, judge), { text: "token and consensus", ...taken(says) }],
+    gaps: needsVersion2(settings) ? [TOO_OLD, ...gaps] : gaps,
     rest: {
       transport: { name: "corosync" },
       detectionTimeoutMs,

@@ -2,13 +2,13 @@
 // Source: corosync.conf(5), votequorum(5), corosync-qdevice(8).
 
 import { didYouMean } from "../../model/nearest.ts";
-import { type CorosyncFacts, isOn, ringOf, wholeNumber } from "./corosync-facts.ts";
+import { type CorosyncSettings, isOn, ringOf, wholeNumber } from "./corosync-facts.ts";
 import type { CorosyncFile, Entry } from "./corosync-file.ts";
-import { type Answer, changed, type Finding, taken, unneeded, unsupported } from "./findings.ts";
+import { changed, type Finding, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
 import { PORT } from "./members.ts";
 import { asName, LOG_FILE, STATE_DIRECTORY } from "./node-file.ts";
 
-type Rule = Answer | ((entry: Entry, facts: CorosyncFacts) => Answer);
+type Rule = Judgement | ((entry: Entry, settings: CorosyncSettings) => Judgement);
 
 const PROTOCOL = unneeded("This tunes Corosync's own protocol.");
 const ENCRYPTED = unneeded("Systole always encrypts.");
@@ -28,11 +28,11 @@ const OWN_PROTOCOL =
 const OF_LINKS =
   "linknumber ringnumber knet_link_priority knet_ping_interval knet_ping_timeout knet_ping_precision knet_pong_count knet_transport ttl";
 
-function all(section: string, keys: string, answer: Rule): Record<string, Rule> {
-  return Object.fromEntries(keys.split(" ").map((key) => [`${section}.${key}`, answer]));
+function all(section: string, keys: string, judge: Rule): Record<string, Rule> {
+  return Object.fromEntries(keys.split(" ").map((key) => [`${section}.${key}`, judge]));
 }
 
-function expectedVotes({ value }: Entry, { votes, hasDevice }: CorosyncFacts): Answer {
+function expectedVotes({ value }: Entry, { votes, hasDevice }: CorosyncSettings): Judgement {
   if (hasDevice) return unneeded("The cluster counts the vote of an arbiter by itself.");
   const expected = wholeNumber(value);
   if (expected === votes) return unneeded("This is the sum of the nodes' votes.");
@@ -41,43 +41,43 @@ function expectedVotes({ value }: Entry, { votes, hasDevice }: CorosyncFacts): A
   return taken(`"expectedVotes" is ${expected}.`);
 }
 
-function twoNode({ value }: Entry, { twoNode: possible, hasDevice }: CorosyncFacts): Answer {
+function twoNode({ value }: Entry, { twoNode: possible, hasDevice }: CorosyncSettings): Judgement {
   if (!isOn(value)) return unneeded("This is off, as in Systole.");
   if (possible) return taken('"twoNode" is on. It needs a fence device for each node: docs/fencing.md.');
   if (hasDevice) return unneeded("The quorum device takes its place.");
   return unsupported("This is for exactly two nodes with one vote each, and these are others.");
 }
 
-function waitForAll({ value }: Entry, facts: CorosyncFacts): Answer {
+function waitForAll({ value }: Entry, settings: CorosyncSettings): Judgement {
   if (isOn(value)) return taken('"waitForAll" is on.');
-  if (!facts.twoNode) return unneeded("This is off, as in Systole.");
+  if (!settings.twoNode) return unneeded("This is off, as in Systole.");
   return unsupported("It stays on with two nodes. Otherwise a node that was fenced could start alone with old data.");
 }
 
-function token(_entry: Entry, { detectionMs, coefficientMs }: CorosyncFacts): Answer {
+function token(_entry: Entry, { detectionMs, coefficientMs }: CorosyncSettings): Judgement {
   const says = `"detectionTimeoutMs" is ${detectionMs}: a node that was silent for so long has failed.`;
   if (coefficientMs === 0) return taken(says);
   return changed(`${says} Corosync, too, adds ${coefficientMs} ms for the nodes beyond two.`);
 }
 
-function nodeId({ value }: Entry): Answer {
+function nodeId({ value }: Entry): Judgement {
   const id = wholeNumber(value);
   if (id !== undefined && id >= 1 && id < 2 ** 31) return taken(`"id" is ${id}.`);
   return changed("An id goes from 1 to 2147483647. The node gets the lowest that is free.");
 }
 
-function logFile(_entry: Entry, facts: CorosyncFacts): Answer {
-  return wantsLogFile(facts) ? changed(`"log.file" is ${LOG_FILE}, so that both logs stay apart.`) : JOURNAL;
+function logFile(_entry: Entry, settings: CorosyncSettings): Judgement {
+  return wantsLogFile(settings) ? changed(`"log.file" is ${LOG_FILE}, so that both logs stay apart.`) : JOURNAL;
 }
 
 const JOURNAL = changed("The log goes to the journal: journalctl -u systole.");
 
 /** Whether Corosync logs only to a file. */
-export function wantsLogFile(facts: CorosyncFacts): boolean {
+export function wantsLogFile(settings: CorosyncSettings): boolean {
   return (
-    facts.isOn("logging.to_logfile") &&
-    facts.value("logging.to_syslog") !== undefined &&
-    !facts.isOn("logging.to_syslog")
+    settings.isOn("logging.to_logfile") &&
+    settings.value("logging.to_syslog") !== undefined &&
+    !settings.isOn("logging.to_syslog")
   );
 }
 
@@ -132,12 +132,12 @@ const OTHERS: Readonly<Record<string, Rule>> = {
   "nodelist.node.quorum_votes": taken('This is "votes" of the node.'),
   "logging.debug": ({ value }) => (value === "off" || value === "no" ? IN_LOG : taken('"log.level" is debug.')),
   "logging.logfile": logFile,
-  "logging.to_logfile": (entry, facts) =>
-    isOn(entry.value) ? logFile(entry, facts) : unneeded("This is off, as in Systole."),
-  "logging.to_syslog": ({ value }, facts) =>
-    isOn(value) || !wantsLogFile(facts) ? JOURNAL : taken("The log goes to a file."),
-  ...all("logging", "to_stderr syslog_facility syslog_priority logfile_priority", (_entry, facts) =>
-    wantsLogFile(facts) ? unneeded("The log goes to a file.") : JOURNAL,
+  "logging.to_logfile": (entry, settings) =>
+    isOn(entry.value) ? logFile(entry, settings) : unneeded("This is off, as in Systole."),
+  "logging.to_syslog": ({ value }, settings) =>
+    isOn(value) || !wantsLogFile(settings) ? JOURNAL : taken("The log goes to a file."),
+  ...all("logging", "to_stderr syslog_facility syslog_priority logfile_priority", (_entry, settings) =>
+    wantsLogFile(settings) ? unneeded("The log goes to a file.") : JOURNAL,
   ),
   ...all("logging", "timestamp fileline function_name blackbox tags", IN_LOG),
   ...all(
@@ -155,7 +155,7 @@ const OTHERS: Readonly<Record<string, Rule>> = {
 const RULES: Readonly<Record<string, Rule>> = { ...TOTEM, ...QUORUM, ...OTHERS };
 
 /** Sections with one verdict for all their keys. */
-const SECTIONS: Readonly<Record<string, Answer>> = {
+const SECTIONS: Readonly<Record<string, Judgement>> = {
   "quorum.device": unsupported(
     "Use an arbiter in its place: docs/quorum.md. Until then, half of the nodes have no quorum.",
   ),
@@ -182,18 +182,18 @@ const KNOWN_SECTIONS = [
 ];
 const SECRETS = ["totem.key"];
 
-function ring(entry: Entry, facts: CorosyncFacts): Answer | undefined {
+function ring(entry: Entry, settings: CorosyncSettings): Judgement | undefined {
   const number = ringOf(entry);
   if (number === undefined) return undefined;
-  if (facts.wholeRings.includes(number)) return taken(`This is an address of the node, with UDP port ${PORT}.`);
+  if (settings.wholeRings.includes(number)) return taken(`This is an address of the node, with UDP port ${PORT}.`);
   return unsupported(
     `Not every node has a ring${number}_addr, so this network is left out. Add the addresses that are missing.`,
   );
 }
 
-function answer(entry: Entry, facts: CorosyncFacts): Answer {
-  const rule = ring(entry, facts) ?? (Object.hasOwn(RULES, entry.path) ? RULES[entry.path] : undefined);
-  if (rule !== undefined) return typeof rule === "function" ? rule(entry, facts) : rule;
+function judge(entry: Entry, settings: CorosyncSettings): Judgement {
+  const rule = ring(entry, settings) ?? (Object.hasOwn(RULES, entry.path) ? RULES[entry.path] : undefined);
+  if (rule !== undefined) return typeof rule === "function" ? rule(entry, settings) : rule;
   if (entry.section === 0) return unneeded("This is outside of all sections, where Corosync 3 ignores it, too.");
   const section = entry.path.slice(0, entry.path.lastIndexOf("."));
   const siblings = Object.keys(RULES).filter((path) => path.startsWith(`${section}.`));
@@ -207,8 +207,8 @@ function answer(entry: Entry, facts: CorosyncFacts): Answer {
 /** The findings in line order. `keptAnswer` overrides the verdict of some keys and sections. */
 export function corosyncFindings(
   file: CorosyncFile,
-  facts: CorosyncFacts,
-  keptAnswer: (path: string) => Answer | undefined = () => undefined,
+  settings: CorosyncSettings,
+  override: (path: string) => Judgement | undefined = () => undefined,
 ): readonly Finding[] {
   const closed = new Set<number>();
   const findings: Finding[] = [];
@@ -217,7 +217,7 @@ export function corosyncFindings(
     else if (!KNOWN_SECTIONS.includes(path)) {
       closed.add(section);
       const known = Object.hasOwn(SECTIONS, path) ? SECTIONS[path] : undefined;
-      const says = keptAnswer(path) ?? known ?? unsupported("This section is not known, and it was left out.");
+      const says = override(path) ?? known ?? unsupported("This section is not known, and it was left out.");
       findings.push({ line, text: `${path.split(".").at(-1)} { ... }`, ...says });
     }
   }
@@ -227,7 +227,7 @@ export function corosyncFindings(
     findings.push({
       line: entry.line,
       text: `${entry.key}: ${value}`,
-      ...(keptAnswer(entry.path) ?? answer(entry, facts)),
+      ...(override(entry.path) ?? judge(entry, settings)),
     });
   }
   return findings.sort((one, other) => (one.line ?? 0) - (other.line ?? 0));

@@ -2,18 +2,18 @@
 
 import { given } from "../../kernel/objects.ts";
 import { noFailoverText } from "../../model/two-nodes.ts";
-import { type CorosyncFacts, corosyncFacts, wholeNumber } from "./corosync-facts.ts";
+import { type CorosyncSettings, corosyncSettings, wholeNumber } from "./corosync-facts.ts";
 import { parseCorosyncFile } from "./corosync-file.ts";
 import { keepCorosync } from "./corosync-kept.ts";
 import { corosyncFindings, wantsLogFile } from "./corosync-keys.ts";
 import { type Finding, type Imported, taken } from "./findings.ts";
-import type { Machine } from "./machine.ts";
-import { findMembers, type ImportWishes } from "./members.ts";
+import type { LocalHost } from "./machine.ts";
+import { findMembers, type ImportRequest } from "./members.ts";
 import { asName, LOG_FILE, type NodeFile } from "./node-file.ts";
 import { finishNodeFile, replacing } from "./node-result.ts";
 
-function quorumOf(facts: CorosyncFacts): NodeFile["quorum"] {
-  const { twoNode, hasDevice, votes, value, isOn } = facts;
+function quorumOf(settings: CorosyncSettings): NodeFile["quorum"] {
+  const { twoNode, hasDevice, votes, value, isOn } = settings;
   const expected = wholeNumber(value("quorum.expected_votes"));
   const quorum = given({
     expectedVotes:
@@ -25,59 +25,59 @@ function quorumOf(facts: CorosyncFacts): NodeFile["quorum"] {
   return Object.keys(quorum).length === 0 ? undefined : quorum;
 }
 
-function logOf(facts: CorosyncFacts): NodeFile["log"] {
-  const debug = facts.value("logging.debug");
+function logOf(settings: CorosyncSettings): NodeFile["log"] {
+  const debug = settings.value("logging.debug");
   const log = given({
     level: debug === undefined || /^(off|no)$/i.test(debug) ? undefined : ("debug" as const),
-    file: wantsLogFile(facts) ? LOG_FILE : undefined,
+    file: wantsLogFile(settings) ? LOG_FILE : undefined,
   });
   return Object.keys(log).length === 0 ? undefined : log;
 }
 
 /** Findings for defaults that apply without a line in the file. */
-function defaults(facts: CorosyncFacts): readonly Finding[] {
-  if (facts.value("totem.token") !== undefined) return [];
-  const says = `"detectionTimeoutMs" is ${facts.detectionMs}, as Corosync ${facts.generation} has it for this cluster.`;
+function defaults(settings: CorosyncSettings): readonly Finding[] {
+  if (settings.value("totem.token") !== undefined) return [];
+  const says = `"detectionTimeoutMs" is ${settings.detectionMs}, as Corosync ${settings.generation} has it for this cluster.`;
   return [{ text: "token", ...taken(says) }];
 }
 
 /** Many two-node clusters relied on no-quorum-policy=ignore, which is in the CIB and not in this file. */
-function twoNodeStep(facts: CorosyncFacts, nodes: number, keeps: boolean): string | undefined {
-  if (nodes !== 2 || facts.twoNode || (keeps && facts.hasDevice)) return undefined;
-  const remedy = keeps ? 'Set "two_node: 1" in corosync.conf, or add a quorum device.' : undefined;
-  return noFailoverText(quorumOf(facts)?.autoTieBreaker === true, remedy);
+function twoNodeStep(settings: CorosyncSettings, nodes: number, keepsTransport: boolean): string | undefined {
+  if (nodes !== 2 || settings.twoNode || (keepsTransport && settings.hasDevice)) return undefined;
+  const remedy = keepsTransport ? 'Set "two_node: 1" in corosync.conf, or add a quorum device.' : undefined;
+  return noFailoverText(quorumOf(settings)?.autoTieBreaker === true, remedy);
 }
 
 const NO_LIST =
   'The file has no "nodelist", so it does not say which nodes there are. Give each node\'s name and address: --address n1=IP --address n2=IP';
 
-export async function importCorosync(text: string, wishes: ImportWishes, machine: Machine): Promise<Imported> {
+export async function importCorosync(text: string, request: ImportRequest, local: LocalHost): Promise<Imported> {
   const file = parseCorosyncFile(text);
-  const facts = corosyncFacts(file, wishes.addresses.size, wishes.keeps);
-  const members = await findMembers(facts.nodes, wishes.addresses, machine, {
-    versions: facts.ipVersions,
-    rings: facts.rings,
+  const settings = corosyncSettings(file, request.addresses.size, request.keepsTransport);
+  const members = await findMembers(settings.nodes, request.addresses, local, {
+    versions: settings.ipVersions,
+    rings: settings.rings,
   });
-  const gaps = facts.listed || wishes.addresses.size > 0 ? members.gaps : [NO_LIST];
-  const cluster = asName(facts.value("totem.cluster_name") ?? "cluster");
+  const gaps = settings.listed || request.addresses.size > 0 ? members.gaps : [NO_LIST];
+  const cluster = asName(settings.value("totem.cluster_name") ?? "cluster");
   const found = {
     members: members.nodes,
     cluster,
-    wishes,
-    machine,
-    ...given({ firstStep: twoNodeStep(facts, members.nodes.length, wishes.keeps) }),
+    request,
+    local,
+    ...given({ firstStep: twoNodeStep(settings, members.nodes.length, request.keepsTransport) }),
   };
-  if (wishes.keeps) return finishNodeFile({ ...found, ...keepCorosync(file, facts, gaps) });
-  const device = facts.value("resources.watchdog_device");
+  if (request.keepsTransport) return finishNodeFile({ ...found, ...keepCorosync(file, settings, gaps) });
+  const device = settings.value("resources.watchdog_device");
   return finishNodeFile({
     ...found,
-    findings: [...corosyncFindings(file, facts), ...defaults(facts)],
+    findings: [...corosyncFindings(file, settings), ...defaults(settings)],
     gaps,
     rest: given({
-      detectionTimeoutMs: facts.detectionMs,
-      quorum: quorumOf(facts),
+      detectionTimeoutMs: settings.detectionMs,
+      quorum: quorumOf(settings),
       watchdog: device === undefined || device === "" || device === "off" ? undefined : { device },
-      log: logOf(facts),
+      log: logOf(settings),
     }),
     lastStep: replacing("Corosync"),
   });

@@ -14,14 +14,14 @@ export interface Finding {
   readonly says: string;
 }
 
-export type Answer = Pick<Finding, "verdict" | "says">;
+export type Judgement = Pick<Finding, "verdict" | "says">;
 
-export const taken = (says: string): Answer => ({ verdict: "taken", says });
-export const changed = (says: string): Answer => ({ verdict: "changed", says });
+export const taken = (says: string): Judgement => ({ verdict: "taken", says });
+export const changed = (says: string): Judgement => ({ verdict: "changed", says });
 /** The setting stays with Corosync or Heartbeat. */
-export const stays = (says: string): Answer => ({ verdict: "stays", says });
-export const unneeded = (says: string): Answer => ({ verdict: "unneeded", says });
-export const unsupported = (says: string): Answer => ({ verdict: "unsupported", says });
+export const stays = (says: string): Judgement => ({ verdict: "stays", says });
+export const unneeded = (says: string): Judgement => ({ verdict: "unneeded", says });
+export const unsupported = (says: string): Judgement => ({ verdict: "unsupported", says });
 
 export interface Imported {
   readonly findings: readonly Finding[];
@@ -36,11 +36,11 @@ export interface Imported {
 }
 
 /** An error that aborts the import, because the other lines would give a wrong result. */
-export function brokenLine(line: number, says: string): SystoleError {
+export function lineError(line: number, says: string): SystoleError {
   return invalidData("import-invalid", `line ${line}: ${says} Nothing was written.`);
 }
 
-const WORDS: Readonly<Record<Verdict, string>> = {
+const VERDICT_LABELS: Readonly<Record<Verdict, string>> = {
   taken: "taken over",
   changed: "changed",
   stays: "stays",
@@ -48,12 +48,12 @@ const WORDS: Readonly<Record<Verdict, string>> = {
   unsupported: "not supported",
 };
 
-const VERDICT_WIDTH = Math.max(...Object.values(WORDS).map((word) => word.length));
+const VERDICT_WIDTH = Math.max(...Object.values(VERDICT_LABELS).map((word) => word.length));
 /** Longer input lines are truncated in the report. */
 const MAX_TEXT = 60;
 
 export function findingText({ line, text, verdict, says }: Finding): string {
   const place = line === undefined ? "default " : `line ${`${line}`.padEnd(3)}`;
   const shown = text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT - 3)}...` : text;
-  return `${place} ${WORDS[verdict].padEnd(VERDICT_WIDTH)}  ${shown}  ->  ${says}`;
+  return `${place} ${VERDICT_LABELS[verdict].padEnd(VERDICT_WIDTH)}  ${shown}  ->  ${says}`;
 }

@@ -3,10 +3,10 @@
 import { formatXml } from "../../compat/xml.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { SYSTEM_PATHS } from "../../plugin-host/classes/system-services.ts";
-import { type Answer, changed, type Finding, type Imported, taken, unneeded, unsupported } from "./findings.ts";
+import { changed, type Finding, type Imported, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
 import { type Service, serviceOf } from "./haresources-agents.ts";
 import { parseWordLines, type WordLine } from "./heartbeat-file.ts";
-import type { Machine } from "./machine.ts";
+import type { LocalHost } from "./machine.ts";
 
 /** The score of the preferred node. It is finite, so that other constraints and stickiness can outweigh it. */
 const PREFERENCE = "100";
@@ -56,16 +56,16 @@ function agentName({ agent }: Service): string {
 /** Heartbeat searches this directory before that of the init scripts. The class `lsb` does not search it. */
 const HEARTBEAT_SCRIPTS = "/etc/ha.d/resource.d";
 
-function serviceAnswer(id: string, service: Service, machine: Machine): Answer {
+function judgeService(id: string, service: Service, local: LocalHost): Judgement {
   const says = `This is the resource ${id} (${agentName(service)}).`;
   if (service.agent.class !== "lsb") return taken(says);
   const own = `${HEARTBEAT_SCRIPTS}/${service.agent.type}`;
   const init = `${SYSTEM_PATHS.initScripts}/${service.agent.type}`;
-  if (machine.hasFile(own))
+  if (local.hasFile(own))
     return changed(
       `${says} It runs ${init}, but Heartbeat ran ${own}. Put that script there on each node. Its "status" must exit with 0 when running and 3 when stopped.`,
     );
-  if (machine.hasFile(init)) return taken(says);
+  if (local.hasFile(init)) return taken(says);
   return changed(`${says} This machine has no ${init}. Install it on each node, or change the class to systemd.`);
 }
 
@@ -75,7 +75,7 @@ interface Group {
   readonly preference?: Element;
 }
 
-function groupOf({ line, words }: WordLine, ids: Ids, machine: Machine): Group {
+function groupOf({ line, words }: WordLine, ids: Ids, local: LocalHost): Group {
   const [written = "", ...resources] = words;
   // Heartbeat lowercases node names.
   const node = written.toLowerCase();
@@ -92,7 +92,7 @@ function groupOf({ line, words }: WordLine, ids: Ids, machine: Machine): Group {
     }
     const id = ids.take(service.called);
     members.push(primitive(id, service));
-    findings.push({ line, text: word, ...serviceAnswer(id, service, machine) });
+    findings.push({ line, text: word, ...judgeService(id, service, local) });
   }
   if (members.length === 0) return { findings };
   const whole = members.length === resources.length;
@@ -113,9 +113,9 @@ function groupOf({ line, words }: WordLine, ids: Ids, machine: Machine): Group {
   };
 }
 
-export function importHaresources(text: string, out: string, machine: Machine): Imported {
+export function importHaresources(text: string, out: string, local: LocalHost): Imported {
   const ids = new Ids();
-  const groups = parseWordLines(text).map((line) => groupOf(line, ids, machine));
+  const groups = parseWordLines(text).map((line) => groupOf(line, ids, local));
   const found = (part: "element" | "preference"): Element[] =>
     groups.flatMap((group) => (group[part] === undefined ? [] : [group[part]]));
   const configuration = element("configuration", {}, [

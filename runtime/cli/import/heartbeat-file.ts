@@ -9,16 +9,16 @@ export interface WordLine {
 /** Omits empty lines and comments. */
 export function parseWordLines(text: string): readonly WordLine[] {
   const found: WordLine[] = [];
-  let begun: { line: number; text: string } | undefined;
+  let pending: { line: number; text: string } | undefined;
   for (const [index, written] of [...text.split(/\r\n|\r|\n/), ""].entries()) {
     const content = written.replace(/#.*$/, "").trimEnd();
-    const goesOn = content.endsWith("\\");
-    const piece = goesOn ? content.slice(0, -1) : content;
-    begun = { line: begun?.line ?? index + 1, text: `${begun?.text ?? ""} ${piece}` };
-    if (goesOn) continue;
-    const words = begun.text.split(/\s+/).filter((word) => word !== "");
-    if (words.length > 0) found.push({ line: begun.line, words });
-    begun = undefined;
+    const continues = content.endsWith("\\");
+    const piece = continues ? content.slice(0, -1) : content;
+    pending = { line: pending?.line ?? index + 1, text: `${pending?.text ?? ""} ${piece}` };
+    if (continues) continue;
+    const words = pending.text.split(/\s+/).filter((word) => word !== "");
+    if (words.length > 0) found.push({ line: pending.line, words });
+    pending = undefined;
   }
   return found;
 }

@@ -1,10 +1,12 @@
 // Import rules for `--transport heartbeat`, where Systole nodes join a running Heartbeat cluster.
 
 import { changed, stays, unsupported } from "./findings.ts";
-import type { HeartbeatFacts, Rule } from "./heartbeat-keys.ts";
+import type { HeartbeatSettings, Rule } from "./heartbeat-keys.ts";
 
 const READ = stays("Systole reads this from ha.cf.");
-const NO_WAY = unsupported("The nodes of Systole do not use this. They need another line that both can use.");
+const UNSUPPORTED_MEDIUM = unsupported(
+  "The nodes of Systole do not use this. They need another line that both can use.",
+);
 
 export const KEPT: Readonly<Record<string, Rule>> = {
   node: changed('These are names in "nodes". Take out those that go on with Heartbeat: only nodes of Systole vote.'),
@@ -12,9 +14,9 @@ export const KEPT: Readonly<Record<string, Rule>> = {
   bcast: READ,
   mcast: READ,
   udpport: READ,
-  ucast6: NO_WAY,
-  mcast6: NO_WAY,
-  serial: NO_WAY,
+  ucast6: UNSUPPORTED_MEDIUM,
+  mcast6: UNSUPPORTED_MEDIUM,
+  serial: UNSUPPORTED_MEDIUM,
   autojoin: READ,
   compression: ([program = ""]) =>
     program === "bz2" ? unsupported('Write "compression zlib" into ha.cf on all machines.') : READ,
@@ -25,7 +27,7 @@ export const AS_MEMBER =
   "Stop Heartbeat on the nodes of Systole, and leave it running on the others: docs/backends.md has all steps.";
 
 /** Each network in ha.cf is a link, so none may be omitted. */
-export function missingLinks({ droppedLinks }: HeartbeatFacts): readonly string[] {
+export function missingLinks({ droppedLinks }: HeartbeatSettings): readonly string[] {
   if (droppedLinks === 0) return [];
   return ["Each network in the file needs an address of each node. Give them in the same order: --address NAME=IP,IP"];
 }

@@ -2,12 +2,12 @@
 // Source: ha.cf(5).
 
 import { didYouMean } from "../../model/nearest.ts";
-import { type Answer, changed, type Finding, taken, unneeded, unsupported } from "./findings.ts";
+import { changed, type Finding, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
 import type { WordLine } from "./heartbeat-file.ts";
 import { PORT } from "./members.ts";
 
 /** The effective settings of the file. */
-export interface HeartbeatFacts {
+export interface HeartbeatSettings {
   readonly nodes: number;
   readonly detectionMs: number;
   /** Undefined if the interval is too long for the detection timeout. */
@@ -15,7 +15,7 @@ export interface HeartbeatFacts {
   readonly droppedLinks: number;
 }
 
-export type Rule = Answer | ((words: readonly string[], facts: HeartbeatFacts) => Answer);
+export type Rule = Judgement | ((words: readonly string[], settings: HeartbeatSettings) => Judgement);
 
 const NETWORK: Rule = (_words, { droppedLinks }) =>
   droppedLinks === 0
@@ -114,7 +114,7 @@ const SECRET_AFTER: Readonly<Record<string, number>> = { stonith_host: 3, stonit
 /** The findings in line order. `kept` overrides the rules of some directives. */
 export function heartbeatFindings(
   lines: readonly WordLine[],
-  facts: HeartbeatFacts,
+  settings: HeartbeatSettings,
   kept: Readonly<Record<string, Rule>> = {},
 ): readonly Finding[] {
   const rules = { ...RULES, ...kept };
@@ -124,12 +124,12 @@ export function heartbeatFindings(
     const shown = Object.hasOwn(SECRET_AFTER, key) ? (SECRET_AFTER[key] ?? 0) : words.length;
     const text = [...words.slice(0, shown), ...(words.length > shown ? ["(hidden)"] : [])].join(" ");
     const rule = Object.hasOwn(rules, key) ? rules[key] : undefined;
-    const unknown = (): Answer =>
+    const unknown = (): Judgement =>
       unsupported(`This directive is not known, and it was left out.${didYouMean(key, DIRECTIVES)}`);
     return {
       line,
       text,
-      ...(rule === undefined ? unknown() : typeof rule === "function" ? rule(values, facts) : rule),
+      ...(rule === undefined ? unknown() : typeof rule === "function" ? rule(values, settings) : rule),
     };
   });
 }

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import type { WordLine } from "./heartbeat-file.ts";
-import { addressOf, type Machine, nameAmong } from "./machine.ts";
+import { addressOf, type LocalHost, nameAmong } from "./machine.ts";
 import type { FoundNode } from "./members.ts";
 
 /** One network. */
@@ -37,16 +37,16 @@ function addressesIn(
   names: readonly string[],
   own: string | undefined,
   isFirst: boolean,
-  machine: Machine,
-  lookedUp: ReadonlyMap<string, string>,
+  local: LocalHost,
+  resolved: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
-  const ownAddresses = machine.addresses.filter((one) => one.device === device).map(({ address }) => address);
+  const ownAddresses = local.addresses.filter((one) => one.device === device).map(({ address }) => address);
   const ofThisMachine =
     ownAddresses.find((address) => peers.includes(address)) ?? ownAddresses.find((one) => isIP(one) === 4);
   if (own !== undefined && ofThisMachine !== undefined) found.set(own, ofThisMachine);
   for (const name of names) {
-    const address = lookedUp.get(name);
+    const address = resolved.get(name);
     if (found.has(name) || address === undefined) continue;
     if (peers.includes(address) || (peers.length === 0 && isFirst)) found.set(name, address);
   }
@@ -58,7 +58,7 @@ function addressesIn(
     found.set(name, address);
   else if (isFirst && free.length === 0)
     for (const each of nameless) {
-      const known = lookedUp.get(each);
+      const known = resolved.get(each);
       if (known !== undefined) found.set(each, known);
     }
   return found;
@@ -67,7 +67,7 @@ function addressesIn(
 export async function heartbeatNodes(
   lines: readonly WordLine[],
   wanted: string | undefined,
-  machine: Machine,
+  local: LocalHost,
 ): Promise<readonly FoundNode[]> {
   const places = new Map<string, number>();
   for (const { line, words } of lines) {
@@ -77,16 +77,16 @@ export async function heartbeatNodes(
   // Each machine may list the nodes in another order, but the ids must be the same everywhere.
   const names = [...places.keys()].sort();
   // The host name comes first, because `--node` may name another machine for which the file is generated here.
-  const own = nameAmong(machine.hostName, names) ?? (wanted === undefined ? undefined : nameAmong(wanted, names));
-  const lookedUp = new Map<string, string>();
+  const own = nameAmong(local.hostName, names) ?? (wanted === undefined ? undefined : nameAmong(wanted, names));
+  const resolved = new Map<string, string>();
   for (const name of names) {
-    const address = await addressOf(name, [4, 6], machine);
-    if (address !== undefined) lookedUp.set(name, address);
+    const address = await addressOf(name, [4, 6], local);
+    if (address !== undefined) resolved.set(name, address);
   }
-  const networks = mediaOf(lines).map((medium, at) => addressesIn(medium, names, own, at === 0, machine, lookedUp));
+  const networks = mediaOf(lines).map((medium, at) => addressesIn(medium, names, own, at === 0, local, resolved));
   return names.map((name) => ({
     name,
     line: places.get(name) ?? 0,
-    hosts: networks.length === 0 ? [lookedUp.get(name)] : networks.map((addresses) => addresses.get(name)),
+    hosts: networks.length === 0 ? [resolved.get(name)] : networks.map((addresses) => addresses.get(name)),
   }));
 }

@@ -4,10 +4,10 @@ import { given } from "../../kernel/objects.ts";
 import { type Finding, type Imported, taken } from "./findings.ts";
 import { heartbeatTime, parseWordLines, type WordLine } from "./heartbeat-file.ts";
 import { AS_MEMBER, KEPT, missingLinks } from "./heartbeat-kept.ts";
-import { type HeartbeatFacts, heartbeatFindings } from "./heartbeat-keys.ts";
+import { type HeartbeatSettings, heartbeatFindings } from "./heartbeat-keys.ts";
 import { heartbeatNodes } from "./heartbeat-media.ts";
-import type { Machine } from "./machine.ts";
-import { findMembers, type ImportWishes } from "./members.ts";
+import type { LocalHost } from "./machine.ts";
+import { findMembers, type ImportRequest } from "./members.ts";
 import { asName } from "./node-file.ts";
 import { finishNodeFile, replacing } from "./node-result.ts";
 
@@ -21,7 +21,7 @@ function lastValue(lines: readonly WordLine[], directive: string): string | unde
   return lines.findLast(({ words }) => words[0]?.toLowerCase() === directive)?.words[1];
 }
 
-function timesOf(lines: readonly WordLine[]): Pick<HeartbeatFacts, "detectionMs" | "intervalMs"> {
+function timesOf(lines: readonly WordLine[]): Pick<HeartbeatSettings, "detectionMs" | "intervalMs"> {
   const deadtime = heartbeatTime(lastValue(lines, "deadtime")) ?? DEADTIME_MS;
   const detectionMs = Math.min(DETECTION_MS.most, Math.max(DETECTION_MS.least, deadtime));
   const interval = heartbeatTime(lastValue(lines, "keepalive"));
@@ -33,7 +33,7 @@ const NO_NODES =
   'The file has no "node" line, so it does not say which nodes there are. Give each node\'s name and address: --address n1=IP --address n2=IP';
 
 /** Findings for defaults that apply without a line in the file. */
-function defaults(lines: readonly WordLine[], { detectionMs, nodes }: HeartbeatFacts): readonly Finding[] {
+function defaults(lines: readonly WordLine[], { detectionMs, nodes }: HeartbeatSettings): readonly Finding[] {
   const two =
     '"twoNode" is on: one of two nodes goes on alone, after it has fenced the other. This needs a fence device for each.';
   return [
@@ -44,29 +44,29 @@ function defaults(lines: readonly WordLine[], { detectionMs, nodes }: HeartbeatF
   ];
 }
 
-export async function importHeartbeat(text: string, wishes: ImportWishes, machine: Machine): Promise<Imported> {
+export async function importHeartbeat(text: string, request: ImportRequest, local: LocalHost): Promise<Imported> {
   const lines = parseWordLines(text);
-  const found = await heartbeatNodes(lines, wishes.node, machine);
-  const members = await findMembers(found, wishes.addresses, machine);
-  const facts = { ...timesOf(lines), nodes: members.nodes.length, droppedLinks: members.droppedLinks };
-  const missing = wishes.keeps ? missingLinks(facts) : [];
+  const found = await heartbeatNodes(lines, request.node, local);
+  const members = await findMembers(found, request.addresses, local);
+  const settings = { ...timesOf(lines), nodes: members.nodes.length, droppedLinks: members.droppedLinks };
+  const missing = request.keepsTransport ? missingLinks(settings) : [];
   const watchdog = lastValue(lines, "watchdog");
   const debug = lastValue(lines, "debug") ?? "0";
   return finishNodeFile({
-    findings: [...heartbeatFindings(lines, facts, wishes.keeps ? KEPT : {}), ...defaults(lines, facts)],
+    findings: [...heartbeatFindings(lines, settings, request.keepsTransport ? KEPT : {}), ...defaults(lines, settings)],
     gaps: [...(members.nodes.length === 0 && members.gaps.length === 0 ? [NO_NODES] : members.gaps), ...missing],
     members: members.nodes,
     cluster: asName(lastValue(lines, "cluster") ?? "cluster"),
     rest: given({
-      transport: wishes.keeps ? { name: "heartbeat" as const } : undefined,
-      heartbeatIntervalMs: facts.intervalMs,
-      detectionTimeoutMs: facts.detectionMs,
+      transport: request.keepsTransport ? { name: "heartbeat" as const } : undefined,
+      heartbeatIntervalMs: settings.intervalMs,
+      detectionTimeoutMs: settings.detectionMs,
       quorum: members.nodes.length === 2 ? { twoNode: true } : undefined,
       watchdog: watchdog === undefined ? undefined : { device: watchdog },
       log: debug === "0" ? undefined : { level: "debug" as const },
     }),
-    lastStep: wishes.keeps ? AS_MEMBER : replacing("Heartbeat"),
-    wishes,
-    machine,
+    lastStep: request.keepsTransport ? AS_MEMBER : replacing("Heartbeat"),
+    request,
+    local,
   });
 }

@@ -11,7 +11,7 @@ export interface OwnAddress {
 }
 
 /** Tests supply a fake. */
-export interface Machine {
+export interface LocalHost {
   readonly hostName: string;
   readonly addresses: readonly OwnAddress[];
   /** Resolves a name, without loopback addresses. */
@@ -23,16 +23,16 @@ export interface Machine {
 export type IpVersions = readonly (4 | 6)[];
 
 /** The host's address in the first of `versions` that it has. */
-export async function addressOf(host: string, versions: IpVersions, machine: Machine): Promise<string | undefined> {
+export async function addressOf(host: string, versions: IpVersions, local: LocalHost): Promise<string | undefined> {
   if (isIP(host) !== 0) return host;
-  const addresses = await machine.addressesOf(host);
+  const addresses = await local.addressesOf(host);
   return versions.flatMap((version) => addresses.filter((address) => isIP(address) === version))[0];
 }
 
 /** Debian maps the local host name to a loopback address, which no peer can reach. */
 const LOOPBACK = /^(127\.|::1$|::ffff:127\.)/;
 
-export function thisMachine(): Machine {
+export function localHost(): LocalHost {
   const addresses = Object.entries(networkInterfaces()).flatMap(([device, found]) =>
     (found ?? []).filter(({ internal }) => !internal).map(({ address }) => ({ device, address })),
   );
@@ -57,10 +57,10 @@ export function shortName(name: string): string {
 
 /** Finds a host among `names`: exactly, then ignoring case, then ignoring the domain, as Corosync and Heartbeat do. */
 export function nameAmong(host: string, names: readonly string[]): string | undefined {
-  const small = host.toLowerCase();
+  const lowercase = host.toLowerCase();
   return (
     names.find((name) => name === host) ??
-    names.find((name) => name.toLowerCase() === small) ??
-    names.find((name) => shortName(name).toLowerCase() === shortName(small))
+    names.find((name) => name.toLowerCase() === lowercase) ??
+    names.find((name) => shortName(name).toLowerCase() === shortName(lowercase))
   );
 }

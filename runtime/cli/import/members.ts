@@ -1,7 +1,7 @@
 // Builds the node list of an imported cluster (names, ids and addresses) from the file, the local host and `--address`.
 
 import { isIP } from "node:net";
-import { addressOf, type IpVersions, type Machine, nameAmong } from "./machine.ts";
+import { addressOf, type IpVersions, type LocalHost, nameAmong } from "./machine.ts";
 
 /** A node as the input file describes it. */
 export interface FoundNode {
@@ -24,9 +24,9 @@ export interface Member {
 /** The values of `--address`, by node. */
 export type GivenAddresses = ReadonlyMap<string, readonly string[]>;
 
-export interface ImportWishes {
+export interface ImportRequest {
   /** The existing transport (Corosync or Heartbeat) stays in use. */
-  readonly keeps: boolean;
+  readonly keepsTransport: boolean;
   readonly node?: string;
   readonly addresses: GivenAddresses;
   /** The output path, for messages. */
@@ -52,12 +52,12 @@ function place({ line }: FoundNode): string {
 type Addresses = readonly (string | undefined)[];
 
 /** A node without a valid name is named by a matching `--address`, by the local host name, or by its host name in the file. */
-function nameOf(node: FoundNode, addresses: Addresses, given: GivenAddresses, machine: Machine): string | undefined {
+function nameOf(node: FoundNode, addresses: Addresses, given: GivenAddresses, local: LocalHost): string | undefined {
   if (node.name !== undefined && NAME.test(node.name)) return node.name;
   const named = [...given].find(([, list]) => list.some((address) => addresses.includes(address)))?.[0];
   if (named !== undefined || node.name !== undefined) return named ?? node.name;
   const first = node.hosts.find((host) => host !== undefined);
-  if (machine.addresses.some(({ address }) => address === first)) return machine.hostName;
+  if (local.addresses.some(({ address }) => address === first)) return local.hostName;
   return first !== undefined && isIP(first) === 0 ? first : undefined;
 }
 
@@ -90,14 +90,14 @@ function idsOf(nodes: readonly FoundNode[]): readonly number[] {
 export async function findMembers(
   found: readonly FoundNode[],
   given: GivenAddresses,
-  machine: Machine,
+  local: LocalHost,
   { versions = [4, 6], rings = 0 }: { readonly versions?: IpVersions; readonly rings?: number } = {},
 ): Promise<Members> {
   const gaps: string[] = [];
   const named: (FoundNode & { readonly name: string; readonly addresses: Addresses })[] = [];
   for (const node of found) {
-    const inFile = await Promise.all(node.hosts.map((host) => host && addressOf(host, versions, machine)));
-    const name = nameOf(node, inFile, given, machine);
+    const inFile = await Promise.all(node.hosts.map((host) => host && addressOf(host, versions, local)));
+    const name = nameOf(node, inFile, given, local);
     if (name === undefined || !NAME.test(name)) {
       gaps.push(nameGap(node, name, inFile));
       continue;
@@ -159,14 +159,14 @@ function addressGap(
 export function ownName(
   wanted: string | undefined,
   nodes: readonly Member[],
-  machine: Machine,
+  local: LocalHost,
 ): { readonly name: string } | { readonly gap: string } {
   const names = nodes.map(({ name }) => name);
   const byAddress = nodes.find(({ links }) =>
-    links.some((link) => machine.addresses.some(({ address }) => address === link.address)),
+    links.some((link) => local.addresses.some(({ address }) => address === link.address)),
   );
-  const name = nameAmong(wanted ?? machine.hostName, names) ?? (wanted === undefined ? byAddress?.name : undefined);
+  const name = nameAmong(wanted ?? local.hostName, names) ?? (wanted === undefined ? byAddress?.name : undefined);
   if (name !== undefined) return { name };
-  const who = wanted === undefined ? `This machine (${machine.hostName})` : `The node ${wanted}`;
+  const who = wanted === undefined ? `This machine (${local.hostName})` : `The node ${wanted}`;
   return { gap: `${who} is not among the nodes (${names.join(", ")}). Say which of them it is: --node NAME` };
 }

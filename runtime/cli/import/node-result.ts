@@ -3,8 +3,8 @@
 import { dirname, join } from "node:path";
 import { nodeFileText } from "../../node/config/node-file.ts";
 import type { Finding, Imported } from "./findings.ts";
-import type { Machine } from "./machine.ts";
-import { type ImportWishes, type Member, ownName } from "./members.ts";
+import type { LocalHost } from "./machine.ts";
+import { type ImportRequest, type Member, ownName } from "./members.ts";
 import { KEY_FILE, type NodeFile, nodeFileProblem, STATE_DIRECTORY } from "./node-file.ts";
 
 export interface FoundCluster {
@@ -17,8 +17,8 @@ export interface FoundCluster {
   readonly firstStep?: string;
   /** What to do with the previous cluster stack before Systole starts. */
   readonly lastStep: string;
-  readonly wishes: ImportWishes;
-  readonly machine: Machine;
+  readonly request: ImportRequest;
+  readonly local: LocalHost;
 }
 
 /** The last step when Systole replaces another stack. */
@@ -27,8 +27,8 @@ export const replacing = (stack: string): string =>
 
 /** The content is empty if there are gaps. */
 export function finishNodeFile(found: FoundCluster): Imported {
-  const { findings, members, cluster, rest, lastStep, wishes, machine } = found;
-  const own = found.gaps.length > 0 || members.length === 0 ? undefined : ownName(wishes.node, members, machine);
+  const { findings, members, cluster, rest, lastStep, request, local } = found;
+  const own = found.gaps.length > 0 || members.length === 0 ? undefined : ownName(request.node, members, local);
   const gaps = own !== undefined && "gap" in own ? [own.gap] : [...found.gaps];
   if (own === undefined || "gap" in own) return { findings, gaps, content: "", summary: "", steps: [] };
   const content = nodeFileText({
@@ -41,7 +41,7 @@ export function finishNodeFile(found: FoundCluster): Imported {
   });
   const problem = nodeFileProblem(content);
   if (problem !== undefined) gaps.push(problem);
-  const key = join(dirname(wishes.out), KEY_FILE);
+  const key = join(dirname(request.out), KEY_FILE);
   return {
     findings,
     gaps,
@@ -51,7 +51,7 @@ export function finishNodeFile(found: FoundCluster): Imported {
       ...(found.firstStep === undefined ? [] : [found.firstStep]),
       `Make the key of the cluster on one node, and copy it to the others: systole key new ${key}`,
       `Copy the configuration to the other nodes, and change only "node" there.`,
-      `Check it on each node: systole node --check ${wishes.out}`,
+      `Check it on each node: systole node --check ${request.out}`,
       lastStep,
     ],
   };

@@ -14,7 +14,7 @@ import { findingText, type Imported } from "./findings.ts";
 import { importHaresources } from "./haresources.ts";
 import { importHeartbeat } from "./heartbeat.ts";
 import { type Kind, kindOf } from "./kinds.ts";
-import { type Machine, thisMachine } from "./machine.ts";
+import { type LocalHost, localHost } from "./machine.ts";
 import type { GivenAddresses } from "./members.ts";
 
 export interface ImportFlags {
@@ -30,7 +30,7 @@ export interface ImportFlags {
 const MAX_BYTES = 1024 * 1024;
 
 /** The paths of the manual, used in the next steps when there is no --out. */
-const USUAL_OUT: Readonly<Record<Kind, string>> = {
+const DEFAULT_OUTPUT: Readonly<Record<Kind, string>> = {
   "corosync.conf": "/etc/systole/node.json",
   "ha.cf": "/etc/systole/node.json",
   haresources: "cib.xml",
@@ -43,7 +43,7 @@ const OWN_BACKEND: Readonly<Record<Kind, Backend | undefined>> = {
   haresources: undefined,
 };
 
-function noSuch(kind: Kind, file: string): string {
+function wrongTransportText(kind: Kind, file: string): string {
   const own = OWN_BACKEND[kind];
   if (own === undefined) return `${file} is a ${kind}, which says nothing of a transport. Leave out --transport.`;
   return `${file} is a ${kind}. Use --transport ${own}, or leave it out.`;
@@ -69,24 +69,25 @@ export async function importText(
   text: string,
   file: string,
   options: Pick<ImportFlags, "out" | "node" | "address" | "transport">,
-  machine: Machine,
+  local: LocalHost,
 ): Promise<Imported & { readonly kind: Kind }> {
-  const found = kindOf(text, file, machine.hostName);
+  const found = kindOf(text, file, local.hostName);
   if ("other" in found) throw invalidData("import-unknown", `${file} is ${found.other}.`);
   const { kind } = found;
-  const out = options.out ?? USUAL_OUT[kind];
-  const keeps = options.transport !== undefined && options.transport !== "udp";
-  if (keeps && options.transport !== OWN_BACKEND[kind]) throw invalidData("import-transport", noSuch(kind, file));
-  if (kind === "haresources") return { kind, ...importHaresources(text, out, machine) };
-  const wishes = { ...options, keeps, addresses: options.address ?? new Map(), out };
-  const result = kind === "ha.cf" ? importHeartbeat(text, wishes, machine) : importCorosync(text, wishes, machine);
+  const out = options.out ?? DEFAULT_OUTPUT[kind];
+  const keepsTransport = options.transport !== undefined && options.transport !== "udp";
+  if (keepsTransport && options.transport !== OWN_BACKEND[kind])
+    throw invalidData("import-transport", wrongTransportText(kind, file));
+  if (kind === "haresources") return { kind, ...importHaresources(text, out, local) };
+  const request = { ...options, keepsTransport, addresses: options.address ?? new Map(), out };
+  const result = kind === "ha.cf" ? importHeartbeat(text, request, local) : importCorosync(text, request, local);
   return { kind, ...(await result) };
 }
 
 export async function importFile(io: CliIo, file: string, options: ImportFlags): Promise<void> {
   const called = file === "-" ? "The standard input" : file;
   const text = decodeFile(await readInput(io, file), called);
-  const result = await importText(text, called, options, thisMachine());
+  const result = await importText(text, called, options, localHost());
   const { kind, findings, gaps, content, summary, steps } = result;
   const report = [`${called} is a ${kind}.`, ...findings.map(findingText)]
     .map((line) => `${printable(line)}\n`)

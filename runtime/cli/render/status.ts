@@ -61,7 +61,7 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
     ),
     ...section("Fencing", options, status.fencingHistory.slice(-MAX_FENCINGS).map(fencingWords).flatMap(wrapped)),
     ...section("Under way", options, renderInFlight(status, options)),
-    ...section("Plugins", options, pluginWords(status).flatMap(wrapped)),
+    ...section("Plugins", options, pluginNotes(status).flatMap(wrapped)),
     ...section("Problems", options, status.problems.flatMap(warning)),
     ...section("Advice", options, status.advice === undefined ? [] : wrap(status.advice, "  ", options)),
     ...section("Recent", options, renderEvents(status.events, options)),
@@ -69,7 +69,7 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
 }
 
 /** Notes on the full-trust plugins and drop-ins of the local node. */
-function pluginWords({ plugins, localNode = "this node" }: ClusterStatus): Words[] {
+function pluginNotes({ plugins, localNode = "this node" }: ClusterStatus): Words[] {
   const { fullTrust = [], dropIns = [] } = plugins ?? {};
   return [
     ...fullTrust.map(

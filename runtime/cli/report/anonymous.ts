@@ -6,7 +6,7 @@ import type { ArchivedFile } from "../../compat/tar.ts";
 /** Candidates only: timestamps look like IPv6 addresses, so `isIP` decides. */
 const ADDRESS = /(?<![\d.])(?:\d{1,3}\.){3}\d{1,3}(?!\.?\d)|(?<![\w:.])[\da-f]*(?::[\da-f]*){2,7}(?![\w:])/gi;
 
-export function anonymous(
+export function anonymize(
   files: readonly ArchivedFile[],
   names: { readonly cluster: string; readonly nodes: readonly string[]; readonly hosts: readonly string[] },
 ): ArchivedFile[] {

@@ -17,18 +17,18 @@ const DETAILED_CHANGES = 20;
 export const PLAIN: RenderOptions = { width: 120, colour: false, unicode: false };
 
 /** A configuration change with its rendered diff. */
-export interface ToldChange extends Omit<PastChange, "patch"> {
-  readonly did: readonly string[];
+export interface DescribedChange extends Omit<PastChange, "patch"> {
+  readonly diff: readonly string[];
 }
 
-export interface ReportFacts {
+export interface ReportData {
   readonly cluster: string;
   readonly takenEpochMs: number;
   readonly cib: Element;
   /** Absent if no node is running. */
   readonly status?: StatusReport;
   /** Oldest first. */
-  readonly history: readonly ToldChange[];
+  readonly history: readonly DescribedChange[];
   readonly events: readonly ClusterEvent[];
   readonly findings: readonly Located[];
   readonly nodes: readonly { readonly node: string; readonly files: readonly AccountFile[] }[];
@@ -42,19 +42,19 @@ export interface ReportTime {
 }
 
 /** Adds the diffs of the most recent changes. `documentAt` returns the configuration after a change. */
-export async function toldChanges(
+export async function describeHistory(
   changes: readonly Omit<PastChange, "patch">[],
   documentAt: (number: number) => Promise<Element | undefined>,
-): Promise<ToldChange[]> {
-  const told: ToldChange[] = changes.slice(0, -DETAILED_CHANGES).map((change) => ({ ...change, did: [] }));
+): Promise<DescribedChange[]> {
+  const described: DescribedChange[] = changes.slice(0, -DETAILED_CHANGES).map((change) => ({ ...change, diff: [] }));
   let before: Element | undefined;
   for (const change of changes.slice(-DETAILED_CHANGES)) {
     before ??= await documentAt(change.number - 1);
     const after = await documentAt(change.number);
     const [was, is] = [before, after].map((document) => childNamed(document, "configuration"));
     const known = was !== undefined && is !== undefined;
-    told.push({ ...change, did: known ? describeChanges(diffElements(was, is), was, PLAIN).lines : [] });
+    described.push({ ...change, diff: known ? describeChanges(diffElements(was, is), was, PLAIN).lines : [] });
     before = after;
   }
-  return told;
+  return described;
 }

@@ -10,7 +10,7 @@ import { changeLines } from "../commands/cib/history.ts";
 import { findingLines } from "../commands/doctor/handlers.ts";
 import { lineOf } from "../commands/events/handlers.ts";
 import { renderStatus } from "../render/status.ts";
-import { PLAIN, type ReportFacts, type ReportTime } from "./facts.ts";
+import { PLAIN, type ReportData, type ReportTime } from "./facts.ts";
 
 /** `systole explain` and `systole simulate` read this file of a report. */
 export const REPORT_CIB = "cib.xml";
@@ -32,7 +32,7 @@ function lines(texts: readonly string[], otherwise: string): string {
   return `${(texts.length === 0 ? [otherwise] : texts).join("\n")}\n`;
 }
 
-function about({ cluster, takenEpochMs, silent }: ReportFacts, { sinceEpochMs, untilEpochMs }: ReportTime): string {
+function about({ cluster, takenEpochMs, silent }: ReportData, { sinceEpochMs, untilEpochMs }: ReportTime): string {
   const [taken, since, until] = [takenEpochMs, sinceEpochMs, untilEpochMs].map((at) =>
     formatInstant(Math.floor(at / 1000)),
   );
@@ -44,28 +44,28 @@ ${CONTENTS}`;
 }
 
 /** `folder` is the archive's top-level directory. */
-export function reportFiles(facts: ReportFacts, time: ReportTime, folder: string): ArchivedFile[] {
-  const { cib, takenEpochMs, status, history, events, findings, nodes } = facts;
-  const told = status && statusOfReport(status, [...events]);
+export function reportFiles(data: ReportData, time: ReportTime, directory: string): ArchivedFile[] {
+  const { cib, takenEpochMs, status, history, events, findings, nodes } = data;
+  const described = status && statusOfReport(status, [...events]);
   const files: Readonly<Record<string, string>> = {
     [REPORT_CIB]: formatXml(atMoment(cib, takenEpochMs), { indent: "  " }),
-    "README.txt": about(facts, time),
+    "README.txt": about(data, time),
     "doctor.txt": lines(findings.flatMap(findingLines), "Nothing is wrong."),
     "events.txt": lines(events.map(lineOf), "No events in that time."),
     "events.jsonl": events.map((event) => `${JSON.stringify(event)}\n`).join(""),
     "history.txt": lines(
-      history.flatMap((change) => [...changeLines(change), ...change.did]),
+      history.flatMap((change) => [...changeLines(change), ...change.diff]),
       "The configuration was never changed.",
     ),
-    ...(told && {
-      "status.txt": lines(renderStatus(told, PLAIN), ""),
-      "status.json": `${JSON.stringify(told, undefined, 2)}\n`,
+    ...(described && {
+      "status.txt": lines(renderStatus(described, PLAIN), ""),
+      "status.json": `${JSON.stringify(described, undefined, 2)}\n`,
     }),
   };
   return [
-    ...Object.entries(files).map(([name, text]) => ({ path: `${folder}/${name}`, text })),
+    ...Object.entries(files).map(([name, text]) => ({ path: `${directory}/${name}`, text })),
     ...nodes.flatMap(({ node, files: own }) =>
-      own.map(({ name, text }) => ({ path: `${folder}/nodes/${node}/${name}`, text })),
+      own.map(({ name, text }) => ({ path: `${directory}/nodes/${node}/${name}`, text })),
     ),
   ];
 }

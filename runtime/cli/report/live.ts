@@ -7,14 +7,14 @@ import { SystoleError } from "../../os/errors.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import { findingsOf } from "../commands/doctor/handlers.ts";
-import { type ReportFacts, type ReportTime, toldChanges } from "./facts.ts";
+import { describeHistory, type ReportData, type ReportTime } from "./facts.ts";
 
 /** Nodes respond within 30 s, or not at all. */
 const TIMEOUT_MS = 60_000;
 /** Bounds the paging: a cluster in constant trouble has endless events. */
-const MOST_QUESTIONS = 20;
+const MAX_EVENT_PAGES = 20;
 
-export async function factsOfCluster(client: ApiClient, time: ReportTime): Promise<ReportFacts> {
+export async function collectFromCluster(client: ApiClient, time: ReportTime): Promise<ReportData> {
   const wait = { timeoutMs: TIMEOUT_MS };
   await client.call("look-only", {}, wait);
   const [status, { nodes }, { changes }, checkup, past] = await Promise.all([
@@ -25,14 +25,16 @@ export async function factsOfCluster(client: ApiClient, time: ReportTime): Promi
     eventsOf(client, time),
   ]);
   const given = nodes.flatMap(({ node, files }) => (files === undefined ? [] : [{ node, files }]));
-  const heard = given.map(({ node }) => node);
-  const silent = status.nodes.map(({ name }) => name).filter((name) => !heard.includes(name) || past.silent.has(name));
+  const responded = given.map(({ node }) => node);
+  const silent = status.nodes
+    .map(({ name }) => name)
+    .filter((name) => !responded.includes(name) || past.silent.has(name));
   return {
     cluster: status.cluster,
     takenEpochMs: status.epochMs,
     cib: status.cib,
     status,
-    history: await toldChanges(changes, (number) => documentAt(client, number)),
+    history: await describeHistory(changes, (number) => documentAt(client, number)),
     events: past.events,
     findings: findingsOf(status, checkup.nodes),
     nodes: given,
@@ -57,9 +59,9 @@ async function eventsOf(
 ): Promise<{ readonly events: readonly ClusterEvent[]; readonly silent: ReadonlySet<string> }> {
   let events: readonly ClusterEvent[] = [];
   const silent = new Set<string>();
-  for (let until = untilEpochMs, asked = 0; asked < MOST_QUESTIONS && until >= sinceEpochMs; asked += 1) {
-    const question = { sinceEpochMs, untilEpochMs: until, limit: MAX_EVENTS };
-    const answer = await client.call("events", question, { timeoutMs: TIMEOUT_MS });
+  for (let until = untilEpochMs, pages = 0; pages < MAX_EVENT_PAGES && until >= sinceEpochMs; pages += 1) {
+    const query = { sinceEpochMs, untilEpochMs: until, limit: MAX_EVENTS };
+    const answer = await client.call("events", query, { timeoutMs: TIMEOUT_MS });
     for (const name of answer.silent) silent.add(name);
     events = [...answer.events, ...events];
     const [first] = answer.events;

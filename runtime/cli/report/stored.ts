@@ -20,7 +20,7 @@ import { type AgentSources, secretNames, shownArbiter } from "../../plugin-host/
 import { OcfAgents } from "../../plugin-host/classes/installed-ocf-agents.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { findingsWithoutNode } from "../commands/doctor/handlers.ts";
-import { type ReportFacts, type ReportTime, toldChanges } from "./facts.ts";
+import { describeHistory, type ReportData, type ReportTime } from "./facts.ts";
 
 /** The package's unit. A node without a log file logs to its journal. */
 const UNIT = "systole.service";
@@ -29,7 +29,7 @@ const UNIT = "systole.service";
  * `why` is the error of the connection attempt.
  * @throws SystoleError if the configuration file cannot be read.
  */
-export async function factsOnDisk(file: string, why: Error, time: ReportTime): Promise<ReportFacts> {
+export async function collectFromDisk(file: string, why: Error, time: ReportTime): Promise<ReportData> {
   const config = loadConfig(file);
   const installed = new OcfAgents(config.agentFolders, {});
   const sources: AgentSources = { lookup: bundledManifest, installed: (agent) => installed.look(agent) };
@@ -37,12 +37,12 @@ export async function factsOnDisk(file: string, why: Error, time: ReportTime): P
   const { cib } = stored;
   const secrets = new KnownSecrets();
   secrets.follow({ cib, stored });
-  const discretion = new Redactor({ secretNames: (configuration) => secretNames(configuration, sources) }, secrets);
-  const clean = await discretion.pastCleaner(cib);
+  const redactor = new Redactor({ secretNames: (configuration) => secretNames(configuration, sources) }, secrets);
+  const clean = await redactor.pastCleaner(cib);
   const history = historyOf({ stored, cib }, HISTORY_CHANGES).map((one) => ({ ...one, why: clean(one.why) }));
   const at = async (number: number): Promise<Element | undefined> => {
     try {
-      return await discretion.shown(documentAt({ stored, cib }, number).element);
+      return await redactor.shown(documentAt({ stored, cib }, number).element);
     } catch (error) {
       if (error instanceof SystoleError && error.code === "not-found") return undefined;
       throw error;
@@ -50,12 +50,12 @@ export async function factsOnDisk(file: string, why: Error, time: ReportTime): P
   };
   const events = await findEvents(config.stateDirectory, { ...time, limit: MAX_EVENTS }, clean);
   const plugins = { shownArbiter: (setting: Parameters<typeof shownArbiter>[0]) => shownArbiter(setting, sources) };
-  const about = { config, plugins, discretion, cib, plans: [], version: SYSTOLE_VERSION, unit: UNIT };
+  const about = { config, plugins, discretion: redactor, cib, plans: [], version: SYSTOLE_VERSION, unit: UNIT };
   return {
     cluster: config.cluster,
     takenEpochMs: Date.now(),
-    cib: await discretion.shown(cib),
-    history: await toldChanges(history, at),
+    cib: await redactor.shown(cib),
+    history: await describeHistory(history, at),
     events,
     findings: await findingsWithoutNode(why, file),
     nodes: [{ node: config.self.name, files: await accountOf(about) }],

@@ -8,13 +8,13 @@ import { isDown } from "../commands/doctor/handlers.ts";
 import { timeOf } from "../commands/events/handlers.ts";
 import type { CliIo } from "../io.ts";
 import { type SessionOptions, tell, withClient } from "../session.ts";
-import { anonymous } from "./anonymous.ts";
-import type { ReportFacts } from "./facts.ts";
+import { anonymize } from "./anonymous.ts";
+import type { ReportData } from "./facts.ts";
 import { reportFiles } from "./files.ts";
-import { factsOfCluster } from "./live.ts";
-import { factsOnDisk } from "./stored.ts";
+import { collectFromCluster } from "./live.ts";
+import { collectFromDisk } from "./stored.ts";
 
-const ONLY_OWNER = 0o600;
+const OWNER_ONLY_MODE = 0o600;
 
 export interface ReportOptions extends SessionOptions {
   readonly since: string;
@@ -25,23 +25,23 @@ export interface ReportOptions extends SessionOptions {
 
 export async function writeReport(io: CliIo, file: string | undefined, options: ReportOptions): Promise<void> {
   const time = timeOf(options);
-  const facts = await withClient(io, options, (client) => factsOfCluster(client, time)).catch((error: unknown) => {
-    if (isDown(error)) return factsOnDisk(options.config, error, time);
+  const data = await withClient(io, options, (client) => collectFromCluster(client, time)).catch((error: unknown) => {
+    if (isDown(error)) return collectFromDisk(options.config, error, time);
     throw error;
   });
-  const { takenEpochMs, silent } = facts;
-  const folder = `systole-report-${new Date(takenEpochMs).toISOString().slice(0, 19).replace("T", "-").replaceAll(":", "")}`;
-  const files = reportFiles(facts, time, folder);
-  const shown = options.anonymous ? anonymous(files, namesIn(facts)) : files;
-  const path = file ?? `${folder}.tar.gz`;
+  const { takenEpochMs, silent } = data;
+  const directory = `systole-report-${new Date(takenEpochMs).toISOString().slice(0, 19).replace("T", "-").replaceAll(":", "")}`;
+  const files = reportFiles(data, time, directory);
+  const shown = options.anonymous ? anonymize(files, namesIn(data)) : files;
+  const path = file ?? `${directory}.tar.gz`;
   write(path, gzipSync(packTar(shown, Math.floor(takenEpochMs / 1000))));
-  const nodes = facts.nodes.map(({ node }) => node);
+  const nodes = data.nodes.map(({ node }) => node);
   const text = `${path} has a report of ${nodes.join(", ")}. Its secrets are replaced by ******. Look through it before you give it to others.`;
   const missing = `Warning: no answer from ${silent.join(", ")}. Run "systole report" there, too.`;
   tell(io, options, { file: path, nodes, silent }, text, silent.length === 0 ? [] : [missing]);
 }
 
-function namesIn({ cluster, nodes, silent }: ReportFacts): Parameters<typeof anonymous>[1] {
+function namesIn({ cluster, nodes, silent }: ReportData): Parameters<typeof anonymize>[1] {
   const names = [...new Set([...nodes.map(({ node }) => node), ...silent])].sort();
   const hosts = nodes.flatMap(({ files }) =>
     files.flatMap(({ text }) => /^ {2}"host": "([^"]+)"/m.exec(text)?.[1] ?? []),
@@ -52,7 +52,7 @@ function namesIn({ cluster, nodes, silent }: ReportFacts): Parameters<typeof ano
 /** @throws SystoleError `file-exists`, `directory-unwritable`. */
 function write(path: string, bytes: Uint8Array): void {
   try {
-    writeFileSync(path, bytes, { mode: ONLY_OWNER, flag: "wx" });
+    writeFileSync(path, bytes, { mode: OWNER_ONLY_MODE, flag: "wx" });
   } catch (error) {
     if (systemCode(error) === "EEXIST")
       throw new SystoleError("file-exists", `${path} exists already and was left as it is. Choose another name.`);

@@ -31,8 +31,8 @@ interface BatchResult {
  * Reads index.json: families of named cases.
  * @throws if it is missing or malformed, or if a name would escape the directory.
  */
-export function readIndex(folder: string): Map<string, Map<string, Case>> {
-  const file = join(folder, "index.json");
+export function readIndex(directory: string): Map<string, Map<string, Case>> {
+  const file = join(directory, "index.json");
   const families = new Map<string, Map<string, Case>>();
   const data = parseIndex(file, readIndexText(file));
   for (const [family, entries] of Object.entries(data)) {
@@ -54,8 +54,8 @@ function readIndexText(file: string): string {
   try {
     return readFileBounded(file, MAX_CIB_FILE_BYTES).toString();
   } catch (error) {
-    const said = `${file} cannot be read (${errorText(error)}). --batch wants a folder with an index.json that names its cases.`;
-    throw refused("file-unreadable", said);
+    const message = `${file} cannot be read (${errorText(error)}). --batch wants a folder with an index.json that names its cases.`;
+    throw refused("file-unreadable", message);
   }
 }
 
@@ -70,8 +70,8 @@ function parseIndex(file: string, text: string): Record<string, unknown> {
   throw badIndex(`${file} is not an object of families, so nothing was simulated.`);
 }
 
-function badIndex(said: string): SystoleError {
-  return invalidData("bad-index", `${said} Write it like {"FAMILY": {"CASE": {"args": []}}}.`);
+function badIndex(message: string): SystoleError {
+  return invalidData("bad-index", `${message} Write it like {"FAMILY": {"CASE": {"args": []}}}.`);
 }
 
 /** Names become file names, so they must not escape the directory. */
@@ -85,29 +85,34 @@ export function dateOf(args: readonly string[]): string | undefined {
   return place < 0 ? undefined : args[place + 1];
 }
 
-export function runBatchCommand(io: CliIo, folder: string, outFolder: string, family: string | undefined): ExitCode {
-  const result = runBatch(folder, outFolder, family);
+export function runBatchCommand(
+  io: CliIo,
+  directory: string,
+  outDirectory: string,
+  family: string | undefined,
+): ExitCode {
+  const result = runBatch(directory, outDirectory, family);
   for (const { name, problem } of result.failures) io.err(`${name}: ${problem}\n`);
   io.out(`${result.cases} cases, ${result.failures.length} could not be planned\n`);
   return result.failures.length === 0 ? EXIT.ok : EXIT.failed;
 }
 
 /** Simulates all cases, or one family, and writes NAME.{summary,exp,dot,scores} for each. */
-function runBatch(folder: string, outFolder: string, onlyFamily: string | undefined): BatchResult {
+function runBatch(directory: string, outDirectory: string, onlyFamily: string | undefined): BatchResult {
   const failures: { name: string; problem: string }[] = [];
   let count = 0;
-  const families = readIndex(folder);
+  const families = readIndex(directory);
   if (onlyFamily !== undefined && !families.has(onlyFamily)) {
-    const said = `There is no family "${onlyFamily}" in ${join(folder, "index.json")}.${didYouMean(onlyFamily, [...families.keys()])} Name one that is there.`;
-    throw refused("unknown-family", said);
+    const message = `There is no family "${onlyFamily}" in ${join(directory, "index.json")}.${didYouMean(onlyFamily, [...families.keys()])} Name one that is there.`;
+    throw refused("unknown-family", message);
   }
   for (const [family, cases] of families) {
     if (onlyFamily !== undefined && family !== onlyFamily) continue;
-    makeFolder(join(outFolder, family));
+    makeDirectory(join(outDirectory, family));
     for (const [name, entry] of cases) {
       count += 1;
       try {
-        runCase(join(folder, family, name), join(outFolder, family, name), dateOf(entry.args ?? []));
+        runCase(join(directory, family, name), join(outDirectory, family, name), dateOf(entry.args ?? []));
       } catch (error) {
         failures.push({
           name: `${family}/${name}`,
@@ -119,12 +124,12 @@ function runBatch(folder: string, outFolder: string, onlyFamily: string | undefi
   return { cases: count, failures };
 }
 
-function makeFolder(folder: string): void {
+function makeDirectory(directory: string): void {
   try {
-    mkdirSync(folder, { recursive: true });
+    mkdirSync(directory, { recursive: true });
   } catch (error) {
-    const said = `${folder} cannot be made (${errorText(error)}). Choose a place for --out-dir that this user may write to.`;
-    throw new SystoleError("file-unwritable", said);
+    const message = `${directory} cannot be made (${errorText(error)}). Choose a place for --out-dir that this user may write to.`;
+    throw new SystoleError("file-unwritable", message);
   }
 }
 

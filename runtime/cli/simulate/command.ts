@@ -129,7 +129,7 @@ function usage(text: string): SystoleError {
 }
 
 /** Less inlining (V8's default is 920) makes compilation cheaper for a short run. */
-const FEW_PLANS = ["--max-inlined-bytecode-size-cumulative=150"];
+const SHORT_RUN_FLAGS = ["--max-inlined-bytecode-size-cumulative=150"];
 
 /**
  * V8 flags for planning one CIB. The defaults are tuned for long runs, and cost a quarter more for 1,000 resources.
@@ -138,12 +138,12 @@ const FEW_PLANS = ["--max-inlined-bytecode-size-cumulative=150"];
  * lower budget alone, V8 optimises for the wrong types.
  * - Scavenge on one thread: a plan stays live while it is built, and two threads copy it at twice the cost.
  */
-const ONE_CIB = ["--no-lazy-feedback-allocation", "--interrupt-budget=10000", "--no-parallel-scavenge"];
+const SINGLE_CIB_FLAGS = ["--no-lazy-feedback-allocation", "--interrupt-budget=10000", "--no-parallel-scavenge"];
 
 async function dispatch(io: CliIo, options: SimulateCommandOptions): Promise<number> {
   const { batch, profile } = options;
-  for (const setting of FEW_PLANS) setFlagsFromString(setting);
-  if (batch === undefined) for (const setting of ONE_CIB) setFlagsFromString(setting);
+  for (const setting of SHORT_RUN_FLAGS) setFlagsFromString(setting);
+  if (batch === undefined) for (const setting of SINGLE_CIB_FLAGS) setFlagsFromString(setting);
   if (batch !== undefined) {
     if (options.outDir === undefined) throw usage("--batch needs --out-dir FOLDER to write to.");
     return runBatchCommand(io, batch, options.outDir, options.family);

@@ -55,8 +55,8 @@ export function inspectCib(cib: Element, called: string): Problem[] {
   const [first] = fatal;
   if (first !== undefined) {
     const count = fatal.length === 1 ? "an error" : `${fatal.length} errors`;
-    const said = `${called} has ${count}, so nothing of it was planned:`;
-    throw invalidData({ relayed: first.code }, said, fatal.map(problemText));
+    const message = `${called} has ${count}, so nothing of it was planned:`;
+    throw invalidData({ relayed: first.code }, message, fatal.map(problemText));
   }
   return faults.map((fault) => ({
     severity: fault.severity,

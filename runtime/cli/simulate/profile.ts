@@ -15,7 +15,7 @@ import type { Schedule } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 import { readCibFile } from "../cib-file.ts";
 import type { CliIo } from "../io.ts";
-import { momentOf } from "./work.ts";
+import { parseDate } from "./work.ts";
 
 interface ProfileOptions {
   readonly repeat: number;
@@ -66,16 +66,16 @@ interface CommandOptions {
 export async function runProfile(io: CliIo, path: string, options: CommandOptions): Promise<ExitCode> {
   const files = filesOf(path);
   const { repeat, setDatetime: date, showScores = false, showUtilization = false, quiet = false } = options;
-  const nowEpochSeconds = date === undefined ? undefined : momentOf(date);
+  const nowEpochSeconds = date === undefined ? undefined : parseDate(date);
   const bare = quiet && showScores;
-  const say = (line: string): void => {
+  const print = (line: string): void => {
     if (!options.json) io.out(`${line}\n`);
   };
-  const item = (line: string): void => say(bare ? line : `  * ${line}`);
+  const item = (line: string): void => print(bare ? line : `  * ${line}`);
   const timings: { file: string; passes: number; cpuSeconds: number }[] = [];
   if (files.length === 0)
     io.err(`${path} has no file that ends in .xml, so nothing was timed. Name a folder with CIBs.\n`);
-  else if (!bare) say("Timings:");
+  else if (!bare) print("Timings:");
   let exitCode: ExitCode = EXIT.ok;
   for (const file of files) {
     const cib = await readCibFile(io, file).catch((error: unknown) => {
@@ -93,7 +93,7 @@ export async function runProfile(io: CliIo, path: string, options: CommandOption
       withScores: showScores,
       withUtilization: showUtilization,
       afterPass: (plan) => {
-        if (date !== undefined && !quiet) say(`Setting effective cluster time: ${date}`);
+        if (date !== undefined && !quiet) print(`Setting effective cluster time: ${date}`);
         for (const line of plan.assignment) item(assignmentText(line));
       },
     });

@@ -58,7 +58,7 @@ export interface SimulateCommandOptions {
 export async function runSimulation(io: CliIo, source: string, options: SimulateCommandOptions): Promise<ExitCode> {
   const { cib, text } = await readCibDocument(io, source);
   const found = inspectCib(cib, source === "-" ? "The standard input" : source);
-  if (options.setDatetime !== undefined) momentOf(options.setDatetime);
+  if (options.setDatetime !== undefined) parseDate(options.setDatetime);
   const injections = injectionsOf(options);
   refuseUnknownNodes(cib, injections);
   const run = options.simulate === true || options.inPlace === true || options.opFail !== undefined;
@@ -84,17 +84,17 @@ export async function runSimulation(io: CliIo, source: string, options: Simulate
   for (const line of problemLines(problems)) io.err(`${line}\n`);
   if (json) io.out(`${JSON.stringify({ ...asData(result, options), problems }, undefined, 2)}\n`);
   else io.out(textOf(result.lines, "out"));
-  tellOfNothing(io, options, injections, result);
+  warnOfIneffectiveOptions(io, options, injections, result);
   saveFiles(source, options, result);
   return result.run?.complete === false ? EXIT.failed : EXIT.ok;
 }
 
 /** Parses a date to epoch seconds. */
-export function momentOf(date: string): number {
+export function parseDate(date: string): number {
   const moment = parseInstant(date, localZone);
   if (moment !== undefined) return moment;
-  const said = `"${date}" is not a date. Write it like 2026-11-22 08:00:00Z.`;
-  throw new SystoleError("usage", said);
+  const message = `"${date}" is not a date. Write it like 2026-11-22 08:00:00Z.`;
+  throw new SystoleError("usage", message);
 }
 
 function injectionsOf(options: SimulateCommandOptions): Injections {
@@ -116,8 +116,8 @@ function refuseUnknownNodes(cib: Element, injections: Injections): void {
   if (name === undefined) return;
   const known = nodeNames(cib);
   const remedy = "Name a node of the CIB, or add this one with --node-up.";
-  const said = `There is no node "${name}" in this CIB, so nothing can happen to it.${didYouMean(name, known)} ${remedy}`;
-  throw invalidData("unknown-node", said);
+  const message = `There is no node "${name}" in this CIB, so nothing can happen to it.${didYouMean(name, known)} ${remedy}`;
+  throw invalidData("unknown-node", message);
 }
 
 function nodeNames(element: Element): string[] {
@@ -126,7 +126,12 @@ function nodeNames(element: Element): string[] {
 }
 
 /** Warns of options that had no effect. */
-function tellOfNothing(io: CliIo, options: SimulateCommandOptions, injections: Injections, result: Simulation): void {
+function warnOfIneffectiveOptions(
+  io: CliIo,
+  options: SimulateCommandOptions,
+  injections: Injections,
+  result: Simulation,
+): void {
   if (options.quorum !== undefined && !hasInjections(injections)) {
     io.err(
       "--quorum alone pretends nothing, as in crm_simulate, so the CIB's own word counted. Give it together with another event, for instance --node-up of a node that is online.\n",
@@ -177,7 +182,7 @@ function writeText(file: string, text: string): void {
   try {
     replaceFile(file, text);
   } catch (error) {
-    const said = `${file} cannot be written (${errorText(error)}). Choose a place that this user may write to.`;
-    throw new SystoleError("file-unwritable", said);
+    const message = `${file} cannot be written (${errorText(error)}). Choose a place that this user may write to.`;
+    throw new SystoleError("file-unwritable", message);
   }
 }

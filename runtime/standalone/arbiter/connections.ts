@@ -12,7 +12,7 @@ interface Connection {
   readonly address: string;
   readonly end: () => void;
   /** It has presented the token. */
-  known: boolean;
+  authenticated: boolean;
 }
 
 function keyOf({ remoteAddress = "", remotePort = 0 }: Peer): string {
@@ -32,28 +32,28 @@ export class ArbiterConnections {
     return this.#open.size;
   }
 
-  enter(peer: Peer, end: () => void): void {
-    if (this.#open.size >= this.#limit) this.#makeRoom();
-    this.#open.set(keyOf(peer), { address: peer.remoteAddress ?? "", end, known: false });
+  add(peer: Peer, end: () => void): void {
+    if (this.#open.size >= this.#limit) this.#evictOne();
+    this.#open.set(keyOf(peer), { address: peer.remoteAddress ?? "", end, authenticated: false });
   }
 
   /** Marks a connection as authenticated. */
-  know(peer: Peer): void {
+  markAuthenticated(peer: Peer): void {
     const connection = this.#open.get(keyOf(peer));
-    if (connection !== undefined) connection.known = true;
+    if (connection !== undefined) connection.authenticated = true;
   }
 
-  leave(key: Peer): void {
+  remove(key: Peer): void {
     this.#open.delete(keyOf(key));
   }
 
-  #makeRoom(): void {
+  #evictOne(): void {
     const all = [...this.#open];
-    const strangers = all.filter(([, { known }]) => !known);
+    const unauthenticated = all.filter(([, { authenticated: known }]) => !known);
     const counts = new Map<string, number>();
-    for (const [, { address }] of strangers) counts.set(address, (counts.get(address) ?? 0) + 1);
+    for (const [, { address }] of unauthenticated) counts.set(address, (counts.get(address) ?? 0) + 1);
     const most = Math.max(...counts.values());
-    const [key, connection] = strangers.find(([, { address }]) => counts.get(address) === most) ?? all[0] ?? [];
+    const [key, connection] = unauthenticated.find(([, { address }]) => counts.get(address) === most) ?? all[0] ?? [];
     if (key === undefined || connection === undefined) return;
     this.#open.delete(key);
     connection.end();

@@ -34,38 +34,38 @@ export function isRegisterName(name: string): boolean {
 
 /** The registers of a directory, which this process must have locked (see takeStateDirectory). */
 export class RegisterStore {
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #files: StoreFiles;
   /** The last queued request for each register, which serialises access to it. */
   readonly #queues = new Map<string, Promise<unknown>>();
-  readonly #known = new Map<string, Register | undefined>();
+  readonly #cache = new Map<string, Register | undefined>();
 
-  constructor(folder: string, files: StoreFiles = realFiles) {
-    this.#folder = folder;
+  constructor(directory: string, files: StoreFiles = realFiles) {
+    this.#directory = directory;
     this.#files = files;
   }
 
   /** Throws SystoleError if the file is damaged, because it must never be reported as empty. */
   read(name: string): Promise<Register | undefined> {
-    return this.#after(name, () => this.#load(name));
+    return this.#enqueue(name, () => this.#load(name));
   }
 
   /** Resolves when the write is durable. After SystoleError `disk-…` the outcome is unknown, and the process should exit. */
   replace(name: string, text: string, condition: Condition): Promise<Replaced> {
-    return this.#after(name, async () => {
+    return this.#enqueue(name, async () => {
       const held = await this.#load(name);
       const meets = condition === "nothing" ? held === undefined : held?.tag === condition.tag;
       if (!meets) return { replaced: false };
       if (held === undefined) await this.#refuseTooMany();
       const register = { text, tag: nextTag(held?.tag) };
-      this.#known.delete(name);
+      this.#cache.delete(name);
       await this.#write(name, register);
-      this.#known.set(name, register);
+      this.#cache.set(name, register);
       return { replaced: true, tag: register.tag };
     });
   }
 
-  #after<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
+  #enqueue<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
     const before = this.#queues.get(name) ?? Promise.resolve();
     const result = before.then(work, work);
     const settled = result
@@ -78,23 +78,23 @@ export class RegisterStore {
   }
 
   async #load(name: string): Promise<Register | undefined> {
-    if (this.#known.has(name)) return this.#known.get(name);
-    const path = join(this.#folder, `${name}${SUFFIX}`);
-    const names = await this.#files.list(this.#folder);
+    if (this.#cache.has(name)) return this.#cache.get(name);
+    const path = join(this.#directory, `${name}${SUFFIX}`);
+    const names = await this.#files.list(this.#directory);
     const register = names.includes(`${name}${SUFFIX}`) ? parse(await this.#files.read(path), path) : undefined;
-    if (register !== undefined) this.#known.set(name, register);
+    if (register !== undefined) this.#cache.set(name, register);
     return register;
   }
 
   async #refuseTooMany(): Promise<void> {
-    const names = await this.#files.list(this.#folder);
+    const names = await this.#files.list(this.#directory);
     if (names.filter((each) => each.endsWith(SUFFIX)).length < MAX_REGISTERS) return;
-    const text = `There are ${MAX_REGISTERS} registers in ${this.#folder} already, and no further one is made. Remove those of clusters that are no more.`;
+    const text = `There are ${MAX_REGISTERS} registers in ${this.#directory} already, and no further one is made. Remove those of clusters that are no more.`;
     throw new SystoleError("too-many-requests", text);
   }
 
   async #write(name: string, register: Register): Promise<void> {
-    const path = join(this.#folder, `${name}${SUFFIX}`);
+    const path = join(this.#directory, `${name}${SUFFIX}`);
     const file = await this.#files.open(`${path}${UNFINISHED}`, true);
     try {
       await file.write(Buffer.from(`${JSON.stringify(register)}\n`), 0);
@@ -103,13 +103,13 @@ export class RegisterStore {
       await file.close();
     }
     await this.#files.rename(`${path}${UNFINISHED}`, path);
-    await this.#files.syncDirectory(this.#folder);
+    await this.#files.syncDirectory(this.#directory);
   }
 }
 
 function nextTag(before: string | undefined): string {
-  const [birth = randomUUID(), count = "0"] = before?.split(".") ?? [];
-  return `${birth}.${Number(count) + 1}`;
+  const [fileId = randomUUID(), count = "0"] = before?.split(".") ?? [];
+  return `${fileId}.${Number(count) + 1}`;
 }
 
 function parse(bytes: Uint8Array, path: string): Register {

@@ -13,7 +13,7 @@ import { type Condition, isRegisterName, MAX_REGISTER_BYTES, type RegisterStore 
 /** A client that has not sent its request by then is disconnected. */
 const REQUEST_TIMEOUT_MS = 10_000;
 /** How often Node checks that timeout; its default is 30 s. */
-const LOOK_INTERVAL_MS = 1_000;
+const TIMEOUT_CHECK_INTERVAL_MS = 1_000;
 const MAX_CONNECTIONS = 256;
 const PATH = /^\/registers\/([^/?#]+)$/;
 const STRONG_TAG = /^"([^"]{1,1000})"$/;
@@ -37,7 +37,7 @@ export interface ArbiterServer {
 }
 
 /** An HTTP error response. */
-class Refusal extends Error {
+class HttpError extends Error {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
 
@@ -52,16 +52,16 @@ class Refusal extends Error {
 export async function openArbiterServer(options: ArbiterServerOptions): Promise<ArbiterServer> {
   const connections = new ArbiterConnections(MAX_CONNECTIONS);
   const listener: RequestListener = (request, response) => {
-    answer(options, request, response, () => connections.know(request.socket)).catch((error: unknown) =>
-      fail(options, response, error),
+    handleRequest(options, request, response, () => connections.markAuthenticated(request.socket)).catch(
+      (error: unknown) => fail(options, response, error),
     );
   };
   const server = makeServer(options.tls, listener);
   server.on("connection", (socket) => {
     const { remoteAddress, remotePort } = socket;
     const peer = { remoteAddress, remotePort };
-    connections.enter(peer, () => socket.destroy());
-    socket.once("close", () => connections.leave(peer));
+    connections.add(peer, () => socket.destroy());
+    socket.once("close", () => connections.remove(peer));
   });
   await listening(server, options);
   const at = server.address();
@@ -76,15 +76,15 @@ export async function openArbiterServer(options: ArbiterServerOptions): Promise<
 }
 
 function makeServer(tls: ArbiterServerOptions["tls"], listener: RequestListener): Server {
-  const patience = {
+  const timeouts = {
     requestTimeout: REQUEST_TIMEOUT_MS,
     headersTimeout: REQUEST_TIMEOUT_MS,
-    connectionsCheckingInterval: LOOK_INTERVAL_MS,
+    connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS,
   };
-  if (tls === undefined) return createServer(patience, listener);
+  if (tls === undefined) return createServer(timeouts, listener);
   try {
     const { cert, key } = tls;
-    return createTlsServer({ cert, key, ...patience, handshakeTimeout: REQUEST_TIMEOUT_MS }, listener);
+    return createTlsServer({ cert, key, ...timeouts, handshakeTimeout: REQUEST_TIMEOUT_MS }, listener);
   } catch (error) {
     const text = `Certificate and key do not make a server, so the arbiter does not start (${errorText(error)}). Give both in PEM, of one another.`;
     throw new SystoleError("config-invalid", text);
@@ -93,12 +93,12 @@ function makeServer(tls: ArbiterServerOptions["tls"], listener: RequestListener)
 
 function listening(server: Server, { address, port }: ArbiterServerOptions): Promise<void> {
   return new Promise((resolve, reject) => {
-    server.once("error", (error) => reject(unable(error, address, port)));
+    server.once("error", (error) => reject(listenError(error, address, port)));
     server.listen(port, address, () => resolve());
   });
 }
 
-function unable(error: unknown, address: string, port: number): SystoleError {
+function listenError(error: unknown, address: string, port: number): SystoleError {
   const at = `${address} port ${port}`;
   const code = systemCode(error);
   if (code === "EADDRINUSE")
@@ -116,19 +116,19 @@ function unable(error: unknown, address: string, port: number): SystoleError {
   return new SystoleError("socket-failed", `The arbiter cannot listen on ${at} (${errorText(error)}).`);
 }
 
-async function answer(
+async function handleRequest(
   options: ArbiterServerOptions,
   request: IncomingMessage,
   response: ServerResponse,
-  onKnown: () => void,
+  onAuthenticated: () => void,
 ): Promise<void> {
   authorize(options.token, request);
-  onKnown();
+  onAuthenticated();
   const name = PATH.exec(request.url ?? "")?.[1] ?? "";
-  if (!isRegisterName(name)) throw new Refusal(404, "There are only registers here: /registers/NAME.");
+  if (!isRegisterName(name)) throw new HttpError(404, "There are only registers here: /registers/NAME.");
   if (request.method === "GET") await get(options.store, name, response);
   else if (request.method === "PUT") await put(options, name, request, response);
-  else throw new Refusal(405, "A register is read with GET and replaced with PUT.", { allow: "GET, PUT" });
+  else throw new HttpError(405, "A register is read with GET and replaced with PUT.", { allow: "GET, PUT" });
 }
 
 /** Compares digests, so that timing reveals neither length nor content. */
@@ -136,12 +136,12 @@ function authorize(token: string, { headers }: IncomingMessage): void {
   const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
   const given = /^Bearer +(\S+)$/i.exec(headers.authorization ?? "")?.[1] ?? "";
   if (timingSafeEqual(digest(given), digest(token))) return;
-  throw new Refusal(401, "The token is missing or another one.", { "www-authenticate": "Bearer" });
+  throw new HttpError(401, "The token is missing or another one.", { "www-authenticate": "Bearer" });
 }
 
 async function get(store: RegisterStore, name: string, response: ServerResponse): Promise<void> {
   const register = await store.read(name);
-  if (register === undefined) throw new Refusal(404, "Nothing stands in this register.");
+  if (register === undefined) throw new HttpError(404, "Nothing stands in this register.");
   const headers = { etag: `"${register.tag}"`, "cache-control": "no-store", "content-type": "application/json" };
   response.writeHead(200, headers).end(register.text);
 }
@@ -155,7 +155,7 @@ async function put(
   const condition = conditionOf(request);
   const text = await bodyOf(request);
   const outcome = await store.replace(name, text, condition);
-  if (!outcome.replaced) throw new Refusal(412, "Something else stands in this register.");
+  if (!outcome.replaced) throw new HttpError(412, "Something else stands in this register.");
   log(`register ${name} was replaced by ${request.socket.remoteAddress ?? "somebody"}`);
   response.writeHead(204, { etag: `"${outcome.tag}"` }).end();
 }
@@ -167,7 +167,7 @@ function conditionOf({ headers }: IncomingMessage): Condition {
   const tag = STRONG_TAG.exec(match?.trim() ?? "")?.[1];
   if (tag !== undefined && noneMatch === undefined) return { tag };
   const text = `Say what is to be replaced: If-Match with the ETag of what was read, or If-None-Match: * where nothing stands.`;
-  throw new Refusal(match === undefined && noneMatch === undefined ? 428 : 400, text);
+  throw new HttpError(match === undefined && noneMatch === undefined ? 428 : 400, text);
 }
 
 async function bodyOf(request: IncomingMessage): Promise<string> {
@@ -177,18 +177,18 @@ async function bodyOf(request: IncomingMessage): Promise<string> {
     for await (const piece of request) {
       const buffer = Buffer.from(piece);
       bytes += buffer.length;
-      if (bytes > MAX_REGISTER_BYTES) throw new Refusal(413, `A register holds at most ${MAX_REGISTER_BYTES} bytes.`);
+      if (bytes > MAX_REGISTER_BYTES) throw new HttpError(413, `A register holds at most ${MAX_REGISTER_BYTES} bytes.`);
       pieces.push(buffer);
     }
   } catch (error) {
     // The client disconnected in the middle of its request.
-    throw error instanceof Refusal ? error : new Refusal(400, errorText(error));
+    throw error instanceof HttpError ? error : new HttpError(400, errorText(error));
   }
   return Buffer.concat(pieces).toString("utf8");
 }
 
 function fail(options: ArbiterServerOptions, response: ServerResponse, error: unknown): void {
-  const refusal = error instanceof Refusal ? error : undefined;
+  const refusal = error instanceof HttpError ? error : undefined;
   if (refusal === undefined) options.log(errorText(error));
   const status = refusal?.status ?? 500;
   if (!response.headersSent)

@@ -2,15 +2,15 @@
 
 import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
 import { describeParameters } from "../../plugin-host/catalogue/parameters.ts";
-import { type AgentOption, COMMON, PLUG, type Values } from "./options.ts";
+import { type AgentOption, COMMON, type OptionValues, PLUG } from "./options.ts";
 
-export interface Wanted {
+export interface DeviceRequest {
   readonly parameters: Readonly<Record<string, string>>;
   /** Absent if no plug was given. */
   readonly targets?: readonly string[] | undefined;
 }
 
-export interface Face {
+export interface AgentAdapter {
   /** The program names that select this adapter. */
   readonly names: readonly string[];
   /** The name of the fence device plugin. */
@@ -21,11 +21,11 @@ export interface Face {
   readonly needsPlug: boolean;
   /** The option name for each parameter name in the device's messages. No key may be an ordinary word. */
   readonly calls?: Readonly<Record<string, string>>;
-  /** `mayAsk` allows name resolution and requests to the device. */
-  readonly wanted: (values: Values, around: { readonly mayAsk: boolean }) => Promise<Wanted>;
+  /** `useNetwork` allows name resolution and requests to the device. */
+  readonly toRequest: (values: OptionValues, access: { readonly useNetwork: boolean }) => Promise<DeviceRequest>;
 }
 
-export function allOptions({ options }: Pick<Face, "options">): AgentOption[] {
+export function allOptions({ options }: Pick<AgentAdapter, "options">): AgentOption[] {
   const names = new Set(options.map(({ name }) => name));
   const letters = new Set(options.map(({ short }) => short));
   const common = COMMON.filter(({ name }) => !names.has(name));
@@ -36,18 +36,18 @@ export function allOptions({ options }: Pick<Face, "options">): AgentOption[] {
 }
 
 /** The names of the common options, including the plug and its alias `port`. */
-const TAKEN: ReadonlySet<string> = new Set(
+const RESERVED_NAMES: ReadonlySet<string> = new Set(
   [...COMMON, PLUG].flatMap(({ name, before }) => [name, before ?? name]).concat("nodename"),
 );
 
 /** Fence agents call the device's port `ipport`. */
 function optionOf(parameter: string): string {
   if (parameter === "port") return "ipport";
-  return TAKEN.has(parameter) ? `device_${parameter}` : parameter;
+  return RESERVED_NAMES.has(parameter) ? `device_${parameter}` : parameter;
 }
 
 /** The adapter for a device that replaces no existing agent: its own parameters, plus the plug. */
-export function ownFace({ name, parameters }: Manifest): Face {
+export function ownFace({ name, parameters }: Manifest): AgentAdapter {
   const described = describeParameters(parameters);
   const options = described.map(({ name: option, type, required, default: preset, description }): AgentOption => {
     const kind = type === "boolean" || type === "integer" ? type : "string";
@@ -59,7 +59,7 @@ export function ownFace({ name, parameters }: Manifest): Face {
     device: name,
     options: [...options, PLUG],
     needsPlug: true,
-    async wanted(values) {
+    async toRequest(values) {
       const given = described.flatMap(({ name: option }) => {
         const value = values.text(optionOf(option));
         return value === undefined ? [] : [[option, value] as const];

@@ -11,11 +11,11 @@ import { openLimits } from "../../plugin-host/capabilities/limits.ts";
 import type { Manifest } from "../../plugin-host/catalogue/manifest.ts";
 import { Lifetime } from "../../plugin-host/lifetime.ts";
 import { type LoadedDevice, loadDevice } from "./device.ts";
-import { allOptions, type Face, ownFace } from "./face.ts";
+import { type AgentAdapter, allOptions, ownFace } from "./face.ts";
 import { FACES } from "./faces/all.ts";
 import { metadataText } from "./metadata.ts";
-import { type AgentOption, readArguments, readLines, Values } from "./options.ts";
-import { type Device, inTime, type Patience, reboot, switchOff, switchOn, together } from "./power.ts";
+import { type AgentOption, OptionValues, readArguments, readLines } from "./options.ts";
+import { combineTargets, type Device, type PowerTimings, powerOff, powerOn, reboot, withTimeout } from "./power.ts";
 
 /** The data embedded in the exported file. */
 export interface Exported {
@@ -50,19 +50,19 @@ async function perform(
   { name, version }: Exported,
   plugin: LoadedDevice["plugin"],
   manifest: Manifest,
-  words: readonly string[],
+  args: readonly string[],
 ): Promise<number> {
-  const face = FACES.find(({ names }) => names.includes(name)) ?? ownFace(manifest);
-  const options = allOptions(face);
-  const given = words.length > 0 ? readArguments(words, options) : readLines(await standardInput());
-  const values = new Values(given, options);
+  const adapter = FACES.find(({ names }) => names.includes(name)) ?? ownFace(manifest);
+  const options = allOptions(adapter);
+  const given = args.length > 0 ? readArguments(args, options) : readLines(await standardInput());
+  const values = new OptionValues(given, options);
   const action = (given.get("action") ?? values.text("action") ?? "").toLowerCase();
-  if (values.flag("version")) await say(version);
-  else if (values.flag("help")) await say(helpText(name, manifest, options));
+  if (values.flag("version")) await print(version);
+  else if (values.flag("help")) await print(helpText(name, manifest, options));
   else if (WITHOUT_DEVICE.has(action)) {
     const canList = manifest.functions.includes("list");
-    await say(metadataText({ name, summary: manifest.summary, options, canList }).trimEnd());
-  } else return await withDevice({ name, face, values, action }, plugin, manifest);
+    await print(metadataText({ name, summary: manifest.summary, options, canList }).trimEnd());
+  } else return await withDevice({ name, adapter, values, action }, plugin, manifest);
   return EXIT.ok;
 }
 
@@ -75,7 +75,7 @@ async function standardInput(): Promise<string> {
 }
 
 /** A partial write, to a full disk or a closed pipe, is a failure. */
-async function say(text: string): Promise<void> {
+async function print(text: string): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     process.stdout.once("error", reject);
     process.stdout.write(`${text}\n`, (error) => (error ? reject(error) : resolve()));
@@ -84,16 +84,16 @@ async function say(text: string): Promise<void> {
 
 interface Task {
   readonly name: string;
-  readonly face: Face;
-  readonly values: Values;
+  readonly adapter: AgentAdapter;
+  readonly values: OptionValues;
   readonly action: string;
 }
 
 async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: Manifest): Promise<number> {
-  const { face, values, action, name } = task;
-  const patience = patienceOf(values, manifest);
-  const { parameters, targets = [] } = await face.wanted(values, { mayAsk: action !== "validate-all" });
-  const instance = createInstance(manifest, name, parameters, surroundings(name, values.flag("verbose")));
+  const { adapter, values, action, name } = task;
+  const timings = timingsOf(values, manifest);
+  const { parameters, targets = [] } = await adapter.toRequest(values, { useNetwork: action !== "validate-all" });
+  const instance = createInstance(manifest, name, parameters, instanceDeps(name, values.flag("verbose")));
   const call = async <Result>(
     signal: AbortSignal,
     perform: (context: InProcessContext) => Promise<Result> | Result,
@@ -117,35 +117,35 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
   try {
     switch (action) {
       case "validate-all":
-        if (face.needsPlug && target === undefined) throw noPlug();
+        if (adapter.needsPlug && target === undefined) throw noPlug();
         return EXIT.ok;
       case "monitor":
-        await inTime(patience.answerMs, (signal) => device.check(signal));
+        await withTimeout(timings.requestMs, (signal) => device.check(signal));
         return EXIT.ok;
       case "list":
       case "list-status": {
-        const lines = await inTime(patience.answerMs, (signal) => listed(device, task, signal));
-        if (lines.length > 0) await say(lines.join("\n"));
+        const lines = await withTimeout(timings.requestMs, (signal) => listed(device, task, signal));
+        if (lines.length > 0) await print(lines.join("\n"));
         return EXIT.ok;
       }
       default:
         if (target === undefined) throw noPlug();
         return await withTarget(
           { ...task, warn },
-          targets.length > 1 ? { ...device, ...together(device, targets) } : device,
+          targets.length > 1 ? { ...device, ...combineTargets(device, targets) } : device,
           target,
-          patience,
+          timings,
         );
     }
   } catch (error) {
-    throw new Error(inOptions(instance.redact(errorText(error)), face));
+    throw new Error(inOptions(instance.redact(errorText(error)), adapter));
   }
 }
 
 const noPlug = () => new AgentError("not-configured", "The option plug is missing: what to switch.");
 
 /** Translates the device's parameter names in a message to the user's option names. */
-function inOptions(text: string, { calls = {} }: Face): string {
+function inOptions(text: string, { calls = {} }: AgentAdapter): string {
   return text.replace(/\w+/g, (word) => calls[word] ?? word);
 }
 
@@ -163,31 +163,31 @@ async function withTarget(
   { action, warn }: Task & { readonly warn: (text: string) => void },
   device: Device,
   target: string,
-  patience: Patience,
+  timings: PowerTimings,
 ) {
-  const power = async () => await inTime(patience.answerMs, (signal) => device.power(target, signal));
+  const power = async () => await withTimeout(timings.requestMs, (signal) => device.power(target, signal));
   const done = async (text: string): Promise<number> => {
     // The action has succeeded even if the output is lost.
-    await say(`Success: ${text}`).catch(() => undefined);
+    await print(`Success: ${text}`).catch(() => undefined);
     return EXIT.ok;
   };
-  if (["off", "reboot"].includes(action)) await wait(patience.delayMs);
+  if (["off", "reboot"].includes(action)) await wait(timings.delayMs);
   switch (action) {
     case "status": {
       const is = await power();
       if (is === "unknown") throw new AgentError("generic", "The device does not know the power.");
-      await say(`Status: ${is.toUpperCase()}`);
+      await print(`Status: ${is.toUpperCase()}`);
       return is === "on" ? EXIT.ok : EXIT.off;
     }
     case "off":
-      await switchOff(device, target, patience);
+      await powerOff(device, target, timings);
       return await done("Powered OFF");
     case "on":
-      await switchOn(device, target, patience);
+      await powerOn(device, target, timings);
       return await done("Powered ON");
     case "reboot": {
-      const complaint = await reboot(device, target, patience);
-      if (complaint !== undefined) warn(complaint);
+      const warning = await reboot(device, target, timings);
+      if (warning !== undefined) warn(warning);
       return await done("Rebooted");
     }
     default:
@@ -196,7 +196,7 @@ async function withTarget(
 }
 
 /** Under Pacemaker, the configured timeout there applies instead. */
-function patienceOf(values: Values, { device }: Manifest): Patience {
+function timingsOf(values: OptionValues, { device }: Manifest): PowerTimings {
   const isOpen =
     values.text("disable_timeout")?.toLowerCase() ?? `${process.env["PCMK_service"] === "pacemaker-fenced"}`;
   const limit = (ms: number): number => (/^(1|yes|on|true)$/.test(isOpen) ? NO_LIMIT_MS : ms);
@@ -210,13 +210,13 @@ function patienceOf(values: Values, { device }: Manifest): Patience {
     // Always limited: Pacemaker recovers nothing until the reboot has returned.
     refusalsMs: values.milliseconds("power_timeout"),
     pauseMs: values.milliseconds("stonith_status_sleep"),
-    answerMs: limit(values.milliseconds("login_timeout") + values.milliseconds("shell_timeout")),
+    requestMs: limit(values.milliseconds("login_timeout") + values.milliseconds("shell_timeout")),
     retriesOn: values.number("retry_on"),
   };
 }
 
 /** There is no node or cluster here, so state and events are discarded. */
-function surroundings(nodeName: string, isVerbose: boolean): InstanceSurroundings {
+function instanceDeps(nodeName: string, isVerbose: boolean): InstanceSurroundings {
   const state = { get: () => undefined, set: () => undefined, remove: () => undefined };
   const noDaemon = (): never => {
     throw new AgentError("unimplemented", "A fence agent cannot start a daemon.");

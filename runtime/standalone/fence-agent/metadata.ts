@@ -4,7 +4,7 @@
 import { escapeXml } from "../../compat/xml.ts";
 import type { AgentOption } from "./options.ts";
 
-export interface About {
+export interface AgentInfo {
   readonly name: string;
   readonly summary: string;
   readonly options: readonly AgentOption[];
@@ -13,7 +13,7 @@ export interface About {
 
 const ACTIONS = ["off", "reboot", "status", "monitor", "metadata", "manpage", "validate-all"] as const;
 
-export function metadataText({ name, summary, options, canList }: About): string {
+export function metadataText({ name, summary, options, canList }: AgentInfo): string {
   const actions = [...ACTIONS, ...(canList ? ["list", "list-status"] : [])];
   return `<?xml version="1.0"?>
 <resource-agent name="${escapeXml(name)}" shortdesc="${escapeXml(summary)}">

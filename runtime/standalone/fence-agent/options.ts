@@ -74,7 +74,7 @@ function refuse(text: string): never {
 }
 
 /** Option values with their defaults. The accessors refuse invalid numbers and choices. */
-export class Values {
+export class OptionValues {
   readonly #given: ReadonlyMap<string, string>;
   readonly #options: ReadonlyMap<string, AgentOption>;
 
@@ -131,9 +131,9 @@ export function readLines(text: string): Map<string, string> {
  * Parses arguments like getopt: a long option may be abbreviated, and a value may begin with a hyphen. Node's `parseArgs` supports neither. A positional
  * argument is refused: it may be a mistyped action, and the default action powers the machine off.
  */
-export function readArguments(words: readonly string[], options: readonly AgentOption[]): Map<string, string> {
+export function readArguments(args: readonly string[], options: readonly AgentOption[]): Map<string, string> {
   const given = new Map<string, string>();
-  const left = [...words];
+  const left = [...args];
   const take = ({ name, type }: AgentOption, shown: string, attached: string | undefined): void => {
     if (type === "boolean" && attached !== undefined) refuse(`The option ${shown} takes no value.`);
     given.set(

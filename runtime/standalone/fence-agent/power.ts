@@ -6,18 +6,18 @@ import { backoff } from "../../kernel/backoff.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 
-export interface Switch {
+export interface PowerSwitch {
   power(target: string, signal: AbortSignal): Promise<Power>;
   setPower(target: string, want: "on" | "off", signal: AbortSignal): Promise<void>;
 }
 
 /** A fence device, bound to its parameters. */
-export interface Device extends Switch {
+export interface Device extends PowerSwitch {
   check(signal: AbortSignal): Promise<void>;
   list(signal: AbortSignal): Promise<readonly FenceTarget[]>;
 }
 
-export interface Patience {
+export interface PowerTimings {
   /** Before off and reboot. */
   readonly delayMs: number;
   /** Until the power state must have changed. */
@@ -31,7 +31,7 @@ export interface Patience {
   /** Between two readings. */
   readonly pauseMs: number;
   /** For a read-only request. */
-  readonly answerMs: number;
+  readonly requestMs: number;
   readonly retriesOn: number;
 }
 
@@ -41,7 +41,10 @@ const FIRST_PAUSE_MS = 20;
 const FAILED_READINGS = 3;
 
 /** Runs `work` with a timeout. The error says "timed out", which Pacemaker matches. Work that ignores the signal is abandoned. */
-export async function inTime<Result>(timeMs: number, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+export async function withTimeout<Result>(
+  timeMs: number,
+  work: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
   const text = `timed out after ${timeMs / 1_000} s. The device did not do it, or did not answer. Check its address, user and password.`;
   return await withDeadline(timeMs, async (signal) => {
     const late = new Promise<never>((_, reject) => {
@@ -52,7 +55,7 @@ export async function inTime<Result>(timeMs: number, work: (signal: AbortSignal)
 }
 
 /** Combines several targets into one, which is off only when all are off. */
-export function together(device: Switch, targets: readonly string[]): Switch {
+export function combineTargets(device: PowerSwitch, targets: readonly string[]): PowerSwitch {
   return {
     async power(_all, signal) {
       const powers: Power[] = [];
@@ -66,9 +69,9 @@ export function together(device: Switch, targets: readonly string[]): Switch {
 }
 
 /** Sends the power command, and polls until the state matches. */
-async function change(device: Switch, target: string, want: "on" | "off", patience: Patience): Promise<void> {
-  const { changeMs, waitMs, answerMs } = patience;
-  await inTime(Math.max(changeMs, answerMs) + waitMs, async (signal) => {
+async function change(device: PowerSwitch, target: string, want: "on" | "off", timings: PowerTimings): Promise<void> {
+  const { changeMs, waitMs, requestMs } = timings;
+  await withTimeout(Math.max(changeMs, requestMs) + waitMs, async (signal) => {
     await device.setPower(target, want, signal);
     await wait(waitMs, undefined, { signal });
     let failed = 0;
@@ -80,22 +83,22 @@ async function change(device: Switch, target: string, want: "on" | "off", patien
         failed += 1;
         if (failed === FAILED_READINGS) throw error;
       }
-      await wait(backoff(retry, FIRST_PAUSE_MS, Math.max(patience.pauseMs, FIRST_PAUSE_MS)), undefined, { signal });
+      await wait(backoff(retry, FIRST_PAUSE_MS, Math.max(timings.pauseMs, FIRST_PAUSE_MS)), undefined, { signal });
     }
   });
 }
 
 /** Succeeds when the power has read "off", and still does after the settle time. */
-export async function switchOff(device: Switch, target: string, patience: Patience): Promise<void> {
-  await change(device, target, "off", patience);
-  if (patience.timing.settleMs === 0) return;
-  await wait(patience.timing.settleMs);
-  const power = await inTime(patience.answerMs, (signal) => device.power(target, signal));
+export async function powerOff(device: PowerSwitch, target: string, timings: PowerTimings): Promise<void> {
+  await change(device, target, "off", timings);
+  if (timings.timing.settleMs === 0) return;
+  await wait(timings.timing.settleMs);
+  const power = await withTimeout(timings.requestMs, (signal) => device.power(target, signal));
   if (power !== "off") throw new Error(`The power read "off", but "${power}" when the settle time was over.`);
 }
 
 /** Retries "on", which a BMC may refuse for a while after "off". */
-function insisting(device: Switch, { refusalsMs, pauseMs }: Patience): Switch {
+function retryingPowerOn(device: PowerSwitch, { refusalsMs, pauseMs }: PowerTimings): PowerSwitch {
   const untilMs = performance.now() + refusalsMs;
   return {
     power: device.power,
@@ -113,10 +116,10 @@ function insisting(device: Switch, { refusalsMs, pauseMs }: Patience): Switch {
   };
 }
 
-export async function switchOn(device: Switch, target: string, patience: Patience): Promise<void> {
-  for (let left = patience.retriesOn; ; left -= 1) {
+export async function powerOn(device: PowerSwitch, target: string, timings: PowerTimings): Promise<void> {
+  for (let left = timings.retriesOn; ; left -= 1) {
     try {
-      return await change(device, target, "on", patience);
+      return await change(device, target, "on", timings);
     } catch (error) {
       if (left <= 0) throw error;
     }
@@ -124,11 +127,11 @@ export async function switchOn(device: Switch, target: string, patience: Patienc
 }
 
 /** The fence succeeds once the node was seen off. If it does not power on again, the result is a warning. */
-export async function reboot(device: Switch, target: string, patience: Patience): Promise<string | undefined> {
-  await switchOff(device, target, patience);
-  await wait(Math.max(0, patience.timing.minOffMs - patience.timing.settleMs));
+export async function reboot(device: PowerSwitch, target: string, timings: PowerTimings): Promise<string | undefined> {
+  await powerOff(device, target, timings);
+  await wait(Math.max(0, timings.timing.minOffMs - timings.timing.settleMs));
   try {
-    await switchOn(insisting(device, patience), target, { ...patience, retriesOn: patience.retriesOn - 1 });
+    await powerOn(retryingPowerOn(device, timings), target, { ...timings, retriesOn: timings.retriesOn - 1 });
     return undefined;
   } catch (error) {
     return `It is off, and does not come on again: ${errorText(error)}`;

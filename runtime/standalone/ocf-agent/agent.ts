@@ -26,8 +26,8 @@ export async function loadAgent(shown: string, bundle: string): Promise<LoadedAg
         if (typeof method !== "function") throw new AgentError("unimplemented", `${shown} has no ${member}.`);
         const all = [...args];
         all.splice(contextAt, 0, ownContext(caller));
-        const said: unknown = await Reflect.apply(method, owner, all);
-        return said;
+        const result: unknown = await Reflect.apply(method, owner, all);
+        return result;
       },
     },
   };

@@ -8,7 +8,7 @@ import { baseId } from "../../model/cib/resources.ts";
 import type { ClusterView } from "../../plugin-host/types.ts";
 
 /** Half of Pacemaker's default timeout of an operation: a tool that hangs leaves the agent time to report it. */
-const TOOL_MS = 10_000;
+const TOOL_TIMEOUT_MS = 10_000;
 
 export interface PacemakerCluster extends ClusterView {
   readonly setAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
@@ -18,21 +18,21 @@ export interface PacemakerCluster extends ClusterView {
 const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
 
 /** Runs a Pacemaker tool. `stderr` also reports a failure to start it. */
-export function runTool(tool: string, words: readonly string[], input?: string) {
+export function runTool(tool: string, args: readonly string[], input?: string) {
   const env = { ...process.env, PATH: `${process.env["HA_SBIN_DIR"] ?? "/usr/sbin"}:${process.env["PATH"] ?? ""}` };
   const options = {
     encoding: "utf8",
     env,
     ...given({ input }),
-    timeout: TOOL_MS,
+    timeout: TOOL_TIMEOUT_MS,
     maxBuffer: MAX_OUTPUT_BYTES,
   } as const;
-  const { stdout, stderr, status, error } = spawnSync(tool, words, options);
+  const { stdout, stderr, status, error } = spawnSync(tool, args, options);
   return { status, stdout, stderr: stderr?.trim() || error?.message || "" };
 }
 
-function ask(tool: string, ...words: readonly string[]): string {
-  const { stdout, status } = runTool(tool, words);
+function toolOutput(tool: string, ...args: readonly string[]): string {
+  const { stdout, status } = runTool(tool, args);
   return status === 0 ? stdout : "";
 }
 
@@ -48,21 +48,23 @@ export function clusterOfPacemaker(): PacemakerCluster {
   const unsent = new Map<string, string | undefined>();
   return {
     nodes: () =>
-      linesOf(ask("crm_node", "--list")).flatMap((line) => {
+      linesOf(toolOutput("crm_node", "--list")).flatMap((line) => {
         const [, name, state] = /^\d+ (\S+) ?(\S*)/.exec(line) ?? [];
         return name === undefined ? [] : [{ name, online: state !== "lost" }];
       }),
     instances: (resource) =>
-      linesOf(ask("crm_resource", "--locate", "--resource", baseId(resource))).flatMap((line): RunningInstance[] => {
-        const [, node, role] = /is running on: (\S+) ?(\S*)/.exec(line) ?? [];
-        if (node === undefined) return [];
-        const isPromoted = role === "Promoted" || role === "Master";
-        return [{ instance: baseId(resource), node, role: isPromoted ? "promoted" : "running" }];
-      }),
+      linesOf(toolOutput("crm_resource", "--locate", "--resource", baseId(resource))).flatMap(
+        (line): RunningInstance[] => {
+          const [, node, role] = /is running on: (\S+) ?(\S*)/.exec(line) ?? [];
+          if (node === undefined) return [];
+          const isPromoted = role === "Promoted" || role === "Master";
+          return [{ instance: baseId(resource), node, role: isPromoted ? "promoted" : "running" }];
+        },
+      ),
     attribute: (node, name) =>
       unsent.has(name)
         ? unsent.get(name)
-        : /value="(.*)"/.exec(ask("attrd_updater", "--query", "--name", name, "--node", node))?.[1],
+        : /value="(.*)"/.exec(toolOutput("attrd_updater", "--query", "--name", name, "--node", node))?.[1],
     setAttribute: (name, value, dampeningMs = 0) => {
       const change = value === null ? ["--delete"] : ["--update", value];
       const delay = dampeningMs > 0 ? ["--delay", `${dampeningMs}ms`] : [];

@@ -34,9 +34,9 @@ export interface Exported {
 const PARAMETER = "OCF_RESKEY_";
 const META = "OCF_RESKEY_CRM_meta_";
 /** For manual calls. Pacemaker passes its own timeout. */
-const LONGEST_MS = 3_600_000;
-const DEFAULT_FOLDER = "/var/lib/pacemaker";
-const WITHOUT_CHECK: ReadonlySet<string> = new Set(["reload", "status"]);
+const MANUAL_TIMEOUT_MS = 3_600_000;
+const DEFAULT_STATE_DIRECTORY = "/var/lib/pacemaker";
+const ACTION_ALIASES: ReadonlySet<string> = new Set(["reload", "status"]);
 
 /** Performs the action of the command line, and exits the process. */
 export async function runAgent(exported: Exported): Promise<never> {
@@ -44,19 +44,19 @@ export async function runAgent(exported: Exported): Promise<never> {
   try {
     process.exit(await perform(exported, process.argv[2] ?? ""));
   } catch (error) {
-    complain(errorText(error));
+    printExitReason(errorText(error));
     process.exit(OCF_EXIT_CODES.generic);
   }
 }
 
 /** Pacemaker shows the last such line in its status. */
-function complain(reason: string): void {
+function printExitReason(reason: string): void {
   if (reason !== "") process.stderr.write(`${process.env["OCF_EXIT_REASON_PREFIX"] ?? "ocf-exit-reason:"}${reason}\n`);
 }
 
 async function perform({ name, agent }: Exported, wanted: string): Promise<number> {
   const loaded = await loadAgent(name, agent);
-  const action = WITHOUT_CHECK.has(wanted) ? (wanted === "status" ? "monitor" : "reload-agent") : wanted;
+  const action = ACTION_ALIASES.has(wanted) ? (wanted === "status" ? "monitor" : "reload-agent") : wanted;
   if (action === "meta-data") {
     await new Promise((resolve) => process.stdout.write(metadataText(loaded.manifest), resolve));
     return OCF_OK;
@@ -64,11 +64,11 @@ async function perform({ name, agent }: Exported, wanted: string): Promise<numbe
   const parameters = valuesOf(PARAMETER, (key) => !key.startsWith(META) && key !== "OCF_RESKEY_crm_feature_set");
   if (action === "validate-all") return validate(loaded, parameters);
   if (verbOf(action) === undefined) {
-    complain(`${name} has no action "${wanted}".`);
+    printExitReason(`${name} has no action "${wanted}".`);
     return OCF_EXIT_CODES.unimplemented;
   }
   const meta = valuesOf(META);
-  const { around, daemons } = surroundings(name, meta["on_node"] ?? hostname());
+  const { around, daemons } = instanceDeps(name, meta["on_node"] ?? hostname());
   const calls = new AgentCalls({ load: async () => loaded }, around);
   const operation = operationOf(name, action, parameters, meta);
   // The agent reports its role with each monitor.
@@ -79,7 +79,7 @@ async function perform({ name, agent }: Exported, wanted: string): Promise<numbe
     );
   });
   daemons.close();
-  complain(ending.rc === OCF_OK ? "" : ending.reason);
+  printExitReason(ending.rc === OCF_OK ? "" : ending.reason);
   return ending.rc;
 }
 
@@ -88,7 +88,7 @@ function validate({ manifest }: LoadedAgent, parameters: Readonly<Record<string,
     readParameters(manifest.parameters, parameters, manifest.name);
     return OCF_OK;
   } catch (error) {
-    complain(errorText(error));
+    printExitReason(errorText(error));
     return OCF_EXIT_CODES["not-configured"];
   }
 }
@@ -116,18 +116,20 @@ function operationOf(
     parameters,
     meta,
     // Pacemaker counts from the start of this process.
-    timeoutMs: Math.max(1, (Number(meta["timeout"]) || LONGEST_MS) - Math.ceil(performance.now())),
+    timeoutMs: Math.max(1, (Number(meta["timeout"]) || MANUAL_TIMEOUT_MS) - Math.ceil(performance.now())),
   };
 }
 
 /** State survives a reboot, as on a Systole node: a database must still know whose data it has. */
-function surroundings(name: string, nodeName: string) {
-  const folder = join(process.env["HA_VARLIB"] ?? DEFAULT_FOLDER, `systole-${name}`);
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const states = openStateStore(join(folder, "state"));
-  const daemons = openDaemons({ states, outputFolder: join(folder, "output"), childEnvironment: {} });
-  const say = (text: string): void => void process.stderr.write(`${text}\n`);
-  const record = openRecord(join(folder, `record-${encodeURIComponent(process.env["OCF_RESOURCE_INSTANCE"] ?? "")}`));
+function instanceDeps(name: string, nodeName: string) {
+  const directory = join(process.env["HA_VARLIB"] ?? DEFAULT_STATE_DIRECTORY, `systole-${name}`);
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const states = openStateStore(join(directory, "state"));
+  const daemons = openDaemons({ states, outputFolder: join(directory, "output"), childEnvironment: {} });
+  const log = (text: string): void => void process.stderr.write(`${text}\n`);
+  const record = openRecord(
+    join(directory, `record-${encodeURIComponent(process.env["OCF_RESOURCE_INSTANCE"] ?? "")}`),
+  );
   const cluster = { ...clusterOfPacemaker(), record: record.read };
   const around: InstanceSurroundings = {
     nodeName,
@@ -136,12 +138,12 @@ function surroundings(name: string, nodeName: string) {
     cluster,
     childEnvironment: {},
     limits: openLimits(() => undefined),
-    log: ({ level, text }) => (level === "debug" ? undefined : say(text)),
-    onEvent: ({ text }) => say(text),
+    log: ({ level, text }) => (level === "debug" ? undefined : log(text)),
+    onEvent: ({ text }) => log(text),
     onAttribute: cluster.setAttribute,
     replaceRecord: record.replace,
     // Pacemaker has no place for a report, and takes no request for an earlier monitor.
-    onReport: (_, report) => (report?.degraded === undefined ? undefined : say(`degraded: ${report.degraded}`)),
+    onReport: (_, report) => (report?.degraded === undefined ? undefined : log(`degraded: ${report.degraded}`)),
   };
   return { around, daemons };
 }

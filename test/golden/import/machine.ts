@@ -1,7 +1,7 @@
 // The machine on which the files of the tests are imported: n1, with two networks, and names for some addresses.
 
 import { BACKENDS } from "../../../runtime/cli/import/backends.ts";
-import type { Machine } from "../../../runtime/cli/import/machine.ts";
+import type { LocalHost } from "../../../runtime/cli/import/machine.ts";
 import type { ImportFlags } from "../../../runtime/cli/import/work.ts";
 
 const HOSTS: Readonly<Record<string, string>> = {
@@ -16,7 +16,7 @@ const HOSTS: Readonly<Record<string, string>> = {
   bob: "192.0.2.2",
 };
 
-export const TEST_MACHINE: Machine = {
+export const TEST_MACHINE: LocalHost = {
   hostName: "n1.example.com",
   addresses: [
     { device: "eth0", address: "192.0.2.1" },

@@ -4,7 +4,7 @@ import { lookup } from "node:dns/promises";
 import { AgentError } from "../../../../sdk/mod.ts";
 import { withDeadline } from "../../../os/deadline.ts";
 import { runCommand } from "../../../os/programs/run.ts";
-import type { AgentOption, Values } from "../options.ts";
+import type { AgentOption, OptionValues } from "../options.ts";
 
 export function accessOptions(port: string): readonly AgentOption[] {
   return [
@@ -29,7 +29,7 @@ export const PORT_AS_IP: AgentOption = {
   text: "The plug is the address of the device",
 };
 
-export function addressOf(values: Values): string {
+export function addressOf(values: OptionValues): string {
   const plug = values.flag(PORT_AS_IP.name) ? values.text("plug") : undefined;
   // An IPv6 address may be in brackets, as in a URL.
   const address = (plug ?? values.text("ip"))?.replace(/^\[(.*)\]$/, "$1");
@@ -39,9 +39,12 @@ export function addressOf(values: Values): string {
 }
 
 /** Resolves the address, unless network access is not allowed. */
-export async function resolvedAddress(values: Values, { mayAsk }: { readonly mayAsk: boolean }): Promise<string> {
+export async function resolvedAddress(
+  values: OptionValues,
+  { useNetwork }: { readonly useNetwork: boolean },
+): Promise<string> {
   const name = addressOf(values);
-  if (!mayAsk) return name;
+  if (!useNetwork) return name;
   try {
     return (await lookup(name)).address;
   } catch {
@@ -50,7 +53,7 @@ export async function resolvedAddress(values: Values, { mayAsk }: { readonly may
 }
 
 /** A secret from its option, or from the output of its script option. */
-export async function secretOf(values: Values, name: string, script: string): Promise<string | undefined> {
+export async function secretOf(values: OptionValues, name: string, script: string): Promise<string | undefined> {
   const command = values.text(script);
   if (command === undefined) return values.text(name);
   const { stdout } = await withDeadline(SCRIPT_TIMEOUT_MS, (signal) =>

@@ -1,8 +1,8 @@
 // The ClusterLabs fence agents that our devices can replace.
 
-import type { Face } from "../face.ts";
+import type { AgentAdapter } from "../face.ts";
 import { apcSnmp } from "./apc-snmp.ts";
 import { ipmilan } from "./ipmilan.ts";
 import { redfish } from "./redfish.ts";
 
-export const FACES: readonly Face[] = [ipmilan, apcSnmp, redfish];
+export const FACES: readonly AgentAdapter[] = [ipmilan, apcSnmp, redfish];

@@ -1,12 +1,12 @@
 // Adapts the options of fence_apc_snmp to the device `pdu`.
 
-import type { Face } from "../face.ts";
+import type { AgentAdapter } from "../face.ts";
 import { PLUG, unused } from "../options.ts";
 import { accessOptions, present, resolvedAddress, secretOf } from "./address.ts";
 
 const LEVELS = ["noAuthNoPriv", "authNoPriv", "authPriv"] as const;
 
-export const apcSnmp: Face = {
+export const apcSnmp: AgentAdapter = {
   names: ["fence_apc_snmp"],
   device: "pdu",
   options: [
@@ -40,8 +40,8 @@ export const apcSnmp: Face = {
     privacyProtocol: "snmp_priv_prot",
     privacyPassword: "snmp_priv_passwd",
   },
-  async wanted(values, around) {
-    const reach = { address: await resolvedAddress(values, around), port: values.text("ipport") };
+  async toRequest(values, access) {
+    const reach = { address: await resolvedAddress(values, access), port: values.text("ipport") };
     // Chained devices use SWITCH:OUTLET.
     const plugs = values.text("plug")?.split(values.text("plug_separator") ?? ",");
     const targets = plugs && [plugs.map((plug) => plug.replace(/^\d+:(?=\d+$)/, "")).join(",")];

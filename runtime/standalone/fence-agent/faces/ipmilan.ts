@@ -1,13 +1,13 @@
 // Adapts the options of fence_ipmilan to the device `ipmi`. IPMI 1.5 (without lanplus) is not supported, because it is unprotected.
 
 import { AgentError } from "../../../../sdk/mod.ts";
-import type { Face } from "../face.ts";
+import type { AgentAdapter } from "../face.ts";
 import { PLUG, unused } from "../options.ts";
 import { accessOptions, PORT_AS_IP, present, resolvedAddress, secretOf } from "./address.ts";
 
 const PRIVILEGES = ["callback", "user", "operator", "administrator"] as const;
 
-export const ipmilan: Face = {
+export const ipmilan: AgentAdapter = {
   names: [
     ...["fence_ipmilan", "fence_ipmilanplus", "fence_idrac", "fence_imm"],
     ...["fence_ilo3", "fence_ilo4", "fence_ilo5"],
@@ -45,13 +45,13 @@ export const ipmilan: Face = {
   ],
   needsPlug: false,
   calls: { bmcKey: "hexadecimal_kg", cipherSuite: "cipher", privilege: "privlvl" },
-  async wanted(values, around) {
+  async toRequest(values, access) {
     if (values.text("target") !== undefined)
       throw new AgentError(
         "unimplemented",
         "The option target is set: a request cannot be passed on to another controller.",
       );
-    const address = await resolvedAddress(values, around);
+    const address = await resolvedAddress(values, access);
     const privilege = values.text("privlvl")?.toLowerCase();
     const key = values.text("hexadecimal_kg");
     const parameters = present({

@@ -3,14 +3,14 @@
 import { X509Certificate } from "node:crypto";
 import { connect } from "node:tls";
 import { AgentError } from "../../../../sdk/mod.ts";
-import type { Face } from "../face.ts";
-import { PLUG, unused, type Values } from "../options.ts";
+import type { AgentAdapter } from "../face.ts";
+import { type OptionValues, PLUG, unused } from "../options.ts";
 import { accessOptions, addressOf, PORT_AS_IP, present, secretOf } from "./address.ts";
 
 /** Idle timeout of the TLS handshake. A BMC that is down must leave time for the next fence device. */
-const GREETING_TIMEOUT_MS = 5_000;
+const HANDSHAKE_TIMEOUT_MS = 5_000;
 
-export const redfish: Face = {
+export const redfish: AgentAdapter = {
   names: ["fence_redfish"],
   device: "redfish",
   options: [
@@ -35,7 +35,7 @@ export const redfish: Face = {
   ],
   needsPlug: false,
   calls: { pcmk_host_map: "systems_uri" },
-  async wanted(values, { mayAsk }) {
+  async toRequest(values, { useNetwork }) {
     const address = addressOf(values);
     const system = values
       .text("systems_uri")
@@ -48,14 +48,14 @@ export const redfish: Face = {
       password: (await secretOf(values, "password", "password_script")) ?? "",
       fingerprints:
         values.text("fingerprints") ??
-        (values.flag("ssl_insecure") && mayAsk ? await fingerprintThere(address, values) : undefined),
+        (values.flag("ssl_insecure") && useNetwork ? await fetchFingerprint(address, values) : undefined),
     });
     return { parameters, targets: [system === undefined ? address : `${address}/${system}`] };
   },
 };
 
 /** The fingerprint of whatever certificate the device presents now, so trusting it verifies nothing. */
-async function fingerprintThere(host: string, values: Values): Promise<string> {
+async function fetchFingerprint(host: string, values: OptionValues): Promise<string> {
   const port = values.number("ipport");
   return await new Promise((resolve, reject) => {
     const refuse = (reason: string): void =>
@@ -65,7 +65,7 @@ async function fingerprintThere(host: string, values: Values): Promise<string> {
           `${host} port ${port} cannot be reached (${reason}). Check the address and the network.`,
         ),
       );
-    const socket = connect({ host, port, rejectUnauthorized: false, timeout: GREETING_TIMEOUT_MS });
+    const socket = connect({ host, port, rejectUnauthorized: false, timeout: HANDSHAKE_TIMEOUT_MS });
     socket.once("secureConnect", () => {
       const shown = socket.getPeerCertificate().raw;
       socket.destroy();

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, mock, test } from "node:test";
-import { whenOver } from "../../../../runtime/cli/demo/standstill.ts";
+import { onTimeout } from "../../../../runtime/cli/demo/standstill.ts";
 
 beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "setInterval"] }));
 afterEach(() => mock.timers.reset());
@@ -16,7 +16,7 @@ function passMinutes(minutes: number, eachSecond: () => void): void {
 
 test("patience ends a minute after the last move, however late that is", () => {
   let [moved, ended] = [0, false];
-  whenOver(
+  onTimeout(
     () => moved,
     () => {
       ended = true;
@@ -36,9 +36,9 @@ test("what moves for ever and gets nowhere ends, too; what was forgotten does no
     moved += 1;
     return moved;
   };
-  const forget = whenOver(move, () => assert.fail("it was forgotten"));
+  const forget = onTimeout(move, () => assert.fail("it was forgotten"));
   forget();
-  whenOver(move, () => {
+  onTimeout(move, () => {
     ended = true;
   });
   passMinutes(21, () => undefined);
@@ -47,7 +47,7 @@ test("what moves for ever and gets nowhere ends, too; what was forgotten does no
 
 test("a number is a time", () => {
   let ended = false;
-  whenOver(100, () => {
+  onTimeout(100, () => {
     ended = true;
   });
   mock.timers.tick(99);

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { anonymous } from "../../../../runtime/cli/report/anonymous.ts";
+import { anonymize } from "../../../../runtime/cli/report/anonymous.ts";
 
 const names = { cluster: "shop", nodes: ["node", "db-1"], hosts: ["db-1.example.net"] };
-const clean = (path: string, text: string) => anonymous([{ path, text }], names)[0];
+const clean = (path: string, text: string) => anonymize([{ path, text }], names)[0];
 
 test("names and addresses are replaced, and what looks like them is not", () => {
   const text =

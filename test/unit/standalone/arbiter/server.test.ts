@@ -61,13 +61,13 @@ test("who has to go: a stranger, of the address with the most of them, the oldes
   const ended: string[] = [];
   const connections = new ArbiterConnections(5);
   const enter = (remoteAddress: string, remotePort: number): void =>
-    connections.enter({ remoteAddress, remotePort }, () => ended.push(`${remoteAddress} ${remotePort}`));
+    connections.add({ remoteAddress, remotePort }, () => ended.push(`${remoteAddress} ${remotePort}`));
   enter("node", 1);
-  connections.know({ remoteAddress: "node", remotePort: 1 });
+  connections.markAuthenticated({ remoteAddress: "node", remotePort: 1 });
   enter("other", 1);
   for (let port = 1; port <= 6; port += 1) enter("flood", port);
   assert.deepEqual(ended, ["flood 1", "flood 2", "flood 3"]);
-  connections.leave({ remoteAddress: "flood", remotePort: 4 });
+  connections.remove({ remoteAddress: "flood", remotePort: 4 });
   enter("node", 2);
   assert.equal(ended.length, 3, "a place was free");
   assert.equal(connections.count, 5);

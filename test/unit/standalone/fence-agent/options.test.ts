@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { allOptions, type Face } from "../../../../runtime/standalone/fence-agent/face.ts";
+import { type AgentAdapter, allOptions } from "../../../../runtime/standalone/fence-agent/face.ts";
 import { apcSnmp } from "../../../../runtime/standalone/fence-agent/faces/apc-snmp.ts";
 import { ipmilan } from "../../../../runtime/standalone/fence-agent/faces/ipmilan.ts";
-import { readArguments, readLines, Values } from "../../../../runtime/standalone/fence-agent/options.ts";
-import { inTime, together } from "../../../../runtime/standalone/fence-agent/power.ts";
+import { OptionValues, readArguments, readLines } from "../../../../runtime/standalone/fence-agent/options.ts";
+import { combineTargets, withTimeout } from "../../../../runtime/standalone/fence-agent/power.ts";
 import type { Power } from "../../../../sdk/mod.ts";
 
 const options = allOptions(ipmilan);
@@ -14,7 +14,7 @@ const options = allOptions(ipmilan);
 test("lines: white space, comments, quotes, signs in the value, older names, unknown ones", () => {
   const text =
     '\n # no=1\n  action=OFF \nipaddr="192.0.2.1"\npasswd=a b"c#d=e\npower-wait=3\nnodename=n1\nlanplus\nlogin=x\nlogin=admin';
-  const values = new Values(readLines(text), options);
+  const values = new OptionValues(readLines(text), options);
   assert.deepEqual(
     ["action", "ip", "password", "username", "nodename"].map((name) => values.text(name)),
     ["OFF", "192.0.2.1", 'a b"c#d=e', "admin", undefined],
@@ -25,7 +25,7 @@ test("lines: white space, comments, quotes, signs in the value, older names, unk
 
 test("the command line: long and short options, and letters that mean something else for another agent", () => {
   const read = (words: readonly string[], face = ipmilan) =>
-    new Values(readArguments(words, allOptions(face)), allOptions(face));
+    new OptionValues(readArguments(words, allOptions(face)), allOptions(face));
   const ipmi = read(["-a", "192.0.2.1", "--username=admin", "-P", "-C", "3", "-o", "off", "--port-as"]);
   assert.deepEqual(
     ["ip", "username", "lanplus", "cipher", "action", "port_as_ip"].map((name) => ipmi.text(name)),
@@ -53,9 +53,15 @@ test("what is no option, no number or no choice is refused, as nothing means: sw
       (error: Error) => error.message.includes(text),
     );
   for (const written of ["soon", "-1", "5s"])
-    assert.throws(() => new Values(new Map([["delay", written]]), options).number("delay"), /delay must be a number/);
-  assert.equal(new Values(new Map([["power_timeout", ""]]), options).number("power_timeout"), 20);
-  assert.throws(() => new Values(new Map([["privlvl", "king"]]), options).text("privlvl"), /must be one of callback/);
+    assert.throws(
+      () => new OptionValues(new Map([["delay", written]]), options).number("delay"),
+      /delay must be a number/,
+    );
+  assert.equal(new OptionValues(new Map([["power_timeout", ""]]), options).number("power_timeout"), 20);
+  assert.throws(
+    () => new OptionValues(new Map([["privlvl", "king"]]), options).text("privlvl"),
+    /must be one of callback/,
+  );
 });
 
 test("a shortened option, and a value that begins with a hyphen", () => {
@@ -64,8 +70,8 @@ test("a shortened option, and a value that begins with a hyphen", () => {
 });
 
 test("the faces: several plugs, the older SNMP passwords, addresses in brackets, and what cannot be done", async () => {
-  const wanted = async (face: Face, given: Readonly<Record<string, string>>) =>
-    await face.wanted(new Values(new Map(Object.entries(given)), allOptions(face)), { mayAsk: false });
+  const wanted = async (face: AgentAdapter, given: Readonly<Record<string, string>>) =>
+    await face.toRequest(new OptionValues(new Map(Object.entries(given)), allOptions(face)), { useNetwork: false });
   const { parameters, targets } = await wanted(apcSnmp, { ip: "192.0.2.1", snmp_version: "3", plug: "1:3,4" });
   assert.deepEqual([parameters["authProtocol"], parameters["privacyProtocol"], targets], ["md5", "des", ["3,4"]]);
   assert.deepEqual((await wanted(ipmilan, { ip: "[::1]", port_as_ip: "1" })).targets, ["::1"]);
@@ -74,7 +80,7 @@ test("the faces: several plugs, the older SNMP passwords, addresses in brackets,
 
 test("work that never ends is late all the same", async () => {
   await assert.rejects(
-    inTime(1, () => new Promise(() => undefined)),
+    withTimeout(1, () => new Promise(() => undefined)),
     /timed out/,
   );
 });
@@ -84,7 +90,7 @@ test("several plugs are off when all of them are", async () => {
     ["a", "on"],
     ["b", "on"],
   ]);
-  const both = together(
+  const both = combineTargets(
     {
       power: async (target) => powers.get(target) ?? "unknown",
       setPower: async (target, want) => void powers.set(target, want),

@@ -2,17 +2,22 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Patience, reboot, type Switch, switchOff } from "../../../../runtime/standalone/fence-agent/power.ts";
+import {
+  type PowerSwitch,
+  type PowerTimings,
+  powerOff,
+  reboot,
+} from "../../../../runtime/standalone/fence-agent/power.ts";
 import type { Power } from "../../../../sdk/mod.ts";
 
-const PATIENCE: Patience = {
+const PATIENCE: PowerTimings = {
   delayMs: 0,
   changeMs: 60_000,
   waitMs: 0,
   timing: { settleMs: 10, minOffMs: 40 },
   refusalsMs: 60_000,
   pauseMs: 1,
-  answerMs: 60_000,
+  requestMs: 60_000,
   retriesOn: 1,
 };
 
@@ -20,7 +25,7 @@ function outlet(refusals = 0) {
   const log: string[] = [];
   let power: Power = "on";
   let left = refusals;
-  const device: Switch = {
+  const device: PowerSwitch = {
     async power() {
       log.push(`read ${power}`);
       return power;
@@ -46,6 +51,6 @@ test("a reboot reads again after the settle time, waits for the minimum off time
 
 test("off fails if the power is back after the settle time", async () => {
   const readings: Power[] = ["off", "on"];
-  const device: Switch = { power: async () => readings.shift() ?? "unknown", setPower: async () => undefined };
-  await assert.rejects(switchOff(device, "1", PATIENCE), /settle time/);
+  const device: PowerSwitch = { power: async () => readings.shift() ?? "unknown", setPower: async () => undefined };
+  await assert.rejects(powerOff(device, "1", PATIENCE), /settle time/);
 });
