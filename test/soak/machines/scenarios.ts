@@ -59,7 +59,8 @@ const cutPower: Fault = async (_, { active, passive }, client) => {
   await active.boot();
 };
 
-const freezeNode: Fault = async ({ cluster, checks }, { active, passive }, client) => {
+const freezeNode: Fault = async (scene, { active, passive }, client) => {
+  const { cluster, checks } = scene;
   const resets = await active.watchdogResets();
   await active.run(`kill -STOP ${await mainPid(active, "systole")}`);
   await until(`the watchdog resets ${active.name}`, async () => (await active.watchdogResets()) > resets);
@@ -68,7 +69,8 @@ const freezeNode: Fault = async ({ cluster, checks }, { active, passive }, clien
   );
   const isEarly = activities.some(({ node }) => node === passive.name);
   checks.expect("the watchdog reset the machine before the other mounted the disk", !isEarly, activities);
-  await served(client, passive);
+  // A machine that reboots before the fence has ended gets its services back, and nothing would fail over.
+  await cutPower(scene, { active, passive }, client);
 };
 
 async function install(scene: Scene): Promise<void> {
