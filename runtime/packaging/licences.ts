@@ -54,7 +54,7 @@ export function licences(root: string, bundled: readonly Package[], nodeLicence:
     const included = list === undefined ? "" : `\n\n${readFileSync(join(root, path, list), "utf8").trim()}`;
     return part(
       `${name} ${version}: ${licence}`,
-      (text ?? `Its author has given it the licence ${licence}, without a text.`) + included,
+      (text ?? `The package declares the licence ${licence}, and has no licence text.`) + included,
     );
   });
   return ["Third-party software in this package, with its licences.\n", node, ...others].join("\n");

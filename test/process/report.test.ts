@@ -143,7 +143,7 @@ test("a report has everything but secrets, and can be read on another machine", 
   const files = unpacked(join(field.directory, "all.tar.gz"));
   searchForSecrets(files, key);
   const has = (path: string, text: RegExp) => assert.match(files.get(path) ?? "(missing)", text, path);
-  has("README.txt", /did not answer, or not wholly: n3\./);
+  has("README.txt", /did not respond, or only in part: n3\./);
   has("cib.xml", /name="pin" value="\*{6}"[\s\S]*<status>/);
   has("events.txt", /light is restarted on n\d/);
   has("history.txt", /token=\*{6}[\s\S]*"light" will be restarted/);

@@ -28,18 +28,18 @@ export function agentCommand(io: CliIo): Command {
       "systole agent run notify ./my-agent --event pre-promote --on n2",
       "systole agent run action ./my-agent --name reinit",
     ])
-      .addArgument(new Argument("<verb>", "what to ask of it").choices(VERBS))
-      .argument("<agent>", "a file or folder, or the name of an agent of the release")
-      .option("--params <name=value...>", "its parameters; what runs is looked at and stopped as it was started")
-      .option("--resource <id>", "the id of the resource; without it, the name of the agent")
-      .option("--node <name>", "the node that it believes to be on; each has its own service", "n1")
-      .option("--timeout <duration>", "the time that it has; without it, what the agent suggests, or 20s")
+      .addArgument(new Argument("<verb>", "the operation").choices(VERBS))
+      .argument("<agent>", "a file or directory, or the name of a bundled agent")
       .option(
-        "--state <folder>",
-        "where it is remembered what was started; without it, the first line names the folder",
+        "--params <name=value...>",
+        "its parameters; a running service is monitored and stopped with those of its start",
       )
+      .option("--resource <id>", "the resource id; by default the name of the agent")
+      .option("--node <name>", "the simulated node; each has its own state", "n1")
+      .option("--timeout <duration>", "the timeout; by default the agent's advice, or 20s")
+      .option("--state <folder>", "the state directory; the first line of output names the default")
       .addOption(
-        new Option("--event <event>", "for notify: what happens").choices(
+        new Option("--event <event>", "for notify: the event").choices(
           ["pre", "post"].flatMap((type) => ["start", "stop", "promote", "demote"].map((one) => `${type}-${one}`)),
         ),
       )
@@ -49,7 +49,7 @@ export function agentCommand(io: CliIo): Command {
       )
       .option("--name <action>", "for action: its name")
       .option("--full-trust", "run an agent that asks for full trust outside the sandbox, with your rights")
-      .option("--inspect", "wait for a debugger (Chrome, VS Code) and let no call run out of time")
+      .option("--inspect", "wait for a debugger (Chrome, VS Code) and disable the timeouts")
       .addHelpText(
         "after",
         "\nThe exit code is that of OCF: 0 done or running, 1 failed, 2 to 6 refused, 7 stopped, 8 promoted, 9 failed while promoted.",

@@ -14,7 +14,7 @@ export function printDebuggerAddress(io: CliIo, address: string): void {
       `Waiting for a debugger at ${address}`,
       `  Chrome:  open chrome://inspect and choose the process at ${host}.`,
       `  VS Code: start { "type": "node", "request": "attach", "port": ${port} } from launch.json.`,
-      "It stops when the agent is loaded. Set your breakpoints, then go on. No call has a time limit; Ctrl-C ends it.",
+      "It stops when the agent is loaded. Set your breakpoints, then continue. Timeouts are disabled; press Ctrl-C to exit.",
       "For the debugger, the agent runs without bubblewrap. As long as it runs, every program on this machine can debug it.\n",
     ].join("\n"),
   );

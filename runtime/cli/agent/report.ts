@@ -56,10 +56,7 @@ export class TracePrinter {
   begin(heading: Heading): void {
     this.#heading = heading;
     const { agent, resource, node, state } = heading;
-    this.#print([
-      span(resource, "bold"),
-      span(` (${agent}) on node ${node}; what runs is remembered in ${state}`, "dim"),
-    ]);
+    this.#print([span(resource, "bold"), span(` (${agent}) on node ${node}; state directory ${state}`, "dim")]);
   }
 
   call(verb: string): void {
@@ -75,7 +72,7 @@ export class TracePrinter {
     const time = span(`${tookMs.toFixed(0)} ms  `.padStart(TIME_COLUMNS + 2), "dim");
     this.#print([time, span(`${name}(${args.map(written).join(", ")})`)]);
     const indent = span(" ".repeat(TIME_COLUMNS + 2));
-    if (cutOff) this.#print([indent, span("ended with its call, which did not wait for it", "dim")]);
+    if (cutOff) this.#print([indent, span("aborted, because its call returned without awaiting it", "dim")]);
     else if (failure !== undefined)
       this.#print([indent, span(`${failure.denied ? "denied" : "failed"}: ${failure.text}`, "bad")]);
     else if (result !== undefined && result !== null) this.#print([indent, span(`= ${written(result)}`, "dim")]);
@@ -147,7 +144,7 @@ export class TracePrinter {
   #printRepeats(call: Call | undefined): void {
     if (call?.repeated !== undefined)
       this.#print([
-        span(`  (${call.repeated} more ${call.repeated === 1 ? "look" : "looks"} with the same result)`, "dim"),
+        span(`  (${call.repeated} more ${call.repeated === 1 ? "call" : "calls"} with the same result)`, "dim"),
       ]);
   }
 

@@ -52,7 +52,7 @@ const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 /** Returns the OCF exit code. */
 export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: string): Promise<number> {
   const parameters = parseParameters(flags.params ?? []);
-  if (!NAME.test(flags.node)) throw new SystoleError("request-invalid", `${flags.node} cannot be the name of a node.`);
+  if (!NAME.test(flags.node)) throw new SystoleError("request-invalid", `${flags.node} is not a valid node name.`);
   const { source, name } = await (flags.inspect
     ? sourceForDebugger(spec, flags)
     : sourceOfPlugin("resource-agent", spec, flags));
@@ -119,7 +119,7 @@ function lockDirectory(directory: string): { release(): void } {
     if (error instanceof SystoleError && error.code === "already-running")
       throw new SystoleError(
         "already-running",
-        `Another command uses ${directory}. Wait for its end, or give another --node or --state.`,
+        `Another command uses ${directory}. Wait until it exits, or use another --node or --state.`,
       );
     throw error;
   }
@@ -200,7 +200,7 @@ function timeoutOf({ manifest }: LoneAgent, verb: string, { timeout }: RunFlags)
   if (requested === undefined) return DEFAULT_OPERATION_TIMEOUT_MS;
   const timeoutMs = parseMilliseconds(requested) ?? 0;
   if (timeoutMs > 0) return timeoutMs;
-  throw new SystoleError("request-invalid", `${requested} is not a length of time such as 500ms, 20s or 5min.`);
+  throw new SystoleError("request-invalid", `${requested} is not a duration such as 500ms, 20s or 5min.`);
 }
 
 function operationOf(

@@ -14,7 +14,7 @@ export function completionCommand(io: CliIo, program: () => Command): Command {
     "systole completion fish | source     # in ~/.config/fish/config.fish",
   ])
     .addArgument(new Argument("<shell>", "your shell").choices(SHELLS))
-    .argument("[words...]", "what is typed so far: the script asks with this what can follow")
+    .argument("[words...]", "the command line so far, when the script asks for completions")
     .action(async (shell: Shell, words: readonly string[], options: SessionOptions) => {
       const { SCRIPTS } = await import("./scripts.ts");
       if (words.length === 0) return io.out(SCRIPTS[shell]);

@@ -116,7 +116,7 @@ async function chooseVictim(
   timeline: Timeline,
 ): Promise<DemoNode> {
   const all = cluster.nodes.length;
-  const failure = "The cluster did not come to rest.";
+  const failure = "The cluster did not settle.";
   const before = await orTimeout(
     watch.waitFor((reports) => settledWeb(reports, all), cluster.progress),
     failure,
@@ -168,7 +168,7 @@ async function failOver(
     const duration = async (what: string, wanted: (event: ClusterEvent) => boolean): Promise<number> => {
       const event = await orTimeout(
         watch.waitForEvent((one) => after(one) && wanted(one), cluster.progress),
-        `No node noted ${what}.`,
+        `No node reported ${what}.`,
       );
       timeline.note(event.text);
       return Math.round(event.durationMs ?? 0);

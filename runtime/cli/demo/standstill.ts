@@ -7,7 +7,7 @@ const IDLE_POLLS = 120;
 const MAX_POLLS = 2_400;
 
 /** The end of a timeout message. */
-export const IDLE_TIMEOUT_TEXT = `and nothing has moved for ${(IDLE_POLLS * POLL_INTERVAL_MS) / 1000} s`;
+export const IDLE_TIMEOUT_TEXT = `and the cluster has been idle for ${(IDLE_POLLS * POLL_INTERVAL_MS) / 1000} s`;
 
 /** A duration in milliseconds, or a counter that grows while there is progress. */
 export type WaitTimeout = number | (() => number);

@@ -6,12 +6,12 @@ import { verb } from "../options.ts";
 import type { DocsFlags } from "./work.ts";
 
 export function docsCommand(io: CliIo): Command {
-  return verb("docs", "write a page (Markdown) and a manual page (man) of a plugin, from what it says of itself", [
+  return verb("docs", "generate the Markdown page and the man page of a plugin", [
     "systole docs ./my-agent",
     "systole docs ./my-agent --check",
   ])
-    .argument("<plugin>", "a file or folder")
-    .option("--out <folder>", "where to write them; without it, beside the plugin")
-    .option("--check", "write nothing, and fail if a page is missing or no longer right")
+    .argument("<plugin>", "a file or directory")
+    .option("--out <folder>", "where to write them; by default next to the plugin")
+    .option("--check", "write nothing, and fail if a page is missing or outdated")
     .action(async (plugin: string, options: DocsFlags) => (await import("./work.ts")).writeDocs(io, options, plugin));
 }

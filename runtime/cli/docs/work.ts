@@ -33,7 +33,7 @@ export async function writeDocs(io: CliIo, { out, check, json }: DocsFlags, spec
     if (stale.length > 0)
       throw refused(
         "docs-stale",
-        `${stale.join(" and ")} ${stale.length === 1 ? "is" : "are"} missing or not as the plugin is. Write the pages with "systole docs ${spec}${out === undefined ? "" : ` --out ${out}`}".`,
+        `${stale.join(" and ")} ${stale.length === 1 ? "is" : "are"} missing or outdated. Write the pages with "systole docs ${spec}${out === undefined ? "" : ` --out ${out}`}".`,
       );
   } else {
     try {
@@ -47,7 +47,7 @@ export async function writeDocs(io: CliIo, { out, check, json }: DocsFlags, spec
     }
   }
   if (json) io.out(`${JSON.stringify({ ok: true, files })}\n`);
-  else io.out(`${files.join(" and ")} ${check === true ? "are as the plugin is" : "are written"}.\n`);
+  else io.out(`${files.join(" and ")} ${check === true ? "are up to date" : "are written"}.\n`);
 }
 
 function readIfPresent(file: string): string | undefined {

@@ -12,9 +12,9 @@ export function explainCommand(io: CliIo): Command {
   ])
     .argument("[cib]", "a CIB in XML, or what systole report wrote; - reads standard input")
     .option("--live", "explain the CIB of the running cluster")
-    .option("--resource <id>", "only this resource, and what stands in it")
+    .option("--resource <id>", "only this resource and its members")
     .option("--node <name>", "of the nodes that were not chosen, only this one")
-    .option("-t, --set-datetime <date>", "pretend that it is that moment (ISO 8601)")
+    .option("-t, --set-datetime <date>", "use this date and time (ISO 8601)")
     .action(async (file: string | undefined, options: ExplainOptions) => {
       const { explain } = await import("./explain.ts");
       await explain(io, file, options);

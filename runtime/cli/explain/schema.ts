@@ -12,7 +12,7 @@ const strings = Type.Array(Type.String());
 
 const reasonFields = {
   code: Type.String({ description: "One of the codes of codes.ts." }),
-  text: Type.String({ description: 'A clause for people, behind "because".' }),
+  text: Type.String({ description: 'A human-readable clause that follows "because".' }),
   constraint: Type.Optional(Type.String({ description: "Id of the constraint that says so." })),
   element: Type.Optional(Type.String({ description: "Id of another element of the CIB that says so." })),
   option: Type.Optional(Type.String({ description: "Option that says so, by its value or by its default." })),
@@ -83,7 +83,7 @@ const changeSchema = Type.Object(
     parts: Type.Array(partSchema),
     effects: Type.Array(effectSchema, { description: "What else happens then, the worst first." }),
     moreMayMove: Type.Optional(
-      Type.Literal(true, { description: "Other resources may move too, which was not looked at." }),
+      Type.Literal(true, { description: "Other resources may move too, which was not checked." }),
     ),
     patchset: Type.Optional(patchsetSchema),
   },

@@ -86,9 +86,9 @@ function optionalParts(origin: OcfOrigin): string {
 }
 
 /** The part of the plugin that maps OCF exit codes to errors. */
-const EXIT_CODE_SOURCE = `async function act(surroundings: Surroundings, action: string, meta?: object): Promise<void> {
-  const result = await ask(surroundings, action, meta);
-  if (result.code !== 0) throw refusal(result);
+const EXIT_CODE_SOURCE = `async function act(ctx: Context, action: string, meta?: object): Promise<void> {
+  const result = await callOcfAgent(ctx, action, meta);
+  if (result.code !== 0) throw ocfError(result);
 }
 
 /** By exit code, from 1. */
@@ -101,8 +101,8 @@ const CODES: readonly AgentErrorCode[] = [
   "not-configured",
 ];
 
-/** Why it failed, in the agent's own words. */
-function refusal({ code, stderr }: RunResult): AgentError {
+/** The error for a failed call, with the agent's exit reason. */
+function ocfError({ code, stderr }: RunResult): AgentError {
   const lines = stderr.split("\\n").filter((line) => line.trim() !== "");
   const reason = lines.findLast((line) => line.includes("ocf-exit-reason:"))?.replace(/.*ocf-exit-reason:/, "");
   return new AgentError(CODES[code - 1] ?? "generic", reason ?? lines.at(-1) ?? \`The OCF agent ended with exit code \${code}.\`);
@@ -115,7 +115,7 @@ export function agentText(name: string, origin: OcfOrigin): string {
   const parameters = metadata.parameters.map(parameterSchema);
   const isSecret = parameters.some((text) => /\bSecret\(/.test(text));
   const score = `
-    // OCF agents say with crm_master how well a node suits. For a plugin, this does it.
+    // This replaces the crm_master call of an OCF agent.
     await ctx.promotionScore(10);`;
   return `// The service of ${reference}. Its OCF agent does the work until you have replaced the functions below by your own.
 
@@ -131,13 +131,13 @@ ${parameters.map((line) => `    ${line},\n`).join("")}  }),
   permissions: { ${[`run: [\`\${OCF_AGENT} *\`]`, ...otherPermissions(origin)].join(", ")} },
   timeouts: { ${timeoutsOf(origin)} },
 
-  // Look, and change nothing. "stopped" means that nothing of it is left.
+  // Read-only. "stopped" means that no part of the service is left.
   async monitor(ctx) {
-    const result = await ask(ctx, "monitor");
+    const result = await callOcfAgent(ctx, "monitor");
     if (result.code === 0) return "running";
     if (result.code === 7) return "stopped";
-${promotion ? '    if (result.code === 8) return "promoted";\n' : ""}    if (result.code >= 2 && result.code <= 6) throw refusal(result);
-    return { failed: refusal(result).message };
+${promotion ? '    if (result.code === 8) return "promoted";\n' : ""}    if (result.code >= 2 && result.code <= 6) throw ocfError(result);
+    return { failed: ocfError(result).message };
   },
   async start(ctx) {
     await act(ctx, "start");${promotion ? score : ""}
@@ -146,14 +146,14 @@ ${promotion ? '    if (result.code === 8) return "promoted";\n' : ""}    if (res
 ${optionalParts(origin)}
 });
 
-interface Surroundings {
+interface Context {
   readonly params: object;
   readonly resource: string;
   readonly run: Run;
 }
 
 /** Calls the OCF agent, which finds its parameters in the environment. */
-function ask({ params, resource, run }: Surroundings, action: string, meta: object = {}): Promise<RunResult> {
+function callOcfAgent({ params, resource, run }: Context, action: string, meta: object = {}): Promise<RunResult> {
   const env: Record<string, string> = {
     OCF_ROOT: ${JSON.stringify(root)},
     OCF_RA_VERSION_MAJOR: "1",
@@ -181,13 +181,13 @@ function exampleValue({ type }: AgentParameter): unknown {
 export function testText(name: string, { reference, path, metadata }: OcfOrigin): string {
   const required = metadata.parameters.filter((one) => one.required && one.default === undefined);
   const parameters = Object.fromEntries(required.map((one) => [one.name, exampleValue(one)]));
-  return `// The laws of every agent. The OCF agent is played here: what ${reference} does to this machine is seen with \`systole agent run\`.
+  return `// The conformance tests, with a fake of the OCF agent. To run the real ${reference}, use \`systole agent run\`.
 
 import { createFakeWorld, type ScriptedRun, testResourceAgent } from "systole/sdk/testing";
 import agent from "./${name}.ts";
 
-/** Answers as an OCF agent does, by exit codes. */
-function played(): ScriptedRun {
+/** Responds with the exit codes of an OCF agent. */
+function fakeOcfAgent(): ScriptedRun {
   let state = 7;
   return ([action]) => {
     if (action === "monitor") return { code: state };
@@ -202,7 +202,7 @@ function played(): ScriptedRun {
 
 testResourceAgent(agent, {
   parameters: ${JSON.stringify(parameters)},
-  world: () => createFakeWorld({ commands: { ${JSON.stringify(path)}: played() } }),
+  world: () => createFakeWorld({ commands: { ${JSON.stringify(path)}: fakeOcfAgent() } }),
 });
 `;
 }

@@ -35,11 +35,11 @@ async function metadataOf(reference: string, path: string, root: string): Promis
       return (await runCommand(path, ["meta-data"], how, { signal, childEnvironment: {} })).stdout;
     });
   } catch (error) {
-    throw new SystoleError("request-invalid", `${reference} cannot be asked for its parameters: ${errorText(error)}`);
+    throw new SystoleError("request-invalid", `${reference} did not print its metadata: ${errorText(error)}`);
   }
   const metadata = readAgentMetadata(printed);
   if (metadata !== undefined) return withCommonDefaults(metadata);
-  throw new SystoleError("request-invalid", `${reference} (${path}) says nothing of its parameters that can be read.`);
+  throw new SystoleError("request-invalid", `${reference} (${path}) has no readable metadata.`);
 }
 
 /** Creates the project in `directory`/`name`, and returns its path. Throws like createProject. */

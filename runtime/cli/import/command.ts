@@ -18,34 +18,26 @@ function addAddresses(text: string, before: GivenAddresses = new Map()): GivenAd
 }
 
 export function importCommand(io: CliIo): Command {
-  return verb(
-    "import",
-    "make a configuration from the files of Corosync or Heartbeat, and say what became of each line",
-    [
-      "systole import /etc/corosync/corosync.conf --out /etc/systole/node.json",
-      "systole import /etc/corosync/corosync.conf --transport corosync --out /etc/systole/node.json",
-      "systole import /etc/ha.d/ha.cf --out /etc/systole/node.json --address n2=192.0.2.2",
-      "systole import /etc/ha.d/haresources --out cib.xml",
-    ],
-  )
+  return verb("import", "convert the configuration files of Corosync or Heartbeat, and report on each line", [
+    "systole import /etc/corosync/corosync.conf --out /etc/systole/node.json",
+    "systole import /etc/corosync/corosync.conf --transport corosync --out /etc/systole/node.json",
+    "systole import /etc/ha.d/ha.cf --out /etc/systole/node.json --address n2=192.0.2.2",
+    "systole import /etc/ha.d/haresources --out cib.xml",
+  ])
     .argument("<file>", "a corosync.conf, ha.cf or haresources; it is only read; - reads standard input")
     .option(
       "--out <file>",
       "where to write the result; without it, standard output, and the report goes to standard error",
     )
     .option("--node <name>", "which of the nodes this machine is; by default, the one with its host name")
-    .option(
-      "--address <node=ip,...>",
-      "the addresses of a node that the file does not say; can be given for each node",
-      addAddresses,
-    )
+    .option("--address <node=ip,...>", "a node's addresses, if the file lacks them; repeatable", addAddresses)
     .addOption(
       new Option(
         "--transport <name>",
-        "what carries the messages: udp, the default; or the program of the file, which goes on then (docs/backends.md)",
+        "the transport: udp, the default, or the stack of the file, which then keeps running (docs/backends.md)",
       ).choices(BACKENDS),
     )
-    .option("--force", "also when there is such a file already")
+    .option("--force", "overwrite the output file")
     .action(async (file: string, options: ImportFlags) => {
       const { importFile } = await import("./work.ts");
       await importFile(io, file, options);

@@ -19,7 +19,7 @@ function judge(path: string): Judgement | undefined {
   if (TIMES.test(path)) return taken('This is part of "detectionTimeoutMs", and stays with Corosync.');
   if (path.startsWith("quorum."))
     return stays("Corosync counts with it, and the cluster acts only when Corosync has a quorum, too.");
-  return stays("Corosync goes on with it.");
+  return stays("Corosync keeps using it.");
 }
 
 const TOO_OLD =
@@ -38,7 +38,7 @@ export function keepCorosync(
   const consensusMs =
     wholeNumber(settings.value("totem.consensus")) ?? Math.ceil(settings.detectionMs * CONSENSUS_PER_TOKEN);
   const detectionTimeoutMs = settings.detectionMs + consensusMs;
-  const says = `"detectionTimeoutMs" is ${detectionTimeoutMs}: Corosync needs so long to say that a machine is lost.`;
+  const says = `"detectionTimeoutMs" is ${detectionTimeoutMs}: Corosync takes that long to declare a node lost.`;
   const autoTieBreaker = settings.isOn("quorum.auto_tie_breaker") && !settings.hasDevice && !settings.twoNode;
   return {
     findings: [...corosyncFindings(file, settings, judge), { text: "token and consensus", ...taken(says) }],

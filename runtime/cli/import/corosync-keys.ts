@@ -55,7 +55,7 @@ function waitForAll({ value }: Entry, settings: CorosyncSettings): Judgement {
 }
 
 function token(_entry: Entry, { detectionMs, coefficientMs }: CorosyncSettings): Judgement {
-  const says = `"detectionTimeoutMs" is ${detectionMs}: a node that was silent for so long has failed.`;
+  const says = `"detectionTimeoutMs" is ${detectionMs}: a node that is silent for that long has failed.`;
   if (coefficientMs === 0) return taken(says);
   return changed(`${says} Corosync, too, adds ${coefficientMs} ms for the nodes beyond two.`);
 }
@@ -112,7 +112,7 @@ const QUORUM: Readonly<Record<string, Rule>> = {
   "quorum.wait_for_all": waitForAll,
   "quorum.auto_tie_breaker": ({ value }, { hasDevice, twoNode: two }) => {
     if (!isOn(value)) return unneeded("This is off, as in Systole.");
-    return hasDevice || two ? unneeded("Something else decides between two halves.") : taken('"autoTieBreaker" is on.');
+    return hasDevice || two ? unneeded("Another setting already breaks the tie.") : taken('"autoTieBreaker" is on.');
   },
   "quorum.auto_tie_breaker_node": ({ value }) =>
     value === "lowest"
@@ -121,7 +121,7 @@ const QUORUM: Readonly<Record<string, Rule>> = {
   ...all("quorum", "last_man_standing last_man_standing_window allow_downscale", ({ value }) =>
     value === "0"
       ? unneeded("This is off, as in Systole.")
-      : unsupported("It can lose changes. Take a node that is gone for good out of all configuration files."),
+      : unsupported("It can lose changes. Take a node that is permanently gone out of all configuration files."),
   ),
   "quorum.expected_votes_tracking": unneeded("The cluster itself remembers whose votes count."),
 };

@@ -9,7 +9,7 @@ const UNSUPPORTED_MEDIUM = unsupported(
 );
 
 export const KEPT: Readonly<Record<string, Rule>> = {
-  node: changed('These are names in "nodes". Take out those that go on with Heartbeat: only nodes of Systole vote.'),
+  node: changed('These are names in "nodes". Remove those that keep running Heartbeat: only nodes of Systole vote.'),
   ucast: READ,
   bcast: READ,
   mcast: READ,

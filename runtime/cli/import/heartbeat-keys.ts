@@ -46,7 +46,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   serial: unsupported("Use a second network in its place."),
   baud: unneeded("There are no serial links."),
   deadtime: (_words, { detectionMs }) =>
-    taken(`"detectionTimeoutMs" is ${detectionMs}: a node that was silent for so long has failed.`),
+    taken(`"detectionTimeoutMs" is ${detectionMs}: a node that is silent for that long has failed.`),
   keepalive: (_words, { intervalMs, detectionMs }) =>
     intervalMs === undefined
       ? changed(`Heartbeats come five times in the detection time of ${detectionMs} ms.`)

@@ -35,7 +35,7 @@ const NO_NODES =
 /** Findings for defaults that apply without a line in the file. */
 function defaults(lines: readonly WordLine[], { detectionMs, nodes }: HeartbeatSettings): readonly Finding[] {
   const two =
-    '"twoNode" is on: one of two nodes goes on alone, after it has fenced the other. This needs a fence device for each.';
+    '"twoNode" is on: one of two nodes continues alone, after it has fenced the other. This needs a fence device for each.';
   return [
     ...(nodes === 2 ? [{ text: "two nodes", ...taken(two) }] : []),
     ...(lastValue(lines, "deadtime") === undefined

@@ -111,7 +111,7 @@ export async function importFile(io: CliIo, file: string, options: ImportFlags):
 }
 
 function write(out: string, content: string, force: boolean): void {
-  if (!force && existsSync(out)) throw new SystoleError("file-exists", `${out} exists. Write over it with --force.`);
+  if (!force && existsSync(out)) throw new SystoleError("file-exists", `${out} exists. Overwrite it with --force.`);
   try {
     writeFileAtomic(out, content, { mode: 0o644 });
   } catch (error) {

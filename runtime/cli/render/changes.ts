@@ -40,7 +40,7 @@ function describe(change: CibChange, before: Element | undefined): { text: strin
         const was = old?.attributes[name];
         return was === undefined ? `${name}="${value}"` : `${name}="${was}" becomes "${value}"`;
       });
-      const unset = change.unset.map((name) => `${name} goes`);
+      const unset = change.unset.map((name) => `${name} is removed`);
       const option = old?.attributes["name"];
       const label = option === undefined ? "" : ` (${option})`;
       return {

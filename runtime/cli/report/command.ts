@@ -6,16 +6,16 @@ import { nodeVerb } from "../options.ts";
 import type { ReportOptions } from "./work.ts";
 
 export function reportCommand(io: CliIo): Command {
-  return nodeVerb("report", "write all that is known of the cluster to one file, without secrets", [
+  return nodeVerb("report", "write a diagnostic archive of the cluster, with secrets redacted", [
     "systole report",
     "systole report outage.tar.gz --since 2026-12-19T22:00 --until 2026-12-20T06:00",
     "systole explain outage.tar.gz --resource web",
   ])
-    .argument("[file]", "where to write it; systole-report-TIME.tar.gz if you do not say it")
+    .argument("[file]", "the output file; by default systole-report-TIME.tar.gz")
     .option("--since <time>", "events from this time on: a date, or how long ago", "72h")
     .option("--until <time>", "events only until then")
-    .option("--anonymous", "replace names of nodes and IP addresses by others")
-    .option("--config <file>", "the configuration to look at where no node runs", "/etc/systole/node.json")
+    .option("--anonymous", "anonymise node names and IP addresses")
+    .option("--config <file>", "the configuration file to use if no node is running", "/etc/systole/node.json")
     .action(async (file: string | undefined, options: ReportOptions) => {
       const { writeReport } = await import("./work.ts");
       await writeReport(io, file, options);

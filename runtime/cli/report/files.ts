@@ -36,7 +36,7 @@ function about({ cluster, takenEpochMs, silent }: ReportData, { sinceEpochMs, un
   const [taken, since, until] = [takenEpochMs, sinceEpochMs, untilEpochMs].map((at) =>
     formatInstant(Math.floor(at / 1000)),
   );
-  const missing = silent.length === 0 ? "" : `These nodes did not answer, or not wholly: ${silent.join(", ")}.\n`;
+  const missing = silent.length === 0 ? "" : `These nodes did not respond, or only in part: ${silent.join(", ")}.\n`;
   return `Report of the cluster ${cluster}, made by Systole ${SYSTOLE_VERSION} at ${taken}.
 Its events are from ${since} to ${until}. Passwords, keys and tokens are replaced by ******.
 ${missing}

@@ -36,7 +36,7 @@ export async function writeReport(io: CliIo, file: string | undefined, options: 
   const path = file ?? `${directory}.tar.gz`;
   write(path, gzipSync(packTar(shown, Math.floor(takenEpochMs / 1000))));
   const nodes = data.nodes.map(({ node }) => node);
-  const text = `${path} has a report of ${nodes.join(", ")}. Its secrets are replaced by ******. Look through it before you give it to others.`;
+  const text = `${path} has a report of ${nodes.join(", ")}. Its secrets are replaced by ******. Review it before you share it.`;
   const missing = `Warning: no answer from ${silent.join(", ")}. Run "systole report" there, too.`;
   tell(io, options, { file: path, nodes, silent }, text, silent.length === 0 ? [] : [missing]);
 }

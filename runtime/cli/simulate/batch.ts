@@ -54,7 +54,7 @@ function readIndexText(file: string): string {
   try {
     return readFileBounded(file, MAX_CIB_FILE_BYTES).toString();
   } catch (error) {
-    const message = `${file} cannot be read (${errorText(error)}). --batch wants a folder with an index.json that names its cases.`;
+    const message = `${file} cannot be read (${errorText(error)}). --batch needs a directory with an index.json that names its cases.`;
     throw refused("file-unreadable", message);
   }
 }

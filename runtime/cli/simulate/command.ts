@@ -51,9 +51,9 @@ function addSourceOptions(command: Command): void {
     .option("-R, --run", "make the plan")
     .option("-S, --simulate", "make the plan and run it, pretending that everything goes well")
     .option("-X, --in-place", "like --simulate, and write the resulting CIB back to the file")
-    .option("-P, --profile <path>", "time the planning of a CIB, or of all .xml files of a folder")
+    .option("-P, --profile <path>", "time the planning of a CIB, or of all .xml files in a directory")
     .option("-N, --repeat <n>", "plan each file of --profile that often", parseRepeat, 1)
-    .option("--batch <folder>", "simulate all cases of a folder with an index.json")
+    .option("--batch <folder>", "simulate all cases in a directory with an index.json")
     .option("--out-dir <folder>", "where --batch writes")
     .option("--family <name>", "only that family of --batch");
 }
@@ -111,7 +111,7 @@ function collectOperation(text: string, list: readonly OperationSpec[] = []): re
 function parseYes(option: string): (text: string) => string {
   return (text) => {
     if (parseBoolean(text) !== undefined) return text;
-    throw usage(`${option} wants true or false, and "${text}" is neither. Say which of the two is to be pretended.`);
+    throw usage(`${option} takes true or false, not "${text}".`);
   };
 }
 

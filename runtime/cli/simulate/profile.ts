@@ -74,7 +74,7 @@ export async function runProfile(io: CliIo, path: string, options: CommandOption
   const item = (line: string): void => print(bare ? line : `  * ${line}`);
   const timings: { file: string; passes: number; cpuSeconds: number }[] = [];
   if (files.length === 0)
-    io.err(`${path} has no file that ends in .xml, so nothing was timed. Name a folder with CIBs.\n`);
+    io.err(`${path} has no file that ends in .xml, so nothing was timed. Name a directory with CIBs.\n`);
   else if (!bare) print("Timings:");
   let exitCode: ExitCode = EXIT.ok;
   for (const file of files) {
@@ -108,7 +108,7 @@ function filesOf(path: string): string[] {
   try {
     return profiledFiles(path);
   } catch (error) {
-    const text = `${path} cannot be read (${errorText(error)}). Name a CIB, or a folder with CIBs in files that end in .xml.`;
+    const text = `${path} cannot be read (${errorText(error)}). Name a CIB, or a directory with CIBs in files that end in .xml.`;
     throw refused("file-unreadable", text);
   }
 }

@@ -134,7 +134,7 @@ function warnOfIneffectiveOptions(
 ): void {
   if (options.quorum !== undefined && !hasInjections(injections)) {
     io.err(
-      "--quorum alone pretends nothing, as in crm_simulate, so the CIB's own word counted. Give it together with another event, for instance --node-up of a node that is online.\n",
+      "--quorum alone has no effect, as in crm_simulate, so the CIB's own value was used. Give it together with another event, for instance --node-up of a node that is online.\n",
     );
   }
   for (const { text } of result.run?.unmet ?? []) {

@@ -89,7 +89,7 @@ export class RegisterStore {
   async #refuseTooMany(): Promise<void> {
     const names = await this.#files.list(this.#directory);
     if (names.filter((each) => each.endsWith(SUFFIX)).length < MAX_REGISTERS) return;
-    const text = `There are ${MAX_REGISTERS} registers in ${this.#directory} already, and no further one is made. Remove those of clusters that are no more.`;
+    const text = `There are ${MAX_REGISTERS} registers in ${this.#directory} already, which is the limit. Remove those of clusters that no longer exist.`;
     throw new SystoleError("too-many-requests", text);
   }
 
@@ -128,6 +128,6 @@ function parse(bytes: Uint8Array, path: string): Register {
 function damaged(path: string, code: string): SystoleError {
   return new SystoleError(
     "store-damaged",
-    `${path} is not as it was written${code === "" ? "" : ` (${code})`}, so what it held is unknown and nobody gets an answer. Remove it: the cluster then sets it up anew as soon as a majority of its nodes is together.`,
+    `${path} is damaged${code === "" ? "" : ` (${code})`}, so requests for this register fail. Remove it: the cluster recreates it as soon as a majority of its nodes is connected.`,
   );
 }

@@ -86,7 +86,7 @@ function makeServer(tls: ArbiterServerOptions["tls"], listener: RequestListener)
     const { cert, key } = tls;
     return createTlsServer({ cert, key, ...timeouts, handshakeTimeout: REQUEST_TIMEOUT_MS }, listener);
   } catch (error) {
-    const text = `Certificate and key do not make a server, so the arbiter does not start (${errorText(error)}). Give both in PEM, of one another.`;
+    const text = `The certificate or key is invalid, so the arbiter does not start (${errorText(error)}). Give a matching pair in PEM format.`;
     throw new SystoleError("config-invalid", text);
   }
 }
@@ -136,12 +136,12 @@ function authorize(token: string, { headers }: IncomingMessage): void {
   const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
   const given = /^Bearer +(\S+)$/i.exec(headers.authorization ?? "")?.[1] ?? "";
   if (timingSafeEqual(digest(given), digest(token))) return;
-  throw new HttpError(401, "The token is missing or another one.", { "www-authenticate": "Bearer" });
+  throw new HttpError(401, "The token is missing or wrong.", { "www-authenticate": "Bearer" });
 }
 
 async function get(store: RegisterStore, name: string, response: ServerResponse): Promise<void> {
   const register = await store.read(name);
-  if (register === undefined) throw new HttpError(404, "Nothing stands in this register.");
+  if (register === undefined) throw new HttpError(404, "This register does not exist.");
   const headers = { etag: `"${register.tag}"`, "cache-control": "no-store", "content-type": "application/json" };
   response.writeHead(200, headers).end(register.text);
 }
@@ -155,7 +155,7 @@ async function put(
   const condition = conditionOf(request);
   const text = await bodyOf(request);
   const outcome = await store.replace(name, text, condition);
-  if (!outcome.replaced) throw new HttpError(412, "Something else stands in this register.");
+  if (!outcome.replaced) throw new HttpError(412, "The register has changed.");
   log(`register ${name} was replaced by ${request.socket.remoteAddress ?? "somebody"}`);
   response.writeHead(204, { etag: `"${outcome.tag}"` }).end();
 }
@@ -166,7 +166,7 @@ function conditionOf({ headers }: IncomingMessage): Condition {
   if (match === undefined && noneMatch?.trim() === "*") return "nothing";
   const tag = STRONG_TAG.exec(match?.trim() ?? "")?.[1];
   if (tag !== undefined && noneMatch === undefined) return { tag };
-  const text = `Say what is to be replaced: If-Match with the ETag of what was read, or If-None-Match: * where nothing stands.`;
+  const text = `A precondition is required: If-Match with the ETag that was read, or If-None-Match: * for a new register.`;
   throw new HttpError(match === undefined && noneMatch === undefined ? 428 : 400, text);
 }
 

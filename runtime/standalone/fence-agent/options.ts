@@ -34,7 +34,7 @@ export function unused(
   type: "string" | "boolean" = "string",
   more: Pick<AgentOption, "before" | "short"> = {},
 ): AgentOption {
-  return { name, type, ...more, text: "Taken for the sake of older configurations, without effect" };
+  return { name, type, ...more, text: "Accepted for compatibility, and ignored" };
 }
 
 export const COMMON: readonly AgentOption[] = [
@@ -57,8 +57,8 @@ export const COMMON: readonly AgentOption[] = [
     text: "true: the time is limited by the caller alone (the default under Pacemaker)",
   },
   { name: "retry_on", type: "integer", preset: "1", text: "How often on is tried again" },
-  { name: "plug_separator", type: "string", preset: ",", text: "What stands between several plugs" },
-  { name: "separator", short: "C", type: "string", preset: ",", text: "What stands between the columns of a list" },
+  { name: "plug_separator", type: "string", preset: ",", text: "Separator between plugs" },
+  { name: "separator", short: "C", type: "string", preset: ",", text: "Separator between the columns of a list" },
   unused("quiet", "boolean", { short: "q" }),
   unused("verbose_level"),
   unused("debug_file", "string", { before: "debug", short: "D" }),

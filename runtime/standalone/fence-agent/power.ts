@@ -134,6 +134,6 @@ export async function reboot(device: PowerSwitch, target: string, timings: Power
     await powerOn(retryingPowerOn(device, timings), target, { ...timings, retriesOn: timings.retriesOn - 1 });
     return undefined;
   } catch (error) {
-    return `It is off, and does not come on again: ${errorText(error)}`;
+    return `It is off, but could not be powered on again: ${errorText(error)}`;
   }
 }

@@ -48,7 +48,7 @@ describe("an agent alone", { skip: process.platform === "linux" ? false : "missi
   before(async () => {
     const [code, said] = await run(`start ${on("n1")} --params time=1000 word=geheim`);
     assert.equal(code, 0, said);
-    assert.match(said, /^sleeper \(sleeper\) on node n1; what runs is remembered in \S+\/state\nmonitor\n/);
+    assert.match(said, /^sleeper \(sleeper\) on node n1; state directory \S+\/state\nmonitor\n/);
     assert.match(said, / ms {2}daemon\.start\("sleep", \["1000"\]\)\n += \{ pid: \d+/);
     assert.match(said, /info {2}the word is \*+\n/);
     assert.match(said, /\n {2}running\nstart: ok \(exit code 0\)\n$/);
@@ -80,7 +80,7 @@ describe("an agent alone", { skip: process.platform === "linux" ? false : "missi
     // It says that it has started, and has not.
     assert.match(
       said,
-      /start\n[\s\S]*?\n {2}done\nmonitor\n[\s\S]*?\n {2}stopped\n {2}\(\d+ more looks? with the same result\)\n/,
+      /start\n[\s\S]*?\n {2}done\nmonitor\n[\s\S]*?\n {2}stopped\n {2}\(\d+ more calls? with the same result\)\n/,
     );
     assert.ok((said.match(/^monitor$/gm) ?? []).length <= 4, said);
   });

@@ -28,7 +28,7 @@ test("pages are written, and a check tells when they are no longer right", async
   appendFileSync(join(folder, "stateful.md"), "\n");
   const { code, err } = await run("--check");
   assert.equal(code, 1);
-  assert.match(err, /stateful\.md is missing or not as the plugin is\. Write the pages with "systole docs /);
+  assert.match(err, /stateful\.md is missing or outdated\. Write the pages with "systole docs /);
 });
 
 /** Everything that can stand in a page, also what Markdown and roff would take for more than text. */

@@ -13,6 +13,6 @@ test("all that is brought along is named with its licence", () => {
   for (const { name, version } of brought) assert.ok(text.includes(`\n${name} ${version}: `), name);
   assert.match(text, /\nNode\.js \d[\s\S]+The licence of Node\.js[\s\S]+\n@deno\/[\s\S]+the Deno authors/);
   assert.match(text, /\nzx [\s\S]+\nchalk@/, "also what is compiled into zx");
-  const bare = text.match(/given it the licence \S+ without a text/g) ?? [];
+  const bare = text.match(/declares the licence \S+ and has no licence text/g) ?? [];
   assert.ok(bare.length <= 2, "few authors leave the text out");
 });

@@ -49,7 +49,7 @@ test("a number of passes that is none, and a folder that is not there, are refus
   assert.match(often.err, /--repeat says how often each file is planned, and "often" is not a whole number/);
   const nowhere = await systole(["simulate", "-P", join(folder, "missing")]);
   assert.equal(nowhere.code, 1);
-  assert.match(nowhere.err, /cannot be read .* Name a CIB, or a folder with CIBs in files that end in \.xml\./);
+  assert.match(nowhere.err, /cannot be read .* Name a CIB, or a directory with CIBs in files that end in \.xml\./);
 });
 
 test("a folder without a CIB is told of", async () => {

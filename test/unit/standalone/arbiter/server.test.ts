@@ -129,13 +129,13 @@ test("without the token, without a condition, with a wrong name, method or size,
   assert.deepEqual(readdirSync(folder), []);
 });
 
-test("what is not as it was written is not told as empty, and a disk that fails ends the server", async (t) => {
+test("what is damaged is not told as empty, and a disk that fails ends the server", async (t) => {
   const folder = folderOf(t);
   writeFileSync(join(folder, "torn.register"), '{"text":"on');
   const { ask, broken } = await serve(t, new RegisterStore(folder));
   const torn = await ask("GET", "/registers/torn");
   assert.equal(torn.status, 500);
-  assert.match(torn.text, /not as it was written.*Remove it/);
+  assert.match(torn.text, /damaged.*Remove it/);
   assert.equal((await ask("PUT", "/registers/torn", { "if-none-match": "*" }, "x")).status, 500);
   assert.equal(broken.length, 0, "other registers are well");
   const failing = { ...realFiles, syncDirectory: () => Promise.reject(new Error("EIO")) };
