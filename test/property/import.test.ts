@@ -5,11 +5,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
-import { CliFailure } from "../../runtime/cli/failure.ts";
 import { decodeFile, importText } from "../../runtime/cli/import/work.ts";
 import { foreignFile } from "../../runtime/compat/foreign.ts";
 import { parseXml } from "../../runtime/compat/xml.ts";
 import { parseConfig } from "../../runtime/node/config/config.ts";
+import { SystoleError } from "../../runtime/os/errors.ts";
 import { TEST_MACHINE } from "../golden/import/machine.ts";
 import { runs } from "../runs.ts";
 
@@ -85,7 +85,7 @@ async function outcome(bytes: Uint8Array, address: ReadonlyMap<string, readonly 
     const text = decodeFile(bytes, "FILE");
     return { text, result: await importText(text, "FILE", { address, node: "n1" }, TEST_MACHINE) };
   } catch (error) {
-    if (!(error instanceof CliFailure)) throw error;
+    if (!(error instanceof SystoleError)) throw error;
     assert.match(error.message, /^(FILE |line \d+: ).+\.$/s);
     return undefined;
   }

@@ -3,12 +3,12 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { CliFailure } from "../../../runtime/cli/failure.ts";
 import { findingText } from "../../../runtime/cli/import/findings.ts";
 import { importText } from "../../../runtime/cli/import/work.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";
+import { SystoleError } from "../../../runtime/os/errors.ts";
 import { goldenTests } from "../text.ts";
 import { optionsOf, TEST_MACHINE } from "./machine.ts";
 
@@ -34,7 +34,7 @@ async function answer(input: string): Promise<string> {
     const twoNodes = steps.filter((step) => /twoNode|two_node/.test(step)).map((step) => `NEXT ${step}`);
     return [kind, ...findings.map(findingText), ...twoNodes, ...result].join("\n");
   } catch (error) {
-    if (error instanceof CliFailure) return `REFUSED ${error.message}`;
+    if (error instanceof SystoleError) return `REFUSED ${error.message}`;
     throw error;
   }
 }
