@@ -1,6 +1,6 @@
-// The composition root: from a node's configuration to a running node. Start reading here.
+// The composition root: builds a running node from its configuration. Start reading here.
 //
-//   configuration -> log, state directory, key -> store -> node machine (kernel and services) -> pulse (own thread)
+//   configuration -> log, state directory, key -> store -> node machine (kernel and services) -> network thread
 //                 -> plugins -> the host that drives it all -> control API
 
 import { randomUUID } from "node:crypto";
@@ -53,23 +53,21 @@ import type { ClusterView } from "./plugin-host/types.ts";
 import { createJudge, quorumUnder, wantedVoters } from "./services/judgement.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
 
-/** A node that runs in this process. */
 export interface RunningNode {
   readonly log: Log;
-  /** Begins the log and the audit of plugins anew under their names, after somebody has renamed them. */
+  /** Reopens the log and the audit file after log rotation. */
   reopenFiles(): void;
-  /** Resources move away, the node leaves the view, `ended` resolves. */
+  /** Moves resources away, leaves the view, and resolves `ended`. */
   shutdown(): void;
-  /** How it ended; the process is to exit with the code (os/errors.ts). */
+  /** The process must exit with this code (os/errors.ts). */
   readonly ended: Promise<NodeEnd>;
-  /** Closes what is open after the end. */
+  /** Releases resources after `ended`. */
   close(): Promise<void>;
 }
 
-/** What is to be closed at the end, the last one first. */
+/** Run in reverse order. */
 type Closers = (() => Promise<void> | void)[];
 
-/** One life of this node. */
 interface Life {
   readonly incarnation: Incarnation;
   readonly startedEpochMs: number;
@@ -77,7 +75,6 @@ interface Life {
 
 const POWER_DOMAIN = "SYSTOLE_POWER_DOMAIN";
 
-/** A fresh end, and what to call when it has come. */
 function ending() {
   let onEnd: (end: NodeEnd) => void = () => {};
   const ended = new Promise<NodeEnd>((resolve) => {
@@ -86,7 +83,7 @@ function ending() {
   return { ended, onEnd };
 }
 
-/** What agents start belongs to the power domain of this node, if it is in one: see plugins/fence/process-power.ts. */
+/** Processes that agents start inherit this node's power domain, if any; see plugins/fence/process-power.ts. */
 function childEnvironment(): Readonly<Record<string, string>> {
   const domain = process.env[POWER_DOMAIN];
   return domain === undefined ? {} : { [POWER_DOMAIN]: domain };
@@ -123,7 +120,7 @@ function createMachine(config: NodeConfig, life: Life, initial: StoreInitial, pl
   );
 }
 
-/** What plugins may know of the cluster. */
+/** The cluster as plugins may see it. */
 function clusterView(machine: NodeMachine, losses: NodeLosses): ClusterView {
   return {
     nodes: () => clusterNodes(machine.cib, machine.standing, momentNow()).map((node) => losses.annotate(node)),
@@ -133,16 +130,13 @@ function clusterView(machine: NodeMachine, losses: NodeLosses): ClusterView {
   };
 }
 
-/**
- * Starts a node.
- * @throws SystoleError when something is in the way; nothing runs then.
- */
+/** @throws SystoleError if the node cannot start; nothing is left running. */
 export async function startNode(config: NodeConfig): Promise<RunningNode> {
   const startedEpochMs = epochMs();
   const secrets = new KnownSecrets();
   const log = openLog({ node: config.self.name, ...config.log, redact: (text) => secrets.redact(text) });
   const keys = new KeyFiles(config.keyFile);
-  // Before anything is touched: without a key, nothing starts.
+  // Fail on a missing key before touching anything.
   keys.read();
   const directory = takeStateDirectory(config.stateDirectory, startedEpochMs);
   const closers: Closers = [() => directory.release()];
@@ -159,14 +153,14 @@ export async function startNode(config: NodeConfig): Promise<RunningNode> {
   }
 }
 
-/** Where every use of a permission and every request is written, if the configuration says so. */
+/** The audit file, if configured, records every request and every use of a permission. */
 function openConfiguredAudit({ audit: file }: NodeConfig, log: Log, closers: Closers): Audit | undefined {
   const audit = file === undefined ? undefined : openAudit(file, (text) => log.write("error", text, { code: "audit" }));
   closers.push(() => audit?.close());
   return audit;
 }
 
-/** The groups that may use the control socket. Without native calls nobody could tell who is who, so only the owner may. */
+/** The groups that may use the control socket. Without native calls the caller cannot be identified, so only the owner may. */
 async function openAccess({ access }: NodeConfig, log: Log): Promise<Access> {
   const [look, change] = await findGroups([access.look, access.change]);
   const problem = look === undefined && change === undefined ? undefined : nativeProblem();
@@ -175,7 +169,6 @@ async function openAccess({ access }: NodeConfig, log: Log): Promise<Access> {
   return {};
 }
 
-/** What the plugin host takes from the configuration. */
 function pluginSettings(config: NodeConfig) {
   const { self, stateDirectory, plugins, alertFolders, fenceFolders, agentFolders, socket, sandbox } = config;
   return {
@@ -197,7 +190,7 @@ function pluginSettings(config: NodeConfig) {
   };
 }
 
-/** Tells systemd of the node, where systemd has started it and wants to know. */
+/** Reports to systemd, if it started the node with a notification socket. */
 function reportToSystemd(config: NodeConfig, host: NodeHost, pulse: PulseLink): ServiceReport | undefined {
   const manager = takeServiceManager(process.env);
   return (
@@ -217,7 +210,7 @@ interface AnswerParts extends Omit<NodeApiParts, "invitations" | "placements"> {
   readonly audit: Audit | undefined;
 }
 
-/** Opens everything by which this node is asked: the control socket, the way for new machines, the metrics. Returns what closes it. */
+/** Opens the control socket, the join server and the metrics server. Returns a function that closes them. */
 async function answerOthers(parts: AnswerParts, hello: ApiServerOptions["hello"]): Promise<() => Promise<void>> {
   const { host, config, discretion, log, audit } = parts;
   const invitations = new Invitations(parts);

@@ -1,4 +1,4 @@
-// A node as a process of its own: `systole node CONFIG`. Signals, last words, exit code.
+// Process entry point of `systole node CONFIG`: handles signals, the exit reason and the exit code.
 
 import { resolve } from "node:path";
 import type { RunningNode } from "./main.ts";
@@ -13,22 +13,22 @@ import { claimNode } from "./os/processes/marks.ts";
 import { takePrecedence } from "./os/scheduling-priority.ts";
 import { prepareControlGroups } from "./plugin-host/sandbox/cgroup.ts";
 
-/** After the end, files and sockets get this long to close. */
+/** Time for files and sockets to close before the exit. */
 const CLOSE_TIMEOUT_MS = 2_000;
 
-/** Exit codes of a process that a signal told to end at once: 128 and the signal's number, as shells have it. */
+/** Exit codes after a forced stop: 128 plus the signal number, as in shells. */
 const SIGNALS = { SIGTERM: 143, SIGINT: 130 } as const;
 
 /**
- * Runs a node until it ends; the first SIGTERM or SIGINT stops it gracefully, a second one at once; SIGHUP reopens its log and audit.
- * `audit`: file for every use of a permission by a plugin, instead of the configuration's.
- * @returns the exit code for the process, which should end now.
+ * Runs a node until it stops. The first SIGTERM or SIGINT stops it gracefully, a second one at once. SIGHUP reopens its log and audit file.
+ * `audit` overrides the configured audit file.
+ * @returns the exit code; the process must exit now.
  * @throws SystoleError when it cannot start.
  */
 export async function runNode(configFile: string, audit?: string): Promise<number> {
-  // Before most of the node is loaded, which takes seconds on a busy machine as long as this is ordinary work.
+  // Before loading the rest, which takes seconds at normal priority on a busy machine.
   takePrecedence();
-  // The pulse's thread may be inside of a native library, whatever the node ends for.
+  // Whatever the reason for the exit, the network thread may be inside a native library.
   process.on("exit", endProcess);
   const { startNode } = await compiledAhead(() => import("./main.ts"));
   const { loadConfig } = await import("./node/config/config.ts");
@@ -45,7 +45,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   node.log.write(code === EXIT.ok ? "info" : "error", text, { code: "ended", exit: code });
   if (code === EXIT.config) leaveLastWords(config.socket, text);
   if (withServices) await endByForce(config.stateDirectory);
-  // What ends in failure must not linger: its peers count on its silence.
+  // A failed node must not linger: its peers rely on its silence.
   if (code === EXIT.ok) await closeInTime(node);
   node.log.flush();
   return code;

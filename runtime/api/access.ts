@@ -1,5 +1,5 @@
-// Who may do what. The system says who is at the other end of the control socket (SO_PEERCRED), and groups of the system say what that user may:
-// look, or change. The user of the node and root may everything.
+// Authorization on the control socket. SO_PEERCRED identifies the caller, and its Unix groups decide its role.
+// Root and the node's own user may do everything.
 
 import type { Socket } from "node:net";
 import { hostname } from "node:os";
@@ -9,10 +9,10 @@ import { type Peer, peerOf } from "../os/native.ts";
 import { findUserName, type Group } from "../os/system-names.ts";
 import type { ApiMethod } from "../protocol/control/schema.ts";
 
-/** look: everything but secrets. change: everything. */
+/** `readOnly` may read everything but secrets. `change` may do everything. */
 export type Role = "look" | "change";
 
-/** What each request needs. Whoever may only look gets answers without secrets (discretion.ts). */
+/** The role that each method requires. Responses to read-only callers are redacted (redactor.ts). */
 export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   status: "look",
   overview: "look",
@@ -32,12 +32,12 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   "look-only": "look",
   subscribe: "look",
   "member-list": "look",
-  /** Who joins gets the key. */
+  /** A joining node receives the cluster key. */
   invite: "change",
   "member-add": "change",
   "member-remove": "change",
   "key-change": "change",
-  /** It has the secrets. */
+  /** A backup contains secrets. */
   backup: "change",
   "cib-change": "change",
   "alert-test": "change",
@@ -53,10 +53,9 @@ export const ROLES: Readonly<Record<ApiMethod, Role>> = {
   shutdown: "change",
 };
 
-/** The groups whose members have a role, where there are such groups. */
+/** The group of each role, if that group exists. */
 export type Access = { readonly [Name in Role]?: Group };
 
-/** Who has made a request. */
 export interface Caller {
   readonly role: Role;
   readonly uid: number;
@@ -64,25 +63,24 @@ export interface Caller {
   readonly user: string;
 }
 
-/** This process itself. */
+/** The user of this process. */
 export const OWNER: Caller = { role: "change", uid: process.getuid?.() ?? 0, user: thisUser() };
 
-/** Nobody can open the socket but its owner. */
 export function isOnlyForOwner(access: Access): boolean {
   return access.look === undefined && access.change === undefined;
 }
 
-/** Who is at the other end. Undefined when that user may nothing here, or nobody knows who it is. */
+/** Identifies the caller. Undefined if the user has no role or cannot be identified. */
 export function callerOf(socket: Socket, access: Access): Promise<Caller> | Caller | undefined {
   const peer = peerOn(socket);
-  // The file of the socket has let nobody else in.
+  // The socket's file mode has kept everyone else out.
   if (peer === undefined) return isOnlyForOwner(access) ? OWNER : undefined;
   if (peer.uid === OWNER.uid) return OWNER;
   const role = roleOf(peer, access);
   return role && nameOf(peer.uid).then((name) => ({ role, uid: peer.uid, user: `${name}@${hostname()}` }));
 }
 
-/** The process at the other end, where the system can tell. */
+/** The credentials of the connected process, if the system provides them. */
 export function peerOn(socket: Socket): Peer | undefined {
   const handle: unknown = Reflect.get(socket, "_handle");
   const descriptor: unknown = typeof handle === "object" && handle !== null ? Reflect.get(handle, "fd") : undefined;
@@ -95,7 +93,7 @@ function roleOf({ uid, groups }: Peer, { look, change }: Access): Role | undefin
   return isIn(look) ? "look" : undefined;
 }
 
-/** Names hardly change, and a user who looks on asks every second. */
+/** User names rarely change, and a monitoring client connects every second. */
 const REMEMBERED_MS = 60_000;
 const MAX_REMEMBERED = 1_000;
 const names = new Map<number, { readonly name: Promise<string>; readonly sinceMs: number }>();
@@ -110,7 +108,7 @@ function nameOf(uid: number): Promise<string> {
   return name;
 }
 
-/** @throws SystoleError `not-allowed` when the caller may not do this. */
+/** @throws SystoleError `not-allowed` */
 export function refuseUnlessAllowed({ role, user }: Caller, method: ApiMethod, { change }: Access): void {
   if (role === "change" || ROLES[method] === "look") return;
   const [name = ""] = user.split("@");

@@ -1,4 +1,4 @@
-// The method `agent-request`: an operator action or a veto of one instance, on any member. Actions and refused switchovers are recorded as events.
+// Handler of `agent-request`: runs an operator action or a veto on any member. Actions and vetoed switchovers are recorded as events.
 
 import type { NodeHost } from "../node/node-host.ts";
 import type { PeerRpc } from "../node/rpc/peer-rpc.ts";
@@ -7,7 +7,6 @@ import { type AgentQuestion, LEVEL_OF_AGENT_REQUESTS } from "../protocol/peer/ag
 import type { RequestOutcome } from "../services/messages.ts";
 import { personEvent } from "./operator-actions.ts";
 
-/** What it needs of a node. */
 export interface AgentRequestParts {
   readonly host: Pick<NodeHost, "tell"> & {
     readonly standing:
@@ -18,7 +17,7 @@ export interface AgentRequestParts {
   readonly config: { readonly nodes: readonly { readonly id: number; readonly name: string }[] };
 }
 
-/** `who` is as it is recorded. */
+/** `who` must already be in its recorded form (`recordedWho`). */
 export async function requestOfAgent(
   parts: AgentRequestParts,
   { node, who, ...question }: ApiParams<"agent-request">,

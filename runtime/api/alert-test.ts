@@ -1,4 +1,4 @@
-// `systole alert test`: tells the recipients of an alert once, past their queues, and says what each has answered.
+// Handler of `alert-test`: delivers one test alert, bypassing the queues, and reports each recipient's result.
 
 import { randomUUID } from "node:crypto";
 import type { Alert } from "../../sdk/mod.ts";
@@ -14,14 +14,13 @@ import type { Sent } from "../protocol/control/alert-test.ts";
 import { alertsSection, readSinks, type Sink } from "../services/alerts/sinks.ts";
 import { formatTimestamp } from "../services/alerts/timestamp.ts";
 
-/** What the test needs of a node. */
 interface Parts {
   readonly host: Pick<NodeHost, "cib">;
   readonly plugins: Pick<PluginHost, "call">;
   readonly config: { readonly cluster: string; readonly self: { readonly id: number; readonly name: string } };
 }
 
-/** Sends a test to all recipients of an alert at the same time. */
+/** Sends to all recipients concurrently. */
 export async function testAlert({ host, plugins, config }: Parts, id: string): Promise<Sent[]> {
   const { cib } = host;
   const alert = findAlert(cib, id);
@@ -36,7 +35,7 @@ export async function testAlert({ host, plugins, config }: Parts, id: string): P
         const { path, parameters, timeoutMs } = sink;
         const to = { id: sink.id, path, parameters, ...given({ recipient: sink.recipient }) };
         const told = testOf(sink, config.cluster, config.self);
-        // Its number is none of those that the queues give.
+        // Negative ids cannot collide with those of queued deliveries.
         const outcome = await plugins.call("alert", { id: -1 - at, sink: to, timeoutMs, verb: "deliver", alert: told });
         const problem = outcome.outcome === "done" ? undefined : outcome.reason;
         return { id: sink.id, path, ...given({ recipient: sink.recipient, problem }) };
@@ -44,7 +43,7 @@ export async function testAlert({ host, plugins, config }: Parts, id: string): P
   );
 }
 
-/** An alert like that of a node which has joined, and says what it is. */
+/** Shaped like the alert for a joining node, with a text that marks it as a test. */
 function testOf(sink: Sink, cluster: string, self: Parts["config"]["self"]): Alert {
   const now = Math.round(epochMs());
   return {

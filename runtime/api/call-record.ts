@@ -1,24 +1,22 @@
-// A request to the control socket in a few words, for the audit: who, what, about which things, and what came of it. Values are left out, because
-// some of them are secrets.
+// Audit records of control API requests: caller, method, objects and outcome. Values are omitted, because some are secrets.
 
 import { isRecord } from "../kernel/objects.ts";
 import type { Caller } from "./access.ts";
 
-/** One answered request. */
 export interface CallRecord extends Caller {
-  /** As the control API calls it. */
+  /** The method name. */
   readonly call: string;
   readonly object: string;
   readonly outcome: string;
 }
 
-/** Members of parameters that name things; all others are values, or texts of people. */
+/** Parameters that identify objects. All others are values or free text. */
 const NAMING = ["name", "node", "resource", "section", "number", "kind", "request"] as const;
-/** A change of the whole configuration names everything in it. */
+/** A bulk change may name every element. */
 const MAX_NAMES = 20;
 const MAX_CHARACTERS = 200;
 
-/** What the request is about. `params`: as the client has said them, so they can be anything. */
+/** The objects that a request names. `params` is not validated yet. */
 export function objectOf(params: unknown): string {
   if (!isRecord(params)) return "";
   const { change, request } = params;
@@ -34,7 +32,6 @@ function namesIn(about: Readonly<Record<string, unknown>>): string[] {
   });
 }
 
-/** Of the elements that are made, changed or deleted. */
 function changedIds(edits: unknown): string[] {
   return (Array.isArray(edits) ? edits : []).flatMap((edit: unknown) => {
     if (!isRecord(edit)) return [];
@@ -46,7 +43,7 @@ function changedIds(edits: unknown): string[] {
   });
 }
 
-/** "done", or what the cluster says to it: "refused: stale". */
+/** For example "done" or "refused: stale". */
 export function outcomeOf(result: unknown): string {
   if (!isRecord(result) || typeof result["outcome"] !== "string") return "done";
   const { outcome, code } = result;

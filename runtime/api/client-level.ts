@@ -1,8 +1,8 @@
-// Gives each client the answers that its release knows.
+// Narrows responses to what the client's release can parse.
 //
-// A client states its feature level in its requests. One that does not is from level 4 or 1, and the two send the same bytes. Programs get
-// the answers of level 4, so that none loses a member that it reads. The `systole` command of level 1 rejects those, so a `systole`
-// command gets the answers of level 1 until it uses a newer method. The command of level 4 does that before it needs a newer member.
+// A client states its feature level in its requests. One that does not is from level 4 or 1, and the two send the same bytes. Programs get level 4 responses,
+// so that none loses a member that it reads. The `systole` command of level 1 rejects those, so a `systole` command gets level 1 responses until it uses a
+// newer method. The command of level 4 does that before it needs a newer member.
 
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
@@ -12,10 +12,10 @@ import { API_LIMITS } from "../protocol/control/schema.ts";
 import { narrow, variantOf } from "../protocol/control/shape.ts";
 import { RELEASED_ANSWERS, RELEASED_PUSHES, TOLERANT_LEVEL } from "./released.ts";
 
-/** The methods whose answers differ between levels 1 and 4. */
+/** The methods whose responses differ between levels 1 and 4. */
 const AMBIGUOUS: ReadonlySet<string> = new Set(["status", "plugin-list", "plugin-offer"]);
 const COMMAND = /^systole(\.mjs)?$/;
-/** Reading /proc/PID/cmdline blocks while that process is stuck on its memory. An answer must not wait for it. */
+/** Reading /proc/PID/cmdline blocks while that process is stuck on its memory. A response must not wait for it. */
 const COMMAND_LINE_TIMEOUT_MS = 1_000;
 
 /** The feature level of one connection. */
@@ -29,7 +29,7 @@ export class ClientLevel {
     this.#isCommand = isCommand;
   }
 
-  /** Learns from a request. */
+  /** Infers the level from a request. */
   note(method: string, statedLevel = 1): void {
     this.#level = Math.max(this.#level, statedLevel, RELEASED_ANSWERS[1].has(method) ? 1 : 4);
   }

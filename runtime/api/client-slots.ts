@@ -1,45 +1,43 @@
-// The clients of the control socket. A person at the node can always get in: when all places are taken, whoever comes displaces the
-// client that is least at work. What clients leave unfinished has a bound together, and may not stand still.
+// Connection limits of the control socket. An operator can always connect: when all slots are taken, a new client evicts the least active one.
+// Incomplete requests share a memory limit, and stalled clients are disconnected.
 
-/** Of all clients together, in requests that have not come whole. */
+/** Total size of the incomplete requests of all clients. */
 const UNFINISHED_LIMIT_BYTES = 64 * 1024 * 1024;
-/** A request that has begun, or an answer that is being read, goes on within this time, or the client is ended. */
+/** A client that makes no progress on a request or a response for this long is disconnected. */
 const STANDSTILL_MS = 30_000;
 
-/** A client as the others see it. */
 export interface CrowdMember {
-  /** How much it would lose: nothing for one that never asked, most for one that waits for an answer. */
+  /** Cost of an eviction: lowest for a client that never sent a request, highest for one that awaits a response. */
   readonly importance: number;
-  /** Grows whenever it is heard. */
+  /** The `tick()` at which it last sent data. */
   readonly lastHeard: number;
   readonly unfinishedBytes: number;
-  /** Bytes that it has not read yet, as far as they are many. */
+  /** Unread response bytes; 0 while they are few. */
   readonly unreadBytes: number;
-  /** Ends it with a sentence. */
+  /** Disconnects the client with this reason. */
   displace(why: string): void;
 }
 
-/** Who has to go first: the least important; among equals, who has been silent the longest. */
+/** The least important client; among equals, the one that has been idle the longest. */
 function first(members: Iterable<CrowdMember>): CrowdMember | undefined {
   return [...members].sort((a, b) => a.importance - b.importance || a.lastHeard - b.lastHeard)[0];
 }
 
-/** Keeps the clients within their bounds. */
 export class Crowd<Member extends CrowdMember> {
   readonly members = new Set<Member>();
   readonly #places: number;
   #heard = 0;
-  /** What was unfinished and unread of each when it was last looked at. */
+  /** Each client's progress at the last stall check. */
   #before = new Map<Member, string>();
   readonly #timer: NodeJS.Timeout;
 
   constructor(places: number) {
     this.#places = places;
-    // What has come meanwhile is read first: it may have been this node that stood still.
+    // Read pending input first: this node may have been the one that stalled.
     this.#timer = setInterval(() => setImmediate(() => this.endThoseThatStandStill()), STANDSTILL_MS).unref();
   }
 
-  /** The number of this moment: larger than any before. */
+  /** Advances the logical clock that orders client activity. */
   hear(): number {
     this.#heard += 1;
     return this.#heard;
@@ -58,7 +56,7 @@ export class Crowd<Member extends CrowdMember> {
     this.members.delete(member);
   }
 
-  /** A part of a request has come. Those who began theirs earlier make room for it. */
+  /** Call when a part of a request arrives. Evicts the longest idle senders until the memory limit holds. */
   grown(by: Member): void {
     const others = [...this.members].filter((one) => one !== by && one.unfinishedBytes > 0);
     let bytes = others.reduce((sum, { unfinishedBytes }) => sum + unfinishedBytes, by.unfinishedBytes);
@@ -69,7 +67,7 @@ export class Crowd<Member extends CrowdMember> {
     }
   }
 
-  /** Ends who has neither sent the rest of a request nor read anything of an answer since the last time. */
+  /** Disconnects clients whose request or response has made no progress since the last call. */
   endThoseThatStandStill(): void {
     const now = new Map<Member, string>();
     for (const member of this.members) {

@@ -1,10 +1,10 @@
-// The status of a node without quorum says how to go on without the others. That advice is wrong where they are plainly running: this node has
-// another key, for example because it was removed from the cluster before a key change.
+// Corrects the no-quorum advice when the peers are evidently running with another key, as after this node's removal and a key change.
+// The usual advice, to continue without them, would be wrong then.
 
 import type { Standing } from "../kernel/messages.ts";
 import type { PeerReport } from "../node/network/worker-protocol.ts";
 
-/** The standing with another reason, if a node has lately sent datagrams with another key, and none that could be read. */
+/** Replaces the reason if a peer has recently sent datagrams with another key, and none that could be decrypted. */
 export function withDroppedPeers(standing: Standing, peers: readonly PeerReport[]): Standing {
   const running = peers.filter(
     ({ received, dropped, lastDrop }) => received === 0 && "wrong-key" in dropped && lastDrop,

@@ -1,4 +1,4 @@
-// Which nodes can be fenced, put together from what each member has read.
+// Builds the response of `fencing` from the power readings of all members.
 
 import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
@@ -7,7 +7,7 @@ import { isSameMachine, type MachineIdentity } from "../os/machine-identity.ts";
 import type { FencingBoard } from "../protocol/control/fencing-board.ts";
 import type { PowerReading } from "../protocol/peer/power-status.ts";
 
-/** By node, then by device, then by who has read. `nodes`: all that are configured. */
+/** Grouped by node, device and reader. `nodes` lists all configured nodes. */
 export function fencingBoard(
   nodes: readonly { readonly id: NodeId; readonly name: string }[],
   views: readonly PowerView[],
@@ -53,7 +53,7 @@ function devicesOf(
   });
 }
 
-/** One that is not the node's is enough. */
+/** A single mismatch decides. */
 function verdict(same: readonly (boolean | undefined)[]): "same" | "other" | undefined {
   if (same.includes(false)) return "other";
   return same.includes(true) ? "same" : undefined;

@@ -1,4 +1,4 @@
-// What a node answers about the past of its configuration.
+// Queries of the configuration history.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { documentAfter } from "../kernel/cib/history.ts";
@@ -7,20 +7,20 @@ import type { LogSnapshot, PastChange } from "../kernel/messages.ts";
 import { SystoleError } from "../os/errors.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
 
-/** What a node has on its disk, and what of it is committed. */
+/** The stored log, and the committed CIB. */
 export interface HistorySource {
   readonly stored: LogSnapshot;
   readonly cib: Element;
 }
 
-/** The last changes, oldest first, without what they did. */
+/** The latest changes, oldest first, without their patches. */
 export function historyOf(source: HistorySource, limit: number): PastChange[] {
   return committed(source)
     .slice(-limit)
     .map(({ patch: _patch, ...told }) => told);
 }
 
-/** What stands on the disk beyond the committed configuration is not yet known to count. */
+/** The stored log may be ahead of the committed configuration. */
 function committed({ stored, cib }: HistorySource): readonly PastChange[] {
   const { adminEpoch, epoch } = versionOf(cib);
   return stored.history.filter(
@@ -42,10 +42,10 @@ export function documentAt(source: HistorySource, number: number): ApiResult<"ci
   return { version: versionOf(found.document), element: found.document };
 }
 
-/** Asked for with every status. */
+/** Cached, because every status request needs it. */
 const knownMoments = new WeakMap<readonly PastChange[], Map<string, number | undefined>>();
 
-/** When elements were last changed; those of which the history knows nothing are left out. */
+/** When each element was last changed. Omits elements that the history does not mention. */
 export function changedAt({ stored }: HistorySource, ids: readonly string[]): Record<string, number> {
   const moments = knownMoments.get(stored.history) ?? new Map<string, number | undefined>();
   knownMoments.set(stored.history, moments);
@@ -60,7 +60,7 @@ export function changedAt({ stored }: HistorySource, ids: readonly string[]): Re
   return found;
 }
 
-/** Whether a change has made or changed the element with that id. */
+/** Whether a change created or modified the element with that id. */
 function names({ patch }: PastChange, id: string): boolean {
   const isIn = (element: Element): boolean => element.attributes["id"] === id || element.children.some(isIn);
   return (patch?.forth.changes ?? []).some(

@@ -1,5 +1,5 @@
-// Lets new machines into the cluster while a token counts: they get the key and the configuration, and the nodes take them into their lists.
-// The secret stays on the node that made the token. The log names the one invitation that counts, so a newer one or a new key ends it everywhere.
+// Join server: while a token is valid, a new machine receives the key and the configuration, and is added to the roster.
+// The secret stays on the node that issued the token. The log names the one valid invitation, so a newer one or a new key revokes it everywhere.
 
 import { randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
@@ -26,36 +26,34 @@ import {
 } from "../protocol/joining.ts";
 import { addMember, clusterNodes, commit, type MembersParts } from "./members.ts";
 
-/** A new machine says at once what it wants. */
+/** A joining machine sends its request at once. */
 const PATIENCE_MS = 30_000;
 const MAX_CONNECTIONS = 8;
 
 const isJoinRequest = Compile(joinWishSchema);
 
-/** What it takes. */
 export interface InvitationsParts extends MembersParts {
   readonly log: Pick<Log, "write">;
 }
 
-/** Who has made an invitation, and its name in the log. */
+/** `id` identifies it in the log; `who` issued it. */
 interface Invitation {
   readonly id: string;
   readonly who: string;
 }
 
-/** The present invitation of this node. */
 export class Invitations {
   readonly #parts: InvitationsParts;
-  /** Ends the invitation that is open. */
+  /** Closes the open invitation. */
   #end: (() => void) | undefined;
-  /** One invitation or machine after the other. */
+  /** Serializes invitations and joins. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(parts: InvitationsParts) {
     this.#parts = parts;
   }
 
-  /** Makes a token. All earlier ones count no more, on whichever node they were made. */
+  /** Issues a token, and revokes all earlier ones on every node. */
   invite(request: ApiParams<"invite">): Promise<ApiResult<"invite">> {
     const made = this.#last.then(() => this.#open(request));
     this.#last = made.catch(() => undefined);
@@ -79,14 +77,14 @@ export class Invitations {
       this.#serve(socket, { id, who }),
     );
     server.maxConnections = MAX_CONNECTIONS;
-    // Whoever does not know the secret. That is told where it was tried.
+    // A client without the secret. It reports the failure itself.
     server.on("tlsClientError", () => undefined);
     const { address, port } = await listenOnFirst(server, config.self.links);
     server.on("error", (error) =>
       log.write("warn", `A new machine could not connect: ${errorText(error)}`, { code: "invited" }),
     );
     const timer = setTimeout(() => this.close(), forMs).unref();
-    // This only closes the port. It is the coordinator that refuses an ended token, also where this node has not heard of the end.
+    // This only closes the port. The coordinator refuses a revoked token even if this node has not seen the revocation.
     let wasCurrent = false;
     const changed = (): void => {
       const isCurrent = keyStateOf(host.cib).invitation === id;
@@ -148,7 +146,7 @@ export class Invitations {
   }
 }
 
-/** On the first link whose address this machine has, at the link's own port number if it is free, so that a firewall lets it through. */
+/** Listens on the first link whose address this machine has. Prefers the link's own port number, which a firewall is likely to allow. */
 async function listenOnFirst(server: Server, links: ConfiguredNode["links"]): Promise<Omit<Token, "secret">> {
   let failure: unknown;
   for (const { address, port } of links.flatMap((link) => [link, { ...link, port: 0 }])) {

@@ -1,4 +1,4 @@
-// Opens a socket in the file system, for those alone who may use it: there is no moment at which others could connect.
+// Creates the Unix control socket so that there is no moment at which an unauthorized user could connect.
 
 import { chmodSync, chownSync, lstatSync, mkdirSync, renameSync, rmSync, type Stats, statSync } from "node:fs";
 import { connect, type Server } from "node:net";
@@ -9,20 +9,20 @@ import { DEFAULT_SOCKET } from "../os/paths.ts";
 import type { Group } from "../os/system-names.ts";
 import { reserveSocket } from "../plugin-host/capabilities/network/reserved-sockets.ts";
 
-/** How long a socket that is already there may take to show that somebody listens. */
+/** How long an existing socket may take to accept a connection. */
 const PROBE_TIMEOUT_MS = 1_000;
 
 const ONLY_OWNER = 0o600;
 const OWNER_AND_GROUP = 0o660;
 const UMASK_ONLY_OWNER = 0o177;
-/** To go through a folder, and not to list it. */
+/** Permission to traverse a directory, but not to list it. */
 const PASSAGE = 0o011;
 
-/** Until it takes connections the socket has this at the end of its name: who finds it under its own name can connect. */
+/** The socket has this suffix until it accepts connections, so that whoever finds it under its real name can connect. */
 const NEW_SUFFIX = ".new";
 
 /**
- * Opens the socket for its owner, and for the members of these groups. What keeps them out all the same is told to `warn`.
+ * Opens the socket for its owner and the members of `groups`. `warn` reports anything that still keeps them out.
  * @throws SystoleError `already-running` (another process listens there), `socket-path`, `directory-permission`, `disk-full`.
  */
 export async function listenFor(
@@ -37,7 +37,7 @@ export async function listenFor(
   });
 }
 
-/** A file has one group; the others stand in its access list. */
+/** A file has one group; further groups go into its ACL. */
 function share(path: string, [first, ...others]: readonly Group[], warn: (text: string) => void): void {
   if (first === undefined) return;
   try {
@@ -58,7 +58,7 @@ function share(path: string, [first, ...others]: readonly Group[], warn: (text: 
   );
 }
 
-/** Who cannot enter the folder cannot reach the socket. What else is in the folder still cannot be listed. */
+/** Reaching the socket requires traversing its directory. The directory still cannot be listed. */
 function letThrough(folder: string, isOwn: boolean, warn: (text: string) => void): void {
   const mode = statSync(folder).mode & 0o7777;
   if ((mode & PASSAGE) === PASSAGE) return;
@@ -69,7 +69,7 @@ function letThrough(folder: string, isOwn: boolean, warn: (text: string) => void
     );
 }
 
-/** The mask is set around `listen`, which binds before it returns, so that there is no moment at which others could connect. */
+/** `listen` binds before it returns, so setting the umask around it leaves no window for other users to connect. */
 function listen(server: Server, path: string, share: (fresh: string, isOwnFolder: boolean) => void): Promise<void> {
   const fresh = path + NEW_SUFFIX;
   return new Promise((resolve, reject) => {
@@ -113,7 +113,7 @@ function cannotListen(path: string, error: unknown): SystoleError {
   return new SystoleError(causes[systemCode(error)] ?? "socket-path", text);
 }
 
-/** A socket that nobody listens on was left by a node that died. */
+/** Removes the socket of a node that died. */
 async function removeLeftover(path: string): Promise<void> {
   let stat: Stats | undefined;
   try {
@@ -145,7 +145,7 @@ function somebodyListens(path: string): Promise<boolean> {
       resolve(answer);
     };
     const probe = connect({ path });
-    // One that takes no connection in this time is stopped or hangs, and is there nevertheless.
+    // A process that does not accept in time is stopped or hung, but still owns the socket.
     const timer = setTimeout(() => finish(true), PROBE_TIMEOUT_MS);
     probe.once("connect", () => finish(true));
     probe.once("error", (error) => finish(systemCode(error) !== "ECONNREFUSED"));

@@ -1,4 +1,4 @@
-// What a node answers to requests that change which machines belong to the cluster, and its key.
+// Control API handlers for membership and cluster key changes.
 
 import { recordedWho } from "../client/caller.ts";
 import type { MEMBER_METHODS } from "../protocol/control/members.ts";
@@ -7,7 +7,6 @@ import type { Invitations } from "./invitations.ts";
 import { addMember, changeKey, listMembers, type MembersParts, removeMember } from "./members.ts";
 import type { ApiHandlers } from "./server.ts";
 
-/** The handlers. */
 export function memberHandlers(
   parts: MembersParts,
   invitations: Invitations,

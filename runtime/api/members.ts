@@ -1,5 +1,5 @@
-// Adds and removes nodes and changes the key, for a caller who waits for the result. The roster service (services/roster/) decides and
-// carries each change through, also when this node or the caller goes away in the middle.
+// Adds and removes nodes and changes the key, and waits for the result. The roster service (services/roster/) decides and completes each change, even if this
+// node or the caller goes away.
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -29,14 +29,14 @@ export interface MembersParts {
 const STAGE_TIMEOUT_MS = 20_000;
 const POLL_INTERVAL_MS = 20;
 
-/** Refusals that say nothing about the command, which may be repeated. */
+/** Refusals that do not concern the command itself, so it may be retried. */
 const TRANSIENT: ReadonlySet<string> = new Set(["coordinator-changed", "no-coordinator", "busy"]);
 
 function refused(text: string): SystoleError {
   return new SystoleError("members-refused", text);
 }
 
-/** At once, where waiting cannot help. A coordinator of an earlier release would not even answer. */
+/** Fails fast where waiting cannot help. A coordinator of an older release would not even respond. */
 function refuseUnready(parts: MembersParts): void {
   const { standing } = parts.host;
   if (standing?.established !== true) return;
@@ -66,7 +66,7 @@ export async function commit(parts: MembersParts, who: string, command: RosterCo
   }
 }
 
-/** Whether the condition came true in time. */
+/** Whether the condition became true in time. */
 async function becomes(condition: () => boolean): Promise<boolean> {
   const untilMs = nowMs() + STAGE_TIMEOUT_MS;
   while (!condition()) {
@@ -84,7 +84,6 @@ function memberIds({ host }: MembersParts): NodeId[] {
   return host.standing?.view.members.map(({ id }) => id) ?? [];
 }
 
-/** The nodes of the cluster. */
 export function clusterNodes({ host, config }: MembersParts): NodeList {
   return rosterOf(host.cib)?.nodes ?? listOf(config.nodes);
 }
@@ -93,7 +92,7 @@ function nodeNamed(parts: MembersParts, name: string): NodeEntry | undefined {
   return clusterNodes(parts).find((node) => node.name === name);
 }
 
-/** Has all members take a step. What those that did not say, in sentences; undefined when all did. */
+/** Runs a step on all members. Returns their failures as text, or undefined if all succeeded. */
 async function askMembers(parts: MembersParts, step: SettingsStep): Promise<string | undefined> {
   const failures = (await parts.host.rpc.callAll("settings", { step })).flatMap(({ from, result }) => {
     const { problem } = result ?? { problem: "does not answer. It is busy, or runs an earlier release" };
@@ -102,7 +101,7 @@ async function askMembers(parts: MembersParts, step: SettingsStep): Promise<stri
   return failures.length === 0 ? undefined : failures.join(" ");
 }
 
-/** Refuses a list that a member could not write to its file. Where the cluster is full, the coordinator has the better reason. */
+/** Refuses a list that a member could not write to its file. If the cluster is full, the coordinator gives the better reason. */
 async function checkList(parts: MembersParts, nodes: NodeList): Promise<void> {
   refuseUnready(parts);
   if (nodes.length > (parts.config.quorum.twoNode ? 2 : MAX_NODES)) return;
@@ -110,7 +109,7 @@ async function checkList(parts: MembersParts, nodes: NodeList): Promise<void> {
   if (problem !== undefined) throw refused(`${problem} Nothing was changed.`);
 }
 
-/** Waits until the file of each member has the change of this entry. Returns the list, and the nodes that get it when they return. */
+/** Waits until every member's file has the changed entry. Returns the list, and the absent nodes that get it when they return. */
 async function untilWritten(parts: MembersParts, entry: NodeId): Promise<ApiResult<"member-remove">> {
   const isOutdated = (id: NodeId) => {
     const roster = rosterOf(parts.host.cib);
@@ -123,13 +122,12 @@ async function untilWritten(parts: MembersParts, entry: NodeId): Promise<ApiResu
   return { nodes: nodes.map(({ name }) => name), absent: absent.map(({ name }) => name) };
 }
 
-/** All nodes, and whether they are here. */
 export function listMembers(parts: MembersParts): ApiResult<"member-list">["nodes"] {
   const members = memberIds(parts);
   return clusterNodes(parts).map((node) => ({ ...node, votes: votesOf(node), here: members.includes(node.id) }));
 }
 
-/** Adds a node. For one that the cluster has, it changes nothing but the votes, if they are given. */
+/** Adds a node. For an existing node, only updates the votes, if given. */
 export async function addMember(
   parts: MembersParts,
   { who, node }: ApiParams<"member-add">,
@@ -158,7 +156,7 @@ export async function addMember(
   return { id: added.id, ...(await untilWritten(parts, added.id)) };
 }
 
-/** Takes out a node that has stopped. */
+/** Removes a stopped node. */
 export async function removeMember(
   parts: MembersParts,
   { who, node: name }: ApiParams<"member-remove">,
@@ -185,7 +183,7 @@ export async function removeMember(
   throw refused(`${why}. Run "systole stop" there now, and then this command again.`);
 }
 
-/** Gives all nodes another key. With a fingerprint, each has the file already, beside the present one. */
+/** Rotates the cluster key. With a fingerprint, each node must already have the new key file beside the current one. */
 export async function changeKey(
   parts: MembersParts,
   { who, fingerprint: brought }: ApiParams<"key-change">,

@@ -1,4 +1,4 @@
-// Gives the metrics to whoever asks by HTTP: one path, nothing to write, few clients at a time. A node runs on without it.
+// HTTP server for Prometheus metrics: one read-only path and few concurrent clients. Its failure does not stop the node.
 
 import { createServer, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -16,10 +16,9 @@ const MAX_CLIENTS = 64;
 const IDLE_MS = 30_000;
 /** For a client to send its request, which is one packet: a stalled one must not hold a connection. */
 const TIMEOUT_MS = 5_000;
-/** However many ask, the node makes them no more often than this. */
+/** The metrics are computed at most this often, however many clients scrape. */
 const FRESH_MS = 1_000;
 
-/** What the server needs. */
 export interface MetricsServerOptions {
   readonly at: NonNullable<NodeConfig["metrics"]>;
   readonly report: () => StatusReport | Promise<StatusReport>;
@@ -27,7 +26,7 @@ export interface MetricsServerOptions {
   readonly log: Pick<Log, "write">;
 }
 
-/** Opens it. What is in its way is logged. */
+/** Failures are logged, not thrown. */
 export function openMetricsServer({ at, report, statistics, log }: MetricsServerOptions): { close(): void } {
   let last: { readonly madeMs: number; readonly text: Promise<string> } | undefined;
   const read = (): Promise<string> => {
@@ -55,7 +54,7 @@ export function openMetricsServer({ at, report, statistics, log }: MetricsServer
   });
   const sockets = new Set<Socket>();
   server.on("connection", (socket) => {
-    // The oldest connection makes room, so that idle ones cannot lock Prometheus out. One that waits for its answer goes last.
+    // Evict the oldest connection, so that idle ones cannot lock Prometheus out. One that awaits its response goes last.
     if (sockets.size >= MAX_CLIENTS) {
       const [first = socket] = sockets;
       const oldest = [...sockets].find((one) => !asking.has(one)) ?? first;

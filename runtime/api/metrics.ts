@@ -1,4 +1,4 @@
-// A node in the text format of Prometheus. Names are a promise: people's alarms are made of them. Units stand last.
+// Renders a node's metrics in the Prometheus text format. Metric names are stable, because alerting rules depend on them. Units come last.
 
 import { stepsOfReport } from "../client/status-of-report.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
@@ -22,7 +22,6 @@ interface Metric {
   readonly samples: readonly Sample[];
 }
 
-/** All metrics of a node, as the node sees the cluster. */
 export async function metricsText(report: StatusReport, statistics = new Statistics()): Promise<string> {
   statistics.addFences(report.fencingHistory, report.node.startedEpochMs);
   const status = await inTurns(stepsOfReport(report));
@@ -93,11 +92,11 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
   ];
 }
 
-/** What a node has left running counts in its last role, as in the status: an upgrade raises no alarm. */
+/** A resource that a node left running counts in its last role, as in the status, so an upgrade raises no alarm. */
 const isUnclean = ({ unclean, leftRunning }: Activity): boolean => unclean === true && !leftRunning;
 const isRunning = (activity: Activity): boolean => activity.role !== "Stopped" && !isUnclean(activity);
 
-/** Of each primitive, as deep as it stands. */
+/** One sample for each primitive, at any depth. */
 function counts(resources: readonly ResourceStatus[], isCounted: (activity: Activity) => boolean): Sample[] {
   return resources.flatMap(({ id, kind, activities, members }) => {
     const own = kind === "primitive" ? [{ labels: { resource: id }, value: activities.filter(isCounted).length }] : [];
@@ -141,7 +140,7 @@ function roleMetrics({ resources }: ClusterStatus): Metric[] {
   ];
 }
 
-/** Each series of fences exists from the start: Prometheus sees no increase in one that appears with the value 1. */
+/** Every fence series exists from the start: Prometheus sees no increase in one that first appears with the value 1. */
 function countedMetrics({ nodes }: StatusReport, { fences, fenceDurations, operations }: Statistics): Metric[] {
   const fenced = nodes.flatMap(({ name: node }) =>
     FENCE_RESULTS.map((result) => ({ labels: { node, result }, value: fences.get(node)?.get(result) ?? 0 })),

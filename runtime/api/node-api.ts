@@ -1,4 +1,4 @@
-// What a node answers to the requests of the control API.
+// Handlers of the control API.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { recordedWho } from "../client/caller.ts";
@@ -47,7 +47,6 @@ import { redactedFile, withRedactedTexts } from "./redacted.ts";
 import type { ApiHandlers } from "./server.ts";
 import { answerAgent } from "./tool-answers.ts";
 
-/** What the answers are made of. */
 export interface NodeApiParts {
   readonly host: NodeHost;
   readonly plugins: PluginHost;
@@ -59,7 +58,6 @@ export interface NodeApiParts {
   readonly placements: Placements;
 }
 
-/** The handlers of a node. */
 export function nodeApi(parts: NodeApiParts): ApiHandlers {
   const { host, plugins } = parts;
   const open = (): void => {
@@ -82,7 +80,7 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
     "cib-check": async ({ configuration }) => ({
       problems: [...(await findProblems(parts, configuration)), ...quorumProblems(parts)],
     }),
-    // Also while the node stops: agents ask for it in their stop.
+    // Allowed while the node stops, because agents call these tools in their stop operation.
     "cluster-tool": (question) => answerAgent(question, parts),
     "plugin-list": async () => ({ plugins: await plugins.list() }),
     "plugin-describe": async ({ name }) => {
@@ -111,7 +109,7 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
   };
 }
 
-/** Answers that have no secrets for a caller who may only look. */
+/** Handlers whose responses are redacted for read-only callers. */
 function whatIsSeen(parts: NodeApiParts) {
   const { host, config, discretion } = parts;
   const shown = async (cib: Element, { role }: Caller): Promise<Element> =>
@@ -141,7 +139,7 @@ function whatIsSeen(parts: NodeApiParts) {
     events: async (question, { role }) => {
       const clean = role === "change" ? undefined : await discretion.pastCleaner(host.cib);
       const found = await collectEvents(host.rpc, question);
-      // An older node has searched its unredacted texts, so what it found must match once more.
+      // An older node searches its unredacted texts, so filter again after redaction.
       const { events } = clean === undefined ? found : withRedactedTexts(found, clean);
       return { events: events.filter(eventFilter(question)), silent: found.silent.map((id) => nameOf(config, id)) };
     },
@@ -189,7 +187,7 @@ function dropInBundle(plugins: PluginHost, file: string): ApiResult<"plugin-drop
   return { bytes: Buffer.from(bytes).toString("base64"), source, signatures: [...signatures], ...given({ version }) };
 }
 
-/** What is wrong with a plugin is no bug of the node. */
+/** A faulty plugin is an expected failure, not a bug of the node. */
 async function asRefusal<Result>(work: Promise<Result>): Promise<Result> {
   try {
     return await work;
@@ -198,7 +196,6 @@ async function asRefusal<Result>(work: Promise<Result>): Promise<Result> {
   }
 }
 
-/** Of this machine and those of the other members. */
 async function checkups(parts: NodeApiParts): Promise<ApiResult<"checkup">["nodes"]> {
   const { host, config } = parts;
   const ofQuorum = quorumProblems(parts).map(({ text }) => ({
@@ -215,7 +212,7 @@ async function checkups(parts: NodeApiParts): Promise<ApiResult<"checkup">["node
   }));
 }
 
-/** All members at the same time, each bounded; a node that is no member now compares when it comes. */
+/** Runs the trial on all members concurrently. An absent node runs its own when it joins. */
 async function proveEverywhere(
   { host, plugins, config }: NodeApiParts,
   wish: ApiParams<"plugin-prove">,
@@ -259,7 +256,7 @@ function statusOf(parts: NodeApiParts, report: TransportReport): StatusReport {
   const atMs = nowMs();
   const runMs = runClock.nowMs();
   const silences = report.peers.map((peer) => peer.longestSilenceMs);
-  // A backend with views of its own has its own times.
+  // A backend with its own membership has its own timeouts.
   const advice = parts.pulse.takesPeers ? detectionAdvice(silences, config.detectionTimeoutMs) : undefined;
   const links = config.self.links.map(({ address, port }) => `${address} port ${port}`);
   const downLinks = links.filter((_, link) => report.downLinks?.includes(link));

@@ -1,4 +1,4 @@
-// What people do to the cluster through a node. Each deed is done in the name of its author, and told to whoever looks on.
+// Control API handlers that change the cluster. Each action is attributed to its caller and recorded as an event.
 
 import { recordedWho } from "../client/caller.ts";
 import type { NodeHost } from "../node/node-host.ts";
@@ -7,7 +7,7 @@ import type { ClusterEvent } from "../services/messages.ts";
 import type { ChangeCheck } from "./change-check.ts";
 import type { ApiHandlers } from "./server.ts";
 
-/** `node`: its name; `refuseWhenStopping` throws when the node takes nothing new. */
+/** `node` is this node's name. */
 export function whatPeopleDo(host: NodeHost, node: string, check: ChangeCheck, refuseWhenStopping: () => void) {
   return {
     "cib-change": async ({ change, force }, { user }) => {
@@ -34,14 +34,14 @@ export function whatPeopleDo(host: NodeHost, node: string, check: ChangeCheck, r
     },
     shutdown: ({ who }, { user }) => {
       host.tell(personEvent(`${recordedWho(who, user)} stops ${node}`));
-      // A node with nothing to wait for ends at once: the answer goes first.
+      // A node with nothing to stop exits at once, so send the response first.
       setImmediate(() => host.shutdown());
       return { accepted: true };
     },
   } satisfies Partial<ApiHandlers>;
 }
 
-/** Somebody has done something. */
+/** The event that records an operator's action. */
 export function personEvent(text: string): Omit<ClusterEvent, "epochMs"> {
   return { kind: "person", code: "person", text, severity: "info" };
 }

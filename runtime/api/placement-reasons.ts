@@ -1,4 +1,4 @@
-// The request `why`: where a resource is placed, and because of what.
+// Handler of `why`: explains the placement of a resource.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../kernel/cib/element.ts";
@@ -11,10 +11,10 @@ import { turns } from "../os/turns.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
 import type { Placement } from "../services/scheduler/result.ts";
 
-/** A client asks for each resource of a group in turn. After that the thread gives its memory back. */
+/** A client queries the resources of a group one by one. After this idle time the thread exits to free its memory. */
 const IDLE_MS = 10_000;
 
-/** Plans in a thread of its own, so that the plan of a failover never waits behind a question. */
+/** Uses its own planner thread, so that a failover plan never waits behind a query. */
 export class Placements {
   readonly #planner: Planner;
   readonly #inTurn = turns(1);
@@ -30,7 +30,7 @@ export class Placements {
   /** @throws SystoleError `not-found`, `internal-error` */
   async of(resource: string, cib: Element): Promise<ApiResult<"why">["placements"]> {
     const all = await this.#inTurn(async () => {
-      // The thread has real-time priority like all threads of a node, so it leaves half of the time to the services.
+      // The thread has real-time priority like all threads of a node, so it leaves half of the CPU time to the services.
       await sleep(Math.max(0, this.#pauseUntilMs - nowMs()));
       const beganMs = nowMs();
       const placements = await this.#planner.placements(cib, Math.floor(epochMs() / 1000));

@@ -1,4 +1,4 @@
-// Throttles the work for read-only callers, all of them together, so that they can neither stall a node nor use up its memory.
+// Throttles all read-only callers together, so that they can neither stall a node nor exhaust its memory.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { SystoleError } from "../os/errors.ts";
@@ -9,7 +9,7 @@ import { API_LIMITS, type ApiMethod } from "../protocol/control/schema.ts";
 const RUNNING_PER_METHOD = 2;
 /** Requests below this size are bounded well enough by their number. */
 const SMALL_REQUEST_BYTES = 4 * 1024;
-/** The requests of clients that have gone wait for their turn, too. */
+/** Also counts the queued requests of clients that have disconnected. */
 const MAX_HELD = API_LIMITS.clients * (API_LIMITS.requestsInFlight + 1);
 /** A shorter step is followed by the next turn of the event loop, without a pause. */
 const SHORT_STEP_MS = 5;
@@ -34,7 +34,7 @@ export class Readers {
     });
   }
 
-  /** Starts a handler when few enough of its method are running. */
+  /** Starts a handler within the concurrency limit of its method. */
   run<Result>(method: ApiMethod, handler: () => Result | Promise<Result>): Promise<Result> {
     const inTurn = this.#methods.get(method) ?? turns(RUNNING_PER_METHOD);
     this.#methods.set(method, inTurn);

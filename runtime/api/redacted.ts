@@ -1,14 +1,14 @@
-// Redacts the free text in answers for read-only users. Nodes of older releases send and store such text unredacted.
+// Redacts free text in responses to read-only users. Nodes of older releases send and store such text unredacted.
 
 import { isRecord } from "../kernel/objects.ts";
 import type { AccountFile } from "../protocol/peer/node-report.ts";
 
 type Clean = (text: string) => string;
 
-/** Members that hold sentences, or lists of them. Names and codes stay whole, even where a password equals one. */
+/** Members that hold sentences, or lists of them. Names and codes stay intact, even where a password equals one. */
 const FREE_TEXT = /^(?:text|reason|what|why|lastDrop|problems?|\w+Problems?)$/;
 
-/** A copy of an answer with its sentences redacted. A CIB in it has its own redaction, and is passed on as it is. */
+/** Returns a redacted copy. A CIB in it has its own redaction and is passed through. */
 export function withRedactedTexts<Answer extends object>(answer: Answer, clean: Clean): Answer {
   const copy = { ...answer };
   for (const [name, value] of Object.entries(answer))
@@ -22,7 +22,7 @@ function redacted(value: unknown, isFreeText: boolean, clean: Clean): unknown {
   return isRecord(value) ? withRedactedTexts(value, clean) : value;
 }
 
-/** In a file with a structure, only the exit reasons: a password that equals a name must not damage it. */
+/** In structured files, redacts only the exit reasons: a password that equals a name must not damage them. */
 export function redactedFile({ name, text }: AccountFile, clean: Clean): AccountFile {
   return { name, text: name === "log.txt" ? clean(text) : text.replace(/(?<= exit-reason=")[^"]*/g, clean) };
 }

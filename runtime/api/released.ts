@@ -1,5 +1,5 @@
-// The answers that the clients of feature levels 1 and 4 know. They reject anything else, so the server narrows its answers to these shapes.
-// This is a record of what was released: a new member is never added here. Later clients ignore unknown members and need no record.
+// Response shapes of feature levels 1 and 4. Those clients reject anything else, so the server narrows its responses to these shapes.
+// This records what was released: never add a member. Later clients ignore unknown members and need no record.
 
 import { closed, either, oneOf, open, type Shape } from "../protocol/control/shape.ts";
 
@@ -82,7 +82,7 @@ function plugin(level: StrictLevel): Shape {
   });
 }
 
-/** By method, for those that both levels have. */
+/** The methods that both levels have. */
 function common(level: StrictLevel): Record<string, Shape> {
   return {
     status: status(level),
@@ -105,7 +105,7 @@ function common(level: StrictLevel): Record<string, Shape> {
     ),
     request: either(closed("text", { outcome: oneOf("done") }), refused),
     "plugin-list": closed("", { plugins: plugin(level) }),
-    // The command of level 1 never asks this.
+    // The command of level 1 never calls this.
     "plugin-describe": closed("", { plugins: plugin(4) }),
     "plugin-offer": closed("sha512", {
       plugin: plugin(level),
@@ -175,7 +175,7 @@ const SINCE_LEVEL_4: Readonly<Record<string, Shape>> = {
 
 const placement = closed("resource node role activeOn", { causes: closed("code text") });
 
-/** The answers of each level, by method. */
+/** By level and method. */
 export const RELEASED_ANSWERS: Readonly<Record<StrictLevel, ReadonlyMap<string, Shape>>> = {
   1: new Map(Object.entries({ ...common(1), why: closed("", { placements: placement, standing: standing(1) }) })),
   4: new Map(Object.entries({ ...common(4), ...SINCE_LEVEL_4 })),

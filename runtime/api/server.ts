@@ -1,5 +1,5 @@
-// The control socket of a node: takes clients, checks every line, hands requests to their handlers, sends pushes. A client
-// can be wrong, slow or hostile in any way and costs itself its connection, never the node anything but bounded memory.
+// Control API server: accepts clients, validates each line, dispatches requests and sends pushes.
+// A faulty, slow or hostile client can lose its connection, but costs the node only bounded memory.
 
 import { rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
@@ -29,10 +29,10 @@ import { Crowd, type CrowdMember } from "./client-slots.ts";
 import { listenFor } from "./listen.ts";
 import { Readers, refuseManyValues } from "./read-throttle.ts";
 
-/** Answered by the server itself: they are about the connection. */
+/** These concern the connection, so the server handles them itself. */
 type OwnMethod = "subscribe" | "look-only";
 
-/** Answers requests. Expected failures are thrown as SystoleError. */
+/** Handlers throw SystoleError for expected failures. */
 export type ApiHandlers = {
   readonly [Method in Exclude<ApiMethod, OwnMethod>]: (
     params: ApiParams<Method>,
@@ -40,39 +40,34 @@ export type ApiHandlers = {
   ) => ApiResult<Method> | Promise<ApiResult<Method>>;
 };
 
-/** What the server needs. */
 export interface ApiServerOptions {
   readonly path: string;
   readonly hello: Omit<Hello, "push" | "api" | "featureLevel" | "checksChanges">;
   readonly handlers: ApiHandlers;
   readonly events: EventLog;
-  /** An event for somebody who may only look; as it is, if not given. */
+  /** Redacts an event for read-only subscribers. Default: no redaction. */
   readonly shownEvent?: (event: ClusterEvent) => Promise<ClusterEvent>;
-  /**
-   * A request failed unexpectedly. The node goes on: its state is in the machines, and their driver ends the node when one of them throws,
-   * so such an error never arrives here.
-   */
+  /** A request failed unexpectedly. The node keeps running: an error in a state machine never arrives here, because the driver exits the node. */
   readonly onError: (error: unknown, method: string) => void;
-  /** Who may use the socket besides its owner; nobody, if not given. */
+  /** Groups that may use the socket besides its owner. Default: none. */
   readonly access?: Access;
-  /** Hears of each request when it has been answered. */
+  /** Called after each response. */
   readonly onCall?: (call: CallRecord) => void;
-  /** Hears what keeps those out who may use it. */
+  /** Reports what keeps authorized groups from connecting. */
   readonly warn?: (text: string) => void;
 }
 
-/** An open control socket. */
 export interface ApiServer {
-  /** Ends all connections and removes the socket. May be called twice. */
+  /** Closes all connections and removes the socket. Idempotent. */
   close(): Promise<void>;
 }
 
 const NOT_KNOWN =
   "This user has no role on this node. Run the command as root, or as a member of a group that may look.";
 
-/** A client that is refused has this long to read why. */
+/** Time for a refused client to read the reason. */
 const REFUSAL_GRACE_MS = 1_000;
-/** With less that it has not read, a client is not slow. */
+/** A client with fewer unread bytes does not count as slow. */
 const MUCH_UNREAD_BYTES = 4 * API_LIMITS.pushBacklogBytes;
 
 /**
@@ -104,13 +99,11 @@ export async function openApiServer(options: ApiServerOptions): Promise<ApiServe
   };
 }
 
-/** What all connections share. */
 interface Shared {
   readonly crowd: Crowd<Client>;
   readonly readers: Readers;
 }
 
-/** One connection. */
 class Client implements EventListener, CrowdMember {
   lastHeard: number;
   readonly #socket: Socket;
@@ -175,7 +168,7 @@ class Client implements EventListener, CrowdMember {
     this.refuse("too-many-clients", why);
   }
 
-  /** Says why it is ended, and ends it, whether it listens or not. */
+  /** Sends the reason and disconnects, whether or not the client reads it. */
   refuse(code: ErrorCode, message: string): void {
     if (this.#ended) return;
     this.#leave();
@@ -228,7 +221,7 @@ class Client implements EventListener, CrowdMember {
     if (lines.length > 0) void this.#receiving(() => this.#take(lines));
   }
 
-  /** Starts the requests in their order. The socket of a read-only caller is not read meanwhile. */
+  /** Starts the requests in order. A read-only caller's socket is paused meanwhile. */
   async #take(lines: readonly string[]): Promise<void> {
     for (const line of lines) {
       const caller = await this.#caller;
@@ -288,7 +281,7 @@ class Client implements EventListener, CrowdMember {
     return new SystoleError("internal-error", text);
   }
 
-  /** For a read-only caller, an answer is serialized only when the one before has been read. */
+  /** For a read-only caller, a response is serialized only after the previous one has been read. */
   async #reply(line: unknown, { role }: Caller): Promise<void> {
     if (role === "change") return this.#send(line);
     await this.#sending(async () => {

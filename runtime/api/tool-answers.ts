@@ -1,4 +1,4 @@
-// Answers a resource agent that has called one of Pacemaker's tools, and does what the tool wants done before it has succeeded.
+// Handler of `cluster-tool`: runs one of Pacemaker's tools for a resource agent, and applies its change before reporting success.
 
 import { randomUUID } from "node:crypto";
 import { recordedWho } from "../client/caller.ts";
@@ -10,7 +10,6 @@ import { epochMs } from "../os/clock.ts";
 import { localZone } from "../os/time-zone.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 
-/** What the answers are made of. */
 interface ToolParts {
   readonly host: NodeHost;
   readonly config: NodeConfig;
@@ -19,7 +18,6 @@ interface ToolParts {
 const textOf = (hexadecimal: string): string => Buffer.from(hexadecimal, "hex").toString("utf8");
 const hexadecimalOf = (text = ""): string => Buffer.from(text, "utf8").toString("hex");
 
-/** The tool's output and exit code. */
 export async function answerAgent(
   { name, words, resource }: ApiParams<"cluster-tool">,
   parts: ToolParts,
@@ -42,7 +40,7 @@ export async function answerAgent(
   return { code, out: hexadecimalOf(out), err: hexadecimalOf(err) };
 }
 
-/** Why it could not be done; undefined when it is. */
+/** Returns the reason for a failure, or undefined. */
 async function fulfil(wish: ToolWish, agent: string, { host, config }: ToolParts): Promise<string | undefined> {
   const asked = { id: randomUUID(), who: recordedWho(`the agent of ${agent} on ${config.self.name}`) };
   if (wish.wish === "change") {
@@ -51,7 +49,7 @@ async function fulfil(wish: ToolWish, agent: string, { host, config }: ToolParts
   }
   const { node, name, value, dampeningMs } = wish;
   if (node === config.self.name) {
-    // Of this node: it is told to each coordinator until it stands in the CIB, so nobody has to wait.
+    // A local attribute is resent to each coordinator until it is in the CIB, so there is no need to wait.
     host.attribute(name, value, dampeningMs);
     return undefined;
   }

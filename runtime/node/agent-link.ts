@@ -1,4 +1,4 @@
-// Between the node machine and the resource agents of this node, apart from operations.
+// Connects resource agents to the node machine for everything but regular operations: actions, vetoes, shared records and rechecks.
 
 import { randomUUID } from "node:crypto";
 import type { Waiters } from "../os/waiters.ts";
@@ -19,7 +19,7 @@ export class AgentLink {
     return this.#answerTo(request.id, { type: "agent-request", request });
   }
 
-  /** Compare and swap of a resource's shared record. Rejects without quorum, and when the outcome is unknown. */
+  /** Compare-and-swap of a resource's shared record. Rejects without quorum, and when the outcome is unknown. */
   async replaceRecord(resource: string, expected: string | undefined, value: string): Promise<boolean> {
     const id = randomUUID();
     const answer = await this.#answerTo(id, { type: "record-replace", id, resource, expected, value });
@@ -27,7 +27,7 @@ export class AgentLink {
     return answer.outcome === "done";
   }
 
-  /** An agent wants its next recurring monitor early. */
+  /** Brings the next recurring monitor forward. */
   recheck(resource: string, afterMs: number): void {
     this.#input({ type: "recheck", resource, afterMs });
   }

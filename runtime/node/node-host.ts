@@ -1,5 +1,5 @@
-// A running node as the main thread sees it: the node machine under its driver, and around it what performs the machine's
-// effects: pulse, store, plugins, log. Everything that fails comes back to the machine as an input; whatever is a bug ends the process.
+// The running node on the main thread: drives the node machine, and performs its effects on the network thread, the store, plugins and the log.
+// Every expected failure returns to the machine as an input. A bug exits the process.
 
 import { BugError } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
@@ -51,7 +51,6 @@ import { type RpcServiceDeps, serveAll } from "./rpc/services.ts";
 import { Statistics } from "./statistics.ts";
 import type { Store } from "./store/store.ts";
 
-/** What a node is made of. */
 export interface NodeParts extends NodeEventsParts, Pick<RpcServiceDeps, "nodeReport" | "checkHealth"> {
   readonly machine: NodeMachine;
   readonly pulse: PulseLink;
@@ -62,19 +61,17 @@ export interface NodeParts extends NodeEventsParts, Pick<RpcServiceDeps, "nodeRe
   readonly settings: Pick<NodeSettings, "start" | "perform" | "take">;
   readonly self: NodeId;
   readonly mainSilenceMs: number;
-  /** The process is to end now, with this code; everything here has stopped. */
+  /** Called once everything here has stopped. The process must exit with this code. */
   readonly onEnd: (end: NodeEnd) => void;
 }
 
-/** How a node ended. */
 export interface NodeEnd {
   readonly code: number;
   readonly text: string;
-  /** What it has started is to be killed with it. */
+  /** Also kill the processes that the node has started. */
   readonly withServices: boolean;
 }
 
-/** The node. */
 export class NodeHost {
   readonly events = new EventLog();
   readonly statistics = new Statistics();
@@ -99,9 +96,9 @@ export class NodeHost {
   #leaving = false;
   #last: NodeEnd | undefined;
   #ended = false;
-  /** Those of the CIB whose plugins are kept ready. */
+  /** The resources section whose plugins are kept running. */
   #resources: Element | undefined;
-  /** With which the process ends when it ends because of its disk. */
+  /** The exit code to use after a disk failure. */
   #diskExit: number | undefined;
 
   constructor(parts: NodeParts) {
@@ -168,12 +165,11 @@ export class NodeHost {
     return this.#parts.machine.standing;
   }
 
-  /** What this node has on its disk. */
   get stored(): LogSnapshot {
     return this.#parts.machine.stored;
   }
 
-  /** The plan that is being carried out, on the coordinator. */
+  /** The running transition, on the coordinator. */
   get transition(): NodeMachine["transition"] {
     return this.#parts.machine.transition;
   }
@@ -190,7 +186,7 @@ export class NodeHost {
     return this.#parts.machine.alertProblems;
   }
 
-  /** What is wrong with the fence devices, as seen from here. */
+  /** Fence device problems, as seen from this node. */
   get fencingProblems(): readonly string[] {
     return [...this.#parts.machine.fencingProblems, ...this.#powerWatch.problems];
   }
@@ -203,7 +199,7 @@ export class NodeHost {
     return this.#stopping;
   }
 
-  /** Monotonic time since which everything is held back after a gap; undefined when nothing is. */
+  /** Monotonic time since which all actions are held after a stall of the main thread, if they are. */
   get heldSinceMs(): number | undefined {
     return this.#driver.heldSinceMs;
   }
@@ -212,31 +208,31 @@ export class NodeHost {
     return this.#watch.longestLagMs;
   }
 
-  /** Resolves when the cluster has answered; asking again with the same id is safe. */
+  /** Resolves when the cluster has decided. Retrying with the same id is safe. */
   change(request: ChangeRequest): Promise<ChangeOutcome> {
     const answer = this.#changes.wait(request.id);
     this.#driver.input({ type: "change", request });
     return answer;
   }
 
-  /** Resolves when the coordinator has answered. */
+  /** Resolves with the coordinator's response. */
   request(request: CoordinatorRequest): Promise<RequestOutcome> {
     const answer = this.#requests.wait(request.id);
     this.#driver.input({ type: "request", request });
     return answer;
   }
 
-  /** An agent of this node sets an attribute of this node. */
+  /** Sets an attribute of this node. */
   attribute(name: string, value: string | null, dampeningMs = 0): void {
     this.#driver.input({ type: "attribute", name, value, dampeningMs });
   }
 
-  /** One that is on its way into the CIB (null: removed). */
+  /** A value that is not in the CIB yet; null for a pending removal. */
   pendingAttribute(name: string): string | null | undefined {
     return this.#parts.machine.pendingAttribute(name);
   }
 
-  /** The operator accepts that acknowledged changes may be missing: the cluster may start with the stores that are here. */
+  /** The operator accepts that acknowledged changes may be lost, so the cluster may start with the stores that are present. */
   startOverride(who: string): void {
     this.#told.note(
       "start-override",
@@ -245,7 +241,7 @@ export class NodeHost {
     this.#driver.input({ type: "start-override" });
   }
 
-  /** Resources move away, the node leaves the view, the process ends. */
+  /** Moves resources away, leaves the view and exits. */
   shutdown(): void {
     if (this.#stopping) return;
     this.#stopping = true;
@@ -253,7 +249,7 @@ export class NodeHost {
     this.#driver.input({ type: "shutdown" });
   }
 
-  /** A plugin has something to say, or a person has done something. */
+  /** Records an event of a plugin or an operator. */
   tell(event: Omit<ClusterEvent, "epochMs">): void {
     this.#told.add({ ...event, epochMs: epochMs() });
   }
@@ -366,7 +362,7 @@ export class NodeHost {
     return { type: "planned", id, plan: await this.#parts.planner.plan(cib, nowEpochSeconds) };
   }
 
-  /** Who rejects has a bug: plugin host and planner promise to answer everything. */
+  /** A rejection is a bug: the plugin host and the planner always resolve. */
   #report(call: Promise<NodeInput>): void {
     call.then(
       (outcome) => this.#driver.input(outcome),
@@ -418,7 +414,7 @@ export class NodeHost {
     }
   }
 
-  /** Says so at the 1st, 10th, 100th, ... of them. */
+  /** Reports the 1st, 10th, 100th, ... message. */
   #countUnreadable(from: NodeId, rejection: Rejection): void {
     const count = (this.#unreadable.get(from) ?? 0) + 1;
     this.#unreadable.set(from, count);
@@ -435,7 +431,7 @@ export class NodeHost {
     );
   }
 
-  /** Regularly, and first thing after a pause. */
+  /** Runs periodically, and first after a stall. */
   #turn(): void {
     const sleptMs = this.#suspends.sleptMs();
     if (sleptMs > 0) {
@@ -446,14 +442,14 @@ export class NodeHost {
     this.#driver.turn(epochMs());
   }
 
-  /** Something that cannot be is so: the process ends, and the peers fence this node. */
+  /** An invariant is broken: the process exits, and the peers fence this node. */
   bug(error: unknown): void {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     const said = `${text} The node ends now, and its peers fence it. Please report this with the log.`;
     this.#end({ code: EXIT.bug, text: said, withServices: false });
   }
 
-  /** After a farewell the others are given a moment to hear it: without it they would wait for the detection time, and fence. */
+  /** Gives the peers time to receive a leave message. Without it they would wait for the detection timeout, and fence this node. */
   #exit({ code, text, withServices = false, lingerMs = 0 }: Extract<NodeEffect, { type: "exit" }>): void {
     const end = { code: code === EXIT.ok ? EXIT.ok : (this.#diskExit ?? code), text, withServices };
     this.#last = end;
@@ -474,5 +470,5 @@ export class NodeHost {
   }
 }
 
-/** The pulse itself stops waiting for an echo of its farewell long before. */
+/** The network thread stops waiting for acknowledgements of its leave message long before. */
 const FAREWELL_TIMEOUT_MS = 5_000;

@@ -1,5 +1,4 @@
-// Counts and durations of fences and operations since the start of this node, for the metrics. The number of series does not grow
-// with the number of resources.
+// Counts and durations of fences and operations since this node started, for the metrics. The number of series does not grow with the number of resources.
 
 import type { ResourceIdentity } from "../services/calls.ts";
 import type { FenceRecord } from "../services/fencer/terms.ts";
@@ -10,11 +9,10 @@ export const BUCKETS_MS: readonly number[] = [10, 100, 500, 1_000, 5_000, 20_000
 /** Further agents are counted together, as "other". */
 export const MAX_AGENTS = 32;
 
-/** confirmed: an operator has said that the node is off. */
+/** `confirmed`: an operator has confirmed that the node is off. */
 export const FENCE_RESULTS = ["done", "failed", "confirmed"] as const;
 export type FenceResult = (typeof FENCE_RESULTS)[number];
 
-/** Durations in buckets. */
 export class Histogram {
   /** Cumulative, one for each of BUCKETS_MS. */
   readonly buckets = BUCKETS_MS.map((boundMs) => ({ boundMs, count: 0 }));
@@ -28,7 +26,6 @@ export class Histogram {
   }
 }
 
-/** Of one node. */
 export class Statistics {
   /** By agent, then by operation. */
   readonly operations = new Map<string, Map<string, Histogram>>();
@@ -55,7 +52,7 @@ export class Statistics {
     histogram.add(durationMs);
   }
 
-  /** Counts what is new in the history. A node that joins is sent older records: to count them would look like new fences. */
+  /** Counts new records. A joining node receives older records, which must not look like new fences. */
   addFences(history: readonly FenceRecord[], startedEpochMs: number): void {
     for (const record of history) {
       const { target, action, state, epochMs, durationMs = 0, cause } = record;

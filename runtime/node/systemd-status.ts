@@ -1,16 +1,15 @@
-// What systemd hears of a node: that it is ready, how it is, that it reads its files anew, that it stops, and that it is alive.
+// Notifies systemd of the node's readiness, status, reloads and shutdown, and feeds its watchdog.
 
 import type { Standing } from "../kernel/messages.ts";
 import type { ServiceManager } from "../os/sd-notify.ts";
 import type { EventLog } from "./events/event-log.ts";
 
-/** What could not be said is said again after so long. */
+/** A failed notification is retried at this interval. */
 const TURN_MS = 5_000;
 
-/** So many signs of life fit into the time after which systemd kills. */
+/** Keepalives for each watchdog period. */
 const SIGNS_IN_LIMIT = 4;
 
-/** The node that is told of. */
 export interface ReportedNode {
   readonly standing: Standing | undefined;
   readonly stopping: boolean;
@@ -21,26 +20,26 @@ export interface ServiceReportOptions {
   readonly manager: ServiceManager;
   readonly host: ReportedNode;
   readonly configuredNodes: readonly unknown[];
-  /** Whether the thread of the heartbeats turns. */
+  /** Whether the network thread responds. */
   readonly pulseAnswers: () => Promise<boolean>;
-  /** A node that hangs for so long has been replaced by the others. */
+  /** The peers have replaced a node that hangs for this long. */
   readonly givenUpMs: number;
 }
 
-/** Tells systemd, from its beginning until `close`. */
+/** Reports from construction until `close`. */
 export class ServiceReport {
   readonly #options: ServiceReportOptions;
   readonly #timer: NodeJS.Timeout;
   readonly #stopListening: () => void;
   readonly #watchdogMs: number | undefined;
-  /** The lines of `#state` that have arrived. */
+  /** The last state that systemd has received. */
   #arrived = "";
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(options: ServiceReportOptions) {
     this.#options = options;
     const { manager, host, givenUpMs } = options;
-    // A kill before the others have replaced this node would only cost it its place: its earlier life would be fenced.
+    // A kill before the peers have replaced this node would only get its earlier incarnation fenced.
     this.#watchdogMs = manager.watchdogMs && Math.max(manager.watchdogMs, 2 * givenUpMs);
     const turnMs = Math.min(TURN_MS, (this.#watchdogMs ?? Number.POSITIVE_INFINITY) / SIGNS_IN_LIMIT);
     this.#timer = setInterval(() => void this.#turn(), turnMs);
@@ -48,12 +47,12 @@ export class ServiceReport {
     this.#enqueue(() => this.#begin());
   }
 
-  /** The node has read its files anew: `systemctl reload`. */
+  /** Call after `systemctl reload`. */
   reloaded(): void {
     const monotonicMicroseconds = process.hrtime.bigint() / 1000n;
     this.#enqueue(async () => {
       await this.#options.manager.tell(["RELOADING=1", `MONOTONIC_USEC=${monotonicMicroseconds}`]);
-      // READY=1 ends it.
+      // READY=1 completes the reload.
       this.#arrived = "";
       await this.#look();
     });
@@ -78,12 +77,11 @@ export class ServiceReport {
     if (this.#watchdogMs !== undefined && (await pulseAnswers())) this.#enqueue(() => manager.tell(["WATCHDOG=1"]));
   }
 
-  /** One after the other, so that the last word is the newest. */
+  /** Serialized, so that the newest state arrives last. */
   #enqueue(work: () => Promise<unknown>): void {
     this.#last = this.#last.then(work);
   }
 
-  /** Says what has changed. */
   async #look(): Promise<void> {
     const lines = this.#state();
     const text = lines.join("\n");
@@ -97,7 +95,7 @@ export class ServiceReport {
   }
 }
 
-/** How a node is, for `systemctl status`. */
+/** The status line of `systemctl status`. */
 export function statusLine({ standing, stopping }: Omit<ReportedNode, "events">, configuredNodes: number): string {
   if (stopping) return "stopping: services move to other nodes, then this node leaves the cluster";
   if (standing === undefined) return "joining the cluster";

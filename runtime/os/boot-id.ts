@@ -1,18 +1,18 @@
-// Names this boot of this machine, so that the cluster knows that nothing of before it can run any more.
+// Identifies this boot of this machine, so that the cluster knows that nothing from an earlier boot can still run.
 
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 
-/** Where containers are known by; the machine below them goes on when they are started again, perhaps another one. */
+/** A container can restart, even on another machine, while its machine keeps running. */
 const SIGNS_OF_A_CONTAINER = ["/.dockerenv", "/run/.containerenv", "/run/systemd/container"];
 
-/** MACHINE.BOOT; undefined where that cannot be told for certain: in a container, and where there is no Linux. */
+/** MACHINE.BOOT; undefined where that is not reliable: in a container, and outside Linux. */
 export function bootOfThisMachine(root = ""): string | undefined {
   if (SIGNS_OF_A_CONTAINER.some((path) => existsSync(`${root}${path}`))) return undefined;
   const machine = textOf(`${root}/etc/machine-id`);
   const boot = textOf(`${root}/proc/sys/kernel/random/boot_id`);
   if (!/^[0-9a-f]{32}$/.test(machine) || boot === "") return undefined;
-  // machine-id(5): not to be shown to others as it is.
+  // machine-id(5) asks not to expose the raw id.
   return `${createHash("sha256").update(`systole ${machine}`).digest("hex").slice(0, 16)}.${boot}`;
 }
 

@@ -1,9 +1,9 @@
-// Real time. All threads of the process read the same monotonic clock, so their times can be compared.
+// Monotonic and wall clocks. All threads read the same monotonic clock, so their times are comparable.
 
 import { readFileSync } from "node:fs";
 import { RunClock } from "../kernel/run-clock.ts";
 
-/** Monotonic milliseconds, with fractions. Goes on while the process is stopped (SIGSTOP), but not while the machine sleeps. */
+/** Monotonic milliseconds, with fractions. Advances while the process is stopped (SIGSTOP), but not while the machine is suspended. */
 export function nowMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
@@ -13,21 +13,21 @@ export function epochMs(): number {
   return Date.now();
 }
 
-/** That of the main thread of a node, which says when it turns (pulse-watch.ts). Elsewhere it never stands still. */
+/** Excludes stalls of a node's main thread, which ticks it (main-thread-keepalive.ts). In other processes it never pauses. */
 export const runClock = new RunClock(nowMs);
 
-/** How far the wall clock may jump before it is asked whether the machine was asleep. */
+/** A larger jump of the wall clock triggers the check for a suspend. */
 const JUMP_MS = 500;
 
 /**
- * Finds out that the machine was suspended. The monotonic clock stands still then and nothing else shows it, so the wall clock
- * gives the suspicion (it may also have been set), and the time since boot, which counts sleep, decides.
+ * Detects a suspend of the machine, during which the monotonic clock stops.
+ * A jump of the wall clock raises the suspicion (it may also have been set); the time since boot, which includes suspend, decides.
  */
 export class SuspendDetector {
   #wallAheadMs = epochMs() - nowMs();
   #bootAheadMs = bootMs() - nowMs();
 
-  /** For how long the machine slept since the last call; 0 when it did not. */
+  /** Time suspended since the last call. */
   sleptMs(): number {
     const wallAheadMs = epochMs() - nowMs();
     if (Math.abs(wallAheadMs - this.#wallAheadMs) < JUMP_MS) return 0;
@@ -39,7 +39,7 @@ export class SuspendDetector {
   }
 }
 
-/** Milliseconds since boot, sleep included; the monotonic clock where there is no such file. */
+/** Includes time suspended. Falls back to the monotonic clock without /proc. */
 function bootMs(): number {
   try {
     const [seconds = ""] = readFileSync("/proc/uptime", "utf8").split(" ");

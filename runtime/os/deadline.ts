@@ -1,22 +1,19 @@
-// The one way to give work a time by a signal. Node has two others, and both fail: `AbortSignal.timeout` throws for a part of a
-// millisecond, and of what `AbortSignal.any` joins, Node 20 forgets the timeout as soon as garbage was collected.
+// Runs work under a timeout, with an AbortSignal. Use this instead of Node's own helpers: `AbortSignal.timeout` throws for fractions of a millisecond, and in
+// Node 20 `AbortSignal.any` loses a timeout at the next garbage collection.
 
 import { setMaxListeners } from "node:events";
 
-/** A timer holds no more. */
+/** The maximum of `setTimeout`. */
 const LONGEST_TIMER_MS = 2_147_483_647;
 
-/**
- * Does the work under a signal that fires when the time is over, or when `outer` does. Whoever did the work has to obey it: this
- * settles when the work does.
- */
+/** The signal fires on timeout or when `outer` does. `perform` must obey it: this settles only when `perform` does. */
 export async function withDeadline<Result>(
   timeoutMs: number,
   perform: (signal: AbortSignal) => Promise<Result>,
   outer?: AbortSignal,
 ): Promise<Result> {
   const controller = new AbortController();
-  // One call asks a device many things, and each of them waits for the same end.
+  // One call may send a device many requests, which all listen to this signal.
   setMaxListeners(0, controller.signal);
   const giveUp = (): void => controller.abort(outer?.reason);
   const late = new Error(`It did not end within ${Math.round(timeoutMs)} ms.`);

@@ -1,4 +1,4 @@
-// Why a node that was refused is not running: it leaves its last words beside its control socket, for whoever asks there.
+// Stores why a node refused to run in a file beside its control socket, so that clients can show the reason.
 
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 
@@ -8,21 +8,20 @@ function fileBeside(socket: string): string {
   return `${socket}.last-words`;
 }
 
-/** Leaves them. Not for a node that ends because of a disk: writing could hold it up, and its peers count on its silence. */
+/** Do not call after a disk failure: the write could block the exit, and the peers rely on this node's silence. */
 export function leaveLastWords(socket: string, text: string): void {
   try {
     writeFileSync(fileBeside(socket), text.slice(0, MAX_CHARACTERS), { mode: 0o600 });
   } catch {
-    // The log has them, too.
+    // The log has it too.
   }
 }
 
-/** A node runs here again. */
 export function forgetLastWords(socket: string): void {
   rmSync(fileBeside(socket), { force: true });
 }
 
-/** What was left; undefined when nothing was, or it cannot be read. */
+/** Undefined if there is none, or it is unreadable. */
 export function lastWords(socket: string): string | undefined {
   try {
     return readFileSync(fileBeside(socket), "utf8").slice(0, MAX_CHARACTERS);

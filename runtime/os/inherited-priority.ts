@@ -1,21 +1,21 @@
-// Programs that plugins run come before ordinary work, and what they start inherits that. A service that such a program leaves
-// behind must not keep it. It is told by the priority that only programs have: whoever has it and belongs to the session of no
-// running program was left behind. This also finds what left the session early, and what runs for too long to come first.
+// Demotes processes that have inherited real-time priority. Programs that plugins run get that priority and pass it to their children, but a service that they
+// leave behind must not keep it.
+// Only programs have this priority, so a process that has it and is not in the session of a running program is a leftover. This also catches processes that
+// left the session early, and programs that run too long.
 
 import type { ChildProcess } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { realTimePriority } from "./native.ts";
 
-/** A program that takes longer goes on as ordinary work. */
+/** A program that takes longer continues at normal priority. */
 const FIRST_MS = 10_000;
 
 const LOOK_INTERVAL_MS = 250;
 
-/** Finds what programs leave behind. */
 export class Leftovers {
   readonly #priority: { readonly program: number; readonly node: number };
   readonly #makeOrdinary: (pid: number) => void;
-  /** Programs that come first, each the leader of a session. */
+  /** Pids of the prioritized programs, each a session leader. */
   readonly #running = new Set<number>();
   #timer: NodeJS.Timeout | undefined;
 
@@ -24,7 +24,7 @@ export class Leftovers {
     this.#makeOrdinary = makeOrdinary;
   }
 
-  /** A program has started, as the leader of a session. */
+  /** Tracks a program that has just started as a session leader. */
   follow(program: ChildProcess): void {
     const { pid } = program;
     if (pid === undefined) return;
@@ -38,7 +38,7 @@ export class Leftovers {
   }
 
   #look(): void {
-    // Before the look: what ended since the last one may have left something behind.
+    // Decided before the scan: a program that exited since the last one may have left something behind.
     const last = this.#running.size === 0;
     for (const entry of readdirSync("/proc")) {
       const pid = Number(entry);
@@ -50,7 +50,7 @@ export class Leftovers {
     this.#timer = undefined;
   }
 
-  /** To a program that runs, of this node or of another one on this machine. */
+  /** Whether it belongs to a running program, of this node or of another on this machine. */
   #belongs(pid: number): boolean {
     const { session } = family(pid);
     if (this.#running.has(session)) return true;
@@ -59,11 +59,11 @@ export class Leftovers {
   }
 }
 
-/** Parent and session of a process; 0 when it has gone. */
+/** Both are 0 if the process is gone. */
 function family(pid: number): { readonly parent: number; readonly session: number } {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
-    // The name in parentheses may hold anything, parentheses too.
+    // The name in parentheses may contain anything, parentheses too.
     const [, parent, , session] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     return { parent: Number(parent), session: Number(session) };
   } catch {

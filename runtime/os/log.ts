@@ -1,8 +1,8 @@
-// The log of a node: one JSON object a line (or a line for people), to stderr or a file. Written behind the node's back, with
-// a bound on what waits, so that a full pipe never stops the cluster; what no longer fits is dropped.
+// The node's log: JSON lines or a human-readable format, to stderr or a file.
+// Writes are asynchronous with a bounded backlog, so that a full pipe never stops the cluster; lines that do not fit are dropped.
 //
-// No write ever waits for a reader: a thread that does cannot be ended, and the process with it. So a pipe is opened once more, for
-// this node alone, and without waiting. Who has the other end, and who writes to it besides, notices nothing.
+// No write ever blocks, because a blocked thread would keep the process from exiting. So a pipe is reopened in non-blocking mode for this node alone, which
+// affects neither its reader nor other writers.
 
 import { constants, openSync } from "node:fs";
 import pino from "pino";
@@ -10,27 +10,23 @@ import { nowMs } from "./clock.ts";
 import { errorText, SystoleError, systemCode } from "./errors.ts";
 import { neverWait } from "./native.ts";
 
-/** Last words wait so long for a reader. */
+/** How long the final flush waits for a reader. */
 const FLUSH_TIMEOUT_MS = 500;
 
-/** Lines that a reader has not taken yet, in bytes. */
 const MAX_BACKLOG_BYTES = 4 * 1024 * 1024;
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
-/** What stands beside the text of a line. */
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
-/** The log of a node. */
 export interface Log {
   write(level: LogLevel, text: string, fields?: LogFields): void;
-  /** Begins the file anew under its name, after somebody has renamed it. Nothing happens on stderr. */
+  /** Reopens the file after log rotation. Does nothing for stderr. */
   reopen(): void;
-  /** Everything that waits is written now, if somebody reads it; for the last words of a process. */
+  /** Writes the backlog synchronously, if it is being read. Call before exiting. */
   flush(): void;
 }
 
-/** Where lines go and how they look. */
 export interface LogOptions {
   readonly node: string;
   readonly level: LogLevel;
@@ -43,16 +39,13 @@ export interface LogOptions {
 
 const STDERR = 2;
 
-/**
- * Opens the log.
- * @throws SystoleError `directory-unwritable` when the file cannot be opened.
- */
+/** @throws SystoleError `directory-unwritable` when the file cannot be opened. */
 export function openLog(options: LogOptions): Log {
   let flushUntilMs = Number.POSITIVE_INFINITY;
   let silent = false;
   const stderr = options.file === undefined ? openStderr() : undefined;
   const destination = openDestination(options, stderr, () => !silent && nowMs() < flushUntilMs);
-  // A reader that went away, or a full disk, must not end the node; the next line tries again.
+  // A closed pipe or a full disk must not stop the node; the next line retries.
   destination.on("error", () => {});
   const stream =
     options.format === "json" ? destination : { write: (line: string) => destination.write(humanLine(line)) };
@@ -69,13 +62,13 @@ export function openLog(options: LogOptions): Log {
     },
     flush() {
       if (silent) return;
-      // A child that has the same stderr makes it wait again.
+      // A child that shares stderr may have made it blocking again.
       if (stderr === STDERR) neverWait(STDERR);
       flushUntilMs = nowMs() + FLUSH_TIMEOUT_MS;
       try {
         destination.flushSync();
       } catch (error) {
-        // A file that is just being opened takes it a moment later. Otherwise nobody reads: what waits would keep the process from ending.
+        // A file that is still being opened gets the lines a moment later. Otherwise nobody reads, and the backlog would keep the process from exiting.
         if (systemCode(error) === "") return;
         silent = true;
         destination.destroy();
@@ -93,12 +86,12 @@ export function logFailedRequest(log: Log, request: string, error: unknown): voi
   log.write("error", text, { code: "internal-error" });
 }
 
-/** stderr, in a way that no write waits. */
+/** Opens stderr in non-blocking mode. */
 function openStderr(): number {
   try {
     return openSync(`/proc/self/fd/${STDERR}`, constants.O_WRONLY | constants.O_APPEND | constants.O_NONBLOCK);
   } catch {
-    // A socket, as systemd's journal has it, cannot be opened again.
+    // A socket, such as that of systemd's journal, cannot be reopened.
     neverWait(STDERR);
     return STDERR;
   }

@@ -1,16 +1,15 @@
-// Which machine this is, and whether what a fence device says of a machine means the same one.
+// Identifies this machine, and compares it with the machine that a fence device reports.
 
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { given } from "../kernel/objects.ts";
 
-/** A machine as it knows itself, or as a device knows it. */
 export interface MachineIdentity {
   readonly uuid?: string;
   readonly hostName?: string;
 }
 
-/** The UUID of the firmware; only root may read it. */
+/** The firmware's UUID; only root may read it. */
 const UUID_FILE = "/sys/class/dmi/id/product_uuid";
 const UUID_DIGITS = 32;
 
@@ -18,7 +17,7 @@ export function thisMachine(): MachineIdentity {
   return { ...given({ uuid: firmwareUuid() }), hostName: hostname() };
 }
 
-/** By the UUID alone: many machines are called localhost. */
+/** Compares only the UUID: many machines are called localhost. */
 export function isThisMachine({ uuid }: MachineIdentity): boolean {
   return isSameMachine(given({ uuid: firmwareUuid() }), given({ uuid })) === true;
 }
@@ -31,10 +30,7 @@ function firmwareUuid(): string | undefined {
   }
 }
 
-/**
- * Undefined where nothing can be compared. Host names prove only that it is the same one: a device may have an old name, and another one
- * proves nothing.
- */
+/** Undefined if nothing can be compared. Equal host names prove a match, but different ones prove nothing: a device may have an outdated name. */
 export function isSameMachine(own: MachineIdentity, told: MachineIdentity): boolean | undefined {
   const [one, other] = [bytesOf(own.uuid), bytesOf(told.uuid)];
   if (one !== undefined && other !== undefined) return ORDERS.some((order) => sameBytes(one, order(other)));
@@ -42,7 +38,7 @@ export function isSameMachine(own: MachineIdentity, told: MachineIdentity): bool
   return name !== undefined && name !== "" && name === toldName ? true : undefined;
 }
 
-/** Undefined for what is no UUID, or the same on many machines: zeros, or ones. */
+/** Undefined for an invalid UUID, or a placeholder such as all zeros or all ones. */
 function bytesOf(uuid = ""): readonly string[] | undefined {
   const digits = uuid.toLowerCase().replaceAll(/[^0-9a-f]/g, "");
   const bytes = digits.match(/../g) ?? [];
@@ -53,14 +49,14 @@ type Order = (bytes: readonly string[]) => readonly string[];
 
 const asItIs: Order = (bytes) => bytes;
 const backwards: Order = (bytes) => [...bytes].reverse();
-/** SMBIOS has the first three fields with their least significant byte first. */
+/** SMBIOS stores the first three fields little-endian. */
 const mixed: Order = (bytes) => [
   ...[...bytes.slice(0, 4)].reverse(),
   ...[...bytes.slice(4, 6)].reverse(),
   ...[...bytes.slice(6, 8)].reverse(),
   ...bytes.slice(8),
 ];
-/** Makers did not agree on one. */
+/** Vendors disagree on the byte order. */
 const ORDERS: readonly Order[] = [asItIs, backwards, mixed, (bytes) => mixed(backwards(bytes))];
 
 function sameBytes(one: readonly string[], other: readonly string[]): boolean {

@@ -1,8 +1,8 @@
-// MD5, which the digests of operation parameters in the history are made with.
+// MD5, for the digests of operation parameters in the resource history.
 
 import { hash } from "node:crypto";
 
-/** MD5 of a text's UTF-8 bytes as 32 lower-case hexadecimal digits. */
+/** Of the UTF-8 bytes, as 32 lower-case hexadecimal digits. */
 export function md5Hex(text: string): string {
   return hash("md5", text);
 }

@@ -1,22 +1,23 @@
-// What only the C library can do, through koffi. Everything has a plain answer where there is no koffi (no build for this machine, or installed
-// without optional packages): `nativeProblem` says so, and nothing throws. The only other native calls are those of runtime/plugin-host/corosync/.
+// Calls into the C library through koffi. Without koffi (no build for this machine, or optional packages omitted) nothing throws: each function reports
+// failure, and `nativeProblem` says why.
+// The only other native calls are in runtime/plugin-host/corosync/.
 
 import { constants as fsConstants } from "node:fs";
 import { createRequire } from "node:module";
 import { constants, endianness } from "node:os";
 import { errorText } from "./errors.ts";
 
-/** How the kernel shares the processor out to a thread. "real-time" comes before everything ordinary, in turns with its equals. */
+/** A thread's scheduling policy: SCHED_OTHER or SCHED_RR. */
 export type Scheduling =
   | { readonly policy: "ordinary" }
-  /** 1 to 99, the highest first. `inherited`: what the thread starts, threads and processes, begins with the same. */
+  /** `priority`: 1 to 99, higher first. `inherited`: new threads and processes start with the same policy. */
   | { readonly policy: "real-time"; readonly priority: number; readonly inherited: boolean };
 
-/** Limits of a process that Node cannot set (Linux' sys/resource.h). */
+/** Resource limits that Node.js cannot set (Linux: sys/resource.h). */
 export const RESOURCE = {
-  /** File locks: without effect since Linux 2.4, and inherited by everything that a process starts. */
+  /** File locks: without effect since Linux 2.4, and inherited by all descendants. */
   locks: 10,
-  /** Microseconds that a real-time thread may compute without ever waiting; then the process gets SIGXCPU. */
+  /** Microseconds that a real-time thread may run without blocking before the process gets SIGXCPU. */
   realTime: 15,
 } as const;
 
@@ -39,7 +40,7 @@ const SO_PEERCRED = 17;
 const SO_PEERGROUPS = 59;
 /** Linux: NGROUPS_MAX. */
 const MAX_GROUPS = 65_536;
-/** Nobody but a network service that maps users has more. */
+/** Only a network service that maps users has more. */
 const USUAL_GROUPS = 64;
 
 /** Soft and hard. */
@@ -78,16 +79,16 @@ interface CLibrary {
 
 let loaded: CLibrary | { readonly problem: string } | undefined;
 
-/** Loaded when first needed: it takes some 20 ms, and most commands never need it. */
+/** Loaded lazily: it takes about 20 ms, and most commands never need it. */
 function library(): CLibrary | undefined {
   loaded ??= load();
   return "problem" in loaded ? undefined : loaded;
 }
 
-/** Corosync's libraries put buffers of 1 MiB on the stack. It cannot be changed once a thread has called something. */
+/** Corosync's libraries put buffers of 1 MiB on the stack. The size cannot change after the first native call. */
 const STACK_BYTES = 4 * 1024 * 1024;
 
-/** The package itself, or why it is not there, as a clause. */
+/** The package, or a clause that says why it is unavailable. */
 export function loadKoffi(): typeof import("koffi") | { readonly problem: string } {
   if (process.platform !== "linux") return { problem: `this is ${process.platform}, not Linux` };
   try {
@@ -138,19 +139,19 @@ function ifThere<Found>(find: () => Found): Found | undefined {
   }
 }
 
-/** Gives back to the system what the C library keeps of freed memory. Compiling leaves some MiB there. */
+/** malloc_trim: returns freed memory to the system. Compilation leaves some MiB behind. */
 export function releaseFreeMemory(): void {
   library()?.trim?.(0);
 }
 
-/** Why there are no native calls here, as a clause; undefined when there are. */
+/** A clause that says why native calls are unavailable; undefined if they work. */
 export function nativeProblem(): string | undefined {
   return library() === undefined && loaded !== undefined && "problem" in loaded ? loaded.problem : undefined;
 }
 
 /**
- * Sets how a thread runs: the calling one for id 0, the first one of a process for the process's id.
- * Returns 0, or the number of the system's error (`os.constants.errno`): EPERM when it is not allowed, ESRCH when the thread has gone.
+ * Id 0 is the calling thread; a pid is that process's main thread.
+ * Returns 0 or an errno (`os.constants.errno`): EPERM if not permitted, ESRCH if the thread is gone.
  */
 export function setScheduling(threadId: number, scheduling: Scheduling): number {
   const c = library();
@@ -160,13 +161,13 @@ export function setScheduling(threadId: number, scheduling: Scheduling): number 
   return c.setScheduler(threadId, policy, [ordinary ? 0 : scheduling.priority]) === 0 ? 0 : c.errno();
 }
 
-/** Real-time priority of a thread; 0 when it is ordinary, has gone, or cannot be asked. */
+/** 0 if the thread is not real-time, is gone, or cannot be queried. */
 export function realTimePriority(threadId: number): number {
   const priority: [number] = [0];
   return library()?.priority(threadId, priority) === 0 ? priority[0] : 0;
 }
 
-/** Sets the soft limit of a process (0: this one) and leaves the hard one, which bounds it. False when that was not possible. */
+/** Sets the soft limit of a process (0: this one), capped by the unchanged hard limit. Returns false on failure. */
 export function setResourceLimit(pid: number, resource: number, soft: bigint): boolean {
   const c = library();
   const present: Limits = [0, 0];
@@ -176,29 +177,29 @@ export function setResourceLimit(pid: number, resource: number, soft: bigint): b
 }
 
 /**
- * Ends this process at once. `process.exit` first stops the other threads: it waits for one that is in a native call, and aborts when a native
- * library of that thread was about to call back. Returns only where there are no native calls.
+ * _exit(2). `process.exit` first stops the other threads: it waits for one that is in a native call, and aborts if a native library was about to call back
+ * into that thread. Returns only if native calls are unavailable.
  */
 export function endProcess(code: number): void {
   library()?.end(code);
 }
 
 /**
- * Takes the exit status of a child that has ended, so that no zombie stays; never waits. True when it was taken.
- * Not for what `node:child_process` has started: that does it itself.
+ * Reaps a terminated child without blocking, and returns whether it did.
+ * Not for children of `node:child_process`, which reaps them itself.
  */
 export function reapChild(pid: number): boolean {
   return library()?.waitFor(pid, null, WNOHANG) === pid;
 }
 
-/** From now on no write to this open file, or read of it, waits: it fails with EAGAIN. False when that was not possible. */
+/** Sets O_NONBLOCK. Returns false on failure. */
 export function neverWait(descriptor: number): boolean {
   const c = library();
   const flags = c?.control(descriptor, F_GETFL, 0) ?? -1;
   return flags !== -1 && c?.control(descriptor, F_SETFL, flags | fsConstants.O_NONBLOCK) === 0;
 }
 
-/** Asks or tells a device something (ioctl); `value` is read and written. Returns 0, or the number of the system's error. */
+/** ioctl(2); `value` is read and written. Returns 0 or an errno. */
 export function controlDevice(descriptor: number, request: number, value: Int32Array): number {
   const c = library();
   if (c === undefined) return constants.errno.ENOSYS;
@@ -206,8 +207,8 @@ export function controlDevice(descriptor: number, request: number, value: Int32A
 }
 
 /**
- * Sends one datagram to a unix socket and never waits; a path that begins with "@" is in the abstract namespace. Returns 0, or the number of
- * the system's error: EAGAIN when the receiver has too many unread.
+ * Sends one datagram to a Unix socket without blocking. A leading "@" selects the abstract namespace.
+ * Returns 0 or an errno: EAGAIN if the receiver's queue is full.
  */
 export function sendDatagram(path: string, text: string): number {
   const c = library();
@@ -223,15 +224,15 @@ export function sendDatagram(path: string, text: string): number {
   return problem;
 }
 
-/** The process at the other end of a unix socket, as it was when it connected. */
+/** Credentials of a Unix socket's peer at the time it connected. */
 export interface Peer {
   readonly pid: number;
   readonly uid: number;
-  /** All of them: its own and its supplementary ones. */
+  /** Primary and supplementary. */
   readonly groups: readonly number[];
 }
 
-/** Who is at the other end; undefined when the system does not say. */
+/** Undefined if the system does not provide them. */
 export function peerOf(socket: number): Peer | undefined {
   const c = library();
   const [pid, uid, gid] = option(c, socket, SO_PEERCRED, 3) ?? [];
@@ -240,7 +241,7 @@ export function peerOf(socket: number): Peer | undefined {
   return { pid, uid, groups: [gid, ...groups] };
 }
 
-/** An option of a socket that is a row of numbers; undefined when it has more than `most`, or there is none. */
+/** A socket option that is an array of numbers; undefined if it is missing or has more than `most`. */
 function option(c: CLibrary | undefined, socket: number, name: number, most: number): number[] | undefined {
   const value = new Uint32Array(most);
   const length = new Uint32Array([value.byteLength]);
@@ -248,15 +249,15 @@ function option(c: CLibrary | undefined, socket: number, name: number, most: num
   return [...value.subarray(0, (length[0] ?? 0) / value.BYTES_PER_ELEMENT)];
 }
 
-// Linux: posix_acl_xattr.h. An entry is a tag, what it allows, and an id.
+// Linux: posix_acl_xattr.h. An entry is a tag, permissions and an id.
 const ACL_VERSION = 2;
 const ACL = { owner: 0x01, owningGroup: 0x04, group: 0x08, most: 0x10, others: 0x20 } as const;
 const ACL_READ_WRITE = 6;
 const NO_ID = 0xffff_ffff;
 
 /**
- * Lets the owner, the owning group and these groups read and write a file, and nobody else. Returns 0, or the number of the system's error:
- * EOPNOTSUPP where the file system has no access lists.
+ * Sets an ACL that lets only the owner, the owning group and these groups read and write.
+ * Returns 0 or an errno: EOPNOTSUPP if the file system has no ACLs.
  */
 export function shareFile(path: string, groups: readonly number[]): number {
   const c = library();

@@ -1,15 +1,14 @@
-// As process 1 of a container, a node becomes the parent of everything whose own parent has ended. What nobody waits for stays as a zombie,
-// until the container may start nothing more.
+// Reaps orphaned zombies when the node is pid 1 of a container. Otherwise they pile up until the container can start no more processes.
 //
-// Node waits for what it has started itself, and takes its exit status within a turn of its loop. So a zombie that is still there at the
-// next look belongs to nobody, and is taken away. Children of worker threads are listed with these threads, so they are never mistaken.
+// Node.js reaps its own children within one turn of the event loop, so a zombie that survives until the next poll is an orphan. Children of worker threads are
+// listed under those threads, so they are never mistaken for orphans.
 
 import { reapChild } from "./native.ts";
 import { processFacts, procText } from "./processes/proc.ts";
 
 const LOOK_INTERVAL_MS = 500;
 
-/** Takes away what was a zombie at the look before, too; returns the zombies of this look that are left. */
+/** Reaps the zombies that the previous poll saw too, and returns the remaining ones. */
 export function reapOrphans(
   before: ReadonlySet<number>,
   zombies: readonly number[],
@@ -18,14 +17,14 @@ export function reapOrphans(
   return new Set(zombies.filter((pid) => !before.has(pid) || !reap(pid)));
 }
 
-/** Children of the main thread that have ended; none where the kernel does not list children. */
+/** Zombie children of the main thread; none if the kernel does not list children. */
 function zombiesHere(): number[] {
   const children = procText(`self/task/${process.pid}/children`)?.trim() ?? "";
   const pids = children === "" ? [] : children.split(" ").map(Number);
   return pids.filter((pid) => processFacts(pid)?.ended === true);
 }
 
-/** Does so for as long as this process lives, if it is process 1. */
+/** Starts polling, if this process is pid 1. */
 export function adoptOrphans(): void {
   if (process.pid !== 1) return;
   let seen: ReadonlySet<number> = new Set();

@@ -1,15 +1,15 @@
-// Reboots the machine at once, without a word to anything that runs on it: fence-reaction=panic.
+// Reboots the machine immediately, without any shutdown: fence-reaction=panic.
 
 import { writeFileSync } from "node:fs";
 
-/** Linux obeys it at once; who writes here must be root. */
+/** Needs root. */
 const TRIGGER = "/proc/sysrq-trigger";
 
-/** Returns only where it could not be done; the node ends its services then, as it would without panic. */
+/** Returns only on failure; the node then kills its services, as it would without panic. */
 export function rebootNow(): void {
   try {
     writeFileSync(TRIGGER, "b");
   } catch {
-    // No Linux, no root, or a container: nothing else reboots at once either.
+    // Not Linux, not root, or a container: there is no other immediate reboot either.
   }
 }

@@ -1,8 +1,8 @@
-// Who runs first on a busy machine. The node's own threads come first, then plugins and the programs that they run, each before
-// everything ordinary; the services that the cluster keeps alive are ordinary.
+// Scheduling priority on a busy machine: the node's threads first, then plugins, then the programs that they run. The cluster's services run at normal
+// priority.
 //
-// The thread that starts a process stands still until the new program is loaded, so a process begins with the precedence of that
-// thread. A program passes its own on to what it starts, and may leave a service behind: precedence-leftovers.ts finds it.
+// A thread that spawns a process blocks until the program is loaded, so the process starts with that thread's priority. A program passes its priority on, and
+// may leave a service behind; inherited-priority.ts demotes those.
 
 import type { ChildProcess } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -11,37 +11,37 @@ import { Leftovers } from "./inherited-priority.ts";
 import { NO_LIMIT, nativeProblem, RESOURCE, type Scheduling, setResourceLimit, setScheduling } from "./native.ts";
 import { markLeftover } from "./processes/marks.ts";
 
-/** For whom a process is started. A program is what a plugin runs: it ends soon, and may leave a service behind. */
+/** A `program` is run by a plugin: it exits soon, and may leave a service behind. */
 export type ProcessRole = "plugin" | "program" | "service";
 
-/** What the system allowed this node. */
+/** The priority that the system has granted. */
 export interface Precedence {
-  /** `nice`: a larger share than others. `ordinary`: a share like everybody's. */
+  /** `nice`: a larger CPU share than other processes. `ordinary`: the same share. */
   readonly processor: "real-time" | "nice" | "ordinary";
-  /** Whether others are ended first when memory is short. */
+  /** Whether the OOM killer takes other processes first. */
   readonly memory: boolean;
-  /** What is missing, why, and what to do; undefined when all was allowed. */
+  /** What is missing, why, and what to do; undefined if everything was granted. */
   readonly problem: string | undefined;
 }
 
 /**
- * Real-time priorities. That of programs is theirs alone: what has it and belongs to no running program was left behind.
+ * Real-time priorities. Only programs have theirs, which is how leftovers are recognized.
  *
- * All threads of a node have the same, the pulse's, too. V8 and libuv have threads wait for one another without a pause (for the end of a
- * garbage collection, for a handle to close). Where the one that waits came before the other, the other would never run, and nothing else either.
+ * All threads of a node have the same priority, the network thread too. V8 and libuv let threads spin on one another (for the end of a garbage collection,
+ * for a handle to close). If the spinning thread had the higher priority, the other would never run, and nothing else either.
  */
 const PRIORITY = { node: 10, plugin: 8, program: 7 } as const;
 
-/** Where real-time scheduling is not allowed: the best of these that is. */
+/** Tried in order where real-time scheduling is not permitted. */
 const NICE_VALUES = [-15, -10, -5];
 
 /** Far below every service, and not -1000, which would exempt the node altogether. */
 const NODE_OOM_SCORE = -900;
 
-/** A thread that computes for so long without any pause has gone wild; those of a node pause at each turn (`pause`). */
+/** A thread that runs this long without blocking is a runaway. A node's threads block on every tick (`yieldCpu`). */
 const RUNAWAY_MICROSECONDS = 30_000_000n;
 
-/** A plugin pauses after each answer. One that does not is in an endless loop, and must not hold a core before the services. */
+/** A plugin blocks after each response. One that does not is in an endless loop, and must not starve the services. */
 const RUNAWAY_PLUGIN_MICROSECONDS = 2_000_000n;
 
 const MEMORY_PROBLEM =
@@ -53,7 +53,7 @@ function realTime(priority: number, inherited: boolean): Scheduling {
   return { policy: "real-time", priority, inherited };
 }
 
-/** Set once this process runs first. Scheduling belongs to the process, so this does, too. */
+/** Module state, because scheduling is process-wide. */
 let taken: { readonly precedence: Precedence; readonly nice: number; readonly oomScore: string } | undefined;
 
 const leftovers = new Leftovers(PRIORITY, (pid) => {
@@ -61,7 +61,7 @@ const leftovers = new Leftovers(PRIORITY, (pid) => {
   markLeftover(pid);
 });
 
-/** From now on this process comes before ordinary work, as far as the system allows. To be called first thing in a node. */
+/** Raises this process's priority as far as the system allows. Call first thing in a node. */
 export function takePrecedence(): Precedence {
   if (taken !== undefined) return taken.precedence;
   const oomScore = readOomScore();
@@ -75,7 +75,7 @@ export function takePrecedence(): Precedence {
   return taken.precedence;
 }
 
-/** What the system allowed; undefined in a process that is no node. */
+/** Undefined in a process that is not a node. */
 export function precedence(): Precedence | undefined {
   return taken?.precedence;
 }
@@ -98,14 +98,14 @@ function processorProblem(refusal: number, processor: Precedence["processor"]): 
   return `${effect}: the system does not allow it real-time scheduling. Start it as root, or with the capability CAP_SYS_NICE.`;
 }
 
-/** The best nice value that is allowed to all threads; 0 when none is. */
+/** Sets and returns the best permitted nice value; 0 if none is. */
 function takeNice(): number {
   for (const nice of NICE_VALUES) {
     try {
       setPriority(nice);
       return nice;
     } catch {
-      // The next one asks for less.
+      // Try the next value.
     }
   }
   return 0;
@@ -113,7 +113,7 @@ function takeNice(): number {
 
 let threads = "";
 
-/** Threads start now and then, some as ordinary ones: to be called at each turn. */
+/** Call on every tick: new threads appear now and then, some at normal priority. */
 export function keepPrecedence(): void {
   if (taken === undefined || taken.precedence.processor === "ordinary") return;
   const found = listTasks("self");
@@ -126,12 +126,12 @@ export function keepPrecedence(): void {
   }
 }
 
-/** Names the calling thread for those who look at the node's threads; first thing in a worker. */
+/** Sets the name that `ps` and `top` show. Call first thing in a worker. */
 export function nameThread(name: string): void {
   writeProc("thread-self/comm", name);
 }
 
-/** Starts a worker thread that comes first from its beginning: loading its modules as ordinary work takes seconds on a busy machine. */
+/** Starts a worker thread with the node's priority: at normal priority, loading its modules takes seconds on a busy machine. */
 export function startThread<Thread>(start: () => Thread): Thread {
   if (taken?.precedence.processor !== "real-time") return start();
   setScheduling(0, realTime(PRIORITY.node, true));
@@ -145,19 +145,19 @@ export function startThread<Thread>(start: () => Thread): Thread {
 const NEVER = new Int32Array(new SharedArrayBuffer(4));
 const PAUSE_MS = 0.02;
 
-/** Shows the kernel that the calling thread has not gone wild, however much there is to do. */
+/** Blocks briefly, which resets the kernel's runaway limit for a busy thread. */
 export function pause(): void {
   Atomics.wait(NEVER, 0, 0, PAUSE_MS);
 }
 
 /**
- * Starts a process: `const child = startAs("program", () => spawn(…, { detached: true }))`. It gets the precedence of its role as
- * soon as it is there. Programs must have a session of their own (`detached`), by which what belongs to them is told.
+ * Spawns a process with the priority of its role: `child = startAs("program", () => spawn(…, { detached: true }))`.
+ * Programs must have their own session (`detached`), which identifies their processes.
  */
 export function startAs<Child extends ChildProcess>(role: ProcessRole, start: () => Child): Child {
   if (taken?.precedence.processor !== "real-time") {
     const child = start();
-    // Nothing would tell what a program left behind from others, so it is ordinary from the beginning.
+    // Leftovers could not be recognized here, so programs get normal priority from the start.
     if (child.pid !== undefined && role !== "plugin") makeOrdinary(child.pid);
     return child;
   }
@@ -175,7 +175,7 @@ export function startAs<Child extends ChildProcess>(role: ProcessRole, start: ()
   }
 }
 
-/** A process, and all its threads, run as if this node had never touched them. What it has started already is not its business. */
+/** Resets a process and all its threads to normal priority. Its existing children are not affected. */
 export function makeOrdinary(pid: number): void {
   if (taken === undefined) return;
   for (const thread of listTasks(`${pid}`)) {
@@ -185,8 +185,6 @@ export function makeOrdinary(pid: number): void {
   if (taken.precedence.processor === "real-time") setResourceLimit(pid, RESOURCE.realTime, NO_LIMIT);
   if (taken.precedence.memory) writeOomScore(`${pid}`, taken.oomScore);
 }
-
-// --- /proc --------------------------------------------------------------------------------------------------------------------
 
 function listTasks(process: string): number[] {
   try {
@@ -220,6 +218,6 @@ function trySetPriority(thread: number, nice: number): void {
   try {
     setPriority(thread, nice);
   } catch {
-    // The thread has gone, or may not have it.
+    // The thread is gone, or the value is not permitted.
   }
 }

@@ -1,25 +1,21 @@
-// The line to systemd (sd_notify): a unix socket that takes datagrams, which systemd names in the environment of a unit of Type=notify.
-// Node.js has no such sockets, so the C library sends them. Without koffi the program systemd-notify does it.
+// sd_notify client: sends datagrams to the Unix socket that systemd names in the environment of a Type=notify unit.
+// Node.js has no Unix datagram sockets, so this uses the C library, or the program systemd-notify without koffi.
 
 import { withDeadline } from "./deadline.ts";
 import { nativeProblem, sendDatagram } from "./native.ts";
 import { runCommand } from "./programs/run.ts";
 
-/** systemd-notify waits until systemd has read. */
+/** systemd-notify waits until systemd has read the message. */
 const PROGRAM_TIMEOUT_MS = 5_000;
 
-/** systemd, as the process that it watches sees it. */
 export interface ServiceManager {
-  /** systemd kills this process when it hears no WATCHDOG=1 for so long; undefined when it does not watch. */
+  /** systemd kills this process if no WATCHDOG=1 arrives for this long; undefined if it has no watchdog. */
   readonly watchdogMs: number | undefined;
-  /** Lines such as READY=1. False when they did not arrive; to be tried again later. Never rejects. */
+  /** Sends lines such as READY=1. Resolves with false if they did not arrive and should be retried. Never rejects. */
   tell(lines: readonly string[]): Promise<boolean>;
 }
 
-/**
- * systemd, if it has started this process and wants to hear of it. Its variables are taken out of the environment, so that no child takes
- * them for its own.
- */
+/** Undefined unless systemd expects notifications. Removes its variables from the environment, so that no child uses them. */
 export function takeServiceManager(env: NodeJS.ProcessEnv): ServiceManager | undefined {
   const { NOTIFY_SOCKET: path, WATCHDOG_USEC: limit, WATCHDOG_PID: watched } = env;
   for (const name of ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"]) delete env[name];
@@ -34,7 +30,7 @@ async function throughLibrary(path: string, lines: readonly string[]): Promise<b
   return sendDatagram(path, lines.join("\n")) === 0;
 }
 
-/** It speaks in the name of its parent, which is this process. */
+/** systemd-notify reports on behalf of its parent, which is this process. */
 export async function throughProgram(path: string, lines: readonly string[]): Promise<boolean> {
   try {
     await withDeadline(PROGRAM_TIMEOUT_MS, (signal) =>

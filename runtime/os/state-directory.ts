@@ -1,4 +1,4 @@
-// The directory of one node: made private, used by one process at a time, and never that of another cluster manager.
+// Creates and locks a node's state directory, and issues incarnation numbers. Refuses the directory of another cluster manager.
 
 import {
   closeSync,
@@ -23,23 +23,22 @@ const LOCK_TRIES = 3;
 const LOCK_FILE = "lock";
 const INCARNATION_FILE = "incarnation";
 
-/** Files by which the directories of other cluster managers are known. */
+/** Files that identify the directories of other cluster managers. */
 const OTHER_STACKS: readonly { readonly pattern: RegExp; readonly name: string }[] = [
   { pattern: /^ringid_/, name: "Corosync" },
   { pattern: /^(cib\.xml|cib-\d+\.raw)$/, name: "Pacemaker" },
   { pattern: /^(hb_uuid|hostcache|hb_generation)$/, name: "Heartbeat" },
 ];
 
-/** A directory that this process alone uses. */
 export interface StateDirectory {
-  /** Larger than in every earlier life that used this directory. */
+  /** Larger than every earlier incarnation in this directory. */
   readonly incarnation: Incarnation;
-  /** Lets the next process have it. May be called twice. */
+  /** Releases the lock. Idempotent. */
   release(): void;
 }
 
 /**
- * Takes the directory for this process, and a new incarnation with it.
+ * Locks the directory and starts a new incarnation.
  * @throws SystoleError `already-running`, `other-cluster`, `directory-unwritable`, `directory-permission`, `disk-read-only`, `disk-full`.
  */
 export function takeStateDirectory(path: string, nowEpochMs: number): StateDirectory {
@@ -93,7 +92,7 @@ function refuseOtherStack(path: string): void {
   }
 }
 
-/** Who holds the lock; the same three facts that make a process unmistakable. */
+/** The identity of the process that holds the lock. */
 interface Holder {
   readonly pid: number;
   readonly startTicks: number;
@@ -129,7 +128,7 @@ function alreadyRunning(path: string, holder: Holder): SystoleError {
   );
 }
 
-/** Clock ticks a second in /proc, the same on every Linux: sysconf(_SC_CLK_TCK). */
+/** Clock ticks a second in /proc, equal on every Linux: sysconf(_SC_CLK_TCK). */
 const TICKS_PER_SECOND = 100;
 
 function startedWhen({ startTicks }: Holder): string {
@@ -154,7 +153,7 @@ function tryLink(from: string, to: string): boolean {
   }
 }
 
-/** Moves the lock of a dead process aside; puts it back when another process was faster and it is a live one by now. */
+/** Moves a dead process's lock aside. Restores it if another process was faster and the lock is live by now. */
 function removeStale(file: string, stale: string): void {
   const aside = `${file}.stale.${process.pid}`;
   try {
@@ -172,7 +171,7 @@ function releaseLock(path: string, own: string): void {
   if (readOr(file, "") === own) rmSync(file, { force: true });
 }
 
-/** The time of the start, unless the clock went back since an earlier life: peers take a life only for a later one of a node. */
+/** The start time, unless the clock has gone back: peers accept only an incarnation that is larger than the last. */
 function nextIncarnation(path: string, nowEpochMs: number): Incarnation {
   const file = join(path, INCARNATION_FILE);
   const before = Number(readOr(file, "0").trim());

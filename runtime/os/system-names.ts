@@ -1,5 +1,5 @@
-// Names and numbers of users and groups, from all the places that this machine knows them from (files, LDAP, ...). Another process looks them up:
-// a server that does not answer would otherwise keep the node waiting, and its peers would fence it.
+// Resolves users and groups through NSS (files, LDAP, ...). The lookup runs in another process: an unresponsive server would otherwise block the node, and its
+// peers would fence it.
 
 import { execFileSync } from "node:child_process";
 import { withDeadline } from "./deadline.ts";
@@ -8,13 +8,12 @@ import { runCommand } from "./programs/run.ts";
 /** A directory server that is down must not hold up a command. */
 const PATIENCE_MS = 3_000;
 
-/** A group of this machine. */
 export interface Group {
   readonly name: string;
   readonly id: number;
 }
 
-/** Lines of a database, split at their colons. Empty when nothing is found, or nobody answers. */
+/** The entries, split at colons. Empty if nothing is found or the lookup times out. */
 async function lookUp(database: "group" | "passwd", names: readonly string[]): Promise<string[][]> {
   const run = (signal: AbortSignal) =>
     runCommand("getent", [database, ...names], { allowFailure: true }, { signal, childEnvironment: {} });
@@ -25,7 +24,7 @@ async function lookUp(database: "group" | "passwd", names: readonly string[]): P
   return stdout.split("\n").map((line) => line.split(":"));
 }
 
-/** Groups by their names; undefined where there is none. A number is a group, whether it has a name or not. */
+/** Undefined for an unknown name. A numeric name is taken as a gid, whether or not that group has a name. */
 export async function findGroups(names: readonly string[]): Promise<(Group | undefined)[]> {
   const found = await lookUp("group", names);
   return names.map((name) => {
@@ -34,13 +33,13 @@ export async function findGroups(names: readonly string[]): Promise<(Group | und
   });
 }
 
-/** The name of a user, or "uid 1000" where there is none. */
+/** Falls back to "uid 1000". */
 export async function findUserName(uid: number): Promise<string> {
   const [[name = ""] = []] = await lookUp("passwd", [`${uid}`]);
   return name === "" ? `uid ${uid}` : name;
 }
 
-/** The name of a group, or its number. It waits, so it is for commands and not for nodes. */
+/** Falls back to the number. Blocks, so it is for commands, not for nodes. */
 export function groupName(id: number): string {
   try {
     const line = execFileSync("getent", ["group", `${id}`], { encoding: "utf8", timeout: PATIENCE_MS });

@@ -1,4 +1,4 @@
-// Starts the threads that a node has besides its main thread.
+// Starts a node's worker threads.
 
 import { Worker, type WorkerOptions } from "node:worker_threads";
 import { startThread } from "./scheduling-priority.ts";
@@ -9,7 +9,7 @@ const SOURCES = {
   "closed-check": "../plugin-host/package/closed-worker.ts",
 } as const;
 
-/** With ordinary precedence. From source, Node 20 cannot start a worker in TypeScript, so tsx is registered in it first. */
+/** At normal priority. Node 20 cannot start a worker from TypeScript source, so tsx is registered in it first. */
 export function startOrdinaryWorker(name: keyof typeof SOURCES, wanted: WorkerOptions): Worker {
   const options = { ...wanted, execArgv: [], name };
   if (!import.meta.url.endsWith(".ts")) return new Worker(new URL(`./${name}.mjs`, import.meta.url), options);
@@ -19,7 +19,7 @@ export function startOrdinaryWorker(name: keyof typeof SOURCES, wanted: WorkerOp
   return new Worker(code, { ...options, eval: true });
 }
 
-/** With the precedence of the node. */
+/** At the node's priority. */
 export function startWorker(name: keyof typeof SOURCES, wanted: WorkerOptions): Worker {
   return startThread(() => startOrdinaryWorker(name, wanted));
 }

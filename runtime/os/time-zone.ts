@@ -1,4 +1,4 @@
-// The time zone of this machine, asked anew for each instant: with summer time its offset changes while a node runs.
+// The machine's time zone. The offset is looked up for each instant, because daylight saving time changes it while a node runs.
 
 import { type Moment, momentAt } from "../model/cib/moment.ts";
 import { epochMs } from "./clock.ts";

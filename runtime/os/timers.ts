@@ -1,9 +1,8 @@
-// The timers of Node for a driver.
+// Node.js timers behind the driver's interface.
 
 import type { Timers } from "../kernel/driver.ts";
 import { nowMs } from "./clock.ts";
 
-/** Real time. */
 export const realTimers: Timers = {
   nowMs,
   after(delayMs, call) {

@@ -1,15 +1,15 @@
-// Work that has to take turns: with its like, or with everything else that this thread does.
+// Cooperative scheduling: time slices for long computations, and a concurrency limiter.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Steps } from "../model/steps.ts";
 import { SystoleError } from "./errors.ts";
 
-/** Long work goes on for so long before sockets and timers get their turn. */
+/** Long work runs for this long before yielding to sockets and timers. */
 export const TURN_MS = 10;
-/** On a busy node it goes on for as long as they have taken, up to this. Otherwise it would hardly get ahead. */
+/** On a busy node a slice lasts as long as the other work took, up to this. Otherwise the work would hardly progress. */
 export const LONGEST_TURN_MS = 40;
 
-/** Does long work, and lets other work come in between. */
+/** Runs the steps, and yields to the event loop between time slices. */
 export async function inTurns<Result>(steps: Steps<Result>, nowMs = () => performance.now()): Promise<Result> {
   for (let untilMs = nowMs() + TURN_MS; ; ) {
     const step = steps.next();
@@ -21,7 +21,7 @@ export async function inTurns<Result>(steps: Steps<Result>, nowMs = () => perfor
   }
 }
 
-/** Lets so many at a time; the others wait in order. */
+/** Returns a function that runs at most `count` tasks at a time, in order. */
 export function turns(count: number): <Result>(start: () => Promise<Result>) => Promise<Result> {
   let free = count;
   const waiting: (() => void)[] = [];
@@ -39,7 +39,7 @@ export function turns(count: number): <Result>(start: () => Promise<Result>) => 
 }
 
 /**
- * For long asynchronous loops, whose promises may all be settled and then never yield: await the result in each round.
+ * For long asynchronous loops that may never yield because their promises are already settled: await the result in each round.
  * It rejects with SystoleError `request-too-large` once the work has taken `limitMs`.
  */
 export function pacer(limitMs = 60_000, nowMs = () => performance.now()): () => Promise<void> {

@@ -1,10 +1,9 @@
-// Who waits for the answer to which request. Several may wait for the same id: a client that lost its connection asks again.
+// Pending requests by id. Several callers may wait for one id, because a client that lost its connection retries.
 
-/** Answers by request id. */
 export class Waiters<Answer> {
   readonly #waiting = new Map<string, ((answer: Answer) => void)[]>();
 
-  /** Resolves with the next answer for this id. */
+  /** Resolves with the next response for this id. */
   wait(id: string): Promise<Answer> {
     return new Promise((resolve) => {
       const others = this.#waiting.get(id);

@@ -1,26 +1,24 @@
-// Bytes <-> plain values, in CBOR (RFC 8949) with definite lengths, without tags, and within bounds.
+// Bounded CBOR (RFC 8949) codec for plain values: definite lengths only, and no tags.
 //
-// What arrives was made with the cluster's key, but a node may be broken or of another release, so nothing is believed:
-// a pass over the heads of all items, with its own stack, finds out depth, number and lengths before anything is built.
+// Input is authenticated, but its sender may be faulty or of another release. So a non-recursive pass over the item heads checks depth, count and lengths
+// before anything is allocated.
 
 import { decode, encode } from "cborg";
 
-/** Bounds on what is decoded. */
 export interface CborBounds {
   readonly maxBytes: number;
   readonly maxDepth: number;
   readonly maxItems: number;
 }
 
-/** Why bytes are no acceptable value: a code for counting. */
 export type CborFault = "too-large" | "too-deep" | "too-many-items" | "truncated" | "not-plain" | "not-cbor";
 
-/** Bytes of a plain value: objects, arrays, strings, numbers, booleans, null, Uint8Array. Members that are undefined are left out. */
+/** Accepts objects, arrays, strings, numbers, booleans, null and Uint8Array. Omits undefined members. */
 export function encodeCbor(value: unknown): Uint8Array {
   return encode(value, { ignoreUndefinedProperties: true });
 }
 
-/** The value, or why there is none. Never throws. */
+/** Never throws. */
 export function decodeCbor(bytes: Uint8Array, bounds: CborBounds): { readonly value: unknown } | CborFault {
   const fault = inspect(bytes, bounds);
   if (fault !== undefined) return fault;
@@ -52,7 +50,7 @@ function inspect(bytes: Uint8Array, bounds: CborBounds): CborFault | undefined {
       if (outer === undefined) return at === bytes.length ? undefined : "not-cbor";
       ({ left, isMap } = outer);
     }
-    // Of a map, keys and values come in turn.
+    // In a map, keys and values alternate.
     const isKey = isMap && left % 2 === 0;
     left -= 1;
     items += 1;
@@ -65,7 +63,7 @@ function inspect(bytes: Uint8Array, bounds: CborBounds): CborFault | undefined {
       if (isKey && head.major === MAJOR_TEXT && isPrototypeName(bytes, at, head.argument)) return "not-plain";
       at += head.argument;
     } else if (head.major === MAJOR_ARRAY || head.major === MAJOR_MAP) {
-      // Each member takes at least one byte, so a count beyond the rest is a lie.
+      // Each member takes at least one byte, so a larger count cannot be right.
       if (head.argument > bytes.length - at) return "truncated";
       if (open.length >= bounds.maxDepth) return "too-deep";
       open.push({ left, isMap });
@@ -94,7 +92,7 @@ function readHead(view: DataView, at: number): Head | CborFault {
   const size = 1 << (info - ARGUMENT_IN_8_BITS);
   const end = at + 1 + size;
   if (end > view.byteLength) return "truncated";
-  // A float's bits are no number of anything.
+  // A float's bits are not a length.
   if (major === MAJOR_SIMPLE) return { major, argument: 0, end };
   if (size === 1) return { major, argument: view.getUint8(at + 1), end };
   if (size === 2) return { major, argument: view.getUint16(at + 1), end };
@@ -104,7 +102,7 @@ function readHead(view: DataView, at: number): Head | CborFault {
 
 const PROTOTYPE_NAME = new TextEncoder().encode("__proto__");
 
-/** A key of this name would set the prototype of the object that is built. */
+/** Such a key would set the prototype of the decoded object. */
 function isPrototypeName(bytes: Uint8Array, at: number, length: number): boolean {
   if (length !== PROTOTYPE_NAME.length || bytes[at] !== 0x5f) return false;
   for (let i = 0; i < length; i += 1) if (bytes[at + i] !== PROTOTYPE_NAME[i]) return false;

@@ -1,9 +1,9 @@
-// Messages between kernels and services as bytes. Used in the main thread.
+// Codec of the messages between main threads.
 //
-// What goes to one node at a time is one message, or a bundle: an array of the bytes of several. Either may be packed: a byte string with
-// its bytes, deflated (RFC 1951). Each datagram costs both ends time, and a status shrinks to a tenth of them.
+// One transmission is a single message or a bundle, which is an array of encoded messages. Either may be compressed: a byte string with the deflated bytes (RFC
+// 1951). Every datagram costs CPU time at both ends, and compression cuts a status to a tenth of them.
 //
-// A message itself is JSON, which Node.js reads and writes several times as fast as CBOR. It is CBOR for earlier releases, and between hosts, which send bytes.
+// A message is JSON, which Node.js handles several times as fast as CBOR. It is CBOR for older releases, and for RPC, which carries binary data.
 
 import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Message } from "../services/messages.ts";
@@ -16,38 +16,36 @@ import { serviceMessageSchemas } from "./peer/services.ts";
 
 /** A whole CIB with its log must fit. Each element nests twice (the element, its children), each message a few levels more. */
 const BOUNDS = { maxBytes: 64 * 1024 * 1024, maxDepth: 2 * MAX_ELEMENT_DEPTH + 16, maxItems: 16_000_000 } as const;
-/** A bundle is an array of byte strings, far below what would be sent alone. */
+/** A bundle is an array of small byte strings; large messages travel alone. */
 const BUNDLE_BOUNDS = { maxBytes: 1024 * 1024, maxDepth: 1, maxItems: 65_536 } as const;
-/** The first byte of an array in CBOR: major type 4. A message is a map. */
+/** CBOR major types, from the first byte. A single message is a map. */
 const ARRAY = 4;
 const BYTE_STRING = 2;
-/** What is shorter fits into one datagram. */
+/** Anything shorter fits into one datagram. */
 const PACKED_FROM_BYTES = 1_200;
-/** Nodes of an earlier level cannot unpack. */
+/** Nodes of an earlier level cannot decompress. */
 export const LEVEL_OF_PACKING = 3;
 const LEVEL_OF_JSON = 4;
-/** In CBOR, a text of more than 4 GiB would begin so. */
+/** In CBOR, only a text of more than 4 GiB starts with this byte. */
 const JSON_BEGINS = "{".charCodeAt(0);
 
-/** Everything that goes from main thread to main thread. */
 export type WireMessage = Message | Pick<RpcMessage, "type">;
 
 const RPC_TYPES: ReadonlySet<string> = new Set(rpcMessageSchemas.map((schema) => schema.properties.type.const));
 
-/** Whether it is for the host, and not for the machine. */
+/** Whether it is for the peer RPC rather than the node machine. */
 export function isHostMessage(message: WireMessage): message is Pick<RpcMessage, "type"> {
   return RPC_TYPES.has(message.type);
 }
 
-/** The codec of messages. */
 export interface MessageCodec extends Pick<Codec<WireMessage>, "decode"> {
-  /** For a node of this feature level. Without one: for any. */
+  /** Encodes for a node of this feature level; by default, for any level. */
   encode(message: WireMessage, featureLevel?: number): Uint8Array;
-  /** What a message or a bundle holds, in order; what is wrong in it does not touch the rest. Never throws. */
+  /** Decodes a message or a bundle, in order. An invalid message does not affect the others. Never throws. */
   decodeAll(bytes: Uint8Array): readonly Decoded<WireMessage>[];
 }
 
-/** Bytes <-> messages. Encoding the message of the call before costs nothing: most messages go to several members. */
+/** Caches the last encoding, because most messages go to several members. */
 export function createMessageCodec(): MessageCodec {
   const codec = createCodec<WireMessage>(
     [...kernelMessageSchemas, ...serviceMessageSchemas, ...rpcMessageSchemas],
@@ -79,7 +77,7 @@ export function createMessageCodec(): MessageCodec {
   };
 }
 
-/** Undefined when it is too long: JSON doubles quotes and line ends, and the limit of a CIB does not count that. */
+/** Undefined if the result is too long: JSON escapes quotes and newlines, which the CIB's size limit does not count. */
 function asJson(message: WireMessage): Uint8Array | undefined {
   const bytes = Buffer.from(JSON.stringify(message));
   return bytes.length > BOUNDS.maxBytes / 2 ? undefined : bytes;
@@ -94,13 +92,13 @@ function parseJson({ buffer, byteOffset, length }: Uint8Array): { readonly value
   }
 }
 
-/** Several messages as one; one stays as it is. */
+/** A single message is returned unchanged. */
 export function bundle(messages: readonly Uint8Array[]): Uint8Array {
   const [first] = messages;
   return messages.length === 1 && first !== undefined ? first : encodeCbor(messages);
 }
 
-/** A message or a bundle in fewer bytes, where that pays. */
+/** Compresses a message or a bundle, if that makes it smaller. */
 export function packed(bytes: Uint8Array): Uint8Array {
   if (bytes.length < PACKED_FROM_BYTES || bytes.length > BOUNDS.maxBytes) return bytes;
   const short = encodeCbor(deflateRawSync(bytes, { level: constants.Z_BEST_SPEED }));

@@ -1,25 +1,23 @@
-// Bytes <-> validated values of a union whose members are told apart by `type`. Two of these exist: datagrams between pulses
-// (in the worker) and messages between kernels and services (in the main thread); each loads only its own schemas.
+// Validating codec for a union that is discriminated by `type`.
+// There is one for datagrams (network thread) and one for messages (main thread), so that each thread loads only its own schemas.
 
 import type { TSchema } from "typebox";
 import { Compile } from "typebox/schema";
 import { type CborBounds, type CborFault, decodeCbor, encodeCbor } from "./cbor.ts";
 
-/** Why bytes were not accepted: `code` for counting, `text` for a note. */
+/** `code` is for counters, `text` for the log. */
 export interface Rejection {
   readonly code: CborFault | "unknown-type" | "invalid";
   readonly text: string;
 }
 
-/** A value, or why there is none. */
 export type Decoded<Value> = { readonly value: Value } | { readonly rejection: Rejection };
 
-/** One way of turning values into bytes and back. */
 export interface Codec<Value> {
   encode(value: Value): Uint8Array;
   /** Never throws. */
   decode(bytes: Uint8Array): Decoded<Value>;
-  /** The same for what has come in another form than CBOR. */
+  /** Validates a value that was not encoded as CBOR. */
   check(value: unknown): Decoded<Value>;
 }
 
@@ -28,8 +26,8 @@ type Tagged = TSchema & { readonly properties: { readonly type: { readonly const
 type Check<Value> = (value: unknown) => value is Value;
 
 /**
- * A codec for the union of `schemas`, which must say what `Value` says: each schema file proves that with `Same`. The check
- * of each type is compiled when it is first needed: most nodes never see most types, and starting must be fast.
+ * `schemas` must describe `Value`; the schema files prove that with `Same`.
+ * Validators are compiled on first use: most nodes never see most types, and startup must be fast.
  */
 export function createCodec<Value extends { readonly type: string }>(
   schemas: readonly Tagged[],

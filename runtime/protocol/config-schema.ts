@@ -1,4 +1,4 @@
-// What may stand in the configuration file of a node.
+// Schema of a node's configuration file.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";

@@ -1,4 +1,4 @@
-// The same as ask.pl, where there is no Perl. It imports nothing of the project: each module would make each monitor of an agent slower.
+// Fallback for ask.pl where Perl is missing. It imports nothing from the project, because every module would slow down each monitor.
 
 import { connect } from "node:net";
 

@@ -1,4 +1,4 @@
-// A list of nodes as datagrams, one node in each, for a peer that is outside of the sender's view and so has no channel to it.
+// Splits a node list into datagrams of one node each, for a peer that is outside the sender's view and so has no channel to it.
 
 import type { NodeList } from "../../model/node-list.ts";
 import type { Configured } from "../../protocol/peer/roster-announcement.ts";

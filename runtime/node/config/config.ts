@@ -1,5 +1,5 @@
-// The configuration of a node: a JSON file, the same on every node but for the key "node". What is wrong with it is said in
-// one line: where, what follows, what to write instead.
+// Loads and validates a node's configuration: a JSON file that is the same on every node except for the key "node".
+// Each error is one line that says where it is, what follows, and what to write instead.
 
 import { isIP } from "node:net";
 import { dirname, resolve } from "node:path";
@@ -20,32 +20,31 @@ import type { ArbiterSetting } from "../../plugin-host/types.ts";
 import { type ConfigFile, configSchema } from "../../protocol/config-schema.ts";
 import type { WatchdogSettings } from "../fencing/watchdog-device.ts";
 
-/** Longest path of a unix socket (Linux: 108 bytes with the final zero), less what its name has at the end while it is made. */
+/** Linux allows 108 bytes for a Unix socket path, including the final zero and the temporary suffix of listen.ts. */
 const MAX_SOCKET_PATH_BYTES = 103;
 
 /** A configuration file is a page or two. */
 const MAX_CONFIG_BYTES = 1024 * 1024;
 
-/** Where Pacemaker's alert agents are: as installed, and where administrators put their own. */
+/** Pacemaker's alert agents: the installed ones, and those that administrators add. */
 export const ALERT_FOLDERS = ["/usr/share/pacemaker/alerts", "/var/lib/pacemaker"];
 
 const DEFAULT_WATCHDOG = "/dev/watchdog";
 
 const DEFAULT_DETECTION_MS = 1_000;
 
-/** So many heartbeats fit into the detection time: all but one of them may be lost. */
+/** All but one of these heartbeats may be lost. */
 const HEARTBEATS_IN_DETECTION = 5;
 
-/** A configured node. */
 export interface ConfiguredNode extends QuorumNode {
   readonly links: readonly { readonly address: string; readonly port: number }[];
 }
 
-/** The configuration of a node: validated, defaults filled in, paths absolute. */
+/** Validated, with defaults filled in and absolute paths. */
 export interface NodeConfig {
   readonly cluster: string;
   readonly self: ConfiguredNode;
-  /** All of them, sorted by id. Every part of the node reads this one list, which changes in place: node-settings.ts. */
+  /** Sorted by id. Every part of the node reads this one list, which node-settings.ts changes in place. */
   readonly nodes: ConfiguredNode[];
   readonly keyFile: string;
   readonly stateDirectory: string;
@@ -55,43 +54,41 @@ export interface NodeConfig {
   readonly detectionTimeoutMs: number;
   readonly mainSilenceMs: number;
   readonly persistTimeoutMs: number;
-  /** Everything but whether there is a fence device, which the CIB says. */
+  /** Whether there is a fence device comes from the CIB. */
   readonly quorum: Omit<QuorumConfig, "fencing">;
-  /** The arbiter that is to have a vote; whether it has one is committed in the CIB. */
+  /** The arbiter that is to have a vote. Whether it has one is committed in the CIB. */
   readonly arbiter?: ArbiterSetting;
-  /** Whether recurring monitors that are due at nearly the same time start together; true if not given. */
+  /** Batches recurring monitors that are due at nearly the same time. Default: true. */
   readonly gatherMonitors: boolean;
   readonly plugins: readonly string[];
-  /** Plugins of this node that get full trust if they ask for it. */
+  /** Local plugins that get full trust if they request it. */
   readonly trustedPlugins: readonly string[];
-  /** Plugins that are put here are offered for approval. */
+  /** Plugins in this directory are offered for approval. */
   readonly dropInDirectory: string;
-  /** Folders whose programs an alert of the CIB may name; those of Pacemaker, if it does not say. */
+  /** Directories whose programs an alert may name. Default: Pacemaker's. */
   readonly alertFolders: readonly string[];
   readonly fenceFolders: readonly string[];
-  /** Folders with a folder of OCF agents for each provider. */
+  /** Each has one subdirectory of OCF agents for each provider. */
   readonly agentFolders: readonly string[];
   readonly watchdog: WatchdogSettings;
-  /** File for every use of a permission by a plugin, and every request to the control socket; nothing is written without. */
+  /** File that records every use of a permission by a plugin, and every control API request. Default: none. */
   readonly audit?: string;
-  /** Names of the groups whose members may look, and of those who may change something. */
+  /** The Unix group of each role. */
   readonly access: { readonly look: string; readonly change: string };
-  /** How plugins are held. */
   readonly sandbox: {
-    /** No plugin runs where there is no Deno. */
+    /** Refuses to run plugins if Deno is missing. */
     readonly requireSandbox: boolean;
-    /** Whether to put bubblewrap around plugins where it works; true if not given. */
+    /** Runs plugins inside bubblewrap where it works. Default: true. */
     readonly wall?: boolean;
-    /** Who plugins run as when the node runs as root; the user "nobody" if not given. */
+    /** The user of plugins when the node runs as root. Default: "nobody". */
     readonly uid?: number;
   };
-  /** What is asked of the signatures of plugins that the cluster agrees on; nothing, if it does not say. */
+  /** Signature requirements for the plugins that the cluster agrees on. Default: none. */
   readonly pluginSignatures: SignatureRules;
-  /** Where Prometheus reads the metrics; nowhere without. */
+  /** Listen address for Prometheus metrics. Default: none. */
   readonly metrics?: { readonly address: string; readonly port: number };
-  /** The configuration file itself. */
   readonly file: string;
-  /** The folder of the configuration file. */
+  /** The directory of `file`. */
   readonly baseDirectory: string;
   readonly log: {
     readonly level: "debug" | "info" | "warn" | "error";
@@ -100,10 +97,7 @@ export interface NodeConfig {
   };
 }
 
-/**
- * Reads a configuration file.
- * @throws SystoleError `config-unreadable`, `config-not-json`, and what `parseConfig` throws.
- */
+/** @throws SystoleError `config-unreadable`, `config-not-json`, and what `parseConfig` throws. */
 export function loadConfig(file: string): NodeConfig {
   return parseConfig(readConfigText(file), file);
 }
@@ -143,14 +137,14 @@ function notJson(file: string, why: string): SystoleError {
 }
 
 /**
- * A configuration from its text. `file` is its name in messages; relative paths count from its folder.
+ * `file` names the configuration in messages, and relative paths are resolved against its directory.
  * @throws SystoleError `config-not-json`, `config-unknown-key`, `config-invalid`, `config-two-transports`, `config-lossy`, `socket-path`.
  */
 export function parseConfig(text: string, file: string): NodeConfig {
   return complete(parseConfigFile(text, file), text, file);
 }
 
-/** The keys as they are written, without defaults. Reads no file that they name. */
+/** The keys as written, without defaults. Reads none of the files that they name. */
 export function parseConfigFile(text: string, file: string): ConfigFile {
   if (text.length > MAX_CONFIG_BYTES) throw invalid(file, "", `is larger than ${MAX_CONFIG_BYTES} bytes`);
   let value: unknown;
@@ -175,7 +169,7 @@ function invalid(file: string, where: string, what: string): SystoleError {
   );
 }
 
-/** Two judges of who is alive can disagree, and then there are two clusters. */
+/** Two failure detectors can disagree, which causes a split brain. */
 function refuseTwoTransports(value: unknown, file: string): void {
   if (typeof value !== "object" || value === null) return;
   const several =
@@ -187,7 +181,7 @@ function refuseTwoTransports(value: unknown, file: string): void {
   );
 }
 
-/** What other cluster managers have, by their names: why it is refused, and what to do instead. Keys without "_" and in small letters. */
+/** Options of other cluster managers, in lower case and without "_": why each is refused, and what to do instead. */
 const LOSSY_OPTIONS: Readonly<Record<string, string>> = {
   lastmanstanding:
     'with last_man_standing the expected votes follow the nodes that are left, so the last one goes on alone and two halves that shrank apart both go on. Leave it out: a node that stays away is taken out of "nodes", and the cluster takes its vote away while it has a majority',
@@ -200,7 +194,7 @@ const LOSSY_OPTIONS: Readonly<Record<string, string>> = {
     'a quorum device is called an arbiter here, and works otherwise (a register that the nodes ask). Name one as "quorum.arbiter", with "plugin" and "parameters"',
 };
 
-/** Options that can lose acknowledged changes are not merely unknown: who writes them counts on what they do elsewhere. */
+/** These get their own message, because whoever writes them relies on what they do elsewhere. */
 function refuseLossyOptions(value: unknown, file: string): void {
   if (typeof value !== "object" || value === null || !("quorum" in value)) return;
   const { quorum: section } = value;
@@ -213,7 +207,7 @@ function refuseLossyOptions(value: unknown, file: string): void {
   }
 }
 
-/** Unknown keys first: a misspelt one otherwise shows as a missing one. */
+/** Runs before validation, which would report a misspelled key as a missing one. */
 function refuseUnknownKeys(schema: TSchema, value: unknown, where: string, file: string): void {
   if (Array.isArray(value) && Type.IsArray(schema)) {
     for (const [index, item] of value.entries()) refuseUnknownKeys(schema.items, item, `${where}[${index}]`, file);
@@ -324,7 +318,7 @@ function complete(config: ConfigFile, text: string, file: string): NodeConfig {
   };
 }
 
-/** The line of the file that names a node, for whom the files of two nodes contradict each other. */
+/** The line that names a node, for messages about configuration files that contradict each other. */
 function placeOf(node: string, text: string, file: string): string {
   const entry = new RegExp(`"name"\\s*:\\s*"${node.replaceAll(".", "\\.")}"`);
   const at = text.split("\n").findIndex((line) => entry.test(line));
@@ -362,7 +356,7 @@ function timing(config: ConfigFile, file: string) {
   };
 }
 
-/** What breaks ties by itself, and an arbiter, could give both halves a reason to go on. */
+/** An arbiter combined with another tie breaker could cause a split brain. */
 function arbiter(config: ConfigFile, file: string): { readonly arbiter?: ArbiterSetting } {
   const { arbiter: named, twoNode, autoTieBreaker } = config.quorum ?? {};
   if (named === undefined) return {};

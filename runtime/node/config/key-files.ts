@@ -1,5 +1,5 @@
-// The cluster key while it is being changed. Beside the key's file there is a second one then, so that a node that starts again in the middle
-// still understands those that are a step ahead or behind.
+// Key files during a key rotation. A second file lies beside the current key, so that a node that restarts midway can still decrypt traffic from peers that are
+// a step ahead or behind.
 
 import { existsSync, linkSync, renameSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
@@ -7,7 +7,7 @@ import { syncDirectory } from "../../os/atomic-file.ts";
 import type { SealKeys } from "../network/encryption.ts";
 import { keyFingerprint, readKeyFile, writeKeyFile } from "./key.ts";
 
-/** The files of one node. */
+/** Methods that return a string return the reason for a failure, or undefined. */
 export class KeyFiles {
   readonly #file: string;
 
@@ -15,7 +15,7 @@ export class KeyFiles {
     this.#file = file;
   }
 
-  /** The key that comes after the present one. An administrator may put it there himself. */
+  /** Path of the next key. An administrator may put it there by hand. */
   get next(): string {
     return `${this.#file}.next`;
   }
@@ -24,21 +24,18 @@ export class KeyFiles {
     return `${this.#file}.last`;
   }
 
-  /**
-   * What counts now.
-   * @throws SystoleError as `readKeyFile`.
-   */
+  /** @throws SystoleError as `readKeyFile`. */
   read(): SealKeys {
     const key = readKeyFile(this.#file);
     const other = [this.next, this.#last].find((file) => existsSync(file));
     return other === undefined ? { key } : { key, otherKey: readKeyFile(other) };
   }
 
-  /** Keeps the key that is to come. Without one, the file has to be there. What is wrong, in words; undefined when it is there. */
+  /** Stores the next key. Without `key`, its file must already exist. */
   learn(fingerprint: string, key: Uint8Array | undefined): string | undefined {
     const present = keyFingerprint(readKeyFile(this.#file));
     if (present === fingerprint) return undefined;
-    // A third key would take the place of one that another node may still speak with, and the two would lose each other.
+    // A third key would replace one that a peer may still use, and the two would lose contact.
     if (existsSync(this.#last) && keyFingerprint(readKeyFile(this.#last)) !== present) return unfinished(present);
     if (key !== undefined) {
       const other = existsSync(this.next) ? keyFingerprint(readKeyFile(this.next)) : fingerprint;
@@ -55,12 +52,12 @@ export class KeyFiles {
     return undefined;
   }
 
-  /** Not every node could learn this key, and none uses it. */
+  /** Rolls back a key that not every node could store, and that none uses. */
   drop(fingerprint: string): undefined {
     if (existsSync(this.next) && keyFingerprint(readKeyFile(this.next)) === fingerprint) rmSync(this.next);
   }
 
-  /** The next key takes the place of the present one, which is kept for the others. */
+  /** Makes the next key current, and keeps the old one for decrypting. */
   use(fingerprint: string): string | undefined {
     if (keyFingerprint(readKeyFile(this.#file)) === fingerprint) return undefined;
     if (!existsSync(this.next) || keyFingerprint(readKeyFile(this.next)) !== fingerprint)
@@ -72,7 +69,7 @@ export class KeyFiles {
     return undefined;
   }
 
-  /** Only the key with this fingerprint counts from now on. */
+  /** Deletes all keys but the one with this fingerprint. */
   forget(fingerprint: string): string | undefined {
     const found = keyFingerprint(readKeyFile(this.#file));
     if (found !== fingerprint) return `its key has another fingerprint (${found})`;

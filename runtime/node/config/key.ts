@@ -1,21 +1,19 @@
-// The cluster key: 256 random bits in a file that only its owner may read, the same file on every node.
+// The cluster key: 256 random bits in a file that only its owner may read, identical on every node.
 
 import { createHash, randomBytes } from "node:crypto";
 import { closeSync, existsSync, fstatSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../os/bounded-read.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 
-/** Bytes of a cluster key. */
 const KEY_BYTES = 32;
 
-/** A key file is this and a newline: the key in hexadecimal digits (`openssl rand -hex 32` makes one too). */
+/** A key file holds hexadecimal digits and a newline, as `openssl rand -hex 32` prints them. */
 const KEY_TEXT = /^[0-9a-f]{64}$/i;
 
 const GROUP_AND_OTHERS = 0o077;
 
 /**
- * Makes a new key and writes it to `path`, which must not exist yet. Mode 0600.
- * @returns the key's fingerprint, by which people compare the files of two nodes.
+ * Writes a new key to `path`, which must not exist. Returns the fingerprint, by which operators compare key files.
  * @throws SystoleError `key-exists`, `key-unwritable`.
  */
 export function createKeyFile(path: string): { readonly fingerprint: string } {
@@ -24,13 +22,12 @@ export function createKeyFile(path: string): { readonly fingerprint: string } {
   return { fingerprint: keyFingerprint(key) };
 }
 
-/** 256 random bits. */
 export function newKey(): Uint8Array {
   return randomBytes(KEY_BYTES);
 }
 
 /**
- * Writes a key to `path`, which must not exist yet. Mode 0600.
+ * `path` must not exist.
  * @throws SystoleError `key-exists`, `key-unwritable`.
  */
 export function writeKeyFile(path: string, key: Uint8Array): void {
@@ -43,7 +40,7 @@ export function writeKeyFile(path: string, key: Uint8Array): void {
         `${path} exists already and was left as it is: a new key would lock out nodes that have the old one. Choose another name, or remove it first.`,
       );
     }
-    // A part of a key would be in the way of the next attempt.
+    // A partial file would block the next attempt.
     if (existsSync(path)) rmSync(path);
     const remedy =
       systemCode(error) === "ENOENT" ? "Make the folder first." : "Choose a place that this user may write to.";
@@ -54,15 +51,12 @@ export function writeKeyFile(path: string, key: Uint8Array): void {
   }
 }
 
-/** Twelve hexadecimal digits that tell two keys apart and give nothing of them away. */
+/** Twelve hexadecimal digits that identify a key without revealing it. */
 export function keyFingerprint(key: Uint8Array): string {
   return createHash("sha256").update("systole key fingerprint\0").update(key).digest("hex").slice(0, 12);
 }
 
-/**
- * Reads a key file.
- * @throws SystoleError `key-unreadable`, `key-permissions` (others may read it), `key-invalid`.
- */
+/** @throws SystoleError `key-unreadable`, `key-permissions` (others may read it), `key-invalid`. */
 export function readKeyFile(path: string): Uint8Array {
   const text = readPrivately(path).trim();
   if (!KEY_TEXT.test(text)) {
@@ -74,7 +68,7 @@ export function readKeyFile(path: string): Uint8Array {
   return Buffer.from(text, "hex");
 }
 
-/** The check is on the open file, so that nobody can put another in its place in between. */
+/** Checks the mode on the open descriptor, so that the file cannot be swapped in between. */
 function readPrivately(path: string): string {
   let file: number;
   try {

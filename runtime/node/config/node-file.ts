@@ -1,4 +1,4 @@
-// The text of a configuration file. A change of the nodes leaves the rest of it as it is: people write and read this file, too.
+// Formats and edits the text of a node's configuration file. Edits preserve the rest of the text, because operators maintain this file too.
 
 import { createHash } from "node:crypto";
 import { parse } from "@humanwhocodes/momoa";
@@ -6,7 +6,7 @@ import { assert } from "../../kernel/assert.ts";
 import type { NodeList } from "../../model/node-list.ts";
 import type { ConfiguredNode } from "./config.ts";
 
-/** A value on one line, with blanks as people write them. */
+/** JSON on one line, with spaces as in a hand-written file. */
 function onOneLine(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(onOneLine).join(", ")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
@@ -14,7 +14,7 @@ function onOneLine(value: unknown): string {
   return `{ ${members.join(", ")} }`;
 }
 
-/** The text of a new file: one line for each key that has a value, and for each node. */
+/** The text of a new file: one line for each defined key and for each node. */
 export function nodeFileText(content: object): string {
   const lines = Object.entries(content)
     .filter(([, value]) => value !== undefined)
@@ -26,12 +26,12 @@ export function nodeFileText(content: object): string {
   return `{\n${lines.join(",\n")}\n}\n`;
 }
 
-/** The text with these nodes. It has a list of nodes already. */
+/** Replaces the existing node list. */
 export function withNodes(text: string, nodes: NodeList): string {
   return replaced(text, "nodes", (indent) => listText(nodes, indent));
 }
 
-/** The text as another node of the list has it. */
+/** Replaces the name of the local node. */
 export function withNode(text: string, name: string): string {
   return replaced(text, "node", () => JSON.stringify(name));
 }
@@ -49,7 +49,7 @@ function replaced(text: string, key: "node" | "nodes", valueText: (indent: strin
   return `${text.slice(0, range[0])}${valueText(indent)}${text.slice(range[1])}`;
 }
 
-/** A node's list as a file has it. */
+/** Converts to the form in the file, without defaults. */
 export function listOf(nodes: readonly ConfiguredNode[]): NodeList {
   return nodes.map(({ id, name, votes, links }) => ({
     id,
@@ -59,18 +59,16 @@ export function listOf(nodes: readonly ConfiguredNode[]): NodeList {
   }));
 }
 
-/** One line for each node. */
 function listText(nodes: NodeList, indent: string): string {
   const lines = nodes.map((node) => `${indent}  ${nodeText(node)}`);
   return `[\n${lines.join(",\n")}\n${indent}]`;
 }
 
-/** As nodes of feature levels 3 and 4 name an outdated list. */
+/** Nodes of feature levels 3 and 4 identify an outdated list by this. */
 export function listFingerprint(nodes: NodeList): string {
   return createHash("sha256").update(listText(nodes, "")).digest("hex");
 }
 
-/** The members in the order in which people write them. */
 function nodeText({ id, name, votes, links }: NodeList[number]): string {
   const said = votes === undefined ? "" : `"votes": ${votes}, `;
   const ways = links.map(({ address, port }) => `{ "address": ${JSON.stringify(address)}, "port": ${port} }`);

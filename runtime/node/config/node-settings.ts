@@ -1,5 +1,5 @@
-// The host's side of the roster (services/roster/): carries out its orders on the configuration file, the key files and the transport, and
-// reports what the files say afterwards. Also takes the steps that other nodes ask for directly.
+// Applies the orders of the roster service (services/roster/) to the configuration file, the key files and the transport, and reports the resulting state. Also
+// runs the steps that other nodes request directly.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
@@ -23,19 +23,19 @@ export interface NodeSettingsDeps {
   readonly pulse: Pick<PulseLink, "configure" | "announce" | "notifyRemoved" | "takesPeers">;
 }
 
-/** Why something was not done, to be read after the name of the node; undefined when it was. */
+/** The reason for a failure, phrased to follow the node's name; undefined on success. */
 type Problem = string | undefined;
 
 export class NodeSettings {
   readonly #deps: NodeSettingsDeps;
   readonly #turns = new Turns();
   #report: (input: RosterHostInput) => void = () => undefined;
-  /** The pulse takes one change at a time. */
+  /** The network thread accepts one change at a time. */
   #queue: Promise<unknown> = Promise.resolve();
-  /** The file as this node has read or written it. An administrator's edit counts from the next start. */
+  /** The file as this node last read or wrote it. A manual edit takes effect at the next start. */
   #file: NodeConfig["nodes"];
   #removed: NodeList = [];
-  /** Those that the pulse has. */
+  /** The keys that the network thread uses. */
   #keys: SealKeys;
 
   constructor(deps: NodeSettingsDeps) {
@@ -72,7 +72,7 @@ export class NodeSettings {
     }
   }
 
-  /** Never rejects. Nodes of this release ask for `check` and `learn` only; earlier ones lead a whole change by such steps. */
+  /** Never rejects. Nodes of this release request only `check` and `learn`; older ones lead a whole change by such steps. */
   async take(step: SettingsStep): Promise<Problem> {
     if (step.what === "turn") return this.#turns.take(step);
     const problem = await this.#enqueue(() => (step.what === "key" ? this.#takeKey(step) : this.#takeNodes(step)));
@@ -108,7 +108,7 @@ export class NodeSettings {
     nodes.splice(0, nodes.length, ...used);
   }
 
-  /** Leaves the other entries as they are on the disk, where somebody may have edited them since the start. */
+  /** Preserves the other entries on disk, which may have been edited since the start. */
   #writeEntries(entries: readonly NodeId[], nodes: NodeList): Problem {
     const changed = nodes.filter(({ id }) => entries.includes(id));
     const rewrite = (list: NodeConfig["nodes"]) =>
@@ -138,7 +138,7 @@ export class NodeSettings {
       return `its nodes talk through ${config.transport.name}, which has its own list of nodes. Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
     }
     const present = readConfigText(config.file);
-    // Somebody may have edited it since the start. This says what is wrong with it.
+    // The file may have been edited since the start. This throws if it is invalid now.
     parseConfig(present, config.file);
     const text = withNodes(
       present,
@@ -166,7 +166,7 @@ export class NodeSettings {
 
   async #configurePulse(keys: SealKeys): Promise<Problem> {
     const { config, pulse } = this.#deps;
-    // A backend with its own list of nodes is opened once, for the file. The other nodes of the roster can still be fenced.
+    // A backend with its own node list is opened once, for the nodes in the file. The other nodes of the roster can still be fenced.
     const peers = pulsePeers(pulse.takesPeers ? config.nodes : this.#file, config.self.id);
     const removed = pulsePeers(
       this.#removed.map((node) => ({ ...node, votes: 0 })),

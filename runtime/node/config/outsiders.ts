@@ -1,4 +1,4 @@
-// In the pulse's thread: what a node says about the roster to peers outside of its view, and what it receives from such peers.
+// Exchanges roster announcements and removal notices with peers outside the view. Runs in the network thread.
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
@@ -7,7 +7,7 @@ import { LEVEL_OF_ROSTER } from "../../services/roster/contract.ts";
 import type { AnnounceOrder, FromPulse } from "../network/worker-protocol.ts";
 import { AnnouncementAssembler, piecesOf } from "./announcements.ts";
 
-/** From this feature level on, a node takes an announced list. */
+/** First feature level that accepts an announced list. */
 const LEVEL_OF_ANNOUNCEMENTS = 3;
 
 /** A removed node sends on every link with each heartbeat. */
@@ -15,7 +15,7 @@ const REPORT_INTERVAL_MS = 250;
 
 export interface OutsidersDeps {
   readonly incarnation: Incarnation;
-  /** The feature level of a peer that is reachable; undefined for all others. */
+  /** The feature level of a reachable peer; undefined for all others. */
   readonly levelOf: (node: NodeId) => number | undefined;
   /** On all links. */
   readonly send: (to: NodeId, datagram: RosterDatagram) => void;
@@ -41,8 +41,8 @@ export class Outsiders {
   }
 
   /**
-   * Something has come from the address of a removed node. Incarnation 0: it has an old key. It cannot read the notice then, but sees that
-   * this node is running.
+   * A datagram came from the address of a removed node. Incarnation 0 means it has an old key: it cannot decrypt the notice, but sees that this node is
+   * running.
    */
   receivedFromRemoved(node: NodeId, incarnation: Incarnation, nowMs: number): void {
     if (nowMs - (this.#removed.get(node)?.reportedMs ?? Number.NEGATIVE_INFINITY) < REPORT_INTERVAL_MS) return;

@@ -1,4 +1,4 @@
-// Watches the free space for the state directory, and publishes a shortage as an attribute of this node.
+// Monitors the free space of the state directory, and publishes a shortage as a node attribute.
 
 import { statfs } from "node:fs/promises";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -8,7 +8,7 @@ import { DISK_LOW_ATTRIBUTE } from "../../model/status/disk.ts";
 import { realTimers } from "../../os/timers.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 
-/** The store of a large cluster fits in, several times. */
+/** Several times the store of a large cluster. */
 export const LOW_SPACE_MIB = 200;
 /** Only these are published: every change of an attribute makes the coordinator plan again. */
 const THRESHOLDS_MIB = [1, 10, 50, LOW_SPACE_MIB];
@@ -29,7 +29,7 @@ export interface DiskWatchOptions {
   readonly timers?: Pick<Timers, "after">;
 }
 
-/** Returns what ends the watch. */
+/** Returns a function that stops monitoring. */
 export function watchDiskSpace({ self, host, freeMiB: measure, timers = realTimers }: DiskWatchOptions): () => void {
   let below: number | undefined;
   let isEnded = false;

@@ -1,5 +1,5 @@
-// Another cluster manager on this machine. Beside Systole it may run services of its own; one service that both manage is started twice
-// as soon as they disagree about who is alive, and its data is lost.
+// Detects Pacemaker or Heartbeat on this machine. Either may run its own services beside Systole.
+// A service that both manage is started twice as soon as they disagree about membership, which loses data.
 
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { parseXml, XmlError } from "../../compat/xml.ts";
@@ -11,33 +11,31 @@ import { allPids, procText } from "../../os/processes/proc.ts";
 import { inTurns } from "../../os/turns.ts";
 import { thingsIn, thingsInHaresources } from "./managed-objects.ts";
 
-/** Where Pacemaker keeps its configuration, and Heartbeat its services. */
 const PACEMAKER_FOLDER = "/var/lib/pacemaker";
 const PACEMAKER_CIB = `${PACEMAKER_FOLDER}/cib/cib.xml`;
 const HARESOURCES = "/etc/ha.d/haresources";
 const LOOK_AGAIN_MS = 30_000;
 
-/** What is asked of the machine. Tests give their own. */
+/** Access to the machine, replaceable in tests. */
 export interface RivalLook {
-  /** The process of that name on this machine, and in no container; undefined without one. */
+  /** The pid of the process with that name, outside any container. */
   processOf(name: string): Steps<number | undefined>;
-  /** The text of a file; "" when it is not there, or not for this user. */
+  /** Returns "" for a missing or unreadable file. */
   read(path: string): string;
-  /** Where a path leads to in the end: a disk has many names. */
+  /** Resolves symbolic links, because a disk has many names. */
   resolve(path: string): string;
 }
 
-/** What was found. */
 export interface Rival {
-  /** The program with its process, such as "Pacemaker (process 12)". */
+  /** Such as "Pacemaker (process 12)". */
   readonly who: string;
-  /** Resources of this cluster that the other one has, too. */
+  /** Resources of this cluster that the other one manages too. */
   readonly shared: readonly string[];
 }
 
 const thisMachine: RivalLook = {
   *processOf(name) {
-    // Looking at all processes takes a while, and most machines have no Pacemaker.
+    // Scanning all processes is slow, and most machines have no Pacemaker.
     if (name === "pacemakerd" && !existsSync(PACEMAKER_FOLDER)) return undefined;
     let found: number | undefined;
     yield* eachInSteps(allPids(), (pid) => {
@@ -51,12 +49,12 @@ const thisMachine: RivalLook = {
     try {
       return realpathSync(path);
     } catch {
-      return path; // Not there now: the disk of a server that another node has, for example.
+      return path; // Absent now, such as a disk that another node has attached.
     }
   },
 };
 
-/** By its file `status`, which every user may read: a process of a container has several numbers, and one that has ended is a zombie. */
+/** Judged by /proc/PID/status, which every user may read: a process in a container has several pids, and a terminated one is a zombie. */
 export function runsHere(status: string): boolean {
   return status !== "" && !/^(NSpid:\s+\d+\s+\d|State:\s+[ZX])/m.test(status);
 }
@@ -70,7 +68,7 @@ function textOf(path: string): string {
   }
 }
 
-/** Resources of this cluster that are among these things. */
+/** The resources of this cluster that manage any of these objects. */
 function sharedWith(cib: Element, things: readonly string[], { resolve }: RivalLook): readonly string[] {
   const theirs = new Set(things);
   return [...thingsIn(cib, resolve)].filter(([, own]) => own.some((one) => theirs.has(one))).map(([id]) => id);
@@ -86,7 +84,6 @@ function thingsOfPacemaker(text: string, { resolve }: RivalLook): readonly strin
   }
 }
 
-/** The other cluster manager that runs services on this machine, and which of this CIB are among them. */
 export function findRival(cib: Element, look?: RivalLook): Rival | undefined {
   return atOnce(searchRival(cib, look));
 }
@@ -107,7 +104,6 @@ function* searchRival(cib: Element, look: RivalLook = thisMachine): Steps<Rival 
   return { who: `Heartbeat (process ${heartbeat})`, shared };
 }
 
-/** Why both cannot go on, and what to do. */
 function rivalText({ who, shared }: Rival): string {
   if (shared.length === 0)
     return `${who} runs services on this machine, too. Give no service to both: each would start it while the other runs it.`;
@@ -116,7 +112,7 @@ function rivalText({ who, shared }: Rival): string {
 }
 
 /**
- * Before a node starts. Returns what to warn of.
+ * The check at startup. Returns a warning, if any.
  * @throws SystoleError `other-cluster` when both would run the same resources.
  */
 export function refuseRival(cib: Element, look?: RivalLook): string | undefined {
@@ -128,7 +124,8 @@ export function refuseRival(cib: Element, look?: RivalLook): string | undefined 
 }
 
 /**
- * The same, and looks again while the node runs: at a boot, the other one may start later. Tells of each finding once. Returns what ends it.
+ * Checks now and then periodically, because the other manager may start later during boot. Reports each finding once. Returns a function that stops the
+ * checks.
  * @throws SystoleError `other-cluster` when both would run the same resources.
  */
 export function watchRivals(
@@ -149,7 +146,7 @@ export function watchRivals(
   return () => clearInterval(timer);
 }
 
-/** The same for a configuration that somebody wants to apply. */
+/** The check for a configuration that is about to be applied. */
 export function rivalProblems(cib: Element, look?: RivalLook): readonly Problem[] {
   const rival = findRival(cib, look);
   if (rival === undefined) return [];

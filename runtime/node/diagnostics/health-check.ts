@@ -1,4 +1,4 @@
-// What can be wrong with the machine of a node: full disk, limits of systemd, narrow links, names, watchdog. Each finding comes with a command.
+// Health check of a node's machine: disk space, systemd limits, link MTU, host names and watchdog. Each finding comes with a command.
 
 import { existsSync, readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
@@ -12,20 +12,19 @@ import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
 import { freeMiB, LOW_SPACE_MIB } from "./disk-space.ts";
 import { ownUnit, unitFindings } from "./own-unit.ts";
 
-/** The largest datagram of the pulse, and so the payload that must arrive in one piece. */
+/** The largest datagram that a node sends, which must arrive unfragmented. */
 const DATAGRAM_BYTES = 1_232;
-/** Of IPv6 and UDP. */
+/** IPv6 and UDP. */
 const HEADER_BYTES = 48;
-/** A datagram that passes wherever anything does. */
+/** Small enough to pass any working link. */
 const SMALL_BYTES = 56;
-/** One program that hangs must not cost the whole checkup (checkup-exchange.ts). */
+/** One hung program must not make the whole health check time out (protocol/peer/rpc.ts). */
 const PROGRAM_TIMEOUT_MS = 4_000;
 const MAX_LINKS_TRIED = 64;
 
-/** What is examined. */
 export type ExaminedNode = Pick<NodeConfig, "self" | "nodes" | "stateDirectory" | "watchdog">;
 
-/** Everything at the same time. Never rejects: what cannot be examined is left out. */
+/** Runs all checks concurrently. Never rejects: a check that fails is omitted. */
 export async function examine(node: ExaminedNode, cib: Element): Promise<readonly Finding[]> {
   const unit = unitFindings((words) => output("systemctl", ...words), ownUnit());
   const parts = [space(node.stateDirectory), unit, links(node), names(node), watchdog(node, cib)];
@@ -40,7 +39,7 @@ async function space(folder: string): Promise<readonly Finding[]> {
   return [{ topic: "space", text, command: `df -h ${folder}` }];
 }
 
-/** Datagrams of full size must arrive on each link. Where nothing answers a ping, nothing is known. */
+/** Full-size datagrams must arrive on each link. A peer that does not answer pings yields no finding. */
 async function links({ self, nodes }: ExaminedNode): Promise<readonly Finding[]> {
   const ways = nodes
     .filter(({ id }) => id !== self.id)
@@ -65,7 +64,7 @@ async function narrow(way: { peer: ConfiguredNode; address: string; own: string 
   return [{ topic: "links", text, command: widening(own) ?? `tracepath -n ${address}` }];
 }
 
-/** Where this machine's own interface is the narrow place: what makes it wide enough. */
+/** The command that raises the MTU, if the local interface is the bottleneck. */
 function widening(own: string): string | undefined {
   const [device = ""] =
     Object.entries(networkInterfaces()).find(([, all]) => all?.some((one) => one.address === own)) ?? [];
@@ -75,7 +74,7 @@ function widening(own: string): string | undefined {
   return `ip link set dev ${device} mtu 1500`;
 }
 
-/** Agents and people reach nodes by name. */
+/** Agents and operators reach nodes by name. */
 async function names({ nodes }: ExaminedNode): Promise<readonly Finding[]> {
   const hosts = readFileSync("/etc/hosts", "utf8")
     .split("\n")
@@ -100,7 +99,7 @@ async function watchdog({ watchdog: { device } }: ExaminedNode, cib: Element): P
   return [{ topic: "watchdog", text, command: "modprobe softdog" }];
 }
 
-/** Rejects when the program fails, is missing, or is late. */
+/** Rejects if the program fails, is missing or times out. */
 async function output(program: string, ...words: readonly string[]): Promise<string> {
   const run = (signal: AbortSignal) => runCommand(program, words, {}, { signal, childEnvironment: {} });
   return (await withDeadline(PROGRAM_TIMEOUT_MS, run)).stdout;

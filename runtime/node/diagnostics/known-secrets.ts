@@ -1,7 +1,7 @@
-// The secrets of a cluster, current and former, for redacting every text before it is logged, stored or searched.
+// Tracks the cluster's current and former secrets, so that every text can be redacted before it is logged, stored or searched.
 //
-// They are collected from the configuration and its history, so a restart forgets none that the history still has. Elements are
-// immutable and each is scanned once, so a change costs only what it touches.
+// Secrets come from the configuration and its history, so a restart forgets none that the history still has. Elements are immutable and each is scanned once,
+// so a change costs only what it touches.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibChange, LogSnapshot, PastChange } from "../../kernel/messages.ts";
@@ -12,7 +12,6 @@ import { BOUNDS } from "../../protocol/peer/kernel.ts";
 /** After this many new secrets, those that have left the history are forgotten. */
 const MAX_NEW_SECRETS = 10_000;
 
-/** Where the secrets are. */
 export interface SecretStore {
   readonly cib: Element;
   readonly stored: Pick<LogSnapshot, "history">;
@@ -21,7 +20,7 @@ export interface SecretStore {
 /** The names of the parameters that the agents of a configuration declare secret. */
 export type SecretNames = (configuration: Element) => Promise<ReadonlySet<string>>;
 
-/** Where an element stands. */
+/** An element's context in the document. */
 interface Position {
   readonly inAlerts: boolean;
   readonly inParameters: boolean;
@@ -36,30 +35,30 @@ export class KnownSecrets {
   #forgetAbove = MAX_NEW_SECRETS;
   #scanned = new WeakSet<Element | PastChange>();
   readonly #declared = new Set<string>();
-  /** By id of an nvpair: a change of its value does not repeat its name. */
+  /** Parameter names by nvpair id: a change of the value does not repeat the name. */
   readonly #names = new Map<string, Set<string>>();
-  /** Each agent without its parameters, by its name. */
+  /** Each agent, without its parameters. */
   readonly #agents = new Map<string, { readonly agent: Element; readonly isPast: boolean }>();
 
-  /** From now on the secrets of this store are redacted. */
+  /** Starts tracking the secrets of this store. */
   follow(store: SecretStore): void {
     this.#store = store;
   }
 
-  /** From now on the agents are asked which of their parameters are secret. Until they answer, the names decide. */
+  /** Starts querying the agents for their secret parameters. Until they respond, parameter names decide. */
   ask(secretNames: SecretNames): void {
     this.#secretNames = secretNames;
     this.#configuration = undefined;
   }
 
-  /** The text without known secrets and marked passwords. It still fits into a message if it did before. */
+  /** Removes known secrets and marked passwords. The result still fits into a message if the text did. */
   redact(text: string): string {
     this.#update();
     const redacted = withoutMarked(this.#redactor.redact(text));
     return text.length <= BOUNDS.textCharacters ? redacted.slice(0, BOUNDS.textCharacters) : redacted;
   }
 
-  /** Also asks the agents that only the history names. That starts their plugins, so it is done only for texts about the past. */
+  /** Also queries the agents that only the history names. That starts their plugins, so use it only for texts about the past. */
   async learnPast(): Promise<void> {
     this.#update();
     await this.#learn(true);
@@ -77,13 +76,13 @@ export class KnownSecrets {
     }
     this.#scan();
     if (isFull) this.#forgetAbove = this.#redactor.size + MAX_NEW_SECRETS;
-    // Not from inside the call that is being logged. An agent that cannot be asked is asked again at the next change.
+    // Deferred out of the call that is being logged. An agent that fails is queried again at the next change.
     if (this.#secretNames !== undefined) setImmediate(() => this.#learn(false).catch(() => undefined));
   }
 
   async #learn(withPast: boolean): Promise<void> {
     const agents = [...this.#agents.values()].filter(({ isPast }) => withPast || !isPast).map(({ agent }) => agent);
-    // Each by itself: a plugin that starts slowly must not hold up the others.
+    // Separately, so that a plugin that starts slowly does not hold up the others.
     await Promise.all(agents.map((agent) => this.#learnFrom(agent)));
   }
 
@@ -102,7 +101,7 @@ export class KnownSecrets {
     const unseen = (this.#store?.stored.history ?? []).filter((change) => !this.#scanned.has(change));
     for (const change of unseen) this.#scanned.add(change);
     const changes = unseen.flatMap(({ patch }) => (patch ? [...patch.forth.changes, ...patch.back.changes] : []));
-    // Whole elements first: they have the names.
+    // Created elements first, because they carry the names.
     for (const change of changes)
       if (change.operation === "create") this.#scanElement(change.element, positionOf(change));
     for (const change of changes) if (change.operation === "modify") this.#scanModified(change);
@@ -115,7 +114,7 @@ export class KnownSecrets {
 
   #scanElement(each: Element, above: Position): void {
     if (this.#scanned.has(each)) return;
-    // An element of the history can come back by an undo, and its agent is then a current one.
+    // An undo can restore an element of the history, and its agent is then a current one.
     if (!above.isPast && each.children.length > 0) this.#scanned.add(each);
     const position = {
       inAlerts: above.inAlerts || each.name === "alerts",

@@ -1,19 +1,19 @@
-// What the resources of a configuration are in the world: addresses, disks, services. Two cluster managers may call one thing by different names
-// and agents, and may well have different things that look alike.
+// Maps resources to the real objects that they manage: addresses, disks and services.
+// Two cluster managers may refer to one object by different names and agents, and may have different objects that look alike.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { primitivesIn } from "../../model/cib/resources.ts";
 
-/** Agents that only watch, or do nothing: several clusters may have them alike. */
+/** Agents that only monitor or do nothing, so several clusters may share them. */
 const HARMLESS = new Set([
   ...["ping", "pingd", "ethmonitor", "ifspeed", "SysInfo", "ClusterMon", "MailTo", "attribute", "Dummy", "dummy"],
   ...["HealthCPU", "HealthIOWait", "HealthSMART", "Stateful", "stateful", "http-check"],
 ]);
 
-/** How a disk is named by its contents, and where the system has a link to it. */
+/** A disk named by UUID or label. */
 const NAMED_DISK = /^(?:-U\s*|-L\s*|UUID=|LABEL=)"?([^\s"]+)"?$/;
 
-/** The things that each resource is, by its id. `cib`: or its configuration alone. `resolve`: where a path leads to in the end. */
+/** The objects of each resource, by resource id. `cib` may be just the configuration. `resolve` follows symbolic links. */
 export function thingsIn(cib: Element, resolve: (path: string) => string): ReadonlyMap<string, readonly string[]> {
   const resources = childNamed(cib.name === "configuration" ? cib : childNamed(cib, "configuration"), "resources");
   const templates = new Map(childrenNamed(resources, "template").map((one) => [one.attributes["id"], one]));
@@ -25,7 +25,7 @@ export function thingsIn(cib: Element, resolve: (path: string) => string): Reado
   );
 }
 
-/** The things in Heartbeat's file `haresources`: lines with a node and its services, as `192.0.2.1/24`, `Filesystem::/dev/sdb1::/srv` or `httpd`. */
+/** The objects in Heartbeat's `haresources`. Each line has a node and its services, such as `192.0.2.1/24`, `Filesystem::/dev/sdb1::/srv` or `httpd`. */
 export function thingsInHaresources(file: string, resolve: (path: string) => string): readonly string[] {
   const lines = file.replaceAll("\\\n", " ").split("\n");
   const words = lines.flatMap((line) => line.replace(/#.*/, "").trim().split(/\s+/).slice(1));
@@ -64,11 +64,11 @@ function thingsOf(
   if (type === "ip-address") return values("address").flatMap(addressesIn);
   if (/^filesystem$/i.test(type)) {
     const disks = values("device").flatMap((device) => diskOf(device, resolve));
-    // A share of a server may be mounted by many, but not at one place.
+    // A network share may be mounted many times, but not at the same mount point.
     return disks.length > 0 ? disks : values("directory").map((directory) => `mounted at ${directory}`);
   }
   const words = all.map(([name, value]) => `${name}=${value}`).sort();
-  // Without parameters, two OCF resources of one kind may well be different things.
+  // Without parameters, two OCF resources of one type may well manage different objects.
   return [[kind, provider, type, ...(words.length === 0 ? [id] : words)].join("\n")];
 }
 

@@ -1,5 +1,4 @@
-// What a node tells of itself in a report: release and machine, its configuration file, the end of its log, and the last plans that it has made.
-// Nothing of it has a secret.
+// Collects a node's part of `systole report`: release and machine, configuration, the end of the log, and the latest plans. Everything is redacted.
 
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { arch, cpus, freemem, hostname, loadavg, release, totalmem, uptime } from "node:os";
@@ -18,14 +17,13 @@ import { ownUnit } from "./own-unit.ts";
 import type { Redactor } from "./redactor.ts";
 
 const LOG_BYTES = 256 * 1024;
-/** As many fit into what a program may print. */
+/** This many lines fit into the output limit of a program. */
 const JOURNAL_LINES = 1_000;
-/** A third of the time for which the asking node waits (account-exchange.ts), so that the rest still arrives. */
+/** A third of the RPC timeout (protocol/peer/rpc.ts), so that the rest of the report still arrives. */
 const JOURNAL_TIMEOUT_MS = 10_000;
-/** Of all plans together: a node writes no more beside its work. */
+/** Total for all plans, to bound the work beside the node's regular duties. */
 const PLAN_CHARACTERS = 4 * 1024 * 1024;
 
-/** Whom an account is made for. */
 export interface AccountSource {
   readonly config: NodeConfig;
   readonly version: string;
@@ -34,11 +32,11 @@ export interface AccountSource {
   readonly cib: Element;
   /** Oldest first. */
   readonly plans: readonly DisturbingPlan[];
-  /** The unit of systemd whose journal has the log; that of this process, if not given. */
+  /** The systemd unit whose journal has the log. Default: the unit of this process. */
   readonly unit?: string;
 }
 
-/** Never rejects: what cannot be read is left out, and the file says why. */
+/** Never rejects: a file that cannot be read says why instead. */
 export async function accountOf(source: AccountSource): Promise<readonly AccountFile[]> {
   const clean = await source.discretion.pastCleaner(source.cib);
   const log = await logOf(source).catch((error: unknown) => `The log cannot be read here: ${errorText(error)}\n`);
@@ -70,7 +68,7 @@ function machineFacts(version: string): object {
   };
 }
 
-/** As the node has read it, with all defaults. Keys of plugins are public, and say nothing here. */
+/** The effective configuration, with defaults. Plugin signing keys are omitted as irrelevant. */
 async function shownConfig({ config, plugins }: AccountSource): Promise<object> {
   const { arbiter, transport, pluginSignatures, ...others } = config;
   const parameters = Object.fromEntries(
@@ -97,7 +95,7 @@ async function logOf({ config, unit = ownUnit() }: AccountSource): Promise<strin
   return (await withDeadline(JOURNAL_TIMEOUT_MS, run)).stdout;
 }
 
-/** Whole lines. */
+/** The last whole lines of a file. */
 function endOf(file: string): string {
   const handle = openSync(file, "r");
   try {
@@ -111,12 +109,11 @@ function endOf(file: string): string {
   }
 }
 
-/** The inputs of the last plans, for `systole simulate`. The latest come first, for as long as there is room. */
+/** The inputs of the latest plans, for `systole simulate`: newest first, up to the size limit. */
 async function plansOf({ plans, discretion }: AccountSource): Promise<AccountFile[]> {
   const files: AccountFile[] = [];
   let characters = 0;
   for (const { cib, epochMs } of [...plans].reverse()) {
-    // The node has other work, too.
     await turn();
     const text = formatXml(atMoment(await discretion.shown(cib), epochMs), { indent: " " });
     characters += text.length;
@@ -126,7 +123,7 @@ async function plansOf({ plans, discretion }: AccountSource): Promise<AccountFil
   return files;
 }
 
-/** Whoever plans with it later counts from that moment. */
+/** Pins the time at which a later simulation plans. */
 export function atMoment(cib: Element, epochMs: number): Element {
   return withAttributes(cib, { "execution-date": `${Math.floor(epochMs / 1000)}` });
 }

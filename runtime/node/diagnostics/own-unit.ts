@@ -1,4 +1,4 @@
-// The unit of systemd in which the node runs: its name, and what is wrong with it.
+// Finds the systemd unit in which the node runs, and checks its settings.
 
 import { readFileSync } from "node:fs";
 import { orderingCycle, type Systemctl } from "../../../sdk/systemd-ordering.ts";
@@ -6,14 +6,14 @@ import { withDeadline } from "../../os/deadline.ts";
 import { runCommand } from "../../os/programs/run.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 
-/** Bounds the delay of a node's start by a systemd that does not answer. */
+/** Bounds the delay of a node's start by an unresponsive systemd. */
 const DELEGATION_TIMEOUT_MS = 30_000;
-/** The tasks of a node with some plugins. Services come on top. */
+/** Enough for a node with some plugins. Services come on top. */
 const FEW_TASKS = 10_000;
-/** What must outlast the node at a shutdown, beyond systemd's defaults. */
+/** Units that must outlast the node at shutdown, beyond systemd's defaults. */
 const PREREQUISITES = ["remote-fs.target", "corosync.service", "resource-agents-deps.target"];
 
-/** The name of the unit in which this process runs; undefined outside of one. */
+/** Undefined outside a unit. */
 export function ownUnit(): string | undefined {
   const path = /^0::(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? "";
   return path.split("/").find((part) => part.endsWith(".service"));
@@ -23,7 +23,7 @@ function propertyOf(shown: string, property: string): string {
   return new RegExp(`^${property}=(.*)$`, "m").exec(shown)?.[1] ?? "";
 }
 
-/** Whether systemd leaves the control group of this process to it. A node that another service has started shares that service's group. */
+/** Whether systemd delegates this process's cgroup to it. A node that another service has started shares that service's cgroup. */
 export async function isDelegated(): Promise<boolean> {
   const unit = ownUnit();
   if (unit === undefined) return false;

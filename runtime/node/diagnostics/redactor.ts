@@ -6,20 +6,18 @@ import { redact } from "../../plugin-host/catalogue/redact.ts";
 import type { PluginHost } from "../../plugin-host/types.ts";
 import type { KnownSecrets } from "./known-secrets.ts";
 
-/** Who knows which parameters are secrets. */
 export type SecretSource = Pick<PluginHost, "secretNames">;
 
-/** How one configuration, and the texts about it, are redacted. */
 interface Redaction {
   readonly blotter: Blotter;
   readonly clean: (text: string) => string;
 }
 
-/** Takes secrets out. Beyond the known ones, it hides every parameter of an agent that cannot be asked. */
+/** Besides the known secrets, it hides every parameter of an agent that cannot be queried. */
 export class Redactor {
   readonly #source: SecretSource;
   readonly #known: KnownSecrets;
-  /** By configuration: those who look on ask again and again, and only the status differs. */
+  /** Cached by configuration: clients poll, and only the status differs. */
   readonly #redactions = new WeakMap<Element, Promise<Redaction>>();
 
   constructor(source: SecretSource, known: KnownSecrets) {
@@ -28,12 +26,11 @@ export class Redactor {
     known.ask((configuration) => source.secretNames(configuration));
   }
 
-  /** The document without its secrets. */
   async shown(cib: Element): Promise<Element> {
     return (await this.#redactionOf(cib)).blotter.shown(cib);
   }
 
-  /** What takes the secrets of this document, and former ones, out of a text. */
+  /** Returns a function that removes this document's current and former secrets from a text. */
   async cleaner(cib: Element): Promise<(text: string) => string> {
     return (await this.#redactionOf(cib)).clean;
   }

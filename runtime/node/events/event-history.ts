@@ -1,5 +1,5 @@
-// The events of this node on disk, for who asks next morning: a JSON object a line, in two files of bounded size. Written behind the
-// node's back. What a full disk or a power cut takes away is missing in the history and nowhere else.
+// Persistent event history of this node: JSON lines in two files of bounded size.
+// Writes are asynchronous and best effort: a full disk or a power cut loses history and nothing else.
 
 import { createReadStream, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -15,14 +15,13 @@ import type { ClusterEvent } from "../../services/messages.ts";
 
 const FILE = "events.jsonl";
 const OLDER_FILE = "events.older.jsonl";
-/** About a year of a cluster that is left alone, and some days of one with constant trouble. */
+/** About a year of a quiet cluster, or some days of a troubled one. */
 const MAX_FILE_BYTES = 8 * 1024 * 1024;
-/** Lines that the disk has not taken yet. */
+/** Lines not yet written to disk. */
 const MAX_BACKLOG_BYTES = 1024 * 1024;
 
 const record = Compile(eventSchema);
 
-/** The test for the events that a question means. */
 export function eventFilter(question: EventQuestion): (event: ClusterEvent) => boolean {
   const { sinceEpochMs, untilEpochMs, node } = question;
   const text = question.text?.toLowerCase();
@@ -35,7 +34,6 @@ export function eventFilter(question: EventQuestion): (event: ClusterEvent) => b
   };
 }
 
-/** Writes events, and finds them again. */
 export class EventHistory {
   readonly #folder: string;
   readonly #file: string;
@@ -45,7 +43,7 @@ export class EventHistory {
   #bytes: number;
   #isClosed = false;
 
-  /** @param folder the state directory, which this process has for itself */
+  /** `directory` is the state directory, which this process has locked. */
   constructor(folder: string, maxFileBytes = MAX_FILE_BYTES) {
     this.#maxFileBytes = maxFileBytes;
     this.#folder = folder;
@@ -56,7 +54,7 @@ export class EventHistory {
     this.#destination.on("error", () => {});
   }
 
-  /** What plugins say while a node closes comes too late, and is in its log only. */
+  /** Events that plugins emit while the node closes reach only the log. */
   add(event: ClusterEvent): void {
     if (this.#isClosed) return;
     const line = `${JSON.stringify(event)}\n`;
@@ -70,7 +68,7 @@ export class EventHistory {
       renameSync(this.#file, this.#older);
       this.#destination.reopen();
     } catch {
-      // It grows on, and this is tried again when it has grown as much once more.
+      // The file keeps growing; rotation is retried after as many bytes again.
     }
     this.#bytes = 0;
   }
@@ -86,8 +84,8 @@ export class EventHistory {
 }
 
 /**
- * The latest of those that are meant, oldest first. Lines that nobody can read are left out. `folder`: the state directory of a node.
- * Older releases stored secrets, and a search in the stored text would reveal one letter by letter, so the redacted text is searched.
+ * The latest matching events in a state directory, oldest first. Skips unreadable lines.
+ * Searches the redacted text: older releases stored secrets, and a search of the stored text would reveal one letter by letter.
  */
 export async function findEvents(
   folder: string,
@@ -117,7 +115,7 @@ async function* eventsIn(path: string): AsyncGenerator<ClusterEvent> {
       if (event !== undefined && record.Check(event)) yield event;
     }
   } catch (error) {
-    // There is no older file at first; and what a broken disk cannot give is missing.
+    // The older file does not exist at first, and a disk error only loses history.
     if (systemCode(error) === "") throw error;
   }
 }

@@ -1,29 +1,26 @@
-// The last events of this node, for those who come later, and all further ones for those who listen.
+// In-memory buffer of this node's recent events, with subscriptions to new ones.
 
 import type { ClusterEvent } from "../../services/messages.ts";
 
-/** Events kept. */
 const KEPT_EVENTS = 500;
 
-/** Who listens. */
 export interface EventListener {
   event(event: ClusterEvent): void;
-  /** CIB or standing differ from before. */
+  /** The CIB or the quorum state has changed. */
   changed(): void;
 }
 
-/** Keeps and tells. */
 export class EventLog {
   readonly #listeners = new Set<EventListener>();
   #kept: ClusterEvent[] = [];
 
-  /** Returns what ends the listening. */
+  /** Returns a function that unsubscribes. */
   listen(listener: EventListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** The last ones, oldest first. */
+  /** Oldest first. */
   recent(count: number): readonly ClusterEvent[] {
     return count === 0 ? [] : this.#kept.slice(-Math.min(count, KEPT_EVENTS));
   }

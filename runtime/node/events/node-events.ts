@@ -1,4 +1,4 @@
-// Where the events of a node go, redacted: into its log, into its history, and to those who listen.
+// Redacts a node's events, and sends them to its log, its history and its subscribers.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { epochMs } from "../../os/clock.ts";
@@ -7,10 +7,9 @@ import type { ClusterEvent } from "../../services/messages.ts";
 import type { EventHistory } from "./event-history.ts";
 import type { EventLog } from "./event-log.ts";
 
-/** Notes of the pulse on what happens in every healthy cluster. */
+/** Notes of the network thread that occur in every healthy cluster. */
 const ORDINARY_NOTES: ReadonlySet<string> = new Set(["peer-heard", "peer-left", "peer-restarted", "replayed", "woke"]);
 
-/** What it writes to, and whom it knows. */
 export interface NodeEventsParts {
   readonly log: Log;
   readonly history: Pick<EventHistory, "add" | "find">;
@@ -18,7 +17,6 @@ export interface NodeEventsParts {
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
 }
 
-/** See the head of the file. */
 export class NodeEvents {
   readonly #parts: NodeEventsParts;
   readonly #recent: EventLog;
@@ -28,7 +26,7 @@ export class NodeEvents {
     this.#recent = recent;
   }
 
-  /** Something that the pulse or the host has noticed just now. */
+  /** Records an observation of the network thread or the host. */
   note(code: string, text: string, node?: NodeId): void {
     const name = node === undefined ? {} : { node: this.nameOf(node) };
     const severity = ORDINARY_NOTES.has(code) ? "info" : "warning";
@@ -48,7 +46,7 @@ export class NodeEvents {
     return this.#parts.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
   }
 
-  /** The kernel knows nodes by their numbers, people by their names. */
+  /** The kernel refers to nodes by id, operators by name. */
   #withNames(text: string): string {
     return text.replace(/\b[Nn]ode (\d+)\b/g, (words, id) => {
       return this.#parts.nodes.find((node) => `${node.id}` === id)?.name ?? words;

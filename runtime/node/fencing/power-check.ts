@@ -1,5 +1,4 @@
-// Whether the other nodes could be fenced from this one: their power is read through every device that may be used for them. Nothing
-// is switched.
+// Checks whether this node could fence the others, by reading their power state through every eligible device. Never switches power.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -16,34 +15,32 @@ import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { canFence, deviceOn, type FenceDevice, targetName } from "../../services/fencer/devices.ts";
 import { waysFor } from "../../services/fencer/fence.ts";
 
-/** A quarter of the whole, so that one dead BMC leaves time for the others. Fences have their own timeouts. */
+/** A quarter of the whole check, so that one dead BMC leaves time for the others. Fencing has its own timeouts. */
 const READING_TIMEOUT_MS = 10_000;
-/** Of a whole look. What is not read by then is said to be so. */
+/** Of a whole check. */
 export const LOOK_TIMEOUT_MS = POWER_CHECK_TIMEOUT_MS;
 const LONGEST_PROBLEM = 1_000;
 export const NO_TIME = "It was not read: there was no time left, or the device is busy with a fence. Ask again.";
 
-/** What it takes. */
 export interface PowerLookOptions {
   readonly self: string;
-  /** Read for each look: nodes are added and removed while this one runs. */
+  /** Called for each check, because nodes are added and removed at run time. */
   readonly nodes: () => readonly string[];
   readonly cib: () => Element;
   readonly call: (call: DeviceCall) => Promise<DeviceOutcome>;
 }
 
-/** Looks from one node. */
 export class PowerLook {
   readonly #options: PowerLookOptions;
   #underWay: Promise<readonly PowerReading[]> | undefined;
-  /** Below 0, where the fencer's own calls have no number. */
+  /** Negative, so that the ids cannot collide with the fencer's. */
   #lastCall = 0;
 
   constructor(options: PowerLookOptions) {
     this.#options = options;
   }
 
-  /** Who asks while a look is under way gets what that one finds. */
+  /** Concurrent callers share one check. */
   read(): Promise<readonly PowerReading[]> {
     this.#underWay ??= this.#look().finally(() => {
       this.#underWay = undefined;
@@ -51,7 +48,7 @@ export class PowerLook {
     return this.#underWay;
   }
 
-  /** One after the other, and each node begins with the one behind it: a BMC has room for few sessions. */
+  /** Sequential, and each node starts with its successor, because a BMC allows few sessions. */
   async #look(): Promise<PowerReading[]> {
     const { self, cib } = this.#options;
     const nodes = this.#options.nodes();
@@ -73,7 +70,7 @@ export class PowerLook {
     const { id, type } = device;
     const about = { node, device: id, type };
     if (leftMs <= 0) return { ...about, problem: NO_TIME, tookMs: 0 };
-    // Nothing outside knows whether its watchdog works; what it has promised is in the CIB.
+    // A watchdog cannot be tested from outside; the node's promise is in the CIB.
     if (type === WATCHDOG)
       return promiseByName(this.#options.cib(), node) === undefined
         ? { ...about, problem: unarmedWords(node), tookMs: 0 }
@@ -90,7 +87,7 @@ export class PowerLook {
     return { ...about, problem, tookMs };
   }
 
-  /** Undefined where the device does not know, or does not say it now. */
+  /** Undefined if the device cannot identify the machine now. */
   async #identify(device: FenceDevice, node: string, leftMs: number): Promise<MachineIdentity | undefined> {
     if (leftMs <= 0) return undefined;
     const told = await this.#ask(device, node, "identity", Math.min(leftMs, READING_TIMEOUT_MS));
@@ -107,7 +104,6 @@ export class PowerLook {
   }
 }
 
-/** Looks from the node that has these parts. */
 export function powerReader(
   parts: {
     readonly self: NodeId;

@@ -1,5 +1,5 @@
-// Reads the power of the other nodes now and then, so that a fence device that has stopped working is known before the night in which it is
-// needed. What cannot be read is a problem in the status of this node, and an event when it begins and when it is over.
+// Periodically reads the power state of the other nodes, so that a broken fence device is found before it is needed.
+// A failing device is a problem in this node's status, and an event when it fails and when it recovers.
 
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -15,21 +15,20 @@ import type { NodeMachine } from "../../services/node.ts";
 import type { NodeEvents } from "../events/node-events.ts";
 import { NO_TIME } from "./power-check.ts";
 
-/** After a start the devices have other work, and the other nodes are starting as well. */
+/** Right after a start the devices are busy, and the other nodes are starting too. */
 const FIRST_LOOK_MS = 60_000;
 const LOOK_INTERVAL_MS = 600_000;
-/** While a device fails. Its repair may show only on another node, which runs its monitor or fences through it. */
+/** While a device fails. Its repair may show only on another node, which monitors it or fences through it. */
 const RETRY_INTERVAL_MS = 60_000;
 
-/** What it takes. */
 export interface PowerWatchOptions {
   readonly self: string;
   readonly timers: Pick<Timers, "after">;
   /** Whether this node may be needed to fence another one. */
   readonly isNeeded: () => boolean;
-  /** Members of the view are on, and this device has to say so. */
+  /** Whether the device must report this node as on, because it is a member of the view. */
   readonly isOn: (node: string, device: string) => boolean;
-  /** Whether that is the machine of this node. */
+  /** Whether that is this node's machine. */
   readonly isOwn: (machine: MachineIdentity) => boolean;
   readonly read: () => Promise<readonly PowerReading[]>;
   readonly tell: (event: ClusterEvent) => void;
@@ -40,14 +39,13 @@ interface Trouble {
   readonly reason: string;
 }
 
-/** Watches from one node. */
 export class PowerWatch {
   readonly #options: PowerWatchOptions;
   /** By device and node. */
   #failing = new Map<string, Trouble>();
   #cancel: () => void = () => undefined;
   #isStopped = false;
-  /** False during a reading and in the wait after an early one: a device whose monitor works may still fail every reading. */
+  /** False during a check and in the wait after an early one: a device whose monitor succeeds may still fail every reading. */
   #mayReadEarly = false;
 
   constructor(options: PowerWatchOptions) {
@@ -58,7 +56,7 @@ export class PowerWatch {
     this.#lookIn(FIRST_LOOK_MS);
   }
 
-  /** Sentences; one for all nodes with which a device has the same trouble. */
+  /** One sentence for each device and cause, covering all affected nodes. */
   get problems(): readonly string[] {
     const { self } = this.#options;
     const groups = new Map<string, string[]>();
@@ -71,7 +69,7 @@ export class PowerWatch {
     );
   }
 
-  /** A monitor or a fence has called the device. If that has worked, the warning may be stale: a new reading decides. */
+  /** A monitor or a fence has called the device. After a success the warning may be stale, so check again early. */
   called(device: string, outcome: string): void {
     if (!this.#mayReadEarly || (outcome !== "done" && outcome !== "power")) return;
     if (![...this.#failing.values()].some(({ reading }) => reading.device === device)) return;
@@ -80,7 +78,7 @@ export class PowerWatch {
     this.#lookIn(0);
   }
 
-  /** A look that is under way ends by itself. */
+  /** A running check finishes on its own. */
   stop(): void {
     this.#isStopped = true;
     this.#cancel();
@@ -118,10 +116,10 @@ export class PowerWatch {
     this.#failing = failing;
   }
 
-  /** Undefined if there is none; what was not read for want of time is none. */
+  /** Undefined if the reading is fine, or was skipped for lack of time. */
   #troubleOf({ power, problem, node, device, machine }: PowerReading): string | undefined {
     const { isOwn, isOn, self } = this.#options;
-    // Each node knows itself: so a mix-up of two nodes shows without asking anybody.
+    // Each node knows its own machine, so it detects a mix-up without contacting its peers.
     if (machine !== undefined && isOwn(machine))
       return `it would switch off ${self}, not ${node}. Correct its pcmk_host_map, or the address.`;
     if (power === "off" && isOn(node, device))
@@ -135,7 +133,6 @@ export class PowerWatch {
   }
 }
 
-/** The watch of a running node. */
 export function powerWatchOf(
   self: NodeId,
   node: NodeMachine,

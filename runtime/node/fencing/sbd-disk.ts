@@ -1,9 +1,8 @@
-// A shared disk on which nodes tell one another to be reset: one slot for each node, in the format of the program `sbd`, so that its commands
-// can be used on it.
+// SBD shared disk, on which nodes order each other to reset. Each node has one slot. The format is that of the program `sbd`, so its commands work on the disk.
 //
-//   sector 0            header: "SBD_SBD_", version, number of slots, size of a sector
+//   sector 0            header: "SBD_SBD_", version, number of slots, sector size
 //   sector 1 + 2 * n    slot n: whether it is in use, and the name of its node
-//   sector 2 + 2 * n    the message to that node, and who has sent it
+//   sector 2 + 2 * n    the message to that node, and its sender
 //
 // Checked against sbd 1.5.1.
 
@@ -15,23 +14,23 @@ import { errorText, systemCode } from "../../os/errors.ts";
 const MAGIC = "SBD_SBD_";
 const VERSION = 2;
 const LARGEST_SECTOR = 4_096;
-/** Of memory, on arm64. */
+/** The largest memory page, on arm64. */
 const LARGEST_PAGE = 65_536;
 const LARGEST_NAME = 63;
-/** Somebody else may take the same free slot at the same moment: who reads his own name after this has it. */
+/** Two nodes may claim the same free slot at once. The one that reads its own name after this delay owns it. */
 const CLAIM_MS = 2_000;
 
-/** Messages; of those that are not here, `sbd` knows more. */
+/** `sbd` knows further messages. */
 export const SLOT_MESSAGE = { clear: 0, test: 1, reset: 2, off: 3, exit: 4, crashdump: 5 } as const;
 
-/** Those after which the machine has to be reset. */
+/** Messages that require a reset. */
 const DEADLY: ReadonlySet<number> = new Set([SLOT_MESSAGE.reset, SLOT_MESSAGE.off, SLOT_MESSAGE.crashdump]);
 
-/** An open disk. One call at a time. */
+/** An open disk. Calls must not overlap. */
 export class SlotDisk {
   readonly #file: FileHandle;
   readonly #path: string;
-  /** As long as a sector, at an address that the disk can be read to without the system's memory in between. */
+  /** One sector, aligned for direct I/O. */
   #sector: Buffer;
   #slots = 0;
 
@@ -41,10 +40,10 @@ export class SlotDisk {
     this.#sector = sector;
   }
 
-  /** @throws Error with a sentence */
+  /** @throws Error with a message for the operator. */
   static async open(path: string): Promise<SlotDisk> {
     try {
-      // What another machine has written is on the disk, not in the memory of this one. A plain file is for trials on one machine.
+      // Bypass the page cache, which does not see the writes of other machines. A plain file is for tests on one machine.
       const isDisk = statSync(path).isBlockDevice();
       const flags = constants.O_RDWR | constants.O_SYNC | (isDisk ? constants.O_DIRECT : 0);
       const file = await open(path, flags);
@@ -91,7 +90,6 @@ export class SlotDisk {
     await this.#file.write(this.#sector, 0, length, sector * length);
   }
 
-  /** The slot of a node; undefined when it has none. */
   async find(node: string): Promise<number | undefined> {
     for (let slot = 0; slot < this.#slots; slot += 1) if (await this.isSlotOf(node, slot)) return slot;
     return undefined;
@@ -101,7 +99,7 @@ export class SlotDisk {
     return ownerOf(await this.#read(1 + 2 * slot))?.toLowerCase() === node.toLowerCase();
   }
 
-  /** The slot of a node, which gets one if it has none. */
+  /** Returns the node's slot, and allocates one if it has none. */
   async take(node: string): Promise<number> {
     for (;;) {
       const known = await this.find(node);
@@ -119,7 +117,7 @@ export class SlotDisk {
     await this.#write(2 + 2 * slot, message, from);
   }
 
-  /** Whether somebody wants the machine of this slot reset, and which life of its node, if that is said. */
+  /** The pending reset request of this slot, if any, with the incarnation that it targets, if it names one. */
   async isDoomed(slot: number): Promise<{ readonly incarnation: number | undefined } | undefined> {
     const sector = await this.#read(2 + 2 * slot);
     if (!DEADLY.has(sector[0] ?? 0)) return undefined;
@@ -142,10 +140,10 @@ function textIn(sector: Buffer): string {
 }
 
 /**
- * Direct I/O needs an aligned address, which Node does not promise: it is found by trying.
+ * Direct I/O needs an aligned address, which Node.js does not guarantee, so one is found by trial.
  *
- * The sector shares its page with nothing else. If the node forks during a read and then writes to that page, Linux (seen with 6.1) gives it a copy,
- * and the data goes to the original: the read succeeds with the previous content, and a reset message is missed. See open(2), "O_DIRECT".
+ * The sector shares its page with nothing else. If the node forks during a read and then writes to that page, Linux (seen with 6.1) gives it a copy, and
+ * the data goes to the original: the read succeeds with the previous content, and a reset message is missed. See open(2), "O_DIRECT".
  */
 async function alignedSector(file: FileHandle): Promise<Buffer> {
   const room = Buffer.allocUnsafeSlow(2 * (LARGEST_PAGE + LARGEST_SECTOR));
@@ -161,7 +159,7 @@ async function alignedSector(file: FileHandle): Promise<Buffer> {
   throw new Error("The shared disk has sectors of more than 4096 bytes.");
 }
 
-/** Tells a node by the disk that it is to be reset. Resolves with the reason when that was not possible. */
+/** Writes a reset request into a node's slot. Resolves with the reason if that failed. */
 export async function sendReset(
   { disk: path, node, incarnation }: Omit<SlotOrder, "type" | "callId">,
   from: string,

@@ -1,4 +1,4 @@
-// Reads this node's slot on the shared disk every second, for as long as the watchdog is armed.
+// Polls this node's SBD slot every second while the watchdog is armed.
 
 import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { SlotReading } from "../../kernel/watchdog/terms.ts";
@@ -14,7 +14,7 @@ export interface SlotWatchOptions {
   readonly incarnation: Incarnation;
   readonly intervalMs?: number;
   readonly onReading: (reading: SlotReading) => void;
-  /** The disk cannot be read, or again. */
+  /** The disk has become unreadable, or readable again. */
   readonly onProblem: (text: string) => void;
 }
 
@@ -54,7 +54,7 @@ export class SlotWatch {
   async #watch(disk: SlotDisk, slot: number): Promise<void> {
     const { node, incarnation, onReading } = this.#options;
     if (!this.#hasRead) {
-      // What was meant for an earlier incarnation is over. Once this one has reported a reading, the others count on every message.
+      // Clear a request for an earlier incarnation. Once this one has reported a reading, the peers rely on it to obey every message.
       const message = await disk.isDoomed(slot);
       if (message !== undefined && (message.incarnation ?? 0) < incarnation)
         await disk.send(slot, SLOT_MESSAGE.clear, node);

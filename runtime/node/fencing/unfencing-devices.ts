@@ -1,5 +1,5 @@
-// Writes into the configuration which fence devices switch no power, for people who have left it out (`provides=unfencing`). Only the metadata of the
-// fence agent tells, and that lies on the nodes. Other tools for Pacemaker write the same when they make such a device.
+// Adds a missing `provides=unfencing` to fence devices that cut off storage instead of power.
+// Only the fence agent's metadata shows this, and that is installed on the nodes. Pacemaker's front ends add the same attribute when they create such a device.
 
 import { randomUUID } from "node:crypto";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -10,26 +10,24 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { PluginHost } from "../../plugin-host/types.ts";
 import { PROVIDES, readDevices, UNFENCING } from "../../services/fencer/devices.ts";
 
-/** What it takes. */
 export interface UnfencingDevicesOptions {
   readonly plugins: Pick<PluginHost, "cutsOff">;
   readonly cib: () => Element;
-  /** One node does it: the coordinator of a part with quorum. */
+  /** True on one node only: the coordinator of the partition with quorum. */
   readonly isMine: () => boolean;
   readonly change: (request: ChangeRequest) => Promise<ChangeOutcome>;
 }
 
-/** Looks at the devices that do not say it. */
 export class UnfencingDevices {
   readonly #options: UnfencingDevicesOptions;
-  /** What was looked at, by id and type. */
+  /** The devices already checked, by id and type. */
   readonly #known = new Set<string>();
 
   constructor(options: UnfencingDevicesOptions) {
     this.#options = options;
   }
 
-  /** The configuration or the coordinator may have changed. */
+  /** Call when the configuration or the coordinator may have changed. */
   look(): void {
     const { cib, isMine } = this.#options;
     if (!isMine()) {
@@ -48,7 +46,7 @@ export class UnfencingDevices {
     const { plugins, cib, isMine, change } = this.#options;
     if ((await plugins.cutsOff(type)) !== true || !isMine()) return;
     const planned = metaEdits(cib(), id, [[PROVIDES, UNFENCING]]);
-    // Somebody has deleted the device meanwhile.
+    // The device was deleted meanwhile.
     if ("refused" in planned || planned.edits.length === 0) return;
     const why = `the fence agent ${type} switches no power, but cuts nodes off from their storage`;
     const outcome = await change({ id: randomUUID(), edits: planned.edits, who: "Systole", why });

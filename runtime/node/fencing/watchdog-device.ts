@@ -1,8 +1,7 @@
-// The watchdog device of this machine: once armed, it resets the machine unless it is fed.
-// Source of the calls: Linux' documentation, "The Linux Watchdog driver API".
+// Hardware watchdog: once armed, it resets the machine unless it is fed. The ioctls follow "The Linux Watchdog driver API".
 //
-// While it is armed, a file says so. A node that finds this file of the present boot at its start does not start: the machine is about to be reset, and
-// opening the device would prevent that.
+// A marker file exists while it is armed. A node that finds a marker of the current boot refuses to start: the machine is about to be reset, and opening the
+// device would prevent that.
 
 import {
   closeSync,
@@ -22,10 +21,9 @@ import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { controlDevice, nativeProblem } from "../../os/native.ts";
 import { bootId, processFacts } from "../../os/processes/find.ts";
 
-/** From a node's configuration file. */
 export interface WatchdogSettings {
   readonly device: string;
-  /** Instead of the time that Systole chooses. */
+  /** Overrides the timeout that Systole chooses. */
   readonly timeoutMs?: number;
 }
 
@@ -34,7 +32,7 @@ const SET_TIMEOUT = 0xc004_5706;
 const GET_TIMEOUT = 0x8004_5707;
 /** Closing the device disarms it only after the letter V was written. */
 const MAGIC_CLOSE = 0x0100;
-/** struct watchdog_info, in numbers of 4 bytes. */
+/** struct watchdog_info, in 32-bit words. */
 const INFO_LENGTH = 10;
 /** In bytes, after the options and the firmware version. */
 const IDENTITY_OFFSET = 8;
@@ -44,15 +42,13 @@ const IPMI_ACTION = "/sys/module/ipmi_watchdog/parameters/action";
 
 const MARK = "watchdog-armed";
 
-/** An armed device. */
 export interface ArmedWatchdog {
   readonly timeoutMs: number;
-  /** Returns what went wrong, in a sentence. A BMC may refuse one feeding and take the next. */
+  /** Returns the reason for a failure. A BMC may reject one keepalive and accept the next. */
   feed(): string | undefined;
   disarm(): void;
 }
 
-/** Arms the device, or says why not, in a sentence. */
 export function armWatchdog(
   { device, timeoutMs }: WatchdogSettings,
   wantedMs: number,
@@ -73,7 +69,7 @@ export function armWatchdog(
   }
 }
 
-/** The watchdog behind an open descriptor. `mark` is the file that says that it is armed. */
+/** Wraps an open descriptor. `mark` is the path of the marker file. */
 export function armedWatchdog(descriptor: number, timeoutMs: number, mark: string): ArmedWatchdog {
   let isOpen = true;
   return {
@@ -100,7 +96,7 @@ function disarm(descriptor: number): void {
   closeSync(descriptor);
 }
 
-/** The time that the device has taken: drivers round it. */
+/** Returns the effective timeout, which drivers round. */
 function setUp(descriptor: number, device: string, wantedMs: number): number {
   const info = new Int32Array(INFO_LENGTH);
   ask(descriptor, GET_SUPPORT, info, device);
@@ -125,7 +121,7 @@ export function unfitDriver(device: string, info: Int32Array, actionOfIpmi: () =
   return `The driver of ${device} does not report that it stays armed when the program that feeds it ends, so it might not reset this machine after a crash of Systole. Use another driver, such as ipmi_watchdog or softdog.`;
 }
 
-/** Without sysfs, the default of the driver. */
+/** Without sysfs, assumes the driver's default. */
 function ipmiAction(): string {
   return existsSync(IPMI_ACTION) ? readFileSync(IPMI_ACTION, "utf8").trim() : "reset";
 }
@@ -153,8 +149,8 @@ function problemOf(device: string, error: unknown): string {
 }
 
 /**
- * Changes when the machine was reset. A pipe stands for a watchdog that ends everything in one PID namespace. Linux uses the number of such a
- * namespace again, so the start of its first process belongs to it.
+ * An identifier that changes when the machine is reset. A FIFO stands for a watchdog that kills one PID namespace. Linux reuses namespace numbers, so the
+ * start time of the namespace's first process is part of it.
  */
 function machineNow(isPipe: boolean): string {
   return isPipe ? `${readlinkSync("/proc/self/ns/pid")} ${processFacts(1)?.startTicks}\n` : `${bootId()}\n`;

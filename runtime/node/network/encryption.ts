@@ -1,10 +1,10 @@
-// Every datagram between two nodes is sealed here, above every transport: encrypted and authenticated with AES-256-GCM under
-// a key that one life of one sender has for itself, derived from the cluster key. A receiver takes each datagram at most once.
+// Encrypts and authenticates every datagram between nodes, above the transport. The cipher is AES-256-GCM, with a key for each sender and incarnation that is
+// derived from the cluster key. A receiver accepts each datagram at most once.
 //
-// The header is in the clear but authenticated. Wire version and feature level come first and never move, so that every
-// release can say in words what it does not understand.
+// The header is plaintext but authenticated. Wire version and feature level come first and never move, so that every release can report what it does not
+// understand.
 //
-//   0  magic "S"          4  cluster (hash of its name)    20  session (random, per life)   36  counter
+//   0  magic "S"          4  cluster (hash of its name)    20  session (random)             36  counter
 //   1  wire version      12  sender id                     28  incarnation of the sender    44  ciphertext, then 16 bytes of tag
 //   2  feature level     16  receiver id
 
@@ -12,10 +12,10 @@ import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } f
 import { assert } from "../../kernel/assert.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 
-/** The form of header and sealing. A node speaks one, and says so of others that speak a later one. */
+/** Version of the header and the encryption. A node supports exactly one, and reports peers that use another. */
 export const WIRE_VERSION = 1;
 
-/** Bytes that sealing adds to a datagram. */
+/** Header and tag. */
 export const SEAL_BYTES = 60;
 
 const HEADER_BYTES = 44;
@@ -24,10 +24,10 @@ const MAGIC = 0x53;
 const CLUSTER_BYTES = 8;
 const SESSION_BYTES = 8;
 
-/** How far behind the newest datagram of a sender another may come: covers a bulk transfer on one link and heartbeats on a slow one. */
+/** How far a datagram may lag behind the sender's newest: covers a bulk transfer on one link and heartbeats on a slow one. */
 const REPLAY_WINDOW = 8192;
 
-/** Far below what AES-GCM allows for one key, far above what one life of a node sends. */
+/** Far below the AES-GCM limit for one key, and far above what one incarnation sends. */
 const MAX_COUNTER = 2 ** 47;
 
 /** Why a datagram was dropped. */
@@ -43,7 +43,7 @@ export type SealFault =
   | "old-life"
   | "replayed";
 
-/** What came out of a sealed datagram. `bytes` is new memory. */
+/** A decrypted datagram. `bytes` is newly allocated. */
 export interface Opened {
   readonly from: NodeId;
   readonly incarnation: Incarnation;
@@ -51,15 +51,14 @@ export interface Opened {
   readonly bytes: Uint8Array;
 }
 
-/** The keys of a cluster, 256 bits each. There are two of them only while the key is being changed. */
+/** The cluster keys, 256 bits each. There are two only during a key rotation. */
 export interface SealKeys {
-  /** What this node sends is sealed with it. */
+  /** Encrypts and decrypts. */
   readonly key: Uint8Array;
-  /** What others have sealed with it is taken as well. */
+  /** Only decrypts. */
   readonly otherKey?: Uint8Array;
 }
 
-/** What is needed for sealing. */
 export interface SealOptions extends SealKeys {
   readonly cluster: string;
   readonly self: NodeId;
@@ -71,12 +70,12 @@ export interface SealOptions extends SealKeys {
 interface PeerLife {
   readonly session: Buffer;
   readonly incarnation: Incarnation;
-  /** One for each key of the cluster. */
+  /** One for each cluster key. */
   keys: readonly Buffer[];
   readonly window: ReplayWindow;
 }
 
-/** Seals and opens the datagrams of one life of one node. */
+/** Encrypts and decrypts the datagrams of one incarnation of a node. */
 export class Seal {
   readonly #options: SealOptions;
   readonly #cluster: Buffer;
@@ -94,7 +93,7 @@ export class Seal {
     this.setKeys(options);
   }
 
-  /** From now on this node hears these. */
+  /** Accepts datagrams from these peers only. */
   setPeers(peers: readonly NodeId[]): void {
     this.#peers = new Set(peers);
   }
@@ -105,7 +104,6 @@ export class Seal {
     for (const [peer, life] of this.#lives) life.keys = this.#deriveKeys(peer, life.session);
   }
 
-  /** The datagram as it goes to the transport. */
   seal(to: NodeId, plain: Uint8Array): Uint8Array {
     const { self, incarnation, featureLevel } = this.#options;
     this.#counter += 1;
@@ -128,8 +126,8 @@ export class Seal {
   }
 
   /**
-   * What a peer sealed for this node, or why it is dropped. Never throws. `sender`: whose address it came from by this node's configuration. A
-   * node that has the number of another one in its own file would otherwise pass for a later life of that one, which would be fenced.
+   * Returns the plaintext, or why the datagram is dropped. Never throws. `sender` is the node that owns the source address. Without that check, a node
+   * configured with another's id would pass for its later incarnation, and the other would be fenced.
    */
   open(sealed: Uint8Array, sender?: NodeId): Opened | SealFault {
     const bytes = Buffer.from(sealed.buffer, sealed.byteOffset, sealed.byteLength);
@@ -148,7 +146,7 @@ export class Seal {
     if (plain === undefined) return "wrong-key";
     let life = current;
     if (life === undefined) {
-      // A life is replaced by a later one only; an earlier one can only be a recording.
+      // Only a later incarnation replaces the known one; an earlier one must be a replay.
       if (known !== undefined && known.incarnation >= incarnation) return "old-life";
       life = { session: Buffer.from(session), incarnation, keys, window: new ReplayWindow() };
       this.#lives.set(from, life);
@@ -201,7 +199,7 @@ function unsealWith(bytes: Buffer, key: Buffer): Uint8Array | undefined {
   return plain;
 }
 
-/** 96 bits: zeroes and the counter. The key belongs to one session, so no nonce is ever used twice with it. */
+/** 96 bits: zeroes and the counter. The key belongs to one session, so no nonce is used twice with it. */
 function nonceOf(header: Buffer): Buffer {
   const nonce = Buffer.allocUnsafe(12).fill(0);
   header.copy(nonce, 4, 36, 44);
@@ -221,7 +219,7 @@ function readUint64(buffer: Buffer, at: number): number {
   return buffer.readUInt32BE(at) * 2 ** 32 + buffer.readUInt32BE(at + 4);
 }
 
-/** Which of the last REPLAY_WINDOW counters of a sender have been seen: a ring of bits. */
+/** Ring of bits that records which of a sender's last REPLAY_WINDOW counters have been seen. */
 class ReplayWindow {
   readonly #bits = new Uint32Array(REPLAY_WINDOW / 32);
   #newest = 0;

@@ -1,8 +1,8 @@
-// Keeps every datagram between pulses within the smallest MTU of IPv6, 1,280 bytes, so that nothing depends on IP fragments or on path MTU
-// discovery: tunnels and firewalls drop both without a word.
+// Splits datagrams to fit the minimum IPv6 MTU of 1,280 bytes, so that nothing depends on IP fragments or path MTU discovery: tunnels and firewalls silently
+// drop both.
 //
-// The channel cuts messages to size by itself. This is for the few datagrams that grow with the cluster, such as a view of 20 nodes. If one part is lost,
-// the whole datagram is, which is legal.
+// The channel fragments messages by itself. This is for the few datagrams that grow with the cluster, such as a view of 20 nodes. Losing one part loses the
+// whole datagram, which the protocol tolerates.
 
 import * as Type from "typebox";
 import type { Datagram } from "../../kernel/membership/datagram.ts";
@@ -13,16 +13,16 @@ import { count } from "../../protocol/peer/kernel.ts";
 import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
 import { type Opened, SEAL_BYTES } from "./encryption.ts";
 
-/** The largest sealed datagram: 1,280 less the headers of IPv6 (40) and UDP (8). */
+/** The largest encrypted datagram: 1,280 less the headers of IPv6 (40) and UDP (8). */
 export const DATAGRAM_BYTES = 1_232;
 
 /** Nodes of earlier levels drop parts, so they get the datagram whole. */
 const LEVEL_OF_PARTS = 5;
-/** What the other members of a part take. */
+/** Encoding overhead of a part. */
 const PART_HEAD_BYTES = 64;
 /** Enough for the largest datagram over the narrowest transport. */
 const MAX_PARTS = 256;
-/** Incomplete datagrams of one sender: two on each of the most links. */
+/** Incomplete datagrams kept for each sender: two for each of the maximum number of links. */
 const MAX_INCOMPLETE = 16;
 
 const partSchema = Type.Object(
@@ -42,21 +42,21 @@ const partSchema = Type.Object(
 
 type Part = Type.Static<typeof partSchema>;
 
-/** Encodes datagrams, in parts where they are too large, and joins the parts of others. */
+/** Encodes and decodes datagrams, splitting and reassembling large ones. */
 export class DatagramParts {
   readonly #datagrams = createDatagramCodec();
   readonly #parts = createCodec<Part>([partSchema], { maxBytes: DATAGRAM_BYTES, maxDepth: 2, maxItems: 16 });
   readonly #plainBytes: number;
-  /** By sender, then by incarnation and id, oldest first: the parts that have come, by index. */
+  /** The received parts by sender, then by incarnation and id (oldest first), then by index. */
   readonly #incomplete = new Map<NodeId, Map<string, Map<number, Uint8Array>>>();
   #lastId = 0;
 
-  /** `sealedBytes`: the largest datagram that the transport is to get. */
+  /** `maxBytes`: the largest encrypted datagram that the transport may get. */
   constructor(sealedBytes: number) {
     this.#plainBytes = sealedBytes - SEAL_BYTES;
   }
 
-  /** What is sealed and sent, one by one, to a peer of this feature level (undefined: not heard yet). */
+  /** The plaintexts to send to a peer of this feature level (undefined: not known yet). */
   encode(datagram: Datagram | RosterDatagram, featureLevel = 0): readonly Uint8Array[] {
     const whole = this.#datagrams.encode(datagram);
     if (whole.length <= this.#plainBytes || featureLevel < LEVEL_OF_PARTS) return [whole];
@@ -69,7 +69,7 @@ export class DatagramParts {
     });
   }
 
-  /** The datagram, or why there is none; undefined while parts of it are missing. Never throws. */
+  /** The datagram or a rejection; undefined while parts are missing. Never throws. */
   decode(opened: Pick<Opened, "from" | "incarnation" | "bytes">): Decoded<Datagram | RosterDatagram> | undefined {
     const decoded = this.#datagrams.decode(opened.bytes);
     if (!("rejection" in decoded) || decoded.rejection.code !== "unknown-type") return decoded;

@@ -1,17 +1,16 @@
-// The main thread's regular turn: it tells the pulse and the node's clock that it turns, and measures how late it was.
+// Periodic tick of the main thread: sends a keepalive to the network thread, advances the node's clock, and measures event loop lag.
 
 import { nowMs } from "../../os/clock.ts";
 import { keepPrecedence, pause } from "../../os/scheduling-priority.ts";
 import type { NodeDriver } from "../../services/node-driver.ts";
 import type { PulseLink } from "./worker-link.ts";
 
-/** While an operation of the disk is under way, the thread turns as often as this: see `attend`. */
+/** Tick interval while a disk operation is pending; see `tickFaster`. */
 const ATTENTIVE_TURN_MS = 50;
 
-/** The longest delay is that of the last one to two of these. */
+/** The reported lag is the maximum of the last one to two windows. */
 const LAG_WINDOW_MS = 30_000;
 
-/** Keeps main thread and pulse in touch. */
 export class PulseWatch {
   readonly #pulse: PulseLink;
   readonly #driver: NodeDriver;
@@ -28,7 +27,7 @@ export class PulseWatch {
     this.#onTurn = onTurn;
   }
 
-  /** How late a turn was at most, in the last half to whole minute. */
+  /** The longest delay of a tick in the last 30 to 60 seconds. */
   get longestLagMs(): number {
     return Math.max(this.#lag.longestMs, this.#lag.beforeMs);
   }
@@ -44,8 +43,8 @@ export class PulseWatch {
   }
 
   /**
-   * Something is under way that has to be quick, and of which only this thread hears: until the returned function is called, little
-   * time passes for the node's deadlines while this thread cannot run.
+   * For an urgent operation whose completion only this thread can observe. Until the returned function is called, time in which this thread cannot run
+   * barely counts toward the node's deadlines.
    */
   attend(): () => void {
     this.#attended += 1;
@@ -58,7 +57,7 @@ export class PulseWatch {
     };
   }
 
-  /** The timer outlives what it is for by a turn: most of what is attended to is over at once. */
+  /** The timer outlives the operation by one tick, because most operations finish at once. */
   #attend(): void {
     if (this.#attended === 0) {
       clearInterval(this.#attentive);

@@ -1,15 +1,15 @@
-// What the main thread sends to other nodes, gathered while it is at work and handed to the pulse once sockets have had their turn:
-// everything for one node goes as one message, so a burst of small ones costs one datagram and one hand-over, not one each.
+// Batches the main thread's outgoing messages, and hands them to the network thread after the I/O phase of the event loop.
+// All messages for one node travel together, so a burst of small ones costs one datagram and one hand-over.
 
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { bundle, LEVEL_OF_PACKING, type MessageCodec, packed, type WireMessage } from "../../protocol/codec-message.ts";
 import type { NodeMachine } from "../../services/node.ts";
 
-/** A message that is longer travels alone. */
+/** A longer message travels alone. */
 const BUNDLED_BYTES = 65_536;
 
-/** While many operations are under way, these wait so long for more of their kind. Any other message takes them along at once. */
+/** Under load, these types wait BATCH_DELAY_MS for more of their kind. Any other message flushes them at once. */
 const GATHERED: ReadonlySet<string> = new Set<WireMessage["type"]>([
   "operation",
   "operation-result",
@@ -17,20 +17,18 @@ const GATHERED: ReadonlySet<string> = new Set<WireMessage["type"]>([
 ]);
 const GATHER_MS = 25;
 
-/** Where it goes. */
 export interface OutboxOptions {
   readonly codec: MessageCodec;
-  /** Hands over: the order for each node is that of the array. */
+  /** Preserves the order of the array for each node. */
   readonly submit: (messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[]) => void;
   readonly timers: Pick<Timers, "after" | "soon">;
   readonly machine: Pick<NodeMachine, "standing" | "isCrowded">;
 }
 
-/** Messages that wait for the end of this turn. */
 export class Outbox {
   readonly #options: OutboxOptions;
   #waiting = new Map<NodeId, Uint8Array[]>();
-  /** Long messages travel alone, and most go to all members. */
+  /** Compression cache: long messages travel alone, and most go to all members. */
   readonly #packed = new Map<Uint8Array, Uint8Array>();
   #isDue = false;
   #endGathering: (() => void) | undefined;
@@ -53,7 +51,7 @@ export class Outbox {
     else others.push(bytes);
   }
 
-  /** Hands over what waits; before anything that must come after it. */
+  /** Call before anything that must follow the queued messages. */
   flush(): void {
     this.#isDue = false;
     this.#endGathering?.();

@@ -1,19 +1,17 @@
-// What came from each peer, what was dropped and why, and the words for it: once a minute for each peer and cause.
+// Counts sent, received and dropped datagrams for each peer, and explains drops at most once a minute for each peer and cause.
 
 import type { Rejection } from "../../protocol/codec.ts";
 import { type SealFault, WIRE_VERSION } from "./encryption.ts";
 import { Silences } from "./silence-history.ts";
 import type { PulseNode, TransportReport } from "./worker-protocol.ts";
 
-/** How long a cause is not said again of the same peer. */
 const SAY_AGAIN_AFTER_MS = 60_000;
-/** What has not come back for so long is over. */
+/** A drop that has not recurred for this long is no longer shown. */
 const OVER_AFTER_MS = 120_000;
 
 /** Why a datagram was dropped before the kernel saw it. */
 export type DropCause = SealFault | Rejection["code"] | "wrong-life";
 
-/** A drop in words, when it is time to say it. */
 export interface DropNote {
   readonly code: DropCause;
   readonly text: string;
@@ -31,7 +29,6 @@ interface Counters {
   lastDropMs: number;
 }
 
-/** Counts for all configured peers. */
 export class PeerCounters {
   readonly #cluster: string;
   #peers: ReadonlyMap<string, Counters> = new Map();
@@ -41,7 +38,7 @@ export class PeerCounters {
     this.setPeers(peers);
   }
 
-  /** Those that stay as they are go on counting. */
+  /** Unchanged peers keep their counters. */
   setPeers(peers: readonly PulseNode[]): void {
     this.#peers = new Map(
       peers.map((node) => {
@@ -65,14 +62,14 @@ export class PeerCounters {
     peer.heardMs[link] = nowMs;
   }
 
-  /** Whether something came from it within this time. */
+  /** Whether a datagram arrived from it within this time. */
   isHeard(name: string, withinMs: number, nowMs: number): boolean {
     return (
       this.#peers.get(name)?.heardMs.some((heardMs) => heardMs !== undefined && nowMs - heardMs < withinMs) === true
     );
   }
 
-  /** Counts a drop; a note when this has not been said of this peer for a minute. `head`: its first bytes. */
+  /** Counts a drop. Returns a note unless this cause was reported for this peer in the last minute. `head`: the datagram's first bytes. */
   dropped(from: string, link: number, cause: DropCause, head: Uint8Array, nowMs: number): DropNote | undefined {
     const peer = this.#peers.get(from);
     if (peer === undefined) return undefined;
@@ -148,7 +145,7 @@ function newCounters(node: PulseNode): Counters {
   };
 }
 
-/** Which known protocol these first bytes belong to. Sources: Heartbeat's `###` and `>>>` messages, Totem's magic number. */
+/** Recognizes other protocols by their first bytes: Heartbeat's `###` and `>>>` messages, and Totem's magic number. */
 function strangerName(head: Uint8Array): string {
   const text = String.fromCharCode(...head.subarray(0, 4));
   if (text === "###\n" || text === ">>>\n") return "Heartbeat";

@@ -1,22 +1,22 @@
-// The longest silences of nodes that lived, day by day. A week of them shows whether this cluster could do with a shorter detection time: backups, live
-// migrations and restarts of switches have happened by then.
+// Records the longest daily silence of each live peer. A week of them shows whether a shorter detection timeout is safe: backups, live migrations and switch
+// restarts have happened by then.
 
 const DAY_MS = 86_400_000;
 const DAYS = 7;
-/** What is proposed. docs/performance.md has the measurements. */
+/** The timeouts that may be suggested. docs/performance.md has the measurements. */
 const SHORTER_MS = [300, 500];
-/** It is so many times as long as every silence. */
+/** A suggested timeout is at least this multiple of the longest silence. */
 const MARGIN = 1.2;
 
-/** Of one other node. */
+/** The history of one peer. */
 export class Silences {
   #sinceMs: number | undefined;
   #heardMs = 0;
   #incarnation: number | undefined;
-  /** The longest one that ended on a day, by the number of that day. */
+  /** By day number: the longest silence that ended on that day. */
   readonly #longest = new Map<number, number>();
 
-  /** On any link. A node that has started again was silent for a good reason. */
+  /** Records a datagram on any link. Silence across a restart does not count. */
   heard(incarnation: number, nowMs: number): void {
     this.#sinceMs ??= nowMs;
     const day = Math.floor(nowMs / DAY_MS);
@@ -28,14 +28,14 @@ export class Silences {
     for (const old of this.#longest.keys()) if (old < day - DAYS) this.#longest.delete(old);
   }
 
-  /** Of the last week, with the one that goes on. Infinity unless the node was heard on each day of it. */
+  /** The longest silence of the last week, including the current one. Infinity unless the peer was reachable on each day. */
   longestMs(nowMs: number): number {
     if (nowMs - (this.#sinceMs ?? nowMs) < DAYS * DAY_MS || this.#longest.size < DAYS) return Number.POSITIVE_INFINITY;
     return Math.max(nowMs - this.#heardMs, ...this.#longest.values());
   }
 }
 
-/** What to tell people of a shorter detection time; undefined when there is none. `longestMs`: of each other node. */
+/** Suggests a shorter detection timeout, if one is safe. `longestMs` has one entry for each peer. */
 export function detectionAdvice(longestMs: readonly number[], detectionTimeoutMs: number): string | undefined {
   const worstMs = Math.max(...longestMs);
   const shorterMs = SHORTER_MS.find((one) => one >= MARGIN * worstMs && one < detectionTimeoutMs);

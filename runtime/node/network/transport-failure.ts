@@ -1,10 +1,9 @@
-// Why a transport could not be opened, as one of our codes; and for a port that is in use, who has it.
+// Maps a transport's failure to open to an error code, and names the process that holds a port in use.
 
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { type ErrorCode, errorText, systemCode } from "../../os/errors.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
 
-/** Programs that hold a cluster's port because they are a cluster manager themselves. */
 const CLUSTER_STACKS: Readonly<Record<string, string>> = {
   corosync: "Corosync",
   heartbeat: "Heartbeat",
@@ -12,7 +11,7 @@ const CLUSTER_STACKS: Readonly<Record<string, string>> = {
   pacemakerd: "Pacemaker",
 };
 
-/** Code and sentence for what `openTransport` threw. */
+/** `error` is what `openTransport` threw. */
 export function transportFailure(
   error: unknown,
   transport: string,
@@ -52,7 +51,7 @@ interface Holder {
   readonly name: string;
 }
 
-/** Which process has the UDP port that an error of `bind` names; undefined when that cannot be seen. */
+/** The process that holds the UDP port named in a `bind` error, if it is visible. */
 function portHolder(error: unknown): Holder | undefined {
   if (!(error instanceof Error && "port" in error && typeof error.port === "number")) return undefined;
   try {
@@ -84,7 +83,7 @@ function ownerOf(inodes: ReadonlySet<string>): Holder | undefined {
         return { pid: Number(pid), name: readFileSync(`/proc/${pid}/comm`, "utf8").trim() };
       }
     } catch {
-      // Gone already, or of another user: it is not named then.
+      // Already gone, or owned by another user.
     }
   }
   return undefined;

@@ -1,9 +1,9 @@
-// Effects of the node that are for its pulse.
+// Forwards effects of the node machine to the network thread.
 
 import type { NodeEffect } from "../../services/messages.ts";
 import type { PulseLink } from "./worker-link.ts";
 
-/** Tells the pulse what concerns it alone; false when this is for somebody else. */
+/** Returns false if the effect is not for the network thread. */
 export function tellPulse(pulse: PulseLink, effect: NodeEffect): boolean {
   switch (effect.type) {
     case "chain":

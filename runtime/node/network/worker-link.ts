@@ -1,4 +1,4 @@
-// The main thread's end of the pulse: starts the worker, carries messages, and tells it regularly that the main thread turns.
+// The main thread's handle to the network thread: starts the worker and exchanges messages with it.
 
 import type { Worker } from "node:worker_threads";
 import type { ChainPosition, Incarnation, NodeId } from "../../kernel/membership/view.ts";
@@ -14,34 +14,33 @@ import type {
   TransportReport,
 } from "./worker-protocol.ts";
 
-/** A transport that has not opened by then hangs; it may be slow where the node does not come before ordinary work. */
+/** A transport that has not opened by then is hung. Opening can be slow if the node lacks scheduling priority. */
 const OPEN_TIMEOUT_MS = 60_000;
 
-/** The worker has its own heap; these caps are far above what it needs, and keep its young generation from growing idly. */
+/** The worker has its own heap. These caps are far above its needs, and keep its young generation small. */
 const WORKER_MEMORY = { maxOldGenerationSizeMb: 256, maxYoungGenerationSizeMb: 2 };
 
-/** Status is answered without the pulse's part when that does not come in time. */
+/** After this, a status response omits the network thread's part. */
 const REPORT_TIMEOUT_MS = 1_000;
 const NO_REPORT: TransportReport = { peers: [] };
 
-/** A worker that has been asked to close and does not, is left to the end of the process. */
+/** A worker that does not close in this time is left to the exit of the process. */
 const CLOSE_TIMEOUT_MS = 1_000;
 
-/** What is for the node. */
+/** The messages that concern the node host. */
 export type PulseMessage = Exclude<FromPulse, { type: "ready" | "failed" | "report" | "settings" | "bug" }>;
 
-/** What the link tells the node. When the pulse has died, the process must end. */
+/** After `died`, the process must exit. */
 export interface PulseEvents {
   message(message: PulseMessage): void;
   died(text: string): void;
 }
 
-/** A running pulse. */
 export interface PulseLink {
   readonly links: number;
-  /** The list of nodes may change while the transport is open. */
+  /** Whether the node list may change while the transport is open. */
   readonly takesPeers: boolean;
-  /** Where its messages go; those that came before are given at once. */
+  /** Sets the listener, and delivers earlier messages at once. */
   listen(events: PulseEvents): void;
   alive(): void;
   /** Messages for members of the view, in order. */
@@ -49,28 +48,25 @@ export interface PulseLink {
   chain(chain: ChainPosition): void;
   /** Forms a view without this member. */
   shun(node: NodeId): void;
-  /** Is this life of the node still heard? Answered by the message `watched`. */
+  /** Checks whether this incarnation is still reachable. The reply is the message `watched`. */
   watch(node: NodeId, incarnation: Incarnation): void;
   watchdog(order: WatchdogOrder): void;
-  /** Answered by the message `gone`. */
+  /** The reply is the message `gone`. */
   leave(): void;
-  /** Answered by the message `confirmed` with this id, after everything that has changed. */
+  /** The reply is the message `confirmed` with this id, which follows all pending changes. */
   confirm(id: number): void;
   report(): Promise<TransportReport>;
   announce(order: AnnounceOrder): void;
   notifyRemoved(node: NodeId, version?: number): void;
-  /** Resolves when these settings hold, or with the reason why those of before do. One at a time. */
+  /** Resolves when the settings apply, or with the reason why the old ones remain. Calls must not overlap. */
   configure(settings: PulseSettings): Promise<string | undefined>;
-  /** Whether its thread turns. */
+  /** Whether the thread responds. */
   answers(): Promise<boolean>;
-  /** Closes the sockets and ends the worker; what it says afterwards is not heard. */
+  /** Closes the sockets and stops the worker. Its later messages are ignored. */
   close(): Promise<void>;
 }
 
-/**
- * Starts the pulse.
- * @throws SystoleError when the transport cannot be opened (`port-used`, `other-cluster`, `address-missing`, …).
- */
+/** @throws SystoleError when the transport cannot be opened (`port-used`, `other-cluster`, `address-missing`, …). */
 export async function startPulse(start: PulseStart): Promise<PulseLink> {
   const worker = startWorker("pulse", { workerData: start, resourceLimits: WORKER_MEMORY });
   const link = new Link(worker);
@@ -83,12 +79,12 @@ export async function startPulse(start: PulseStart): Promise<PulseLink> {
   return link;
 }
 
-/** The `threadId` of a worker that has ended. */
+/** The `threadId` of a worker that has exited. */
 const ENDED = -1;
 
 /**
- * Waits until the worker has ended by itself, for a while. It is not ended from here: `terminate` waits for a native call that hangs, and aborts the
- * process when a native library is about to call the worker back.
+ * Waits a bounded time for the worker to exit by itself. `terminate` is avoided: it waits for a hung native call, and aborts the process if a native
+ * library is about to call back into the worker.
  */
 function endOf(worker: Worker): Promise<void> {
   if (worker.threadId === ENDED) return Promise.resolve();

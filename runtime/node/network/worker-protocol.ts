@@ -1,5 +1,5 @@
-// What the main thread and the pulse's worker say to each other. The pulse goes on while the main thread is busy, so nothing
-// here waits for an answer but `confirm` and `report`.
+// Messages between the main thread and the network thread.
+// The network thread keeps running while the main thread is busy, so only `confirm` and `report` wait for a reply.
 
 import type { TransportPeer } from "../../../sdk/mod.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../../kernel/membership/view.ts";
@@ -10,19 +10,18 @@ import type { RosterHostInput, RosterOrder } from "../../services/roster/contrac
 import type { WatchdogSettings } from "../fencing/watchdog-device.ts";
 import type { SealKeys } from "./encryption.ts";
 
-/** A configured node as the pulse needs it. */
 export interface PulseNode extends TransportPeer {
   readonly number: NodeId;
 }
 
-/** What may change while the node runs. */
+/** The settings that may change at run time. */
 export interface PulseSettings extends SealKeys {
   readonly peers: readonly PulseNode[];
-  /** Nodes that were removed. The transport reaches them, so that one that starts again can be notified; the membership does not. */
+  /** Removed nodes. The transport still reaches them, so that one that restarts can be notified; membership ignores them. */
   readonly removed?: readonly PulseNode[];
 }
 
-/** How the worker is set up; given to it at its start. */
+/** The worker's start data. */
 export interface PulseStart extends PulseSettings {
   readonly cluster: string;
   readonly self: PulseNode;
@@ -40,7 +39,6 @@ export interface PulseStart extends PulseSettings {
 
 export type AnnounceOrder = Extract<RosterOrder, { order: "announce" }>;
 
-/** From the main thread. */
 export type ToPulse =
   | { readonly type: "alive" }
   | { readonly type: "submit"; readonly messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[] }
@@ -49,23 +47,23 @@ export type ToPulse =
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
   | { readonly type: "leave" }
   | WatchdogOrder
-  /** Is the view still what was said last? What has changed is said before the answer `confirmed`. */
+  /** Checks that the last reported view still holds. Any change is sent before the reply `confirmed`. */
   | { readonly type: "confirm"; readonly id: number }
   | { readonly type: "report"; readonly id: number }
   | ({ readonly type: "announce" } & Omit<AnnounceOrder, "order">)
   | { readonly type: "notify-removed"; readonly node: NodeId; readonly version: number | undefined }
-  /** Answered by `settings`. */
+  /** The reply is `settings`. */
   | { readonly type: "settings"; readonly settings: PulseSettings }
-  /** Close the transport and end. */
+  /** Closes the transport and exits. */
   | { readonly type: "close" };
 
-/** What the pulse saw of one peer. */
+/** Traffic statistics of one peer. */
 export interface PeerReport {
   readonly number: NodeId;
   readonly name: string;
-  /** Silence on each link in milliseconds; undefined when nothing came yet. */
+  /** `silenceMs` is undefined until something arrives on that link. */
   readonly links: readonly { readonly address: string; readonly silenceMs: number | undefined }[];
-  /** In the last week: see silences.ts. */
+  /** In the last week; see silence-history.ts. */
   readonly longestSilenceMs: number;
   readonly sent: number;
   readonly received: number;
@@ -73,21 +71,20 @@ export interface PeerReport {
   readonly lastDrop: string | undefined;
 }
 
-/** What the pulse saw since its start. */
+/** Traffic statistics since the start. */
 export interface TransportReport {
   readonly peers: readonly PeerReport[];
-  /** Own links that the transport cannot use now. */
+  /** Local links that the transport cannot use now. */
   readonly downLinks?: readonly number[];
 }
 
-/** To the main thread. */
 export type FromPulse =
-  /** `takesPeers`: the list of nodes may change while this transport is open. */
+  /** `takesPeers`: the node list may change while this transport is open. */
   | { readonly type: "ready"; readonly links: number; readonly takesPeers: boolean }
   | Exclude<RosterHostInput, { report: "files" }>
-  /** The settings hold now; with a problem, those of before hold. */
+  /** The new settings apply, unless there is a `problem`. */
   | { readonly type: "settings"; readonly problem?: string }
-  /** The transport cannot be opened: an expected failure, already in words. */
+  /** The transport cannot be opened. An expected failure. */
   | { readonly type: "failed"; readonly code: string; readonly message: string }
   | { readonly type: "view"; readonly view: View; readonly detectedAfterMs: Readonly<Record<string, number>> }
   | { readonly type: "deliver"; readonly from: NodeId; readonly incarnation: Incarnation; readonly bytes: Uint8Array }

@@ -1,4 +1,4 @@
-// What the pulse's thread needs of a node's configuration.
+// Derives the network thread's settings from the node's configuration.
 
 import { isIPv6 } from "node:net";
 import type { ChainPosition, Incarnation } from "../../kernel/membership/view.ts";
@@ -6,7 +6,6 @@ import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
 import type { SealKeys } from "./encryption.ts";
 import type { PulseNode, PulseStart } from "./worker-protocol.ts";
 
-/** Everything for the start of the pulse. */
 export function pulseStart(
   config: NodeConfig,
   keys: SealKeys,
@@ -34,7 +33,6 @@ export function pulseStart(
   };
 }
 
-/** All nodes besides this one. */
 export function pulsePeers(nodes: readonly ConfiguredNode[], self: number): readonly PulseNode[] {
   return nodes.filter((node) => node.id !== self).map(pulseNode);
 }

@@ -1,5 +1,5 @@
-// The pulse's thread: transport, sealing, codec and the pulse machine under a driver of their own. Nothing here waits for the
-// main thread, so a main thread that is busy delays no heartbeat; one that hangs is found out by the machine.
+// The network thread: runs the transport, encryption, the codec and the membership machine under their own driver.
+// Nothing here waits for the main thread, so a busy main thread delays no heartbeat. The machine detects a hung one.
 
 import { parentPort, workerData } from "node:worker_threads";
 import type { TransportView } from "../../../sdk/mod.ts";
@@ -24,10 +24,10 @@ import { PeerCounters } from "./peer-counters.ts";
 import { transportFailure } from "./transport-failure.ts";
 import type { FromPulse, PulseNode, PulseSettings, PulseStart, ToPulse } from "./worker-protocol.ts";
 
-/** What a fragment's other members take in bytes. */
+/** Encoding overhead of a fragment. */
 const FRAGMENT_HEAD_BYTES = 128;
 
-/** From this size on bytes change hands instead of being copied. */
+/** Buffers of this size or more are transferred instead of copied. */
 const TRANSFER_BYTES = 65_536;
 
 nameThread("pulse");
@@ -43,10 +43,8 @@ function say(message: FromPulse): void {
   else port.postMessage(message);
 }
 
-/** Opens the transport to these nodes. */
 type OpenTo = (peers: readonly PulseNode[]) => Promise<OpenedTransport>;
 
-/** The pulse of this node, once its transport is open. */
 class Pulse {
   #transport: OpenedTransport;
   readonly #openTo: OpenTo;
@@ -78,9 +76,9 @@ class Pulse {
   });
   #watchdog: ArmedWatchdog | undefined;
   #slot: SlotWatch | undefined;
-  /** The time that was asked for when it was armed. */
+  /** The timeout that was requested when the watchdog was armed. */
   #wantedMs = 0;
-  /** Nothing runs here, as the main thread has said last. */
+  /** No resource runs here, according to the main thread's last message. */
   #isIdle = true;
 
   constructor(transport: OpenedTransport, openTo: OpenTo, closing: AbortController) {
@@ -136,7 +134,7 @@ class Pulse {
     this.#driver.input({ type: "peers", peers: peers.map((peer) => peer.number) });
   }
 
-  /** Opens the transport anew. What is sent in these milliseconds is lost, which a transport may do at any time. */
+  /** Reopens the transport. Datagrams sent meanwhile are lost, which the protocol tolerates at any time. */
   async #connectTo(peers: readonly PulseNode[]): Promise<void> {
     await this.#transport.connection.close();
     try {
@@ -147,7 +145,6 @@ class Pulse {
     }
   }
 
-  /** A datagram has arrived, sealed. */
   receive(from: string, link: number, sealed: Uint8Array): void {
     const atMs = nowMs();
     const sender = this.#numbers.get(from);
@@ -181,13 +178,12 @@ class Pulse {
       this.#transport.connection.send(name, link, this.#seal.seal(number, plain));
   }
 
-  /** The transport's backend has another view. Nodes that are not configured do not count. */
+  /** The transport's backend reports a new view. Nodes that are not configured are ignored. */
   takeView({ members, ...word }: TransportView): void {
     const numbers = members.flatMap((name) => this.#numbers.get(name) ?? []);
     this.#driver.input({ type: "backend-view", view: { ...word, members: numbers } });
   }
 
-  /** The main thread has said something. */
   hear(message: ToPulse): void {
     switch (message.type) {
       case "submit":
@@ -323,7 +319,7 @@ class Pulse {
   }
 }
 
-/** The main thread ends the process with it: this thread has no log and no last word of its own. */
+/** This thread has no log, so the main thread reports the bug and exits. */
 function reportBug(error: unknown): void {
   say({ type: "bug", text: error instanceof Error ? (error.stack ?? error.message) : String(error) });
 }
@@ -331,7 +327,7 @@ function reportBug(error: unknown): void {
 async function run(): Promise<void> {
   const closing = new AbortController();
   let pulse: Pulse | undefined;
-  /** What the transport has said before there was a pulse. */
+  /** A view that the transport reported before the thread was ready. */
   let firstView: TransportView | undefined;
   const { name, parameters } = start.transport;
   const plain = ({ id, addresses }: PulseNode) => ({ id, addresses });

@@ -1,23 +1,21 @@
-// Tells why resources were stopped, restarted or moved. The reasons cost more than the plan, so they are worked out a moment later,
-// when its first actions are on their way.
+// Emits events that explain why resources were stopped, restarted or moved.
+// Explaining costs more than planning, so it runs a moment later, when the plan's first actions are under way.
 
 import type { ClusterEvent, DisturbingPlan } from "../../services/messages.ts";
 import type { Planner } from "./planner.ts";
 
 const DELAY_MS = 1_000;
-/** Of a cluster that makes plans faster than this, only the latest are explained. */
+/** If plans come faster than they are explained, the oldest are skipped. */
 const MAX_WAITING = 10;
-/** Plans that are remembered for a report. They share most of their elements. */
+/** Plans kept for a report. They share most of their elements. */
 const KEPT_PLANS = 5;
 
-/** What it needs. */
 export interface PlanCausesParts {
   readonly planner: Pick<Planner, "explain">;
   readonly tell: (event: ClusterEvent) => void;
   readonly onBug: (error: unknown) => void;
 }
 
-/** See the head of the file. */
 export class PlanCauses {
   readonly #parts: PlanCausesParts;
   #waiting: DisturbingPlan[] = [];
@@ -29,7 +27,7 @@ export class PlanCauses {
     this.#parts = parts;
   }
 
-  /** The last ones, oldest first. */
+  /** Oldest first. */
   get latest(): readonly DisturbingPlan[] {
     return this.#latest;
   }
@@ -40,7 +38,6 @@ export class PlanCauses {
     this.#wait();
   }
 
-  /** Nothing is told any more. */
   stop(): void {
     clearTimeout(this.#timer);
     this.#waiting = [];

@@ -1,20 +1,20 @@
-// Brings another thread's copy of the CIB up to date, in small steps between which the main thread can do other work. A patchset would have to be
-// made in one piece.
+// Updates another thread's copy of the CIB in small steps, so that the main thread can do other work in between. A patchset would have to be computed in one
+// piece.
 
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { placeOf } from "../../kernel/cib/places.ts";
 
-/** The tree in the order of its text. Places are those in the last version, among the children of the element that is open. */
+/** The tree in document order. An index refers to the children of the open element in the previous version. */
 export type CopyStep =
-  /** The child at this place, as it is. */
+  /** Reuse the child at this index. */
   | number
-  /** An element begins. -1: it is new. */
+  /** Open an element; the index is -1 for a new one. */
   | readonly [name: string, attributes: Element["attributes"], place: number]
-  /** It ends. */
+  /** Close the element. */
   | null;
 
-/** What leads from one version to the next. What both share is named, not sent. */
+/** The steps from one version to the next. Shared subtrees are referenced, not sent. */
 export function* copySteps(before: Element | undefined, after: Element, place = 0): Generator<CopyStep> {
   yield [after.name, after.attributes, place];
   const old = before?.children ?? [];
@@ -28,9 +28,9 @@ export function* copySteps(before: Element | undefined, after: Element, place = 
   yield null;
 }
 
-/** The other end. */
+/** The receiving side. */
 export class Copy {
-  /** The last version that is whole. */
+  /** The last complete version. */
   root: Element | undefined;
   readonly #open: { readonly made: Element & { readonly children: Element[] }; readonly old: Element | undefined }[] =
     [];

@@ -1,5 +1,5 @@
-// The main thread's end of the planner. Plans of a large CIB are made in a thread of their own, which is started when the first one is needed. A small
-// cluster never has that thread: it would cost more time and memory than the plans.
+// Runs the scheduler for the main thread. A large CIB is planned in a worker thread, which starts on first use.
+// A small cluster never has that thread: it would cost more time and memory than the plans.
 
 import { once } from "node:events";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -19,14 +19,14 @@ import { type CopyStep, copySteps } from "./copy.ts";
 import { BUILD, optionsAt, reasonsOf, timedSchedule } from "./plans.ts";
 import type { FromPlanner, ToPlanner } from "./protocol.ts";
 
-/** They take some milliseconds. */
+/** A few milliseconds of work. */
 const STEPS_AT_ONCE = 4_000;
-/** A thread that needs longer for an answer is ended. Soon after, the system would end the whole node for it (precedence.ts). */
+/** A slower thread is terminated, because the kernel would soon kill the whole node for it (scheduling-priority.ts). */
 export const ANSWER_TIMEOUT_MS = 25_000;
-/** After a failure, no thread is started for so long. */
+/** After a failure, no thread is started for this long. */
 export const BROKEN_MS = 600_000;
 
-/** One life of the thread. Once it has failed, everything rejects. */
+/** One worker thread. Once it has failed, every call rejects. */
 class Thread {
   readonly #worker: Worker;
   readonly #failed = new AbortController();
@@ -55,7 +55,7 @@ class Thread {
     const hear = (signal: AbortSignal) =>
       once(this.#worker, "message", { signal }).finally(() => signal.throwIfAborted());
     const [answer] = await withDeadline(ANSWER_TIMEOUT_MS, hear, this.#failed.signal);
-    // Node.js would hand over the next answer in the same turn.
+    // Otherwise Node.js would deliver the next reply in the same turn of the event loop.
     await nextTurn();
     return answer;
   }
@@ -69,7 +69,7 @@ class Thread {
   }
 }
 
-/** Makes plans and finds their reasons, one after the other. */
+/** Computes plans and explanations, one at a time. */
 export class Planner {
   readonly #warn: (text: string, error: unknown) => void;
   readonly #start: () => Worker;
@@ -85,7 +85,7 @@ export class Planner {
     this.#start = start;
   }
 
-  /** Whether plans of this CIB are made in the other thread. */
+  /** Whether this CIB is planned in the worker thread. */
   takes(cib: Element): boolean {
     return !this.#isBroken && isLarge(cib);
   }
@@ -103,20 +103,20 @@ export class Planner {
     });
   }
 
-  /** What the plan of that moment did to whom, and why. Nothing when the thread has failed. */
+  /** The effects of the plan at that time, with their causes. Empty if the thread has failed. */
   async explain(cib: Element, nowEpochSeconds: number): Promise<readonly Disturbance[]> {
     if (!isLarge(cib)) return reasonsOf(cib, nowEpochSeconds);
     const answer = await this.#withCopy(cib, (thread) => thread.ask({ type: "explain", nowEpochSeconds }));
     return answer?.type === "reasons" ? answer.reasons : [];
   }
 
-  /** Always computed in the thread, since any client may ask. Undefined when the thread has failed. */
+  /** Always computed in the thread, since any client may request it. Undefined when the thread has failed. */
   async placements(cib: Element, nowEpochSeconds: number): Promise<readonly Placement[] | undefined> {
     const answer = await this.#withCopy(cib, (thread) => thread.ask({ type: "place", nowEpochSeconds }));
     return answer?.type === "placements" ? answer.placements : undefined;
   }
 
-  /** Ends the thread after what it is doing, and gives its memory back. */
+  /** Stops the thread after its current work, to free its memory. */
   rest(): Promise<void> {
     return this.#inTurn(async () => {
       await this.#thread?.end();

@@ -1,4 +1,4 @@
-// The scheduler with the hash, the time zone and the clock of this machine. Both threads plan through this.
+// Calls the scheduler with this machine's hash, time zone and clock. Both threads plan through this module.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { SYSTOLE_VERSION } from "../../kernel/release.ts";
@@ -10,27 +10,24 @@ import { type Disturbance, disturbances } from "../../services/scheduler/explain
 import type { Placement, ScheduleOptions } from "../../services/scheduler/result.ts";
 import { schedule } from "../../services/scheduler/schedule.ts";
 
-/** The same in both threads, unless another build was installed between their starts: built files are named by their content. */
+/** Equal in both threads, unless another build was installed between their starts: built files are named by their content. */
 export const BUILD = `${SYSTOLE_VERSION} ${new URL(import.meta.url).pathname}`;
 
-/** For a plan at that moment. */
 export function optionsAt(nowEpochSeconds: number): ScheduleOptions {
   return { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone };
 }
 
-/** A plan, with the time that it took. */
 export const timedSchedule: Scheduler = (cib, options) => {
   const beganMs = nowMs();
   const plan = schedule(cib, options);
   return { ...plan, tookMs: nowMs() - beganMs };
 };
 
-/** The reasons of a plan that was made without them. */
+/** Plans again with explanations. */
 export function reasonsOf(cib: Element, nowEpochSeconds: number): readonly Disturbance[] {
   return disturbances(schedule(cib, { ...optionsAt(nowEpochSeconds), explain: true }));
 }
 
-/** Where the plan of that moment puts each resource, and why. */
 export function placementsAt(cib: Element, nowEpochSeconds: number): readonly Placement[] {
   return schedule(cib, { ...optionsAt(nowEpochSeconds), explain: true }).placements;
 }

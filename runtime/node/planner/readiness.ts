@@ -1,7 +1,7 @@
-// What a node does beforehand, so that a failover need not wait for it.
+// Prepares a node for a failover while the cluster is quiet.
 //
-// The coordinator, and the member that would follow it, plan once for the death of the other. That plan is thrown away: by the time of a death, it
-// would be out of date. But the scheduler is compiled then, and the planner's thread has its copy of a large CIB.
+// The coordinator and its successor each plan once for the loss of the other, and discard the plan. That compiles the scheduler, and gives the planner thread
+// its copy of a large CIB.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -18,10 +18,9 @@ import type { NodeMachine } from "../../services/node.ts";
 import { digestAhead } from "./digests.ts";
 import type { Planner } from "./planner.ts";
 
-/** After a change. A cluster in which nothing has changed for so long is quiet. */
+/** The cluster is quiet once nothing has changed for this long. */
 export const LOOK_AFTER_MS = 2_000;
 
-/** What it needs. */
 export interface ReadinessParts {
   readonly self: NodeId;
   readonly machine: Pick<NodeMachine, "cib" | "standing">;
@@ -30,20 +29,19 @@ export interface ReadinessParts {
   readonly onBug: (error: unknown) => void;
 }
 
-/** See the head of the file. */
 export class Readiness {
   readonly #parts: ReadinessParts;
-  /** Set from a change until the look after it has ended. */
+  /** Set from a change until the preparation after it has finished. */
   #cancel: (() => void) | undefined;
   #isStopped = false;
-  /** The resources that were planned for. */
+  /** The resources section that was last planned for. */
   #rehearsed: Element | undefined;
 
   constructor(parts: ReadinessParts) {
     this.#parts = parts;
   }
 
-  /** The CIB is another one. So it is with each view. */
+  /** Call when the CIB changes, as it does with each view. */
   changed(): void {
     const { machine, timers, onBug } = this.#parts;
     if (this.#cancel !== undefined || this.#isStopped) return;
@@ -61,7 +59,7 @@ export class Readiness {
     await digestAhead(machine.cib);
     const { cib, standing } = machine;
     if (cib === before && standing?.established === true && !this.#isStopped) await this.#rehearse(cib, standing);
-    // People ask for the status when something has failed, and the first one takes longest.
+    // Operators request the status after a failure, and the first one is the slowest.
     if (cib === before && isLarge(cib)) await inTurns(statusSteps(cib, standing, {})).catch(() => undefined);
     this.#cancel = undefined;
     if (machine.cib !== before) this.changed();
@@ -80,7 +78,7 @@ export class Readiness {
       const lost = applyEdits(cib, [
         { edit: "set", path, attributes: { in_ccm: "false", crmd: "offline", join: "down" } },
       ]);
-      // Nothing has happened, so a fault of the scheduler must not end the two nodes that the cluster needs most.
+      // Nothing has failed, so a scheduler bug must not take down the two nodes that the cluster needs most.
       if (lost.ok) await planner.plan(lost.cib, Math.floor(epochMs() / 1000)).catch(() => undefined);
     }
   }

@@ -1,8 +1,8 @@
-// The durable state of a cluster as one file, and a node's store made from it.
+// Writes the cluster's durable state to a backup file, and restores a node's store from one.
 //
-// A backup is two lines of JSON: which format, which version and the checksum of the second line; and the state itself with where it
-// came from. It has everything the stores have, passwords of fence devices too, so it is for its owner's eyes only (0600).
-// A restore makes the store of a node that is not running. model/restore.ts says what it takes from the backup.
+// A backup is two lines of JSON: format, version and the checksum of the second line; then the state and its origin. It contains everything in the store,
+// including passwords of fence devices, so its mode is 0600.
+// A restore needs a stopped node. model/restore.ts defines what it takes from the backup.
 
 import { createHash } from "node:crypto";
 import { constants, promises as fs } from "node:fs";
@@ -23,14 +23,13 @@ import { recover } from "./recover.ts";
 import { openStore } from "./store.ts";
 
 const FORMAT = "systole-backup";
-/** Of the file's form. A later one is refused. */
+/** Format version. Any other is refused. */
 const BACKUP_VERSION = 1;
 const MAX_BACKUP_BYTES = 256 * 1024 * 1024;
 const ONLY_OWNER = 0o600;
-/** Where a node keeps its store below its state directory. */
+/** Relative to the state directory. */
 export const STORE_FOLDER = "cib";
 
-/** A cluster's durable state, and where it came from. */
 export interface Backup {
   readonly cluster: string;
   readonly node: string;
@@ -62,8 +61,8 @@ function checksum(text: string): string {
 }
 
 /**
- * Writes a backup, on the disk when this returns; readable by its owner only.
- * @throws SystoleError `backup-exists`, or what the disk says.
+ * The file is durable when this resolves.
+ * @throws SystoleError `backup-exists`, `backup-unwritable`.
  */
 export async function writeBackup(file: string, backup: Backup, overwrite: boolean): Promise<void> {
   const body = JSON.stringify(backup);
@@ -95,10 +94,7 @@ async function refuseExisting(file: string): Promise<void> {
   throw new SystoleError("backup-exists", text);
 }
 
-/**
- * Reads a backup.
- * @throws SystoleError `backup-unreadable`, `backup-invalid` (no backup, cut off, or changed), `backup-version`.
- */
+/** @throws SystoleError `backup-unreadable`, `backup-invalid` (not a backup, truncated or modified), `backup-version`. */
 export async function readBackup(file: string): Promise<Backup> {
   const text = readText(file);
   const [first = "", body = "", ...rest] = text.split("\n");
@@ -138,16 +134,14 @@ function parse(text: string): unknown {
   }
 }
 
-/** What a restore did. */
 export interface Restored {
-  /** Where the store went that was there before. */
+  /** Where the previous store was moved. */
   readonly aside: string | undefined;
 }
 
 /**
- * Makes the store of a node from a backup. The node must not run. A store that holds something is left alone, unless `overwrite`: then
- * it is moved aside, not deleted.
- * @throws SystoleError `store-not-empty`, `already-running`, or what the disk says.
+ * Creates the store of a stopped node from a backup. Refuses a non-empty store, unless `overwrite` is set: it is then moved aside, not deleted.
+ * @throws SystoleError `store-not-empty`, `already-running`, or a disk error.
  */
 export async function restoreBackup(
   stateDirectory: string,
@@ -194,6 +188,6 @@ async function makeRoom(
   const aside = `${directory}-before-restore-${epochMs()}`;
   await realFiles.rename(directory, aside);
   await realFiles.syncDirectory(dirname(directory));
-  // What a damaged store still has counts, too.
+  // Whatever a damaged store still holds is used too.
   return log.position.index === 0 ? { aside } : { aside, present: snapshotOf(log) };
 }

@@ -1,32 +1,29 @@
-// The few file operations that the store is built from, as an interface: production has the disk behind it, a test has one that
-// forgets what was not synced. All paths are absolute.
+// The file operations of the store, as an interface: tests substitute a disk that loses unsynced writes. All paths are absolute.
 
 import { constants, promises as fs } from "node:fs";
 import { dirname, join } from "node:path";
 import { SystoleError, systemCode } from "../../os/errors.ts";
 
-/** Files and directories are for the user that runs the node, for nobody else. */
 const FILE_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 
-/** A file open for writing. */
 export interface StoreFile {
-  /** Writes all of the bytes at this place. */
+  /** Writes all bytes. */
   write(bytes: Uint8Array, position: number): Promise<void>;
   truncate(length: number): Promise<void>;
-  /** Returns when everything written is on the disk (fdatasync). */
+  /** fdatasync. */
   sync(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** What the store needs of a file system. Every failure is a SystoleError that says what, where, and what to do. */
+/** Every failure is a SystoleError. */
 export interface StoreFiles {
-  /** Creates the directory and those above it, where they are missing. */
+  /** Like `mkdir -p`. */
   makeDirectory(path: string): Promise<void>;
-  /** Names in the directory, sorted. */
+  /** Sorted. */
   list(path: string): Promise<string[]>;
   read(path: string): Promise<Uint8Array>;
-  /** Opens for writing; creates the file when it is missing, and empties it when `fresh`. */
+  /** Opens for writing. Creates a missing file, and truncates it if `fresh` is set. */
   open(path: string, fresh: boolean): Promise<StoreFile>;
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
@@ -34,7 +31,6 @@ export interface StoreFiles {
   syncDirectory(path: string): Promise<void>;
 }
 
-/** The file system of this machine. */
 export const realFiles: StoreFiles = {
   makeDirectory: (path) => explained(path, () => makeDirectory(path)),
   list: (path) => explained(path, async () => (await fs.readdir(path)).sort()),
@@ -49,7 +45,7 @@ export const realFiles: StoreFiles = {
   syncDirectory: (path) => explained(path, () => syncDirectory(path)),
 };
 
-/** A directory that was made counts only when its parent knows of it for good. */
+/** A new directory is durable only once its parent has been synced. */
 async function makeDirectory(path: string): Promise<void> {
   const first = await fs.mkdir(path, { recursive: true, mode: DIRECTORY_MODE });
   if (first !== undefined) {
@@ -90,7 +86,7 @@ async function explained<T>(path: string, work: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Says what an error of the file system means for the store. */
+/** Translates a file system error for the operator. */
 export function diskError(path: string, error: unknown): SystoleError {
   if (error instanceof SystoleError) return error;
   const code = systemCode(error);
@@ -115,7 +111,6 @@ export function diskError(path: string, error: unknown): SystoleError {
   return new SystoleError("disk-failed", text, cause);
 }
 
-/** The path of a file of the store. */
 export function inDirectory(directory: string, name: string): string {
   return join(directory, name);
 }

@@ -1,18 +1,18 @@
-// What the frames of the store's files contain: JSON, checked when it is read.
+// Payload format of the store's frames: JSON, validated on reading.
 //
-// A generation is a snapshot and the log of what came after it: `snapshot-7`, `log-7`. The first frame of each file names the
-// format. A log without snapshot is that of a store which has nothing yet, or lost what it had.
+// A generation is a snapshot and the log that follows it: `snapshot-7`, `log-7`. The first frame of each file names the format. A log without a snapshot
+// belongs to a store that is new or has lost its content.
 
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import type { LogSnapshot, StoreRecord } from "../../kernel/messages.ts";
 import { logEntrySchema, logSnapshotSchema } from "../../protocol/peer/kernel.ts";
 
-/** Written into each file. A store of a later version is not touched. */
+/** Written into each file. A store of a later version is left untouched. */
 export const STORE_VERSION = 1;
 const FORMAT = "systole-cib-store";
 
-/** What a log continues: a snapshot, nothing because there was nothing, or nothing because it was damaged. */
+/** What a log continues: a snapshot, an empty store, or a damaged one. */
 export type LogBase = "snapshot" | "empty" | "damaged";
 
 export interface FileHeader {
@@ -47,7 +47,6 @@ const headerCheck = Compile(headerSchema);
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true });
 
-/** Bytes of anything of the above. */
 export function encode(value: FileHeader | LogSnapshot | readonly StoreRecord[]): Uint8Array {
   return encoder.encode(JSON.stringify(value));
 }
@@ -64,19 +63,17 @@ function parse(bytes: Uint8Array): unknown {
   }
 }
 
-/** Undefined when it is none. */
+/** This and the next two functions return undefined for invalid bytes. */
 export function decodeHeader(bytes: Uint8Array): FileHeader | undefined {
   const value = parse(bytes);
   return headerCheck.Check(value) ? value : undefined;
 }
 
-/** Undefined when it is none. */
 export function decodeSnapshot(bytes: Uint8Array): LogSnapshot | undefined {
   const value = parse(bytes);
   return snapshotCheck.Check(value) ? value : undefined;
 }
 
-/** Undefined when they are none. */
 export function decodeRecords(bytes: Uint8Array): readonly StoreRecord[] | undefined {
   const value = parse(bytes);
   return recordsCheck.Check(value) ? value : undefined;

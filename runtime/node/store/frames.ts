@@ -1,9 +1,7 @@
-// How bytes stand in the store's files: one frame after the other, each with its length and a checksum that covers the frame
-// before it, so that frames can be neither damaged nor left out unseen.
+// Framing of the store's files. Each frame has a length and a checksum that also covers the previous frame, so corrupt or missing frames are detected.
 //
-// What is a torn tail and what is damage? One write is one frame, and the next is not begun before the first is on the disk. So
-// a frame that cannot be read was cut off by a crash when nothing valid stands behind it; when a valid frame does, it had been
-// on the disk, and the file is damaged. Of the last frame, the mark beside the log tells (store/mark.ts).
+// Torn tail or corruption? One write is one frame, and the next starts only after it is on disk. So an unreadable frame with nothing valid after it was torn by
+// a crash. If a valid frame follows, the file is corrupt. For the last frame, the sync mark decides (mark.ts).
 
 import { createHash } from "node:crypto";
 import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
@@ -11,17 +9,16 @@ import { isBugInjected, type Plantable } from "../../kernel/planted-fault.ts";
 const MAGIC = Buffer.from("SyF1", "latin1");
 const SUM_BYTES = 16;
 const HEAD_BYTES = MAGIC.length + 4 + SUM_BYTES + SUM_BYTES;
-/** Longer frames are not believed. */
+/** A longer frame counts as corrupt. */
 const MAX_FRAME_BYTES = 1 << 30;
 
-/** What the first frame of a file follows. */
+/** The checksum that precedes a file's first frame. */
 export const FIRST_SUM: Uint8Array = new Uint8Array(SUM_BYTES);
 
-/** A frame that was read. */
 export interface Frame {
   readonly payload: Uint8Array;
   readonly sum: Uint8Array;
-  /** Where the next one begins. */
+  /** Offset of the next frame. */
   readonly end: number;
 }
 
@@ -31,7 +28,7 @@ function sumOf(previous: Uint8Array, payload: Uint8Array): Uint8Array {
   return createHash("sha256").update(previous).update(length).update(payload).digest().subarray(0, SUM_BYTES);
 }
 
-/** A frame behind the one with the sum `previous`. */
+/** `previous` is the checksum of the preceding frame. */
 export function makeFrame(
   previous: Uint8Array,
   payload: Uint8Array,
@@ -46,7 +43,7 @@ export function makeFrame(
   return { bytes, sum };
 }
 
-/** The frame at a place, whatever it follows; undefined when there is no valid one. */
+/** The valid frame at this offset, if any, regardless of its predecessor. */
 function frameAt(
   bytes: Buffer,
   at: number,
@@ -64,18 +61,16 @@ function frameAt(
   return fits ? { payload, sum, end, previous } : undefined;
 }
 
-/** What a file contains. */
 export interface FileFrames {
   readonly frames: readonly Frame[];
-  /** Where they end, and the next one goes. */
+  /** Offset for the next frame. */
   readonly end: number;
-  /** Something stands behind them: a write that had not ended. */
+  /** Bytes follow the last frame: an unfinished write. */
   readonly torn: boolean;
-  /** Something valid stands behind what cannot be read: it had been on the disk whole. */
+  /** A valid frame follows an unreadable one, which therefore had been completely on disk. */
   readonly damaged: boolean;
 }
 
-/** Reads all frames of a file. */
 export function readFrames(file: Uint8Array, options: Plantable = {}): FileFrames {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.byteLength);
   const frames: Frame[] = [];

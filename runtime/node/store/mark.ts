@@ -1,22 +1,21 @@
-// How far the log is on the disk, in a file of its own. What a crash has cut off and what has rotten since look the same at the end
-// of a log; but what the mark tells of was on the disk, so when it cannot be read, it is damage.
+// Sync mark: a separate file that records how much of the log is on disk. A torn write and later corruption look the same at the end of a log, but anything up
+// to the mark was durable, so failing to read it means corruption.
 //
-// The mark is written after each sync, and is synced itself only when the log rests, so it costs next to nothing. After a power cut it can
-// be older than the last tenth of a second, but it never tells too much.
+// The mark is written after each sync, and is itself synced only when the log is idle, so it costs almost nothing. After a power cut it may lag by a tenth of a
+// second, but it never claims too much.
 
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { inDirectory, type StoreFiles } from "./files.ts";
 import { FIRST_SUM, type Frame, makeFrame, readFrames } from "./frames.ts";
 
-/** Its name in the store's directory. */
+/** File name in the store's directory. */
 export const MARK = "synced";
 
 const markSchema = Type.Object(
   {
-    /** Of the log. */
     generation: Type.Integer({ minimum: 1 }),
-    /** Where its last frame that is on the disk ends, in bytes, and that frame's checksum in hexadecimal. */
+    /** End offset and hexadecimal checksum of the log's last synced frame. */
     end: Type.Integer({ minimum: 1 }),
     sum: Type.String(),
   },
@@ -24,23 +23,22 @@ const markSchema = Type.Object(
 );
 const markCheck = Compile(markSchema);
 
-/** So far the log is on the disk. */
 export type Mark = Type.Static<typeof markSchema>;
 
 function hexOf(sum: Uint8Array): string {
   return Buffer.from(sum).toString("hex");
 }
 
-/** The whole of the file. */
+/** The complete file content. */
 export function makeMark(generation: number, end: number, sum: Uint8Array): Uint8Array {
   const mark: Mark = { generation, end, sum: hexOf(sum) };
   return makeFrame(FIRST_SUM, Buffer.from(JSON.stringify(mark))).bytes;
 }
 
-/** Undefined when there is none that can be read. */
+/** Undefined if the mark is missing or unreadable. */
 export async function readMark(directory: string, files: StoreFiles): Promise<Mark | undefined> {
   if (!(await files.list(directory)).includes(MARK)) return undefined;
-  // What stands behind it is the end of a longer one that stood there before.
+  // Trailing bytes are left over from a longer, earlier mark.
   const [frame] = readFrames(await files.read(inDirectory(directory, MARK))).frames;
   if (frame === undefined) return undefined;
   try {
@@ -51,7 +49,7 @@ export async function readMark(directory: string, files: StoreFiles): Promise<Ma
   }
 }
 
-/** Whether the log of the mark's generation has all that the mark tells of. */
+/** Whether the log of the mark's generation reaches the mark. */
 export function hasMarked(frames: readonly Frame[], mark: Mark): boolean {
   return frames.some(({ end, sum }) => end === mark.end && hexOf(sum) === mark.sum);
 }

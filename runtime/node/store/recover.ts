@@ -1,5 +1,5 @@
-// What a directory says when a node starts: read the newest generation, replay its log, cut a torn tail off, and set aside what is
-// damaged. Whatever it finds, the node can start: with everything, or as one whose store counts no vote until it has caught up.
+// Store recovery at startup: reads the newest generation, replays its log, and detects a torn tail or damage.
+// The node can always start: either with all its data, or with a store that has no vote until it has caught up.
 
 import { NOTHING } from "../../kernel/cib/choice.ts";
 import { DurableLog } from "../../kernel/cib/log.ts";
@@ -13,16 +13,15 @@ import { decodeHeader, decodeRecords, decodeSnapshot, type FileHeader, type LogB
 import { FIRST_SUM, type Frame, readFrames } from "./frames.ts";
 import { hasMarked, type Mark, readMark } from "./mark.ts";
 
-/** What was read: the state, and where in the newest log it goes on. */
 export interface Recovered {
   readonly log: DurableLog;
   readonly generation: number;
   readonly base: LogBase;
-  /** Where the next frame of the log goes, and what it follows; undefined when the log must be made anew. */
+  /** Offset and preceding checksum for the log's next frame; undefined if the log must be created. */
   readonly tail: { readonly end: number; readonly sum: Uint8Array; readonly torn: boolean } | undefined;
-  /** Names that are not needed any more. */
+  /** Files that are no longer needed. */
   readonly leftOver: readonly string[];
-  /** What is damaged, in words; undefined when nothing is. */
+  /** Description of the damage, if any. */
   readonly damage: string | undefined;
 }
 
@@ -38,7 +37,7 @@ function emptyLog(damaged: boolean): DurableLog {
   });
 }
 
-/** Reads a store. Changes nothing in the directory. */
+/** Changes nothing in the directory. */
 export async function recover(directory: string, files: StoreFiles, options: Plantable = {}): Promise<Recovered> {
   const names = await files.list(directory);
   const generations = { snapshot: [] as number[], log: [] as number[] };
@@ -59,12 +58,12 @@ export async function recover(directory: string, files: StoreFiles, options: Pla
   return { log, generation: recovered.generation, base, tail, damage, leftOver };
 }
 
-/** What one generation says, and the frames of its log. */
+/** The state of one generation, and the frames of its log. */
 interface Part extends Omit<Recovered, "leftOver"> {
   readonly frames: readonly Frame[];
 }
 
-/** Whether something that was on the disk once is not there any more. */
+/** Whether data that was once durable is missing. */
 function lacksMarked(found: Part, mark: Mark | undefined): mark is Mark {
   if (mark === undefined || found.damage !== undefined || mark.generation < found.generation) return false;
   return mark.generation > found.generation || !hasMarked(found.frames, mark);
@@ -91,7 +90,7 @@ async function recoverGeneration(
   return replay(directory, files, options, generation, log, "snapshot");
 }
 
-/** Before the first snapshot there is one log, of a store that is empty or was found damaged. */
+/** Before the first snapshot there is one log, of a store that is new or was found damaged. */
 async function recoverWithoutSnapshot(
   directory: string,
   files: StoreFiles,
@@ -109,7 +108,7 @@ async function recoverWithoutSnapshot(
     else if (header !== undefined) {
       return replay(directory, files, options, generation, emptyLog(header.base === "damaged"), header.base);
     } else if (logs.length === 1 && frames.length === 0 && generation === 1) {
-      // Cut off when it was made, before anything could be in it; or damaged. To count no vote is right for both.
+      // Torn during creation, or damaged. Having no vote is right in both cases.
       return { log: emptyLog(false), generation, base: "empty", tail: undefined, frames, damage: undefined };
     }
   }
@@ -152,7 +151,7 @@ async function replay(
   return { log, generation, base, tail: { end, sum, torn }, frames, damage: undefined };
 }
 
-/** Brings a log on by records that are on the disk. Returns what does not fit. */
+/** Applies durable records to a log. Returns the reason if one does not apply. */
 export function replayRecords(log: DurableLog, records: readonly StoreRecord[]): string | undefined {
   for (const record of records) {
     if (record.record !== "entry") log.advance({ record });

@@ -1,9 +1,9 @@
-// The durable store of one node: a directory with a snapshot of the configuration and a log of what came after it.
+// A node's durable store: a directory with a snapshot of the configuration and a write-ahead log.
 //
-// A change costs one write and one fdatasync, however many changes come at once. When the log is long, or a whole document comes,
-// the next generation begins: its log is made first, then its snapshot appears under its final name in one step (written aside,
-// synced, renamed, directory synced), and only then the old files go. Whatever a crash leaves, exactly one generation counts.
-// What cannot be read is set aside, never deleted at once and never in the way of a start (see store/recover.ts).
+// A batch of changes costs one write and one fdatasync. When the log is long, or a whole document arrives, a new generation starts: its log is created first,
+// then its snapshot appears atomically (written, synced, renamed, directory synced), and only then are the old files removed. After any crash, exactly one
+// generation is valid.
+// Unreadable files are set aside. They are never deleted at once and never prevent a start (see recover.ts).
 
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -18,15 +18,15 @@ import { FIRST_SUM, makeFrame } from "./frames.ts";
 import { MARK, makeMark } from "./mark.ts";
 import { type Recovered, recover, replayRecords } from "./recover.ts";
 
-/** A log that has grown beyond this gives way to the next generation. */
+/** A longer log starts a new generation. */
 const ROTATE_BYTES = 8 * 1024 * 1024;
-/** When nothing was written for so long, what is known of the log goes to the disk for good. */
+/** After this idle time, the sync mark is synced too. */
 const REST_MS = 100;
-/** Damaged files that are kept for people to look at; older ones are removed. */
+/** Damaged files kept for inspection; older ones are removed. */
 const MAX_DAMAGED_FILES = 6;
 const DAMAGED = "damaged-";
 
-/** What was found in the directory. */
+/** The state that was recovered at startup. */
 export interface StoreInitial {
   /** The durable document (no status section); undefined when the store is empty or damaged. */
   readonly cib: Element | undefined;
@@ -34,22 +34,21 @@ export interface StoreInitial {
   readonly recentRequests: readonly CompletedRequest[];
   readonly entries: readonly LogEntry[];
   readonly history: readonly PastChange[];
-  /** What was repaired or set aside, in sentences for the log. */
+  /** Log messages about what was repaired or set aside. */
   readonly notes: readonly { readonly code: string; readonly text: string }[];
 }
 
-/** The durable store of one node. */
 export interface Store {
   readonly initial: StoreInitial;
   /**
-   * Writes the records in order and returns when they are on disk.
-   * @throws SystoleError (disk-full, disk-read-only, disk-failed, directory-permission); the store takes nothing more after that.
+   * Writes the records in order, and resolves when they are on disk.
+   * @throws SystoleError (disk-full, disk-read-only, disk-failed, directory-permission); every later write fails too.
    */
   persist(records: readonly StoreRecord[]): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Settings for tests and measurements. */
+/** For tests and benchmarks. */
 export interface StoreOptions extends Plantable {
   readonly files?: StoreFiles;
   readonly rotateBytes?: number;
@@ -57,8 +56,8 @@ export interface StoreOptions extends Plantable {
 }
 
 /**
- * Opens the store in a directory, which is made when it is missing. A torn tail is cut off; damage is set aside.
- * @throws SystoleError when the directory cannot be used at all, or a later release wrote it (store-version).
+ * Creates the directory if it is missing, truncates a torn tail, and sets damaged files aside.
+ * @throws SystoleError if the directory is unusable, or a later release wrote it (store-version).
  */
 export async function openStore(directory: string, options: StoreOptions = {}): Promise<Store> {
   const files = options.files ?? realFiles;
@@ -76,7 +75,7 @@ class DirectoryStore implements Store {
   readonly #rotateBytes: number;
   readonly #timers: Pick<Timers, "after">;
   readonly #options: Plantable;
-  /** What the disk has: from this the next snapshot is made. */
+  /** Mirror of the disk's content, from which the next snapshot is made. */
   readonly #log: DurableLog;
   #generation: number;
   #file: StoreFile | undefined;
@@ -84,7 +83,7 @@ class DirectoryStore implements Store {
   #end = 0;
   #sum: Uint8Array = FIRST_SUM;
   #cancelRest: () => void = () => undefined;
-  /** One thing at a time; a failure stays. */
+  /** Serializes all writes. A failure is permanent. */
   #work: Promise<void> = Promise.resolve();
 
   constructor(directory: string, files: StoreFiles, recovered: Recovered, options: StoreOptions) {
@@ -107,7 +106,7 @@ class DirectoryStore implements Store {
     };
   }
 
-  /** Brings the directory in order and opens the log for writing. */
+  /** Repairs the directory and opens the log for writing. */
   async open(recovered: Recovered): Promise<void> {
     const notes: { code: string; text: string }[] = [];
     if (recovered.damage !== undefined) {
@@ -139,7 +138,7 @@ class DirectoryStore implements Store {
 
   persist(records: readonly StoreRecord[]): Promise<void> {
     const done = this.#work.then(() => this.#write(records));
-    // Neither the mark nor the next generation is the business of who waits for this write, but the next write waits for them.
+    // The caller does not wait for rotation and the mark, but the next write does.
     this.#work = done.then(async () => {
       if (this.#end > this.#rotateBytes) await this.#rotate();
       await this.#writeMark();
@@ -159,8 +158,6 @@ class DirectoryStore implements Store {
     this.#mark = undefined;
   }
 
-  // --- writing ------------------------------------------------------------------------------------------------------------
-
   async #write(records: readonly StoreRecord[]): Promise<void> {
     if (records.some((record) => record.record === "whole")) {
       this.#remember(records);
@@ -176,7 +173,7 @@ class DirectoryStore implements Store {
     assert(problem === undefined, `a record was written that does not fit: ${problem}`);
   }
 
-  /** One frame, on the disk when this returns. */
+  /** Writes and syncs one frame. */
   async #append(payload: Uint8Array): Promise<void> {
     const file = this.#file;
     if (file === undefined) throw diskError(this.#directory, new Error("the store is closed"));
@@ -187,7 +184,7 @@ class DirectoryStore implements Store {
     this.#sum = sum;
   }
 
-  /** Notes that the log is on the disk so far. To sync the note too would double what a change costs, so that is done at rest. */
+  /** Syncing the mark too would double the cost of a change, so that waits until the store is idle. */
   async #writeMark(): Promise<void> {
     await this.#mark?.write(makeMark(this.#generation, this.#end, this.#sum), 0);
     this.#cancelRest();
@@ -212,12 +209,12 @@ class DirectoryStore implements Store {
     this.#file = await this.#files.open(this.#path(this.#logName()), false);
     this.#end = tail.end;
     this.#sum = Uint8Array.from(tail.sum);
-    // What is believed now must be on the disk before it is told: the crash may have come before its sync.
+    // Sync before anything relies on the recovered data: the crash may have come before its sync.
     if (tail.torn) await this.#file.truncate(tail.end);
     await this.#file.sync();
   }
 
-  /** The next generation: a log, then the snapshot that makes it count, then the old files go. */
+  /** Starts the next generation: first its log, then the snapshot that makes it valid, then the old files are removed. */
   async #rotate(): Promise<void> {
     const old = this.#generation;
     this.#generation = old + 1;
@@ -236,8 +233,6 @@ class DirectoryStore implements Store {
     await this.#files.remove(this.#path(`log-${old}`));
   }
 
-  // --- names ---------------------------------------------------------------------------------------------------------------
-
   #path(name: string): string {
     return inDirectory(this.#directory, name);
   }
@@ -246,7 +241,7 @@ class DirectoryStore implements Store {
     return `log-${this.#generation}`;
   }
 
-  /** Renames the files of a generation out of the way; of earlier ones a few are kept. Returns the new names. */
+  /** Renames a generation's files out of the way, and prunes older ones. Returns the new names. */
   async #setAside(generation: number): Promise<string> {
     const names = await this.#files.list(this.#directory);
     const moved: string[] = [];

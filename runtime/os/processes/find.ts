@@ -1,4 +1,4 @@
-// Processes of this machine: who belongs to whom, and signals to exactly those that are meant.
+// Finds processes by an environment marker, and signals them safely against pid reuse.
 
 import { readdirSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
@@ -8,16 +8,16 @@ import { allPids, bootId, lives, type ProcessFacts, procBytes, processFacts, pro
 
 export { bootId, lives, processFacts } from "./proc.ts";
 
-/** After this many processes a scan lets other work go first. */
+/** A scan yields to the event loop after this many processes. */
 export const SCAN_SLICE = 256;
-/** A process this young may be in the midst of exec, when its environment cannot be read for a moment. */
+/** A process this young may be in the middle of exec, when its environment is briefly unreadable. */
 const YOUNG_TICKS = 100;
-/** Pid of the kernel's thread that has all others as children, where it can be seen (not in a container). */
+/** kthreadd, the parent of all kernel threads. Not visible in a container. */
 const KERNEL_PARENT = 2;
 const EXEC_LOOKS = 3;
 const EXEC_PAUSE_MS = 1;
 
-/** Sends a signal to exactly this process; false if it is gone. Throws what the system says otherwise (EPERM). */
+/** Signals exactly this process; returns false if it is gone. Throws other system errors (EPERM). */
 export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals): boolean {
   if (!lives(identity)) return false;
   try {
@@ -29,15 +29,15 @@ export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals)
   }
 }
 
-/** The value of a variable in an environment as /proc shows it. */
+/** `environment` is in the format of /proc/PID/environ. */
 function variableIn(environment: Buffer, name: string): string | undefined {
   if (!environment.includes(`${name}=`)) return undefined;
-  // It is somewhere; but perhaps within another variable's value.
+  // The match may have been inside another variable's value.
   const variables = environment.toString("utf8").split("\0");
   return variables.find((variable) => variable.startsWith(`${name}=`))?.slice(name.length + 1);
 }
 
-/** The environment of a process whose first thread has ended while others go on: theirs. */
+/** For a process whose main thread has exited, reads the environment of a remaining thread. */
 function environmentOfThreads(pid: number): Buffer | undefined {
   try {
     for (const thread of readdirSync(`/proc/${pid}/task`)) {
@@ -45,14 +45,14 @@ function environmentOfThreads(pid: number): Buffer | undefined {
       if (environment !== undefined && environment.length > 0) return environment;
     }
   } catch {
-    // The last one has just ended.
+    // The last thread has just exited.
   }
   return undefined;
 }
 
 /**
- * The value of a process's variable; undefined without it. When its environment cannot be read (which is so for kernel
- * threads, for zombies and for what belongs to others) but it is young, it may be in the midst of exec: look again.
+ * The value of a process's environment variable. The environment of kernel threads, zombies and other users' processes is unreadable.
+ * So is that of a process in the middle of exec, so a young process is retried.
  */
 export async function markerOf(pid: number, name: string, nowTicks: number): Promise<string | undefined> {
   for (let look = 1; ; look += 1) {
@@ -67,21 +67,21 @@ export async function markerOf(pid: number, name: string, nowTicks: number): Pro
   }
 }
 
-/** Clock ticks since boot. Linux shows times to programs at 100 ticks a second on every architecture that Node runs on. */
+/** Linux reports 100 ticks a second on every architecture that Node.js supports. */
 export function ticksSinceBoot(): number {
   return Number(procText("uptime")?.split(" ")[0] ?? "0") * 100;
 }
 
-/** Threads of the kernel, in one read: often most of what /proc lists, and each would cost two reads to be passed over. */
+/** Lists kernel threads in one read. They are often most of /proc, and skipping each would cost two reads. */
 function kernelThreads(): ReadonlySet<number> {
   const parent = processFacts(KERNEL_PARENT);
-  // An ordinary process has memory of its own; with pid 2 it is in a container, where the kernel's threads are not seen.
+  // If pid 2 has its own memory, it is an ordinary process in a container, where kernel threads are invisible.
   if (parent === undefined || parent.hasMemory || parent.ended) return new Set();
   const children = procText(`${KERNEL_PARENT}/task/${KERNEL_PARENT}/children`) ?? "";
   return new Set([KERNEL_PARENT, ...children.split(" ").map(Number)]);
 }
 
-/** Each process that carries the variable, with its value. */
+/** The variable's value by pid. */
 async function carriers(name: string): Promise<Map<number, string>> {
   const nowTicks = ticksSinceBoot();
   const found = new Map<number, string>();
@@ -95,7 +95,6 @@ async function carriers(name: string): Promise<Map<number, string>> {
   return found;
 }
 
-/** Every process that lives, with a pause for others in between. */
 async function allProcesses(): Promise<ProcessFacts[]> {
   const found: ProcessFacts[] = [];
   for (const [index, pid] of allPids().entries()) {
@@ -107,8 +106,8 @@ async function allProcesses(): Promise<ProcessFacts[]> {
 }
 
 /**
- * The processes of all nodes that were started with NAME=value in their environment: who has the variable himself, who bears the
- * number of such a node, and the descendants of these, unless they say that they belong elsewhere.
+ * The processes of all nodes that were started with NAME=value: those that have the variable, those that carry such a node's mark, and their descendants,
+ * unless these have another value.
  */
 async function marked(name: string, value: string): Promise<ProcessFacts[]> {
   const nodes = nodesWith(`${name}=${value}`);
@@ -130,7 +129,7 @@ async function marked(name: string, value: string): Promise<ProcessFacts[]> {
   return all.filter(({ pid }) => chosen.has(pid));
 }
 
-/** Processes that live and match, by pid. */
+/** Live matching processes, sorted by pid. */
 export async function findProcesses(query: ProcessQuery): Promise<ProcessIdentity[]> {
   if ("identities" in query) return query.identities.filter(lives);
   const boot = bootId();

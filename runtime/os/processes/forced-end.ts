@@ -1,14 +1,14 @@
-// The end by force of everything that a node has started, services and all lives of the node included: when others count it as off.
+// Kills everything that any incarnation of a node has started, services included. Used when the peers count the node as fenced.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { markOf, nodeOf, nodesOf } from "./marks.ts";
 import { allPids, processFacts } from "./proc.ts";
 
-/** What is being ended may start more in the meantime, so it is looked again, so often at most. */
+/** A process may fork while it is being killed, so the scan repeats, at most this often. */
 const MOST_LOOKS = 100;
 const LOOK_PAUSE_MS = 20;
 
-/** Processes of this node that live, without this one. */
+/** Live processes of these nodes, except this one. */
 function processesOf(nodes: ReadonlySet<number>): number[] {
   return allPids().filter((pid) => {
     if (pid === process.pid) return false;
@@ -18,8 +18,8 @@ function processesOf(nodes: ReadonlySet<number>): number[] {
 }
 
 /**
- * Kills what the node with this state directory has started and what that has started, and returns when nothing of it lives any more, or
- * when something cannot be killed. What was started through others, as by systemd, does not belong to it.
+ * Kills all descendants of the node with this state directory. Resolves when none is left, or some cannot be killed.
+ * Processes that were started indirectly, as through systemd, are not affected.
  */
 export async function endByForce(stateDirectory: string): Promise<void> {
   const nodes = nodesOf(stateDirectory);
@@ -30,7 +30,7 @@ export async function endByForce(stateDirectory: string): Promise<void> {
       try {
         process.kill(pid, "SIGKILL");
       } catch {
-        // It has just ended, or belongs to somebody who is stronger.
+        // It has just exited, or this user may not kill it.
       }
     }
     await wait(LOOK_PAUSE_MS);

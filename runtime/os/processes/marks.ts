@@ -1,11 +1,11 @@
-// By what the processes of a node on this machine are known, even when the node is dead and they hide: a number that each of
-// them bears, and a file that says whose number it is.
+// Process marks: identify a node's processes even when the node is dead and they have detached. Each process carries a number, and a registry file says whose
+// number it is.
 //
-// A program may overwrite its environment (nginx, redis), leave its session and be adopted by process 1. But everything that a
-// process starts inherits its limits, and the limit of file locks has had no effect since Linux 2.4, so programs leave it alone. A
-// node bears its number there from its start on. A service bears the node's number together with one of its own.
-// The file (one for each life of a node) has the variables of the node's environment, as digests: they may be secrets. By them a
-// fence device on another node finds the number of its victim.
+// A program may overwrite its environment (nginx, redis), leave its session and be adopted by pid 1. But children inherit resource limits, and the limit on
+// file locks has had no effect since Linux 2.4, so programs leave it alone. A node stores its number there at startup. A service carries the node's number
+// together with its own.
+// The file (one for each incarnation) lists the node's environment variables as digests, because they may be secrets. A fence device on another node uses them
+// to find the number of its target.
 
 import { createHash, randomInt } from "node:crypto";
 import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -16,13 +16,13 @@ import { systemCode } from "../errors.ts";
 import { RESOURCE, setResourceLimit } from "../native.ts";
 import { allPids, bootId, lives, processFacts, procText } from "./proc.ts";
 
-/** What a process bears: `node * SERVICES + service`, where service 0 is the node itself and what has no number of its own. */
+/** `node * SERVICES + service`. Service 0 is the node itself and everything without a number of its own. */
 export type Mark = number;
 
-/** Both numbers together are a whole number that JavaScript holds exactly. */
+/** The product must be a safe integer. */
 const SERVICES = 2 ** 20;
 const NODES = 2 ** 32;
-/** Files of nodes that may be over; with more, a starting node looks which are. */
+/** With more registry files, a starting node prunes the stale ones. */
 const KEPT_FILES = 16;
 const MAXIMUM_TRIES = 16;
 
@@ -33,25 +33,23 @@ const registration = Compile(
   }),
 );
 
-/** The node's number in a mark. */
 export function nodeOf(mark: Mark): number {
   return Math.floor(mark / SERVICES);
 }
 
-/** The mark that a process bears; undefined without one. */
 export function markOf(pid: number | "self"): Mark | undefined {
   const limit = /^Max file locks +(\d+) /m.exec(procText(`${pid}/limits`) ?? "")?.[1];
   const mark = limit === undefined ? undefined : Number(limit);
   return mark !== undefined && mark >= SERVICES && Number.isSafeInteger(mark) ? mark : undefined;
 }
 
-/** Nodes of one user find one another here. The folder is gone after a restart of the machine, as the processes are. */
+/** Shared by the nodes of one user. Like the processes, it does not survive a reboot. */
 function registryFolder(): string {
   const user = process.geteuid?.() ?? 0;
   return user === 0 ? "/run/systole-nodes" : `/tmp/systole-nodes-${user}`;
 }
 
-/** Whether nobody else can write there: who can may have any process killed. */
+/** Whether nobody else can write there. Whoever can may get any process killed. */
 function isOurs(folder: string): boolean {
   const facts = lstatSync(folder, { throwIfNoEntry: false });
   return facts?.isDirectory() === true && facts.uid === process.geteuid?.() && (facts.mode & 0o022) === 0;
@@ -64,7 +62,7 @@ function digestOf(variable: string): string {
 interface Registration {
   readonly node: number;
   readonly variables: readonly string[];
-  /** The node's own process is still there. */
+  /** The node's own process still runs. */
   readonly lives: boolean;
 }
 
@@ -76,31 +74,31 @@ function registrations(folder = registryFolder()): Registration[] {
       if (!registration.Check(read) || read.identity.bootId !== bootId()) return [];
       return [{ node: Number(name), variables: read.variables, lives: lives(read.identity) }];
     } catch {
-      // It is being written, or has just been removed.
+      // It is being written, or was just removed.
       return [];
     }
   });
 }
 
-/** Stands among the variables of a node, and can be none: no name of a variable has spaces. */
+/** Registered like a variable, and cannot collide with one: variable names have no spaces. */
 function homeOf(stateDirectory: string): string {
   return `the state directory=${resolve(stateDirectory)}`;
 }
 
-/** The numbers of this node and of its earlier lives, which had the same state directory. */
+/** The numbers of this node and of earlier incarnations with the same state directory. */
 export function nodesOf(stateDirectory: string): ReadonlySet<number> {
   const own = claimNode(stateDirectory);
   return new Set([...(own === undefined ? [] : [own]), ...nodesWith(homeOf(stateDirectory))]);
 }
 
-/** The numbers of all lives of nodes that had this variable (NAME=value) in their environment. */
+/** The numbers of all node incarnations that had this variable (NAME=value) in their environment. */
 export function nodesWith(variable: string): ReadonlySet<number> {
   const digest = digestOf(variable);
   const found = registrations().filter(({ variables }) => variables.includes(digest));
   return new Set(found.map(({ node }) => node));
 }
 
-/** Removes the files of nodes that have ended and of which nothing runs any more. */
+/** Removes the files of nodes that have exited and left no process behind. */
 function forgetOld(folder: string): void {
   const known = registrations(folder);
   if (known.length <= KEPT_FILES) return;
@@ -109,7 +107,7 @@ function forgetOld(folder: string): void {
     if (!alive && !inUse.has(node)) rmSync(join(folder, `${node}`), { force: true });
 }
 
-/** Lets this process bear a mark; false where that is not possible. */
+/** Returns false if the system does not allow it. */
 function bear(mark: Mark): boolean {
   return setResourceLimit(0, RESOURCE.locks, BigInt(mark)) && markOf("self") === mark;
 }
@@ -118,9 +116,9 @@ function bear(mark: Mark): boolean {
 let ownNode: number | null | undefined;
 
 /**
- * Gives this process a number that no other node has, from now on and for all that it starts. Once is enough. Undefined where the
- * system does not allow it: then its processes are known by their environment alone. With its state directory a node knows the numbers of
- * its earlier lives, too.
+ * Gives this process and its future descendants a unique node number. Idempotent.
+ * Returns undefined if the system does not allow it; processes are then identified by their environment alone. The state directory links the number to
+ * those of earlier incarnations.
  */
 export function claimNode(stateDirectory?: string): number | undefined {
   ownNode ??= takeNumber(stateDirectory) ?? null;
@@ -137,7 +135,7 @@ function takeNumber(stateDirectory: string | undefined): number | undefined {
   const folder = registryFolder();
   for (let tries = 0; tries < MAXIMUM_TRIES; tries += 1) {
     const node = randomInt(1, NODES);
-    // First the number, then the file: a file whose number nobody bears may be removed.
+    // Set the mark before writing the file: a file whose number nobody carries may be pruned.
     if (!bear(node * SERVICES)) return undefined;
     try {
       mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -147,17 +145,17 @@ function takeNumber(stateDirectory: string | undefined): number | undefined {
       }
       return node;
     } catch (error) {
-      // Without a file, its own next life still finds its services; fencing finds them by their environment.
+      // Without a file, the next incarnation still finds its services, and fencing finds them by their environment.
       if (systemCode(error) !== "EEXIST") return node;
     }
   }
   return undefined;
 }
 
-/** Marks that services of this life bear. Those of other lives have another number of the node. */
+/** Marks in use by this incarnation's services. Other incarnations have another node number. */
 const taken = new Set<Mark>();
 
-/** A mark for a new service of this node, other than those that are taken. */
+/** An unused mark for a new service. */
 export function newMark(): Mark | undefined {
   const node = claimNode();
   if (node === undefined) return undefined;
@@ -169,14 +167,13 @@ export function newMark(): Mark | undefined {
   }
 }
 
-/** Nothing bears it any more. */
 export function freeMark(mark: Mark | undefined): void {
   if (mark !== undefined) taken.delete(mark);
 }
 
 /**
- * Starts something that bears a mark from its first moment. A limit belongs to the whole process, so what another thread starts
- * within the same milliseconds bears it, too; only transports run in one, and none of ours starts programs.
+ * Starts a process that carries the mark from its first moment. A limit is process-wide, so a process that another thread starts at the same time gets it
+ * too; only transports run in another thread, and none of ours starts programs.
  */
 export function startMarked<Started>(mark: Mark | undefined, start: () => Started): Started {
   if (mark === undefined || !bear(mark)) return start();
@@ -187,13 +184,12 @@ export function startMarked<Started>(mark: Mark | undefined, start: () => Starte
   }
 }
 
-/** What a program of this node left behind bears the node's number, even when it has lost it: su and runuser reset all limits. */
+/** Restores the node's mark on a leftover process that has lost it: su and runuser reset all limits. */
 export function markLeftover(pid: number): void {
   const node = claimNode();
   if (node !== undefined && markOf(pid) === undefined) markProcess(pid, node * SERVICES);
 }
 
-/** Lets a process that was started without a mark bear one. */
 export function markProcess(pid: number, mark: Mark): void {
   setResourceLimit(pid, RESOURCE.locks, BigInt(mark));
 }

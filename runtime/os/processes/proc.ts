@@ -1,30 +1,30 @@
-// What Linux says of processes below /proc. A process is named by pid, start time and boot id together: a pid alone is
-// reused, and then the wrong process would be believed alive, or killed.
+// Reads process information from /proc. A process is identified by pid, start time and boot id together: pids are reused, so the wrong process could be taken
+// for alive, or killed.
 //
-// Reads are synchronous: /proc is memory, a read takes microseconds, and a trip through the thread pool takes longer.
+// Reads are synchronous: they take microseconds, less than a trip through the thread pool.
 
 import { closeSync, openSync, readdirSync, readSync } from "node:fs";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
 
-/** What /proc/PID/stat says. */
+/** From /proc/PID/stat. */
 export interface ProcessFacts {
   readonly pid: number;
   readonly parent: number;
   readonly group: number;
   readonly session: number;
   readonly startTicks: number;
-  /** Zombies (and the dead) have ended; they only wait to be noticed. While another thread goes on, a process has not. */
+  /** A zombie or dead process with no remaining thread. */
   readonly ended: boolean;
-  /** A kernel thread has none, nor has a process whose first thread has ended. */
+  /** False for a kernel thread, and for a process whose main thread has exited. */
   readonly hasMemory: boolean;
 }
 
-/** Read into again and again: a scan reads hundreds of small files, and what it reads is looked at before the next one. */
+/** Reused: a scan reads hundreds of small files, and is done with each before the next. */
 let page = Buffer.alloc(64 * 1024);
 
-/** A file below /proc as it is now; undefined if it cannot be read. Valid until the next call. */
+/** Undefined if the file is unreadable. The buffer is valid until the next call. */
 export function procBytes(path: string): Buffer | undefined {
-  // One line, which the kernel gives in one piece.
+  // One line, which the kernel returns in one read.
   const isShort = path.endsWith("/stat");
   let descriptor: number | undefined;
   try {
@@ -42,24 +42,23 @@ export function procBytes(path: string): Buffer | undefined {
   }
 }
 
-/** The same as text. */
 export function procText(path: string): string | undefined {
   return procBytes(path)?.toString("latin1");
 }
 
 let knownBootId: string | undefined;
 
-/** This boot of the machine; undefined where there is no /proc. */
+/** Undefined without /proc. */
 export function bootId(): string | undefined {
   knownBootId ??= procText("sys/kernel/random/boot_id")?.trim();
   return knownBootId;
 }
 
-/** Facts of a process; undefined if there is no such pid. */
+/** Undefined if there is no such pid. */
 export function processFacts(pid: number): ProcessFacts | undefined {
   const stat = procText(`${pid}/stat`);
   if (stat === undefined) return undefined;
-  // The name stands in brackets and may contain anything, brackets and blanks too.
+  // The name in parentheses may contain anything, including parentheses and spaces.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ", 21);
   const field = (index: number): number => Number(fields[index] ?? "NaN");
   return {
@@ -73,14 +72,13 @@ export function processFacts(pid: number): ProcessFacts | undefined {
   };
 }
 
-/** Whether it is still the same process, and lives. */
+/** Whether that same process is still running. */
 export function lives(identity: ProcessIdentity): boolean {
   if (identity.bootId !== bootId()) return false;
   const facts = processFacts(identity.pid);
   return facts !== undefined && !facts.ended && facts.startTicks === identity.startTicks;
 }
 
-/** All pids of this moment. */
 export function allPids(): number[] {
   return readdirSync("/proc").map(Number).filter(Number.isInteger);
 }

@@ -1,5 +1,5 @@
-// Finds the processes of a service among all of this machine. That is done after each stop, and there may be thousands of both: so those who ask at the
-// same time share one scan, and a scan does not read again what is known.
+// Finds the processes of a service. This runs after each stop, and there may be thousands of services and processes, so concurrent searches share one scan, and
+// a scan caches what it has read.
 
 import type { ChildProcess } from "node:child_process";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -9,28 +9,27 @@ import { markerOf, SCAN_SLICE, ticksSinceBoot } from "./find.ts";
 import { type Mark, markOf } from "./marks.ts";
 import { allPids, bootId, type ProcessFacts, processFacts } from "./proc.ts";
 
-/** The variable of a service's environment that has its token. */
+/** The environment variable that holds a service's token. */
 export const TOKEN_NAME = "SYSTOLE_DAEMON";
 
-/** By what a service's processes are known: the token in their environment, and a mark where there is one. */
+/** Identifies a service's processes: by the token in their environment, and by a mark if there is one. */
 export interface ServiceSigns {
   readonly token: string;
   readonly mark?: Mark | undefined;
 }
 
-/** Somebody looks for the processes of a service. */
 interface Search {
   readonly signs: ServiceSigns;
-  /** Older processes are none of them. */
+  /** Older processes cannot belong to the service. */
   readonly sinceTicks: number;
-  /** Of a process that says nothing of itself. */
+  /** Decides for a process that has no token. */
   readonly isRelated: (facts: ProcessFacts) => boolean;
   readonly found: ProcessFacts[];
 }
 
 const oneScanAtATime = turns(1);
 
-/** The scan that has not begun yet. */
+/** The scan that has not started yet. */
 let nextScan: { readonly searches: Search[]; readonly done: Promise<void> } | undefined;
 
 async function search(wanted: Omit<Search, "found">): Promise<ProcessFacts[]> {
@@ -49,23 +48,22 @@ async function search(wanted: Omit<Search, "found">): Promise<ProcessFacts[]> {
   return found;
 }
 
-/** Tokens of the services that are children of this process, by pid. No other process gets that pid before the child's end was heard here. */
+/** Tokens of this process's direct children, by pid. The pid cannot be reused before the child's exit event. */
 const children = new Map<number, string>();
 
-/** This child is the first process of the service with that token. */
+/** Registers a child as the first process of the service with that token. */
 export function noteService(child: ChildProcess, pid: number, token: string): void {
   children.set(pid, token);
   child.once("exit", () => children.delete(pid));
 }
 
-/** What a process says of itself. */
 interface Said {
   readonly startTicks: number;
   readonly mark: Mark | undefined;
   readonly token: string | undefined;
 }
 
-/** By pid, as of the last scan. A process that has named its service belongs to it for good. */
+/** By pid, as of the last scan. A process with a token belongs to that service for good. */
 let named = new Map<number, Said>();
 
 async function scan(searches: readonly Search[]): Promise<void> {
@@ -94,7 +92,7 @@ function isMeant({ signs, sinceTicks, isRelated }: Search, facts: ProcessFacts, 
   return token === undefined ? isRelated(facts) : token === signs.token;
 }
 
-/** The first process of a service that may have been started, when nobody wrote down which it is; undefined if none lives. */
+/** The leader of a service that may have been started without its pid being recorded; undefined if none is running. */
 export async function findService(signs: ServiceSigns): Promise<ProcessIdentity | undefined> {
   const boot = bootId();
   if (boot === undefined) return undefined;
@@ -106,11 +104,10 @@ export async function findService(signs: ServiceSigns): Promise<ProcessIdentity 
   return first === undefined ? undefined : { pid: first.pid, startTicks: first.startTicks, bootId: boot };
 }
 
-/** Processes that belonged to a service whose leader has ended: by its signs, its group or its session. */
+/** The remaining processes of a service whose leader has exited, found by token, mark, process group or session. */
 export async function findLeftBehind(leader: ProcessIdentity, signs: ServiceSigns): Promise<ProcessIdentity[]> {
   if (leader.bootId !== bootId()) return [];
-  // While a group or session has members, the kernel gives its number to no new process; so if the pid is in use by
-  // another process now, nothing of the old group is left.
+  // The kernel does not reuse the id of a group or session that has members. So if another process has the pid now, nothing of the old group is left.
   const isRelated = ({ group, session }: ProcessFacts): boolean =>
     (group === leader.pid || session === leader.pid) &&
     (processFacts(leader.pid)?.startTicks ?? leader.startTicks) === leader.startTicks;

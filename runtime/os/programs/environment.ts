@@ -1,12 +1,11 @@
-// The environment of what is started here: little, and the same on each node, so that a service behaves the same
-// wherever it runs and no variable of whoever started Systole leaks into it.
+// Builds the environment of child processes. It is minimal and equal on every node, so that a service behaves the same everywhere, and no variable leaks in
+// from whoever started Systole.
 
-/** Variables that are handed on from the node's own environment. */
 const HANDED_ON = ["PATH", "HOME", "USER", "LOGNAME", "LANG", "TZ", "TMPDIR"];
 
 const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/** The environment for a child: what is handed on, then what the node gives to each child, then what the caller adds. */
+/** Merges the inherited variables, the caller's `added` and the node's `childEnvironment`. */
 export function environmentFor(
   childEnvironment: Readonly<Record<string, string>>,
   added: Readonly<Record<string, string>> = {},
@@ -16,6 +15,6 @@ export function environmentFor(
     const value = process.env[name];
     if (value !== undefined) environment[name] = value;
   }
-  // Last, so that nobody takes a node's mark off its children: fencing finds them by it.
+  // The node's variables win, because fencing finds its children by them.
   return { ...environment, ...added, ...childEnvironment };
 }

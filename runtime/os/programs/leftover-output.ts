@@ -1,4 +1,4 @@
-// What a program leaves running has inherited its output, and would die of SIGPIPE if that were closed. So it is read and discarded.
+// Drains the output of processes that a program leaves running. They inherit its pipes, and would die of SIGPIPE if these were closed.
 
 import { Socket } from "node:net";
 import type { Readable } from "node:stream";

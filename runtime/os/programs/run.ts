@@ -1,4 +1,4 @@
-// Runs one command for a plugin: no shell, a process group of its own, output capped, ended with the call's deadline.
+// Runs one command: without a shell, in its own process group, with bounded output, and killed at the call's deadline.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { AgentError, type RunOptions, type RunResult } from "../../../sdk/mod.ts";
@@ -10,14 +10,14 @@ import { isInstalled, visibleStats } from "./find-program.ts";
 import { discardOutput } from "./leftover-output.ts";
 import { startAsUser } from "./user.ts";
 
-/** Of stdout and stderr each. */
+/** For stdout and stderr each. */
 const OUTPUT_LIMIT_BYTES = 1024 * 1024;
 /** Between SIGTERM and SIGKILL, when a command is aborted. */
 export const KILL_GRACE_MS = 500;
-/** How long output may still come after the command's own end: something that it left behind may hold the pipe open. */
+/** How long to wait for output after the command exits: a leftover process may hold the pipe open. */
 const OUTPUT_GRACE_MS = 200;
 
-/** Why a program could not be started, as an AgentError. `path` is the PATH in which it was searched. */
+/** Explains why a program could not be started. `path` is the PATH that was searched. */
 export function startError(
   program: string,
   directory: string,
@@ -54,18 +54,18 @@ export function startError(
   });
 }
 
-/** Signals the group of a program that still runs. */
+/** Signals the process group of a running child. */
 export function signalGroup(child: ChildProcess, signal: string): void {
-  // Until the exit is noticed the pid belongs to the child (as a zombie at least), so the group is the right one.
+  // Until the exit event, the pid still belongs to the child (at least as a zombie), so the group is the right one.
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
   try {
     process.kill(-child.pid, signal);
   } catch {
-    // The whole group has just ended.
+    // The whole group has just exited.
   }
 }
 
-/** Calls `done` once, when a program has exited and its output has ended or is no longer waited for. It must stop reading then. */
+/** Calls `done` once the program has exited and its output has ended or timed out. The caller must stop reading then. */
 export function afterOutput(child: ChildProcess, done: () => void): void {
   child.once("exit", () => {
     let isDone = false;
@@ -76,20 +76,20 @@ export function afterOutput(child: ChildProcess, done: () => void): void {
       done();
       for (const pipe of [child.stdout, child.stderr]) discardOutput(pipe);
     };
-    // The pipes are polled once more first, in case this process was late.
+    // Poll the pipes once more first, in case this process was stalled.
     const timer = setTimeout(() => setImmediate(finish), OUTPUT_GRACE_MS);
     child.once("close", finish);
   });
 }
 
-/** Ends a command that is no longer wanted. The caller does not wait for it. */
+/** Terminates the group without waiting for it. */
 function endGroup(child: ChildProcess): void {
   signalGroup(child, "SIGTERM");
   const timer = setTimeout(() => signalGroup(child, "SIGKILL"), KILL_GRACE_MS);
   child.once("exit", () => clearTimeout(timer));
 }
 
-/** Collects a stream up to the limit; `overflow` is called when there is more. Without it, the oldest is forgotten. */
+/** Collects a stream up to the limit, then calls `overflow`. Without `overflow`, drops the oldest output. */
 function collect(stream: NodeJS.ReadableStream | null, overflow?: () => void): () => string {
   const chunks: Buffer[] = [];
   let size = 0;
@@ -100,22 +100,21 @@ function collect(stream: NodeJS.ReadableStream | null, overflow?: () => void): (
     while (overflow === undefined && size > OUTPUT_LIMIT_BYTES && chunks.length > 1)
       size -= chunks.shift()?.length ?? 0;
   });
-  // A broken pipe is no news: how the command ended is.
+  // The exit status tells more than a broken pipe.
   stream?.on("error", () => undefined);
   return () => Buffer.concat(chunks.splice(0)).toString("utf8");
 }
 
-/** What runCommand needs to know of its surroundings. */
 export interface RunSurroundings {
   readonly signal: AbortSignal;
   readonly childEnvironment: Readonly<Record<string, string>>;
-  /** Whom it runs as; this node's own user if not given. Without further groups. */
+  /** Runs as this user, without supplementary groups. Default: the node's user. */
   readonly user?: { readonly uid: number; readonly gid: number };
-  /** A resource agent that is a script: killed at once with all of its group when it is late, and never for what it prints. */
+  /** For a script agent: on abort its whole group is killed at once, and it is never killed for excess output. */
   readonly isAgent?: boolean;
 }
 
-/** Runs the command and resolves with its end; see `Run` in sdk/context.ts for how it rejects. */
+/** Resolves when the command exits; see `Run` in sdk/context.ts for how it rejects. */
 export function runCommand(
   program: string,
   args: readonly string[],
@@ -128,7 +127,7 @@ export function runCommand(
     const started = startAsUser(options.user, { program, args, directory }, (variables) =>
       environmentFor(childEnvironment, { LC_ALL: "C", ...variables, ...options.env }),
     );
-    // Node's pipes are sockets, and a bash that finds one as its input takes itself for a remote login and reads ~/.bashrc.
+    // Node's pipes are sockets, and a bash whose input is a socket assumes a remote login and reads ~/.bashrc.
     const stdin = options.input === undefined ? "ignore" : "pipe";
     const stdio = [stdin, "pipe", "pipe"] as const;
     const how = { cwd: directory, env: started.env, detached: true, stdio: [...stdio], ...user };
@@ -139,7 +138,7 @@ export function runCommand(
       reject(error);
     };
     const onAbort = (): void => {
-      // What an agent has said until then is worth knowing, and nothing else may be done before it is gone.
+      // Wait for the exit: the agent's output is useful, and nothing else may run before it is gone.
       if (isAgent) {
         signalGroup(child, "SIGKILL");
         return;

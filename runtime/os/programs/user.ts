@@ -1,5 +1,4 @@
-// Programs that run as another user than this node. `setpriv` changes user and groups and then becomes the program, so that process id, limits and
-// precedence stay those that it was started with.
+// Runs programs as another user. `setpriv` changes user and groups and then execs the program, which therefore keeps its pid, limits and scheduling priority.
 //
 // Source: setpriv(1) of util-linux; passwd(5).
 
@@ -13,7 +12,6 @@ const USER_NAME = /^[A-Za-z_][\w.-]*\$?$/;
 
 type Variables = Readonly<Record<string, string>>;
 
-/** A program as it is to be started. */
 export interface ProgramStart {
   readonly file: string;
   readonly args: readonly string[];
@@ -34,8 +32,8 @@ function findAccount(name: string): Account | undefined {
 }
 
 /**
- * What to start so that the program runs as this user (undefined: as this node). `environment` makes its environment, with these variables in it.
- * Throws AgentError.
+ * The command line that runs the program as `user` (undefined: the node's user). `environment` builds the environment from the user's variables.
+ * @throws AgentError
  */
 export function startAsUser(
   user: string | undefined,

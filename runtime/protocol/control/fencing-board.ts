@@ -17,7 +17,7 @@ export const fencingBoardSchema = Type.Object(
               {
                 id: Type.String(),
                 type: Type.String(),
-                /** Whether the device knows the machine that it would switch as that of the node; absent where nobody can tell. */
+                /** Whether the device would power off this node's machine or another. Absent if that is unknown. */
                 machine: Type.Optional(Type.Union([Type.Literal("same"), Type.Literal("other")])),
                 readings: Type.Array(
                   Type.Object(
@@ -36,7 +36,7 @@ export const fencingBoardSchema = Type.Object(
         closed,
       ),
     ),
-    /** Who has read, and who of the members did not answer. */
+    /** The members that responded, and those that did not. */
     readers: Type.Array(Type.String()),
     silent: Type.Array(Type.String()),
   },

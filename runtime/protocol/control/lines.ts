@@ -1,16 +1,16 @@
-// Bytes of a stream <-> lines, with a bound on the length of one. Used on both ends of the control API.
+// Line framing for both ends of the control API, with a limit on the line length.
 
 /// <reference lib="es2024.arraybuffer" />
 
 import type { Writable } from "node:stream";
 
 const NEWLINE = 0x0a;
-/** Room for the first part of a line that did not come whole. */
+/** Initial buffer size for an incomplete line. */
 const FIRST_ROOM_BYTES = 64 * 1024;
 
 /**
- * Puts lines together from pieces of bytes. What is unfinished stands in one resizable buffer, because only that gives its memory back
- * at once: thousands of pieces wait for the collector and then leave the process's memory in crumbs, which the system never gets back.
+ * Assembles lines from chunks. An incomplete line is kept in one resizable buffer, because only that frees its memory at once: thousands of chunks would
+ * wait for the garbage collector and fragment the heap for good.
  */
 export class LineReader {
   readonly #maxBytes: number;
@@ -21,12 +21,12 @@ export class LineReader {
     this.#maxBytes = maxBytes;
   }
 
-  /** Of a line whose end has not come yet. */
+  /** Size of the incomplete line. */
   get unfinishedBytes(): number {
     return this.#bytes;
   }
 
-  /** The lines that end in this piece, without their newline; `undefined` when a line exceeds the bound (stop reading then). */
+  /** The lines that this chunk completes, without newlines. Undefined if a line exceeds the limit; stop reading then. */
   push(piece: Buffer): string[] | undefined {
     const lines: string[] = [];
     let start = 0;
@@ -40,7 +40,7 @@ export class LineReader {
     return lines;
   }
 
-  /** Forgets what is unfinished, and gives its memory back. */
+  /** Discards the incomplete line and frees its memory. */
   clear(): void {
     this.#part?.resize(0);
     this.#bytes = 0;
@@ -69,7 +69,7 @@ export class LineReader {
   }
 }
 
-/** Writes a value as a line. `moreMayFollow`: all lines of this turn go out in one write, and wake the other end once. */
+/** Writes a JSON line. With `moreMayFollow`, all lines of this tick go out in one write and wake the reader once. */
 export function writeLine(socket: Writable, value: unknown, moreMayFollow: boolean): void {
   if (moreMayFollow && socket.writableCorked === 0) {
     socket.cork();

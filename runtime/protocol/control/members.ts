@@ -1,4 +1,4 @@
-// The requests that change which machines belong to the cluster, and its key.
+// Control API methods for membership and cluster key changes.
 
 import * as Type from "typebox";
 import { nodeListSchema } from "../../model/node-list.ts";
@@ -11,7 +11,7 @@ const id = Type.String({ maxLength: 1_024 });
 const listedNode = nodeListSchema.items.properties;
 const listedLink = listedNode.links.items.properties;
 
-/** A node that is to be added. Without an id it gets the next free one, without a port that of the others. */
+/** The id defaults to the next free one, and the port to that of the other nodes. */
 const newNodeSchema = Type.Object(
   {
     ...listedNode,
@@ -21,13 +21,13 @@ const newNodeSchema = Type.Object(
   closed,
 );
 
-/** A token is for the time in which machines are set up. */
+/** Long enough to set up the machines. */
 export const MAX_INVITATION_MS = 24 * 60 * 60_000;
 
 const changedNodes = { nodes: Type.Array(Type.String()), absent: Type.Array(Type.String()) };
 
 export const MEMBER_METHODS = {
-  /** All nodes, as in the file of this one. `here`: it is a member now. */
+  /** Lists all nodes. `here` is true for a current member. */
   "member-list": {
     params: Type.Object({}, closed),
     result: Type.Object(
@@ -35,22 +35,22 @@ export const MEMBER_METHODS = {
       closed,
     ),
   },
-  /** Adds a node to the cluster; every member takes the new list of nodes at once. `absent`: who is not here, and gets it when it comes. */
+  /** Adds a node. Every member updates its node list at once; the nodes in `absent` do when they rejoin. */
   "member-add": {
     params: Type.Object({ who: text, node: newNodeSchema }, closed),
     result: Type.Object({ id: count, ...changedNodes }, closed),
   },
-  /** Lets new machines join with the token, until it runs out. The one before counts no more. */
+  /** Issues a token with which new machines can join until it expires. Revokes the previous token. */
   invite: {
     params: Type.Object({ who: text, forMs: Type.Integer({ minimum: 1_000, maximum: MAX_INVITATION_MS }) }, closed),
     result: Type.Object({ token: Type.String(), untilEpochMs: Type.Number() }, closed),
   },
-  /** Takes a node that has stopped out of the cluster. */
+  /** Removes a stopped node. */
   "member-remove": {
     params: Type.Object({ who: text, node: id }, closed),
     result: Type.Object(changedNodes, closed),
   },
-  /** Gives every node a new key, or the one with this fingerprint, whose file each has beside the present one. */
+  /** Rotates the cluster key. With `fingerprint`, uses the key file that each node already has beside the current one. */
   "key-change": {
     params: Type.Object({ who: text, fingerprint: Type.Optional(Type.String({ pattern: "^[0-9a-f]{12}$" })) }, closed),
     result: Type.Object({ fingerprint: Type.String(), nodes: Type.Array(Type.String()) }, closed),

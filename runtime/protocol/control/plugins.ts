@@ -1,4 +1,4 @@
-// What the control API says of plugins, as schemas.
+// Schemas of the control API's plugin methods.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -11,7 +11,7 @@ import type { Proven, Same } from "../peer/type-equality.ts";
 const closed = { additionalProperties: false } as const;
 const texts = Type.Array(Type.String());
 
-/** A plugin that was found, usable or not; meaning as in runtime/plugin-host/catalogue/description.ts. */
+/** A discovered plugin, usable or not; see `PluginDescription`. */
 const pluginSchema = Type.Object(
   {
     kind: Type.Enum([...PLUGIN_KINDS, "unknown"]),
@@ -123,7 +123,7 @@ export const proofSchema = Type.Object(
   closed,
 );
 
-/** What another node said of a new version; `absent`: it is no member now, and compares by itself when it comes. */
+/** Another node's trial result. An `absent` node is not a member now, and runs its own trial when it joins. */
 export const nodeProofSchema = Type.Object(
   {
     node: Type.String(),
@@ -138,7 +138,7 @@ export const nodeProofSchema = Type.Object(
   closed,
 );
 
-/** The compiler's word that these schemas say what the types say. */
+/** Compile-time proof that the schemas match the types. */
 export type PluginProofs = [
   Proven<Same<Static<typeof pluginSchema>, PluginDescription>>,
   Proven<Same<Static<typeof offerSchema>, PluginOffer>>,

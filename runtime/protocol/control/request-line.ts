@@ -31,7 +31,7 @@ export function isMethod(method: string): method is ApiMethod {
 
 const validators = new Map<string, Validator>();
 
-/** Compiled when a method is first asked for: most of them never are. */
+/** Compiled on first use: most methods are never called. */
 function validatorOf(method: ApiMethod): Validator {
   const known = validators.get(method);
   if (known !== undefined) return known;
@@ -44,7 +44,7 @@ export function isParams<Method extends ApiMethod>(method: Method, value: unknow
   return validatorOf(method).Check(value);
 }
 
-/** Saying where a request is wrong collects all its errors, which takes seconds for a large one. */
+/** Locating an error collects all errors, which takes seconds for a large request. */
 const MAX_EXPLAINED_VALUES = 20_000;
 
 function hasFewValues(params: unknown): boolean {

@@ -1,9 +1,9 @@
-// The control API as data: every request with what it takes and what it answers. Server and clients share this file.
+// Schema of the control API: every method with its parameters and result. Shared by the server and clients.
 //
-// Form: JSON lines on a unix socket that its owner and the groups of access.ts may open. The server speaks first (`hello`); then each line
-// of a client is a request and is answered by one line with the same id. A client that subscribed also gets pushes.
+// The protocol is JSON lines on a Unix socket that its owner and the groups of access.ts may open. The server sends `hello` first. Each line from a client is a
+// request, and gets one response line with the same id. A subscribed client also gets pushes.
 //
-// An answer may gain optional members: clients ignore those that they do not know, and older clients never get them (client-level.ts).
+// A response may gain optional members: clients ignore unknown ones, and older clients never get them (client-level.ts).
 
 import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
@@ -53,10 +53,9 @@ import {
 } from "./plugins.ts";
 import { seenCallSchema } from "./traced-calls.ts";
 
-/** Rises when a client of the version before would misunderstand an answer. */
+/** Incremented when a client of the previous version would misread a response. */
 export const API_VERSION = 1;
 
-/** Bounds of the control API. */
 export const API_LIMITS = {
   /** Longest request line, in bytes: room for a whole CIB. */
   requestBytes: 32 * 1024 * 1024,
@@ -64,54 +63,54 @@ export const API_LIMITS = {
   readerValues: 1_000_000,
   /** Elements of a configuration that is checked, with its references expanded. */
   checkedElements: 2_000_000,
-  /** Longest line a client accepts. */
+  /** Longest line that a client accepts. */
   replyBytes: 128 * 1024 * 1024,
   clients: 32,
-  /** Requests of one client that wait for an answer. */
+  /** Pending requests of one client. */
   requestsInFlight: 64,
   /** Unsent pushes of one client, in bytes; beyond it pushes are dropped and counted. */
   pushBacklogBytes: 1024 * 1024,
-  /** Unsent bytes of one client at which it is cut off. */
+  /** Unsent bytes at which a client is disconnected. */
   replyBacklogBytes: 256 * 1024 * 1024,
-  /** Events kept for those who come later. */
+  /** Events kept for new subscribers. */
   recentEvents: 500,
-  /** "changed" is pushed no more often than this. */
+  /** Minimum interval between "changed" pushes. */
   changedIntervalMs: 50,
 } as const;
 
 const closed = { additionalProperties: false } as const;
 const milliseconds = Type.Number({ minimum: 0 });
 
-/** What the pulse saw of one peer since this node started. */
+/** Traffic statistics of one peer since this node started. */
 const peerSchema = Type.Object(
   {
     id: nodeId,
     name: Type.String(),
-    /** Silence of the peer on each link, absent when nothing valid came yet. */
+    /** `silenceMs` is absent until a valid datagram arrives on that link. */
     links: Type.Array(Type.Object({ address: Type.String(), silenceMs: Type.Optional(milliseconds) }, closed)),
     sent: count,
     received: count,
-    /** Datagrams that were dropped, by reason: wrong-key, foreign-cluster, too-new, replayed, malformed, … */
+    /** Dropped datagrams by reason: wrong-key, foreign-cluster, too-new, replayed, malformed, … */
     dropped: Type.Record(Type.String(), count),
-    /** The last drop in words; what to do about it. */
+    /** Explanation of the last drop, with advice. */
     lastDrop: Type.Optional(Type.String()),
   },
   closed,
 );
 
-/** A call of a plugin that has been made and not yet answered. */
+/** A pending plugin call. */
 const inFlightSchema = Type.Object(
   {
     kind: Type.Enum(SANDBOXED_KINDS.map((kind) => KINDS[kind].call)),
     id: count,
-    /** Id of the resource, device, or recipient of alerts. */
+    /** Id of the resource, device or alert recipient. */
     subject: Type.String(),
-    /** Plugin: class:provider:type or the device's type. */
+    /** class:provider:type, or the device's type. */
     plugin: Type.String(),
     verb: Type.String(),
     ageMs: milliseconds,
     timeoutMs: milliseconds,
-    /** Past its deadline and not answered: the plugin hangs. */
+    /** Past its deadline: the plugin hangs. */
     overdue: Type.Boolean(),
   },
   closed,
@@ -119,7 +118,7 @@ const inFlightSchema = Type.Object(
 
 const texts = Type.Array(Type.String());
 
-/** How plugins are held on a node; meaning as in runtime/model/status/schema.ts. */
+/** Sandbox and state of a node's plugins; see runtime/model/status/schema.ts. */
 const pluginsStatusSchema = Type.Object(
   {
     confinement: Type.Union([Type.Literal("sandboxed"), Type.Literal("not sandboxed"), Type.Literal("refused")]),
@@ -141,7 +140,7 @@ const pluginsStatusSchema = Type.Object(
   closed,
 );
 
-/** The arbiter as a node sees it (services/arbiter). */
+/** The arbiter as this node sees it (services/arbiter). */
 const arbiterStatusSchema = Type.Object(
   {
     votes: Type.Boolean(),
@@ -154,7 +153,7 @@ const arbiterStatusSchema = Type.Object(
 
 const moves = Type.Optional(Type.Array(MoveSchema));
 
-/** What one node knows: the facts behind `systole status`. `runtime/model/status` makes sentences and tables of it. */
+/** A node's raw status, from which `runtime/model/status` derives `systole status`. */
 export const statusSchema = Type.Object(
   {
     cluster: Type.String(),
@@ -179,42 +178,42 @@ export const statusSchema = Type.Object(
     transport: Type.Object(
       {
         name: Type.String(),
-        /** Where this node listens, one address a link. */
+        /** Listen addresses, one for each link. */
         links: Type.Array(Type.String()),
-        /** Own links that are not bound, because this machine lacks their address; absent when there are none. */
+        /** Links that are not bound, because this machine lacks their address. Absent if there are none. */
         downLinks: Type.Optional(texts),
         peers: Type.Array(peerSchema),
       },
       closed,
     ),
-    /** Calls of plugins on this node. */
+    /** Pending plugin calls on this node. */
     inFlight: Type.Array(inFlightSchema),
     plugins: pluginsStatusSchema,
-    /** What this node does, and what it waits for as the coordinator, in words, and for how long. */
+    /** Descriptions and ages of what this node is doing, or waiting for as the coordinator. */
     operations: Type.Array(Type.Object({ what: Type.String(), sinceMs: milliseconds }, closed)),
-    /** The plan that is being carried out; on the coordinator only. */
+    /** The running transition; on the coordinator only. */
     transition: Type.Optional(
       Type.Object({ number: count, actions: count, confirmed: count, reason: Type.String(), moves }, closed),
     ),
-    /** What was fenced in this node's time, oldest first. */
+    /** Fence operations known to this node, oldest first. */
     fencingHistory: Type.Array(fenceRecordSchema),
-    /** When what people have left behind (model/status/left-behind.ts) was last changed, by the id of its element. */
+    /** When each forgotten setting (model/status/left-behind.ts) was last changed, by element id. */
     changedAt: Type.Optional(Type.Record(Type.String(), milliseconds)),
     /** The operator has accepted that acknowledged changes may be lost. */
     acceptsLoss: Type.Boolean(),
-    /** Recipients of alerts that cannot be told from this node, in sentences. */
+    /** Alert recipients that this node cannot reach. */
     alertProblems: Type.Optional(texts),
-    /** Fence devices that do not work from this node, in sentences. */
+    /** Fence devices that do not work from this node. */
     fencingProblems: Type.Optional(texts),
-    /** Absent where there is none. */
+    /** Absent without an arbiter. */
     arbiter: Type.Optional(arbiterStatusSchema),
-    /** Why this node does not come before ordinary work on a busy machine, in a sentence; absent when it does. */
+    /** Why this node lacks scheduling priority. Absent if it has it. */
     precedenceProblem: Type.Optional(Type.String()),
-    /** That a shorter detection time would do, in sentences. */
+    /** Suggests a shorter detection timeout. */
     advice: Type.Optional(Type.String()),
-    /** Set while the node holds back all actions: its clock jumped (suspend, SIGSTOP) and the view is not confirmed yet. */
+    /** Set while the node holds all actions, because its clock jumped (suspend, SIGSTOP) and the view is not confirmed yet. */
     heldSinceMs: Type.Optional(milliseconds),
-    /** How late a regular turn of the main thread was at most, in the last half to whole minute. */
+    /** The longest event loop lag of the main thread in the last 30 to 60 seconds. */
     longestLagMs: milliseconds,
     stateDirectory: Type.String(),
     stopping: Type.Boolean(),
@@ -222,7 +221,7 @@ export const statusSchema = Type.Object(
   closed,
 );
 
-/** The compiler's word that these schemas say what the types say. */
+/** Compile-time proof that the schemas match the types. */
 export type ApiProofs = [
   Proven<Same<Static<typeof inFlightSchema>, CallInFlight>>,
   Proven<Same<Static<typeof pluginsStatusSchema>, PluginsStatus>>,
@@ -240,7 +239,7 @@ const problemSchema = Type.Object(
   closed,
 );
 
-/** A resource instance, its place in the plan, and the reasons. */
+/** The planned placement of a resource instance, with its causes. */
 const placementSchema = Type.Object(
   {
     resource: Type.String(),
@@ -255,13 +254,12 @@ const placementSchema = Type.Object(
 const empty = Type.Object({}, closed);
 const hexadecimal = Type.String({ pattern: "^([0-9a-f]{2})*$", maxLength: 262_144 });
 
-/** Every request: what it takes, what it answers. */
 export const API = {
-  /** The facts of this node. */
+  /** Returns this node's raw status, including the CIB. */
   status: { params: empty, result: statusSchema },
-  /** What these facts say, without the CIB: see read-status.ts. */
+  /** Returns the cluster status that is derived from `status`, without the CIB. */
   overview: { params: empty, result: ClusterStatusSchema },
-  /** The committed CIB, whole or one section of it. */
+  /** Returns the committed CIB, or one section of it. */
   "cib-query": {
     params: Type.Object(
       { section: Type.Optional(Type.Union([Type.Literal("configuration"), Type.Literal("status")])) },
@@ -269,17 +267,17 @@ export const API = {
     ),
     result: Type.Object({ version: versionSchema, element: elementSchema }, closed),
   },
-  /** The last changes of the configuration, oldest first, without what they did. */
+  /** Lists the latest configuration changes, oldest first, without their patches. */
   "cib-history": {
     params: Type.Object({ limit: Type.Integer({ minimum: 1, maximum: BOUNDS.pastChanges }) }, closed),
     result: Type.Object({ changes: Type.Array(pastChangeSchema) }, closed),
   },
-  /** The CIB without its status as it was after the change of that number. Refused with `not-found` beyond the history. */
+  /** Returns the CIB, without its status section, as it was after that change. Fails with `not-found` beyond the history. */
   "cib-document": {
     params: Type.Object({ number: count }, closed),
     result: Type.Object({ version: versionSchema, element: elementSchema }, closed),
   },
-  /** Everything of the cluster that is durable, for a backup. */
+  /** Returns the cluster's durable state, for a backup. */
   backup: {
     params: empty,
     result: Type.Object({ cluster: Type.String(), primary: Type.Boolean(), snapshot: logSnapshotSchema }, closed),
@@ -293,14 +291,14 @@ export const API = {
     params: Type.Object({ change: changeRequestSchema, force: Type.Optional(Type.Boolean()) }, closed),
     result: changeOutcomeSchema,
   },
-  /** What in a <configuration> could not run on this node: agents, devices, parameters, operations. */
+  /** Lists the agents, devices, parameters and operations of a <configuration> that could not run on this node. */
   "cib-check": {
     params: Type.Object({ configuration: elementSchema }, closed),
     result: Type.Object({ problems: Type.Array(problemSchema) }, closed),
   },
   /**
-   * A tool of Pacemaker, as a resource agent calls it (compat/tools). All texts are bytes in hexadecimal: whoever asks needs no JSON, and so
-   * starts in a few milliseconds.
+   * Runs one of Pacemaker's tools for a resource agent (compat/tools). All texts are hexadecimal bytes, so that the client needs no JSON library and starts
+   * in a few milliseconds.
    */
   "cluster-tool": {
     params: Type.Object(
@@ -309,23 +307,26 @@ export const API = {
     ),
     result: Type.Object({ code: count, out: Type.String(), err: Type.String() }, closed),
   },
-  /** Fence, cleanup or attribute; answered by the coordinator. */
+  /** Asks the coordinator to fence a node, clean up a resource or set a node attribute. */
   request: {
     params: Type.Object({ request: serviceRequestSchema }, closed),
     result: requestOutcomeSchema,
   },
-  /** An operator action or a veto of the instance on that node. A veto that is "done" allows the switchover. */
+  /** Runs an operator action or a veto on the instance on that node. A veto with the outcome "done" allows the switchover. */
   "agent-request": {
     params: Type.Object({ ...agentQuestionSchema.properties, node: id, who: text }, closed),
     result: requestOutcomeSchema,
   },
-  /** Every plugin of this node, usable or not. */
+  /** Lists this node's plugins, usable or not. */
   "plugin-list": { params: empty, result: plugins },
-  /** Those of one name: `ocf:systole:NAME`, `systole:NAME` (fence devices) or NAME; or an installed agent, `ocf:PROVIDER:TYPE`. Refused with `not-found` when there is none. */
+  /**
+   * Describes the plugins of one name: `ocf:systole:NAME`, `systole:NAME` (fence devices) or NAME; or an installed agent, `ocf:PROVIDER:TYPE`. Fails with
+   * `not-found` if there is none.
+   */
   "plugin-describe": { params: Type.Object({ name: id }, closed), result: plugins },
-  /** Scans this node's drop-in directory, and examines what is new in it. */
+  /** Scans this node's drop-in directory, and inspects its new files. */
   "plugin-drop-ins": { params: empty, result: Type.Object({ dropIns: Type.Array(DropInSchema) }, closed) },
-  /** The bundle of one of them, to be offered like any other. Refused with `not-found`. */
+  /** Returns the bundle of a drop-in, for `plugin-offer`. Fails with `not-found`. */
   "plugin-drop-in": {
     params: Type.Object({ file: Type.String({ maxLength: 8_192 }) }, closed),
     result: Type.Object(
@@ -333,22 +334,19 @@ export const API = {
       closed,
     ),
   },
-  /** Runs the present files of a plugin that this node's configuration names in `trustedPlugins`. Any other path is refused with `plugin-invalid`. */
+  /** Reloads a plugin that this node's configuration lists in `trustedPlugins`. Any other path fails with `plugin-invalid`. */
   "plugin-reload": {
     params: Type.Object({ path: Type.String({ maxLength: 4_096 }) }, closed),
     result: Type.Object({ kind: Type.Enum(SANDBOXED_KINDS), name: Type.String() }, closed),
   },
-  /** Bytes of a plugin: looked at, evaluated without grants, and kept on this node. Refused with `plugin-invalid`. */
+  /** Uploads a plugin bundle. The node inspects it, evaluates it without permissions, and stores it. Fails with `plugin-invalid`. */
   "plugin-offer": {
     params: Type.Object({ bytes: bundleBytes, signatures: Type.Array(signature, { maxItems: 16 }) }, closed),
     result: offerSchema,
   },
-  /** Looks at the bytes, manifests, approvals and signatures of all plugins that the cluster has agreed on, as this node has them. */
+  /** Verifies this node's copy of every agreed plugin: bytes, manifest, approval and signature. */
   "plugin-verify": { params: empty, result: Type.Object({ plugins: Type.Array(verificationSchema) }, closed) },
-  /**
-   * Has every member of the view run bytes that were offered to this node beside the present ones of that plugin, and compare what
-   * they see; changes nothing.
-   */
+  /** Runs an offered bundle beside the plugin's current version on every member, and compares their results. Changes nothing. */
   "plugin-prove": {
     params: Type.Object(
       {
@@ -357,47 +355,47 @@ export const API = {
         sha512,
         signatures: Type.Array(signature, { maxItems: 16 }),
         shadowMs: Type.Integer({ minimum: 0, maximum: MAX_SHADOW_MS }),
-        /** See PluginWish. Members of an older release are not asked then. */
+        /** If set, members of an older release are skipped. */
         purpose: Type.Optional(Type.Enum(["add", "rollback"])),
       },
       closed,
     ),
-    /** `good`: of all nodes; `text` and `comparisons`: of this one. */
+    /** `good` covers all nodes; `text` and `comparisons` are this node's. */
     result: Type.Object({ ...proofSchema.properties, nodes: Type.Array(nodeProofSchema) }, closed),
   },
-  /** Calls of a plugin on this node after that one, for `systole dev`; without `after`, none, and the number to go on from. */
+  /** Lists a plugin's calls on this node after call number `after`, for `systole dev`. Without `after`, returns only the current number. */
   "plugin-calls": {
     params: Type.Object({ kind: Type.Enum(SANDBOXED_KINDS), name: id, after: Type.Optional(count) }, closed),
     result: Type.Object({ calls: Type.Array(seenCallSchema), last: count }, closed),
   },
-  /** Where a resource is placed, and why. Refused with `not-found` when the plan does not place it. */
+  /** Explains where a resource is placed. Fails with `not-found` if the plan does not place it. */
   why: {
     params: Type.Object({ resource: id }, closed),
     result: Type.Object({ placements: Type.Array(placementSchema), standing: Type.Optional(standingSchema) }, closed),
   },
-  /** What happened, as all members of the view have written it down; `silent`: who did not answer. */
+  /** Searches the event history of all members. `silent` lists those that did not respond. */
   events: {
     params: eventQuestionSchema,
     result: Type.Object({ events: Type.Array(eventSchema), silent: Type.Array(Type.String()) }, closed),
   },
-  /** Sends a test to the recipients of an alert, or to one of them, from this node. */
+  /** Sends a test from this node to all recipients of an alert, or to one. */
   "alert-test": { params: Type.Object({ id }, closed), result: Type.Object({ sent: Type.Array(sentSchema) }, closed) },
-  /** The power of every node, as every member reads it through every fence device. Nothing is switched. */
+  /** Has every member read every node's power state through every fence device. Never switches power. */
   fencing: { params: Type.Object({}, closed), result: fencingBoardSchema },
-  /** From now on this connection may only look: its answers have no secrets. For reports. */
+  /** Makes this connection read-only, so that later responses are redacted. Used for reports. */
   "look-only": { params: empty, result: Type.Object({ accepted: Type.Literal(true) }, closed) },
-  /** From now on this client gets pushes; the answer has the last `recent` events, oldest first. */
+  /** Subscribes this connection to pushes. Returns the last `recent` events, oldest first. */
   subscribe: {
     params: Type.Object({ recent: Type.Integer({ minimum: 0, maximum: API_LIMITS.recentEvents }) }, closed),
     result: Type.Object({ events: Type.Array(eventSchema) }, closed),
   },
-  /** What each member finds wrong with its machine. Without `answer`, the node did not say. */
+  /** Runs the health check on every member. `answer` is absent for a node that did not respond. */
   checkup: {
     params: empty,
     result: Type.Object({ nodes: Type.Array(checkupSchema) }, closed),
   },
   ...MEMBER_METHODS,
-  /** What each member tells of itself in a report, without secrets. Without `files`, the node did not answer. */
+  /** Collects the redacted node report of every member. `files` is absent for a node that did not respond. */
   accounts: {
     params: empty,
     result: Type.Object(
@@ -405,12 +403,12 @@ export const API = {
       closed,
     ),
   },
-  /** `systole cib recover --accept-loss`: the cluster may start although no majority of stores is intact. */
+  /** Lets the cluster start although no majority of stores is intact (`systole cib recover --accept-loss`). */
   "start-override": {
     params: Type.Object({ who: text }, closed),
     result: Type.Object({ accepted: Type.Literal(true) }, closed),
   },
-  /** Stops this node: its resources move away, it leaves the view, its process ends. Answered at once; then the connection ends with the process. */
+  /** Stops this node: its resources move away, it leaves the view, and its process exits. Responds at once; the connection closes with the process. */
   shutdown: {
     params: Type.Object({ who: text }, closed),
     result: Type.Object({ accepted: Type.Literal(true) }, closed),
@@ -425,16 +423,16 @@ export type ApiResult<Method extends ApiMethod> = Method extends "overview"
   : Immutable<Static<(typeof API)[Method]["result"]>>;
 export type StatusReport = ApiResult<"status">;
 
-/** One line from a client. `params` is checked against the method's own schema. */
+/** One line from a client. `params` is validated against the method's schema. */
 export const requestLineSchema = Type.Object({
   id: count,
   method: Type.String({ maxLength: 64 }),
   params: Type.Optional(Type.Unknown()),
-  /** Of the client. Only for a node that has stated its own: older ones close the connection. */
+  /** The client's level. Send it only to a node that has stated its own: older ones close the connection. */
   featureLevel: Type.Optional(count),
 });
 
-/** The first line of the server. Open to additions, so that every client can read which version it is. */
+/** The server's first line. Open to additions, so that every client can read the version. */
 export const helloSchema = Type.Object({
   push: Type.Literal("hello"),
   api: count,
@@ -450,20 +448,18 @@ export const helloSchema = Type.Object({
 });
 export type Hello = Static<typeof helloSchema>;
 
-/** What a subscriber gets besides answers. */
 export const pushSchema = Type.Union([
   Type.Object({ push: Type.Literal("event"), event: eventSchema }, closed),
-  /** CIB or standing differ from before: ask for `status` when it matters. */
+  /** The CIB or the quorum state has changed; call `status` for details. */
   Type.Object({ push: Type.Literal("changed") }, closed),
-  /** So many events were not sent because this client reads too slowly. */
+  /** This many events were dropped, because the client reads too slowly. */
   Type.Object({ push: Type.Literal("dropped"), count }, closed),
 ]);
 export type Push = Static<typeof pushSchema>;
 
-/** Requests have ids from 1; an error with this id is about the connection, which ends with it. */
+/** Request ids start at 1. An error with this id concerns the connection, which then closes. */
 export const REFUSAL_ID = 0;
 
-/** The answer to one request. */
 export const replyLineSchema = Type.Union([
   Type.Object({ id: count, result: Type.Unknown() }),
   Type.Object({ id: count, error: Type.Object({ code: Type.String(), message: Type.String() }) }),

@@ -1,9 +1,9 @@
-// What one release knows of an answer, and how to narrow a newer answer to it. The server narrows for old clients, which check
-// answers strictly (released.ts), and a client narrows the answers of a newer node.
+// Describes what one release knows of a response, and narrows a newer response to that.
+// The server narrows for old clients, which validate strictly (released.ts), and a client narrows the responses of a newer node.
 
 import { isRecord } from "../../kernel/objects.ts";
 
-/** The shape of an array is that of its items. `undefined` stands for a value that is taken as it is. */
+/** An array has the shape of its items. `undefined` stands for a value that is passed through. */
 export type Shape =
   | { readonly type: "object"; readonly members: ReadonlyMap<string, Shape | undefined>; readonly isClosed: boolean }
   | { readonly type: "enum"; readonly values: readonly string[] }
@@ -27,7 +27,7 @@ export function oneOf(...values: readonly string[]): Shape {
   return { type: "enum", values };
 }
 
-/** Objects that are told apart by a member with one value. */
+/** A union of objects that is discriminated by a single-valued member. */
 export function either(...variants: readonly Shape[]): Shape {
   return { type: "union", variants };
 }
@@ -48,7 +48,7 @@ const FALLBACKS: Readonly<Record<string, string>> = {
   trust: "not sandboxed",
 };
 
-/** The value without members that the shape lacks, and with fallbacks for enum values that it lacks. */
+/** Drops the members that the shape lacks, and replaces unknown enum values by their fallbacks. */
 export function narrow(shape: Shape | undefined, value: unknown, member = ""): unknown {
   if (shape === undefined) return value;
   if (Array.isArray(value)) return value.map((item) => narrow(shape, item, member));
@@ -63,7 +63,7 @@ export function narrow(shape: Shape | undefined, value: unknown, member = ""): u
   return Object.fromEntries(known.map(([name, inner]) => [name, narrow(shape.members.get(name), inner, name)]));
 }
 
-/** The variant of a union that the value is; undefined when it is none of them. */
+/** The variant that matches the value, if any. */
 export function variantOf(union: Shape, value: unknown): Shape | undefined {
   if (union.type !== "union" || !isRecord(value)) return undefined;
   const contradicts = ([name, shape]: [string, Shape | undefined]): boolean =>

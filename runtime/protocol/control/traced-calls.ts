@@ -1,4 +1,4 @@
-// The calls of a plugin as `systole dev` gets them from a node.
+// Schema of the traced plugin calls that `systole dev` fetches from a node.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -8,7 +8,7 @@ import type { Proven, Same } from "../peer/type-equality.ts";
 
 const closed = { additionalProperties: false } as const;
 
-/** What a plugin did in a call; meaning as in runtime/plugin-host/calls/watch.ts. */
+/** One call with its capability calls; see runtime/plugin-host/calls/watch.ts. */
 export const seenCallSchema = Type.Object(
   {
     subject: Type.String(),
@@ -41,5 +41,5 @@ export const seenCallSchema = Type.Object(
   closed,
 );
 
-/** The compiler's word that the schema says what the type says. */
+/** Compile-time proof that the schema matches the type. */
 export type SeenCallProof = Proven<Same<Static<typeof seenCallSchema>, SeenCall>>;

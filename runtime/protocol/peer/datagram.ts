@@ -1,4 +1,4 @@
-// What pulses say to one another, as schemas. Meaning is documented with the types: runtime/kernel/membership/datagram.ts.
+// Schemas of the datagrams between network threads. The types in runtime/kernel/membership/datagram.ts document them.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -8,10 +8,10 @@ import type { Proven, Same } from "./type-equality.ts";
 
 const closed = { additionalProperties: false } as const;
 
-/** Largest piece of a message in one datagram; IPv4 over UDP ends at 65,507. */
+/** Largest message fragment in one datagram; UDP over IPv4 allows 65,507 bytes. */
 const MAX_FRAGMENT_BYTES = 65_000;
 
-/** Most sequence numbers that an acknowledgement lists beyond the gap. */
+/** Maximum number of selective acknowledgements. */
 const MAX_ACKNOWLEDGED_AFTER_GAP = 1024;
 
 const heardSchema = Type.Object({ id: nodeId, incarnation }, closed);
@@ -89,5 +89,5 @@ export const datagramSchemas = [
   Type.Object({ type: Type.Literal("vouch"), incarnation, to: incarnation, view: viewId, askedMs: count }, closed),
 ] as const;
 
-/** The compiler's word that the schemas above say what the types say. */
+/** Compile-time proof that the schemas match the types. */
 export type DatagramProofs = [Proven<Same<Static<(typeof datagramSchemas)[number]>, Datagram>>];

@@ -1,18 +1,16 @@
-// Is this value an element of a CIB? Checked by hand because it is the one recursive and the one bulky thing: a whole CIB
-// of a large cluster is tens of thousands of elements.
+// Validates a CIB element tree. Written by hand because it is recursive and large: a big CIB has tens of thousands of elements.
 //
-// What may come into a CIB is decided before it is committed (kernel/cib/content.ts), and everything that may is read here. Of texts
-// only the length counts here: an older release let control characters in, and who refused to read what the cluster has agreed on could not
-// be a member of it. Where XML is written, they are replaced.
+// Content is checked before it is committed (kernel/cib/content.ts), and everything allowed there is accepted here. For texts only the length is checked: an
+// older release let control characters in, and a node that refused the committed CIB could not be a member. They are replaced when XML is written.
 
 import { isName, MAX_DEPTH, MAX_VALUE_CHARACTERS } from "../../kernel/cib/content.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isRecord } from "../../kernel/objects.ts";
 
-/** Deepest nesting of elements; CIBs have some eleven levels. Above the bound of the XML reader nothing is lost. */
+/** Real CIBs have about eleven levels. This is above the XML parser's limit, so no parsed document is rejected. */
 export const MAX_ELEMENT_DEPTH = MAX_DEPTH;
 
-/** True for a well-formed element tree within the bounds. Never throws. */
+/** Never throws. */
 export function isElement(value: unknown): value is Element {
   return isElementAt(value, MAX_ELEMENT_DEPTH);
 }

@@ -1,5 +1,5 @@
-// What kernels say to one another, and what a client may ask of a kernel, as schemas. Every size has a bound.
-// Meaning is documented with the types: runtime/kernel/messages.ts and runtime/kernel/membership/view.ts.
+// Schemas of the messages between kernels, and of client requests to a kernel. Every size is bounded.
+// The types in runtime/kernel/messages.ts and runtime/kernel/membership/view.ts document them.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -19,7 +19,7 @@ import type {
 import { isElement } from "./element.ts";
 import type { Proven, Same } from "./type-equality.ts";
 
-/** Bounds of everything that comes from outside. */
+/** Limits for all external input. */
 export const BOUNDS = {
   nodes: 255,
   departures: 1024,
@@ -46,7 +46,6 @@ export const id = Type.String({ minLength: 1, maxLength: BOUNDS.idCharacters });
 export const text = Type.String({ maxLength: BOUNDS.textCharacters });
 const value = Type.String({ maxLength: BOUNDS.valueCharacters });
 
-/** The one recursive thing: checked by hand, with a bound on depth. */
 export const elementSchema = Type.Refine(Type.Unsafe<Element>({ type: "object" }), isElement);
 
 const life = Type.Object({ id: nodeId, incarnation }, closed);
@@ -331,7 +330,7 @@ export const kernelMessageSchemas = [
   Type.Object({ type: Type.Literal("start-override"), view: viewId }, closed),
 ] as const;
 
-/** The compiler's word that the schemas above say what the types say. */
+/** Compile-time proof that the schemas match the types. */
 export type KernelProofs = [
   Proven<Same<Static<typeof viewSchema>, View>>,
   Proven<Same<Static<typeof versionSchema>, CibVersion>>,

@@ -1,4 +1,4 @@
-// Datagrams about the roster, for nodes outside of the sender's view. The kernel does not see them.
+// Schemas of roster datagrams, for nodes outside the sender's view. The kernel does not see them.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -8,7 +8,7 @@ import { count, incarnation } from "./kernel.ts";
 const closed = { additionalProperties: false } as const;
 const place = Type.Integer({ minimum: 0, maximum: 64 });
 
-/** One node of the list: number `index` of `of`. `version` is that of the roster, since feature level 5. */
+/** Entry `index` of a node list with `of` entries. `version` is the roster's, since feature level 5. */
 export const configuredSchema = Type.Object(
   {
     type: Type.Literal("configured"),
@@ -21,7 +21,7 @@ export const configuredSchema = Type.Object(
   closed,
 );
 
-/** The incarnation `of` of the receiver runs although the node was removed. `version`: of the roster of a sender without quorum. Since feature level 5. */
+/** Tells incarnation `of` of the receiver that its node was removed. A sender without quorum adds its roster `version`. Since feature level 5. */
 export const removedSchema = Type.Object(
   { type: Type.Literal("removed"), incarnation, of: incarnation, version: Type.Optional(count) },
   closed,

@@ -1,5 +1,5 @@
-// What services say to one another, and what a client may ask of them, as schemas.
-// Meaning is documented with the types: runtime/services/messages.ts and runtime/services/calls.ts.
+// Schemas of the messages between services, and of client requests to them.
+// The types in runtime/services/messages.ts and runtime/services/calls.ts document them.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -19,7 +19,7 @@ import type { Proven, Same } from "./type-equality.ts";
 
 const closed = { additionalProperties: false } as const;
 const MAX_PARAMETERS = 1024;
-/** Operations that one node can have waiting or recurring: many resources with several monitors each. */
+/** Pending and recurring operations of one node: many resources with several monitors each. */
 const MAX_UNDER_WAY = 1_000_000;
 const MAX_PARAMETER_CHARACTERS = 1_048_576;
 
@@ -102,7 +102,6 @@ const deviceOutcomeSchema = Type.Union([
 
 const causeSchema = Type.Object({ code: Type.String(), text: Type.String() }, closed);
 
-/** A fence; meaning as in runtime/services/fencer/terms.ts. */
 export const fenceRecordSchema = Type.Object(
   {
     target: Type.String(),
@@ -239,7 +238,7 @@ export const serviceMessageSchemas = [
   Type.Object({ type: Type.Literal("request-answer"), requestId: id, outcome: requestOutcomeSchema }, closed),
 ] as const;
 
-/** The compiler's word that the schemas above say what the types say. */
+/** Compile-time proof that the schemas match the types. */
 export type ServiceProofs = [
   Proven<Same<Static<typeof operationResultSchema>, OperationResult>>,
   Proven<Same<Static<typeof deviceCallSchema>, DeviceCall>>,

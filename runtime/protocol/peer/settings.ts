@@ -1,5 +1,6 @@
-// Steps that one node asks of the others' files. This release asks for two: whether a list of nodes could be written (`check`), and to store a
-// new key (`learn`); the rest follows from the log. Nodes of feature level 4 or less lead a whole change by these steps.
+// Schema of the steps that one node requests on the other nodes' files. This release requests two: `check` a node list, and `learn` a new key; the rest follows
+// from the log.
+// Nodes of feature level 4 or lower lead a whole change by these steps.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -8,12 +9,12 @@ import type { Immutable } from "./type-equality.ts";
 
 const closed = { additionalProperties: false } as const;
 
-/** So many lists of before are remembered. */
+/** The number of earlier lists that a node remembers. */
 const MAX_LISTS = 64;
 
-/** One step of a change. Every node takes a step before the next one begins. */
+/** Every node completes a step before the next one starts. */
 export const settingsStepSchema = Type.Union([
-  /** Nodes take part in one change at a time: `begin` comes before all other steps of a change, and `end` after them. */
+  /** A lock for one change at a time: `begin` precedes its other steps, and `end` follows them. */
   Type.Object(
     {
       what: Type.Literal("turn"),
@@ -22,7 +23,7 @@ export const settingsStepSchema = Type.Union([
     },
     closed,
   ),
-  /** `check`: could this node take the list? `take`: it does, in its file and at once. */
+  /** `check` tests whether the node could adopt the list. `take` adopts it, in the file and at run time. */
   Type.Object(
     {
       what: Type.Literal("nodes"),
@@ -31,7 +32,7 @@ export const settingsStepSchema = Type.Union([
     },
     closed,
   ),
-  /** For a member that was away during a change and came back with a list of before: these are the fingerprints of such lists. */
+  /** For a member that missed a change. It adopts the list if its own has one of the fingerprints in `insteadOf`. */
   Type.Object(
     {
       what: Type.Literal("nodes"),
@@ -42,8 +43,8 @@ export const settingsStepSchema = Type.Union([
     closed,
   ),
   /**
-   * `learn`: hear others that use this key; without `key`, the node has its file already. `use`: speak with it. `forget`: hear
-   * nobody any more who uses another one. `drop`: not all have learned it, so forget it again.
+   * `learn`: accept this key; without `key`, the node already has its file. `use`: encrypt with it.
+   * `forget`: reject all other keys. `drop`: roll back, because not every node has learned it.
    */
   Type.Object(
     {

@@ -1,5 +1,5 @@
-// Schemas and the types of kernel and services are written twice: once to check bytes from outside, once where the meaning is.
-// This proves at compile time that the two say the same, to the last optional member.
+// Type helpers for schemas. The types of kernel and services are written twice: as schemas that validate input, and as documented types.
+// `Same` proves at compile time that the two are equal, including optional members.
 
 /** A type with `readonly` ignored and "optional" made visible, so that mutual assignability means equality. */
 type Shape<T> = T extends Uint8Array
