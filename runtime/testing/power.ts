@@ -7,7 +7,7 @@ import { targetName } from "../services/fencer/devices.ts";
 import type { EventQueue } from "../sim/queue.ts";
 import type { Random } from "../sim/random.ts";
 import type { Fencing } from "./story.ts";
-import type { VirtualCalls } from "./virtual-call.ts";
+import type { CallEnd, VirtualCalls } from "./virtual-call.ts";
 
 /** How long the built-in switch takes, in the mean. */
 const SWITCH_MS = 500;
@@ -77,11 +77,7 @@ export function authorsDevice(
   };
 }
 
-function outcomeOf(
-  { verb, timeoutMs }: DeviceCall,
-  how: { readonly answer: unknown } | { readonly error: unknown; readonly late: boolean },
-  timing: OffTiming,
-): DeviceOutcome {
+function outcomeOf({ verb, timeoutMs }: DeviceCall, how: CallEnd, timing: OffTiming): DeviceOutcome {
   if ("error" in how) {
     const reason = how.error instanceof Error ? how.error.message : String(how.error);
     return how.late

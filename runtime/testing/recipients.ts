@@ -5,7 +5,7 @@ import type { FakeWorld } from "../../sdk/testing/mod.ts";
 import type { AlertCall, AlertOutcome } from "../services/calls.ts";
 import type { SinkHost } from "../sim/surroundings.ts";
 import type { Recipient } from "./story.ts";
-import type { VirtualCalls } from "./virtual-call.ts";
+import type { CallEnd, VirtualCalls } from "./virtual-call.ts";
 
 /** What the alerts of all nodes have around them. */
 export interface RecipientsSetup {
@@ -87,9 +87,7 @@ function isNotDelivered(answer: unknown): answer is NotDelivered {
   return typeof answer === "object" && answer !== null && "reason" in answer;
 }
 
-function outcomeOf(
-  how: { readonly answer: unknown } | { readonly error: unknown; readonly late: boolean },
-): AlertOutcome {
+function outcomeOf(how: CallEnd): AlertOutcome {
   if ("error" in how) {
     const reason = how.error instanceof Error ? how.error.message : String(how.error);
     return { outcome: how.late ? "timeout" : "error", reason };

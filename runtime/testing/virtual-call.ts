@@ -1,6 +1,7 @@
 // Runs a function of a plugin in virtual time: each thing that it does through `ctx` takes a while, drawn from the seed, and nothing else happens in the
 // cluster before the function has gone on.
 
+import { accessState, interceptContext, SYNCHRONOUS } from "../../sdk/testing/intercept.ts";
 import type { EventQueue } from "../sim/queue.ts";
 import type { Random } from "../sim/random.ts";
 
@@ -8,9 +9,6 @@ import type { Random } from "../sim/random.ts";
 const DEED_MS = 8;
 /** A function that waits for nothing of `ctx` gets so many turns of the real event loop before it counts as hanging. */
 const PATIENT_TURNS = 50;
-
-/** What answers at once, without a promise. */
-const AT_ONCE = /^(log\.|remainingMs$)/;
 
 /** Hears of what a plugin has done. */
 export type OnDeed = (name: string, args: readonly unknown[]) => void;
@@ -93,7 +91,7 @@ class VirtualCall<Context extends object> {
       // What the cluster makes of it is an event like others.
       this.#queue.after(0, () => ended(how));
     };
-    const run = async (): Promise<unknown> => await invoke(this.#watched(context, ""));
+    const run = async (): Promise<unknown> => await invoke(this.#intercept(context));
     this.#queue.yield();
     run().then(
       (answer) => finish({ answer }),
@@ -116,36 +114,18 @@ class VirtualCall<Context extends object> {
     this.#over();
   }
 
-  #watched<Target extends object>(target: Target, path: string): Target {
-    return new Proxy(target, {
-      get: (from, key) => {
-        const value: unknown = Reflect.get(from, key);
-        if (typeof key !== "string") return value;
-        if (path === "" && key === "signal") return this.#end.signal;
-        if (path === "" && key === "params") return value;
-        const isCapability = typeof value === "function" || (typeof value === "object" && value !== null);
-        return isCapability ? this.#watched(value, path === "" ? key : `${path}.${key}`) : value;
-      },
-      apply: (from, _self, args: unknown[]) => {
-        const go = (): unknown => (typeof from === "function" ? Reflect.apply(from, undefined, args) : undefined);
-        if (path === "remainingMs") return Math.max(0, this.#deadlineMs - this.#queue.nowMs);
-        if (AT_ONCE.test(path)) return go();
-        if (path === "sleep") return this.#later(Number(args[0]), () => undefined);
-        return this.#later(this.#random.exponential(DEED_MS), async () => {
-          const answer = path.startsWith("state.") ? this.#remember(path, args) : await go();
-          this.#plan.onDeed(path, args);
-          return answer;
-        });
-      },
+  #intercept(context: Context): Context {
+    const overrides = { signal: this.#end.signal, params: Reflect.get(context, "params") };
+    return interceptContext(context, overrides, (name, args, send) => {
+      if (name === "remainingMs") return Math.max(0, this.#deadlineMs - this.#queue.nowMs);
+      if (SYNCHRONOUS.test(name)) return send(args);
+      if (name === "sleep") return this.#later(Number(args[0]), () => undefined);
+      return this.#later(this.#random.exponential(DEED_MS), async () => {
+        const result = name.startsWith("state.") ? accessState(this.#plan.state, name, args) : await send(args);
+        this.#plan.onDeed(name, args);
+        return result;
+      });
     });
-  }
-
-  #remember(path: string, [key, value]: readonly unknown[]): string | undefined {
-    const { state } = this.#plan;
-    if (path === "state.get") return state.get(String(key));
-    if (path === "state.set") state.set(String(key), String(value));
-    else state.delete(String(key));
-    return undefined;
   }
 
   /** Does it after that time, unless the signal fires before. */

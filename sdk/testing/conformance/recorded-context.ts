@@ -5,6 +5,7 @@ import { AgentError } from "../../errors.ts";
 import type { Permissions } from "../../permissions.ts";
 import type { DollarContext } from "../../standard/zx/command.ts";
 import { createDollar } from "../../standard/zx/dollar.ts";
+import { accessState, interceptContext, type Send, SYNCHRONOUS } from "../intercept.ts";
 import { channelOf, type Deed, programOf, spellDeed, wordsOf } from "./capability-call.ts";
 import { CallClock } from "./clock.ts";
 import { finishProgram, perform, type Tampering } from "./exchange.ts";
@@ -50,8 +51,6 @@ export interface Watch {
 
 /** What a plugin gets without a permission. */
 const FREE = ["state", "crypto", "sleep", "log", "remainingMs"];
-/** What answers at once, without a promise. */
-const AT_ONCE = /^(log\.|remainingMs$)/;
 /** A plugin that goes on after its signal has fired is stopped after so many deeds. */
 const DEEDS_AFTER_SIGNAL = 200;
 
@@ -60,9 +59,6 @@ const RECENT_DEEDS = 16;
 /** After so many requests without a sleep, each takes virtual time: so a loop that polls without a pause reaches its deadline. */
 const FREE_DEEDS = 1_000;
 const DEED_MS = 50;
-
-/** Calls a capability of the world. */
-type Send = (args: readonly unknown[]) => unknown;
 
 /** Lets everything else go on for a moment. */
 export function turn(): Promise<void> {
@@ -86,7 +82,6 @@ export class WatchedCall {
   #over = false;
   #afterSignal = 0;
   #sinceSleep = 0;
-  #dollar: unknown;
 
   constructor(watch: Watch) {
     this.#watch = watch;
@@ -120,32 +115,19 @@ export class WatchedCall {
     const inner: unknown = Reflect.get(world, "signal");
     if (inner instanceof AbortSignal)
       inner.addEventListener("abort", () => this.#end.abort(inner.reason), { once: true });
-    const watched = this.#watched(world, "");
-    // The world's own `$` would reach its `spawn` unwatched. A denial needs no `fail`: it is a finding already.
-    this.#dollar = createDollar(watched, () => undefined);
-    return watched;
-  }
-
-  #watched<Target extends object>(target: Target, path: string): Target {
-    return new Proxy(target, {
-      get: (from, key) => {
-        const value: unknown = Reflect.get(from, key);
-        if (typeof key !== "string") return value;
-        if (path === "" && key === "signal") return this.signal;
-        if (path === "" && key === "$") return this.#dollar;
-        if (path === "" && key === "params") return Object.freeze(value);
-        const named = path === "" ? key : `${path}.${key}`;
-        const isCapability = typeof value === "function" || (typeof value === "object" && value !== null);
-        return isCapability ? this.#watched(value, named) : value;
-      },
-      apply: (from, _self, args: unknown[]) => {
-        const deed: Deed = { name: path, args, trace: new Error(path) };
-        const send: Send = (sent) => (typeof from === "function" ? Reflect.apply(from, undefined, sent) : undefined);
-        if (!AT_ONCE.test(path)) return this.#perform(deed, send);
-        if (path.startsWith("log.")) this.#lookForSecrets(deed, "log");
-        return path === "remainingMs" && this.#watch.isTimed ? this.clock.remainingMs : send(args);
-      },
+    const overrides: Record<string, unknown> = {
+      signal: this.signal,
+      params: Object.freeze(Reflect.get(world, "params")),
+    };
+    const intercepted = interceptContext(world, overrides, (name, args, send) => {
+      const deed: Deed = { name, args, trace: new Error(name) };
+      if (!SYNCHRONOUS.test(name)) return this.#perform(deed, send);
+      if (name.startsWith("log.")) this.#lookForSecrets(deed, "log");
+      return name === "remainingMs" && this.#watch.isTimed ? this.clock.remainingMs : send(args);
     });
+    // The world's own `$` would bypass the interception. A denial needs no `fail`: it is a finding already.
+    overrides["$"] = createDollar(intercepted, () => undefined);
+    return intercepted;
   }
 
   async #perform(deed: Deed, send: Send): Promise<unknown> {
@@ -185,7 +167,7 @@ export class WatchedCall {
     this.signal.throwIfAborted();
     const ask = async (args: readonly unknown[]): Promise<unknown> => {
       if (deed.name === "sleep" && this.#watch.isTimed) return await wait(Number(args[0]));
-      return deed.name.startsWith("state.") ? this.#remember(deed) : await send(args);
+      return deed.name.startsWith("state.") ? accessState(this.#watch.state, deed.name, deed.args) : await send(args);
     };
     const tampering = isTampering(fate) ? fate : undefined;
     const result = await this.#unlessAborted(perform({ deed, tampering, send: ask, wait }));
@@ -210,13 +192,6 @@ export class WatchedCall {
     } finally {
       this.signal.removeEventListener("abort", giveUp);
     }
-  }
-
-  #remember({ name, args: [key, value] }: Deed): string | undefined {
-    if (name === "state.get") return this.#watch.state.get(String(key));
-    if (name === "state.set") this.#watch.state.set(String(key), String(value));
-    else this.#watch.state.delete(String(key));
-    return undefined;
   }
 
   #check(deed: Deed): void {
