@@ -3,25 +3,40 @@
 
 import type { BaseContext, Udp, UdpSocket } from "./context.ts";
 
-/** What is asked. */
-export interface DatagramQuestion<Answer> {
-  /** The datagram; built again for each attempt, counted from 1, since many protocols need a new sequence number. */
-  readonly ask: (attempt: number) => Uint8Array;
-  /** What a datagram says, or undefined when it answers something else. Must not throw, whatever comes. */
-  readonly read: (bytes: Uint8Array) => Answer | undefined;
+/** A request over UDP, with retransmission. */
+export interface UdpRequest<Response> {
+  /** Builds the datagram for each attempt, counted from 1: many protocols need a new sequence number. */
+  readonly encode: (attempt: number) => Uint8Array;
+  /** Parses a datagram. Returns undefined if it is no response to this request. Must never throw. */
+  readonly decode: (bytes: Uint8Array) => Response | undefined;
   /** Default 3. */
   readonly tries?: number;
-  /** For the first answer; the second try waits twice as long, and so on. Default 1,000. */
+  /** Timeout of the first attempt; attempt N waits N times as long. Default 1,000. */
   readonly timeoutMs?: number;
 }
 
-/** The other end. */
+/** @deprecated Use `UdpRequest`. */
+export interface DatagramQuestion<Answer> extends Omit<UdpRequest<Answer>, "encode" | "decode"> {
+  readonly ask: UdpRequest<Answer>["encode"];
+  readonly read: UdpRequest<Answer>["decode"];
+}
+
+/** @deprecated Use `UdpClient`. */
 export interface DatagramPeer {
-  /** The answer; undefined when none came. Rejects when the call is over. One question at a time. */
+  /** @deprecated Use `request`. */
   ask<Answer>(question: DatagramQuestion<Answer>): Promise<Answer | undefined>;
-  /** Says something that has no answer, or whose answer does not matter. */
+  /** @deprecated Use `send`. */
   tell(bytes: Uint8Array): void;
-  /** May be called twice. The end of the call closes it as well. */
+  close(): Promise<void>;
+}
+
+/** A UDP client for one device. */
+export interface UdpClient extends DatagramPeer {
+  /** Resolves with the response, or undefined after the last attempt. Rejects when the call is aborted. One request at a time. */
+  request<Response>(request: UdpRequest<Response>): Promise<Response | undefined>;
+  /** Sends a datagram without waiting for a response. */
+  send(bytes: Uint8Array): void;
+  /** Idempotent. The client is also closed when the call ends. */
   close(): Promise<void>;
 }
 
@@ -44,21 +59,21 @@ interface Route {
 export async function connectUdp(
   { udp, sleep, signal }: DatagramContext,
   { address: host, port }: { readonly address: string; readonly port: number },
-): Promise<DatagramPeer> {
+): Promise<UdpClient> {
   let hear: (bytes: Uint8Array, address: string) => void = () => {};
   const all = await openRoutes(udp, host, port, (bytes, address) => hear(bytes, address));
   let routes = all;
   const send = (bytes: Uint8Array): void => {
     for (const { socket, address } of routes) socket.send(bytes, address, port);
   };
-  return {
-    async ask<Answer>({ ask, read, tries = 3, timeoutMs = 1_000 }: DatagramQuestion<Answer>) {
+  const client: UdpClient = {
+    async request<Answer>({ encode, decode, tries = 3, timeoutMs = 1_000 }: UdpRequest<Answer>) {
       let answer: Answer | undefined;
       const answered = new Promise<void>((resolve) => {
         hear = (bytes, address) => {
           const route = routes.find((one) => one.address === address);
           if (route === undefined || answer !== undefined) return;
-          answer = read(bytes);
+          answer = decode(bytes);
           if (answer === undefined) return;
           routes = [route];
           resolve();
@@ -67,7 +82,7 @@ export async function connectUdp(
       try {
         for (let attempt = 1; attempt <= tries && answer === undefined; attempt += 1) {
           signal.throwIfAborted();
-          send(ask(attempt));
+          send(encode(attempt));
           if (answer === undefined) await Promise.race([answered, sleep(timeoutMs * attempt)]);
         }
       } finally {
@@ -75,9 +90,12 @@ export async function connectUdp(
       }
       return answer;
     },
+    send,
+    ask: ({ ask, read, ...options }) => client.request({ ...options, encode: ask, decode: read }),
     tell: send,
     close: async () => void (await Promise.all(all.map(({ socket }) => socket.close()))),
   };
+  return client;
 }
 
 /** A socket for each address of the host. An address is left out if this machine lacks its family, unless none is left. */

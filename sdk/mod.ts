@@ -60,6 +60,8 @@ export {
   type DatagramContext,
   type DatagramPeer,
   type DatagramQuestion,
+  type UdpClient,
+  type UdpRequest,
 } from "./datagrams.ts";
 export type * from "./dollar.ts";
 export { AgentError, type AgentErrorCode, type AgentErrorOptions, isAgentError, OCF_EXIT_CODES } from "./errors.ts";
@@ -76,6 +78,7 @@ export type * from "./files.ts";
 export { Duration, Secret, Signal, Words } from "./parameters.ts";
 export type { PermissionFlag, PermissionKind, Permissions } from "./permissions.ts";
 export { API_VERSION, type Plugin } from "./plugin.ts";
+export { type Backoff, backoff, type PollOptions, pollUntil } from "./poll.ts";
 export {
   type AgentTimeouts,
   type AnyResourceAgentSpec,

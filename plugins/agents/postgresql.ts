@@ -2,7 +2,7 @@
 //
 // Each start makes a standby; shared/replication/ decides who may be promoted. Needs PostgreSQL 13, which takes another primary without a restart.
 
-import { AgentError, defineResourceAgent, type ResourceReport, type ResourceState } from "systole/sdk";
+import { AgentError, defineResourceAgent, pollUntil, type ResourceReport, type ResourceState } from "systole/sdk";
 import { advance, bringUp, clearJob, currentJob, progress, reinit, repairIfBroken } from "./shared/postgresql/copy.ts";
 import { hasData } from "./shared/postgresql/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
@@ -39,10 +39,8 @@ async function isServing(ctx: Ctx): Promise<boolean> {
 /** A server that is about to end fails a query in many ways. Its end is the cause, and may be repaired. */
 async function unlessEnding(ctx: Ctx, error: unknown): Promise<undefined> {
   if (!(error instanceof AgentError)) throw error;
-  for (let waitedMs = 0; waitedMs < ENDING_MS; waitedMs += POLL_MS) {
-    if ((await ctx.daemon.adopt()).identity === undefined) return undefined;
-    await ctx.sleep(POLL_MS);
-  }
+  const hasExited = async () => (await ctx.daemon.adopt()).identity === undefined;
+  if (await pollUntil(ctx, { interval: POLL_MS, timeoutMs: ENDING_MS }, hasExited)) return undefined;
   throw error;
 }
 

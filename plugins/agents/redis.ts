@@ -2,7 +2,7 @@
 //
 // Each start makes a replica of nobody; shared/replication/ decides who may be promoted.
 
-import { AgentError, defineResourceAgent, type ResourceReport, type ResourceState } from "systole/sdk";
+import { AgentError, defineResourceAgent, pollUntil, type ResourceReport, type ResourceState } from "systole/sdk";
 import type { Connection } from "./shared/redis/client.ts";
 import { lastWarnings, setDamagedDataAside } from "./shared/redis/files.ts";
 import { type Ctx, parameters, permissions } from "./shared/redis/parameters.ts";
@@ -28,18 +28,18 @@ async function isAlive({ daemon }: Ctx): Promise<boolean> {
 
 /** Rejects if the server ends, as it does with a wrong configuration, or if it listens and refuses the agent. */
 async function untilAnswering(ctx: Ctx): Promise<void> {
-  for (let waitedMs = 0; ; waitedMs += POLL_MS) {
+  await pollUntil(ctx, { interval: POLL_MS }, async (waitedMs) => {
     try {
       const { loadedPercent } = await withServer(ctx, read);
-      if (loadedPercent === undefined || waitedMs >= SHORT_LOAD_MS) return;
+      return loadedPercent === undefined || waitedMs >= SHORT_LOAD_MS;
     } catch (error) {
       const { identity, ended } = await ctx.daemon.adopt();
       if (identity === undefined)
         throw new AgentError("generic", `${ended ?? "Redis ended"}. ${await lastWarnings(ctx)}`.trim());
       if (waitedMs >= SHORT_LOAD_MS && !/ECONNREFUSED/.test(String(error))) throw error;
+      return false;
     }
-    await ctx.sleep(POLL_MS);
-  }
+  });
 }
 
 async function watch(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceState | ResourceReport> {

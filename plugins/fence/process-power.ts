@@ -6,10 +6,8 @@
 // "off" is read, not assumed: none of these processes lives any more (a zombie does not live). A node on another machine would
 // look like "off" from here, hence the parameter bootId.
 
-import { AgentError, defineFenceDevice, type Processes, Type, Words } from "systole/sdk";
+import { AgentError, backoff, defineFenceDevice, type Processes, pollUntil, Type, Words } from "systole/sdk";
 
-/** Killed processes are looked at after 1, 2, 4, ... ms, at most this. */
-const LONGEST_PAUSE_MS = 16;
 /** "off" is said after so many looks that found nothing. */
 const LOOKS = 2;
 /** A victim that still has new processes after so many rounds of killing is out of reach of this device. */
@@ -57,13 +55,8 @@ async function killAll(mark: string, processes: Processes, sleep: (ms: number) =
     const victims = await processes.find({ marker: mark });
     if (victims.length === 0 && !(await anyLeft(mark, processes))) return;
     await processes.kill(victims);
-    for (
-      let pauseMs = 1;
-      (await processes.find({ identities: victims })).length > 0;
-      pauseMs = Math.min(pauseMs * 2, LONGEST_PAUSE_MS)
-    ) {
-      await sleep(pauseMs);
-    }
+    const areGone = async () => (await processes.find({ identities: victims })).length === 0;
+    await pollUntil({ sleep }, { interval: backoff(1, 16) }, areGone);
   }
   throw new AgentError(
     "generic",

@@ -57,7 +57,7 @@ class StagedCluster implements TestCluster {
     return this.#stage.names.map(({ name }) => name);
   }
 
-  get story(): readonly string[] {
+  get log(): readonly string[] {
     return this.#stage.story;
   }
 
@@ -69,7 +69,7 @@ class StagedCluster implements TestCluster {
     this.#node(node).switchPower("on", "as the story says");
   }
 
-  cut(node: string): void {
+  isolate(node: string): void {
     const { id } = this.#node(node);
     const others = this.#stage.names.map((each) => each.id).filter((each) => each !== id);
     this.#stage.tell(`${node} is cut off from the others`);
@@ -77,7 +77,7 @@ class StagedCluster implements TestCluster {
     this.#mend.set(node, this.#stage.network.partition([[id], others]));
   }
 
-  mend(): void {
+  heal(): void {
     for (const mend of this.#mend.values()) mend();
     this.#mend.clear();
     this.#stage.tell("The network is whole again");
@@ -155,12 +155,12 @@ class StagedCluster implements TestCluster {
     return await runAction(this.#stage, resource, name, this.#node(node).name);
   }
 
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     await this.#stage.pass(ms);
     this.#check();
   }
 
-  async calm(): Promise<void> {
+  async settle(): Promise<void> {
     const endMs = this.#stage.queue.nowMs + PATIENCE_MS;
     do {
       await this.#stage.pass(LOOK_MS);
@@ -203,6 +203,14 @@ class StagedCluster implements TestCluster {
     this.#service(resource);
     return this.#node(node).agents.world(resource);
   }
+
+  get story(): readonly string[] {
+    return this.log;
+  }
+  cut = this.isolate;
+  mend = this.heal;
+  calm = this.settle;
+  pass = this.advance;
 
   #node(name: string): Machine {
     const found = this.#stage.nodes.find((node) => node.name === name);
@@ -292,7 +300,7 @@ class StagedCluster implements TestCluster {
       await refuseIfVetoed(this.#stage, this.#promotedWithVeto(), change);
     }
     speaker.life?.input({ type: "change", request: { id, edits: result.edits, who: "story", why } });
-    while (!this.#stage.answers.has(id)) await this.pass(LOOK_MS);
+    while (!this.#stage.answers.has(id)) await this.advance(LOOK_MS);
     const answer = this.#stage.answers.get(id);
     if (answer?.outcome !== "done") throw this.#badEnd(`To ${why} was not possible: ${answer?.reason}`);
   }
@@ -303,7 +311,7 @@ class StagedCluster implements TestCluster {
   }
 
   #badEnd(text: string): Error {
-    return new Error(`${text}\n${this.story.slice(-SHOWN_LINES).join("\n")}`);
+    return new Error(`${text}\n${this.log.slice(-SHOWN_LINES).join("\n")}`);
   }
 }
 
@@ -321,6 +329,6 @@ function activitiesOf(resources: readonly ResourceStatus[], id: string): readonl
 export async function testCluster(setup: ClusterSetup | ConfiguredCluster): Promise<TestCluster> {
   const cluster = new StagedCluster(playOf(setup));
   for (const node of cluster.nodes) cluster.boot(node);
-  await cluster.calm();
+  await cluster.settle();
   return cluster;
 }

@@ -3,18 +3,20 @@
 export { testCluster } from "./cluster.ts";
 export { type BmcOptions, FakeBmc } from "./devices/bmc.ts";
 export { FakeHttpSwitch } from "./devices/http-switch.ts";
-export { Outlets, type Trouble } from "./devices/outlets.ts";
+export { type DeviceFaults, Outlets, type Trouble } from "./devices/outlets.ts";
 export { FakePdu, type PduOptions, type PduUser } from "./devices/pdu.ts";
 export { FakeRedfish, type RedfishOptions } from "./devices/redfish.ts";
 export {
   type ByteDevice,
   type HttpDevice,
   type ServedDevice,
+  type SocketDevice,
   serveHttp,
   serveTcp,
   serveUdp,
 } from "./devices/serve.ts";
 export type {
+  ClusterArbiter,
   ClusterSetup,
   ConfiguredCluster,
   Fencing,

@@ -3,13 +3,13 @@
 import type { ArbiterCall, ArbiterOutcome } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import type { Surroundings } from "../sim/surroundings.ts";
-import type { ThirdVote } from "./story.ts";
+import type { ClusterArbiter } from "./story.ts";
 import type { VirtualCalls } from "./virtual-call.ts";
 
 /** Asks the author's arbiter. */
 export function authorsArbiter(
   calls: VirtualCalls,
-  { arbiter, world }: ThirdVote,
+  { arbiter, world }: ClusterArbiter,
   params: Readonly<Record<string, unknown>>,
 ): NonNullable<Surroundings["arbiter"]> {
   const { spec } = arbiter;

@@ -45,12 +45,15 @@ export interface Recipient {
 }
 
 /** A third vote for two halves. */
-export interface ThirdVote {
+export interface ClusterArbiter {
   readonly arbiter: Plugin<"arbiter", ArbiterSpec>;
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** The server that keeps the register. All nodes reach it, also those that are cut off from the others. */
   readonly world: () => FakeWorld;
 }
+
+/** @deprecated Use `ClusterArbiter`. */
+export type ThirdVote = ClusterArbiter;
 
 /** A cluster to tell a story with. */
 export interface ClusterSetup {
@@ -64,7 +67,7 @@ export interface ClusterSetup {
   readonly fencing?: Fencing | "watchdog";
   /** By id. */
   readonly alerts?: Readonly<Record<string, Recipient>>;
-  readonly arbiter?: ThirdVote;
+  readonly arbiter?: ClusterArbiter;
 }
 
 /** A cluster as a file for `systole config apply` describes it. Stand-ins play its services and fence devices, and all of them work. */
@@ -94,16 +97,16 @@ export interface TestCluster {
   /** Names of the nodes. */
   readonly nodes: readonly string[];
   /** What has happened, a line each. The same seed gives the same lines. */
-  readonly story: readonly string[];
+  readonly log: readonly string[];
 
   /** The node loses its power, with everything on it. */
   kill(node: string): void;
   /** The node gets power, and Systole starts there. */
   boot(node: string): void;
   /** The node and the others do not hear each other any more. Its services go on. */
-  cut(node: string): void;
+  isolate(node: string): void;
   /** The network is whole again. */
-  mend(): void;
+  heal(): void;
   /** Systole stands still on the node, as on a machine without memory. Its services go on. */
   freeze(node: string): void;
   /** Systole moves again there. */
@@ -133,9 +136,9 @@ export interface TestCluster {
   action(resource: string, name: string, node: string): Promise<string>;
 
   /** Lets time pass until the cluster has nothing left to do. Throws when it does not come to rest, and when a service was active twice. */
-  calm(): Promise<void>;
+  settle(): Promise<void>;
   /** Lets so many milliseconds pass. */
-  pass(ms: number): Promise<void>;
+  advance(ms: number): Promise<void>;
 
   /** The node where the service runs; of a promotable one, where it is promoted. Undefined: nowhere. */
   where(resource: string): string | undefined;
@@ -149,4 +152,14 @@ export interface TestCluster {
   isOn(node: string): boolean;
   /** The machine under the service on that node: its files, the commands that it ran. */
   world(resource: string, node: string): FakeWorld;
+  /** @deprecated Use `log`. */
+  readonly story: readonly string[];
+  /** @deprecated Use `isolate`. */
+  cut(node: string): void;
+  /** @deprecated Use `heal`. */
+  mend(): void;
+  /** @deprecated Use `settle`. */
+  calm(): Promise<void>;
+  /** @deprecated Use `advance`. */
+  pass(ms: number): Promise<void>;
 }

@@ -9,7 +9,7 @@ test("when n1 dies, the shop is back within 5 s and the database is promoted on 
   const cluster = await testCluster({ configuration, nodes: ["n1", "n2", "n3"] });
   assert.equal(cluster.where("shop-web"), "n1");
   cluster.kill("n1");
-  await cluster.pass(5_000);
+  await cluster.advance(5_000);
   assert.notEqual(cluster.where("shop-web"), undefined);
   assert.equal(cluster.where("postgresql"), "n2");
 });

@@ -3,7 +3,7 @@
 // `$` asks the server whether it works, and `daemon` knows whether its processes live. Do not take that from the tool, a pid file or the
 // program's path: a server that hangs, or whose files were replaced, would read as stopped, and the cluster would start it a second time.
 
-import { AgentError, type Dollar, defineResourceAgent, Type, Words } from "systole/sdk";
+import { AgentError, type Dollar, defineResourceAgent, pollUntil, Type, Words } from "systole/sdk";
 
 const POLL_MS = 100;
 
@@ -47,11 +47,12 @@ export default defineResourceAgent({
     await $`redis-cli --version`;
     const options = ["--port", "0", "--unixsocket", params.socket, "--save", ""];
     await daemon.start(params.program, [...options, ...params.arguments]);
-    while ((await problemOf($, params.socket)) !== undefined) {
+    await pollUntil({ sleep }, { interval: POLL_MS }, async () => {
+      if ((await problemOf($, params.socket)) === undefined) return true;
       const { identity, ended } = await daemon.adopt();
       if (identity === undefined) throw new AgentError("generic", `${params.program} ended at its start: ${ended}`);
-      await sleep(POLL_MS);
-    }
+      return false;
+    });
   },
 
   // If this fails or is late, the node is fenced. So it needs neither the tool nor an answer: SIGTERM, and SIGKILL well within the timeout.

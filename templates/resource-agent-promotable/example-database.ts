@@ -3,7 +3,16 @@
 // Every instance starts as a replica. The cluster promotes the one with the highest score, and notifies the others, which then follow it.
 // Replication is asynchronous: a failover can lose the last writes.
 
-import { AgentError, type Context, defineResourceAgent, Secret, type Static, Type, Words } from "systole/sdk";
+import {
+  AgentError,
+  type Context,
+  defineResourceAgent,
+  pollUntil,
+  Secret,
+  type Static,
+  Type,
+  Words,
+} from "systole/sdk";
 
 const parameters = Type.Object({
   addresses: Words("Where the server of each node listens, such as n1=10.0.0.1:6379 n2=10.0.0.2:6379"),
@@ -97,11 +106,12 @@ export default defineResourceAgent({
     const file = `${ctx.params.directory}/${ctx.node}.conf`;
     await ctx.fs.writeText(file, configuration(ctx));
     await ctx.daemon.start("redis-server", [file]);
-    while (!(await redis(ctx, "INFO", "replication").nothrow()).ok) {
+    await pollUntil(ctx, { interval: POLL_MS }, async () => {
+      if ((await redis(ctx, "INFO", "replication").nothrow()).ok) return true;
       const { identity, ended } = await ctx.daemon.adopt();
       if (identity === undefined) throw new AgentError("generic", `redis-server did not start: ${ended}`);
-      await ctx.sleep(POLL_MS);
-    }
+      return false;
+    });
     await followPrimary(ctx, (await ctx.cluster.instances()).find(({ role }) => role === "promoted")?.node);
     // After all nodes were down, only the last primary is sure to have the newest data.
     const lastPrimary = await ctx.record.get();

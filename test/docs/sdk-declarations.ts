@@ -28,7 +28,7 @@ function docOf({ text, comments }: Module, node: Node): string {
   const comment = comments.findLast(({ end }) => end <= node.start);
   if (comment === undefined || text.slice(comment.end, node.start).trim() !== "") return "";
   const lines = comment.value.split("\n").map((line) => line.replace(/^\s*\*? ?/, "").trimEnd());
-  return lines.join("\n").trim();
+  return lines.join("\n").trim().replace("@deprecated", "**Deprecated.**");
 }
 
 function codeOf({ text }: Module, start: number, end: number): string {

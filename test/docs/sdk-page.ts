@@ -1,7 +1,7 @@
 // Writes docs/sdk.md from the types of the package and from the tables of the bundler and the sandbox.
 
 import { builtinModules } from "node:module";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { workingExports, workingZxExports } from "../../runtime/build-sandbox-surface.ts";
 import { INJECTED_GLOBALS, UNAVAILABLE_MODULES } from "../../runtime/plugin-host/package/standard-modules.ts";
 import { KEPT, WEB_GLOBALS } from "../../runtime/plugin-host/sandbox/guest/lockdown.ts";
@@ -59,13 +59,19 @@ function entries(all: readonly Exported[]): string[] {
   return all.map(({ name, markdown }, at) => (all[at - 1]?.name === name ? markdown : `### ${name}\n\n${markdown}`));
 }
 
+/** The name of a file, with its directory where the name alone is ambiguous. */
+function topicOf(file: string): string {
+  const name = basename(file, ".d.ts");
+  return name === "harness" ? `${basename(dirname(file))} setup` : name;
+}
+
 function moduleSection({ name, file, summary }: (typeof MODULES)[number]): string {
   const all = exportsOf(join(ROOT, "dist/types", file));
   const files = [...new Set(all.map((one) => one.file))];
   const grouped = files.map((one) => all.filter((exported) => exported.file === one));
   const index = grouped.map((group) => {
     const links = [...new Set(group.map((one) => one.name))].map((one) => `[${one}](#${one.toLowerCase()})`);
-    return `| ${basename(group[0]?.file ?? "", ".d.ts")} | ${links.join(", ")} |`;
+    return `| ${topicOf(group[0]?.file ?? "")} | ${links.join(", ")} |`;
   });
   const table = `| topic | exports |\n|---|---|\n${index.join("\n")}`;
   return [`## ${name}`, summary, table, ...grouped.flatMap(entries)].join("\n\n");

@@ -8,6 +8,7 @@ import {
   type Context,
   Duration,
   defineResourceAgent,
+  pollUntil,
   type ResourceReport,
   type ResourceState,
   Type,
@@ -31,8 +32,6 @@ const REPEATS = 4;
 const REPEAT_INTERVAL_MS = 1_000;
 /** The time that a monitor gives arping to send. */
 const MONITOR_ANNOUNCE_MS = 100;
-const USABLE_LOOKS = 50;
-const USABLE_PAUSE_MS = 50;
 /** By resource, what a quick look saw when all was well. It is only a short cut: a new process looks closely first. */
 const calm = new Map<string, string>();
 /** By resource, how many monitors still have to repeat the announcement. */
@@ -111,11 +110,11 @@ function whyAgain(now: string, told: string): string | undefined {
 
 /** The kernel takes a moment before connections can come from a new address of version 6. Without a link it never does: then the routes say so. */
 async function usable({ params, run, sleep }: Ctx, addresses: readonly Address[]): Promise<void> {
-  for (let looks = 0; looks < USABLE_LOOKS && addresses.length > 0; looks += 1) {
+  if (addresses.length === 0) return;
+  await pollUntil({ sleep }, { interval: 50, timeoutMs: 2_500 }, async () => {
     const found = await look(run, params.device);
-    if (!addresses.some((address) => find(found, address)?.tentative)) return;
-    await sleep(USABLE_PAUSE_MS);
-  }
+    return !addresses.some((address) => find(found, address)?.tentative);
+  });
 }
 
 /** Runs `work` with the interface as it is, while no other resource changes the source of its routes. */

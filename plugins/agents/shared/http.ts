@@ -1,6 +1,6 @@
 // Whether a service answers over HTTP as it should: for every agent that watches a service by a URL.
 
-import { AgentError, type Daemon, type Fetch } from "systole/sdk";
+import { AgentError, backoff, type Daemon, type Fetch } from "systole/sdk";
 
 /** What an answer has to be. */
 export interface WantedAnswer {
@@ -40,8 +40,7 @@ export async function urlProblem(fetch: Fetch, url: string, wanted: WantedAnswer
 }
 
 /** Pauses between the first questions to a starting program double from 2 ms to 8 ms: this wait is a part of every failover. */
-const FIRST_PAUSE_MS = 2;
-const SHORT_PAUSE_MS = 8;
+const FAST_BACKOFF = backoff(2, 8);
 /** A program that takes longer than this to start is asked less often. */
 const IMPATIENCE_MS = 1_000;
 const LONG_PAUSE_MS = 100;
@@ -64,11 +63,9 @@ export async function untilReady(url: string, { daemon, fetch, sleep, remainingM
   const reserveMs = Math.min(REPORTING_MS, remainingMs() * REPORTING_SHARE);
   let waitedMs = 0;
   let lastProblem: string | undefined;
-  for (
-    let pauseMs = FIRST_PAUSE_MS;
-    remainingMs() > reserveMs + pauseMs;
-    pauseMs = Math.min(pauseMs * 2, waitedMs < IMPATIENCE_MS ? SHORT_PAUSE_MS : LONG_PAUSE_MS)
-  ) {
+  for (;;) {
+    const pauseMs = waitedMs < IMPATIENCE_MS ? FAST_BACKOFF(waitedMs) : LONG_PAUSE_MS;
+    if (remainingMs() <= reserveMs + pauseMs) break;
     await sleep(pauseMs);
     waitedMs += pauseMs;
     const { identity, ended } = await daemon.adopt();

@@ -1,14 +1,13 @@
 // The worker processes of a server, and their listening sockets. A start is complete when a worker listens. After a reload the old workers go on
 // taking requests for a moment, with the old configuration: the new one is in force when none of them listens any more.
 
-import { AgentError, type Daemon, type ReadFiles, type Run } from "systole/sdk";
+import { AgentError, backoff, type Daemon, pollUntil, type ReadFiles, type Run } from "systole/sdk";
 
 /** What an agent needs for this. */
 export const WORKER_PERMISSIONS = { run: "ss -Hltnp", read: "/proc/*/task/*/children" } as const;
 
 /** Pauses between two looks, which read the open files of all processes: they double. */
-const FIRST_PAUSE_MS = 5;
-const LONGEST_PAUSE_MS = 160;
+const BACKOFF = backoff(5, 160);
 /** Before the call's end, so much is left to say what was wrong. */
 const LAST_WORD_MS = 500;
 /** nginx retries a taken port for 2.5 s before it exits. A server that lives longer without a listening worker may have only Unix sockets. */
@@ -95,14 +94,13 @@ export function sharedPort(sockets: Sockets | undefined): Listener | undefined {
  * look, in which none listens if the server has no such workers. Undefined if it has ended, or its sockets are not visible.
  */
 export async function untilListening(look: Waiting): Promise<Sockets | undefined> {
-  let waitedMs = 0;
-  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
-    const sockets = await socketsOf(look);
-    if (sockets === undefined || listening(sockets).length > 0) return sockets;
-    if (waitedMs >= BIND_WAIT_MS || look.remainingMs() < pauseMs + 2 * LAST_WORD_MS) return sockets;
-    await look.sleep(pauseMs);
-    waitedMs += pauseMs;
-  }
+  let sockets: Sockets | undefined;
+  await pollUntil(look, { interval: BACKOFF }, async (waitedMs) => {
+    sockets = await socketsOf(look);
+    if (sockets === undefined || listening(sockets).length > 0) return true;
+    return waitedMs >= BIND_WAIT_MS || look.remainingMs() < BACKOFF(waitedMs) + 2 * LAST_WORD_MS;
+  });
+  return sockets;
 }
 
 /**
@@ -111,20 +109,21 @@ export async function untilListening(look: Waiting): Promise<Sockets | undefined
  */
 export async function untilReplaced(old: readonly string[], look: Waiting): Promise<void> {
   let silentMs = 0;
-  for (let pauseMs = FIRST_PAUSE_MS; old.length > 0; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+  if (old.length === 0) return;
+  await pollUntil(look, { interval: BACKOFF }, async (waitedMs) => {
     const sockets = await socketsOf(look);
     // The caller says how it has ended.
-    if (sockets === undefined && (await look.daemon.adopt()).identity === undefined) return;
+    if (sockets === undefined && (await look.daemon.adopt()).identity === undefined) return true;
     const current = sockets === undefined ? [] : listening(sockets);
     const isOld = current.some((pid) => old.includes(pid));
     const haveEnded = sockets !== undefined && !sockets.workers.some((pid) => old.includes(pid));
-    if (!isOld && (current.length > 0 || haveEnded || silentMs >= BIND_WAIT_MS)) return;
-    if ((isOld && silentMs > 0) || look.remainingMs() < pauseMs + LAST_WORD_MS)
+    if (!isOld && (current.length > 0 || haveEnded || silentMs >= BIND_WAIT_MS)) return true;
+    if ((isOld && silentMs > 0) || look.remainingMs() < BACKOFF(waitedMs) + LAST_WORD_MS)
       throw new AgentError(
         "generic",
         "It still runs with its old configuration, probably because it cannot bind an address. Its error log says why.",
       );
-    await look.sleep(pauseMs);
-    if (sockets !== undefined && !isOld) silentMs += pauseMs;
-  }
+    if (sockets !== undefined && !isOld) silentMs += BACKOFF(waitedMs);
+    return false;
+  });
 }

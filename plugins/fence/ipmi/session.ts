@@ -2,7 +2,7 @@
 // Source: IPMI 2.0 specification, 13.17 to 13.24 (open session, RAKP 1 to 4), 22 (commands of a session).
 
 import { randomBytes } from "node:crypto";
-import { AgentError, connectUdp, type DatagramContext, type DatagramPeer } from "systole/sdk";
+import { AgentError, connectUdp, type DatagramContext, type UdpClient } from "systole/sdk";
 import { type Account, PRIVILEGES } from "./account.ts";
 import { busyFault, commandFault, loginFault, openFault, silence } from "./faults.ts";
 import {
@@ -84,7 +84,7 @@ interface Login {
   readonly isConfirmed: boolean;
 }
 
-async function begin(ctx: DatagramContext, peer: DatagramPeer, account: Account): Promise<OpenSession> {
+async function begin(ctx: DatagramContext, peer: UdpClient, account: Account): Promise<OpenSession> {
   for (let attempt = 1; ; attempt += 1) {
     const login = await logIn(peer, account);
     const session = new OpenSession(ctx, peer, account, login);
@@ -99,7 +99,7 @@ async function begin(ctx: DatagramContext, peer: DatagramPeer, account: Account)
   }
 }
 
-async function logIn(peer: DatagramPeer, account: Account): Promise<Login> {
+async function logIn(peer: UdpClient, account: Account): Promise<Login> {
   const { username, password, bmcKey, privilege, timeoutMs } = account;
   const name = new TextEncoder().encode(username);
   if (name.length > LONGEST_NAME)
@@ -111,9 +111,9 @@ async function logIn(peer: DatagramPeer, account: Account): Promise<Login> {
   const [ownId, theirId] = [number32(own), number32(theirs)];
   const ownNonce = new Uint8Array(randomBytes(16));
   const rakp1 = Uint8Array.from([0, 0, 0, 0, ...theirId, ...ownNonce, role, 0, 0, name.length, ...name]);
-  const answer = await peer.ask({
-    ask: () => plainDatagram(Payload.Rakp1, rakp1),
-    read: (bytes) => answerFor(own, readPlain(bytes, Payload.Rakp2)),
+  const answer = await peer.request({
+    encode: () => plainDatagram(Payload.Rakp1, rakp1),
+    decode: (bytes) => answerFor(own, readPlain(bytes, Payload.Rakp2)),
     timeoutMs,
   });
   if (answer === undefined) throw silence(account, "it did not answer the login");
@@ -123,18 +123,18 @@ async function logIn(peer: DatagramPeer, account: Account): Promise<Login> {
   const code = codeOf(suite, userKey, ownId, theirId, ownNonce, theirNonce, theirGuid, who);
   if (theirGuid.length < 16 || !sameCode(code, answer.subarray(40, 40 + code.length))) {
     // So that it does not keep the place.
-    peer.tell(plainDatagram(Payload.Rakp3, Uint8Array.from([0, WRONG_CODE, 0, 0, ...theirId])));
+    peer.send(plainDatagram(Payload.Rakp3, Uint8Array.from([0, WRONG_CODE, 0, 0, ...theirId])));
     throw loginFault(account, WRONG_CODE);
   }
   const sessionKey = codeOf(suite, bmcKey ? bmcKeyOf(bmcKey) : userKey, ownNonce, theirNonce, who);
   const proof = codeOf(suite, userKey, theirNonce, ownId, who);
   let tries = 0;
-  const last = await peer.ask({
-    ask(attempt) {
+  const last = await peer.request({
+    encode(attempt) {
       tries = attempt;
       return plainDatagram(Payload.Rakp3, Uint8Array.from([0, 0, 0, 0, ...theirId, ...proof]));
     },
-    read: (bytes) => answerFor(own, readPlain(bytes, Payload.Rakp4)),
+    decode: (bytes) => answerFor(own, readPlain(bytes, Payload.Rakp4)),
     tries: FEW_TRIES,
     timeoutMs,
   });
@@ -165,7 +165,7 @@ function answerFor(own: number, payload: Uint8Array | undefined): Uint8Array | u
  * makers refuse a disabled one with all sorts of codes.
  */
 async function open(
-  peer: DatagramPeer,
+  peer: UdpClient,
   account: Account,
 ): Promise<{ readonly suite: Suite; readonly own: number; readonly theirs: number }> {
   const { cipherSuite, privilege, timeoutMs } = account;
@@ -175,14 +175,14 @@ async function open(
   let tag = 0;
   for (;;) {
     const tried = new Map<number, Suite>();
-    const answer = await peer.ask({
-      ask: (attempt) => {
+    const answer = await peer.request({
+      encode: (attempt) => {
         const suite = suites[(attempt - 1) % suites.length] ?? SUITES["3"];
         tag = (tag + 1) & 0xff;
         tried.set(tag, suite);
         return plainDatagram(Payload.OpenRequest, openRequest(tag, own, privilege, suite));
       },
-      read: (bytes) => {
+      decode: (bytes) => {
         const payload = answerFor(own, readPlain(bytes, Payload.OpenResponse));
         const suite = tried.get(payload?.[0] ?? -1);
         return payload === undefined || suite === undefined ? undefined : { payload, suite };
@@ -215,7 +215,7 @@ function openRequest(tag: number, own: number, privilege: Account["privilege"], 
 
 class OpenSession implements Session {
   readonly #ctx: DatagramContext;
-  readonly #peer: DatagramPeer;
+  readonly #peer: UdpClient;
   readonly #account: Account;
   readonly #login: Login;
   #sequence = 0;
@@ -223,7 +223,7 @@ class OpenSession implements Session {
   /** Of datagrams that were read: a second copy says nothing new. */
   readonly #heard = new Set<number>();
 
-  constructor(ctx: DatagramContext, peer: DatagramPeer, account: Account, login: Login) {
+  constructor(ctx: DatagramContext, peer: UdpClient, account: Account, login: Login) {
     this.#ctx = ctx;
     this.#peer = peer;
     this.#account = account;
@@ -238,7 +238,7 @@ class OpenSession implements Session {
   /** Not waited for: a session that is forgotten ends by itself after a minute. */
   leave(): void {
     const close = { function: 0x06, command: 0x3c, data: [...number32(this.#login.theirs)] };
-    this.#peer.tell(this.#sealed(requestMessage(close, this.#nextNumber())));
+    this.#peer.send(this.#sealed(requestMessage(close, this.#nextNumber())));
   }
 
   async command(command: Command, tries?: number): Promise<Uint8Array> {
@@ -255,9 +255,9 @@ class OpenSession implements Session {
   async #ask(command: Command, tries?: number): Promise<{ readonly completion: number; readonly data: Uint8Array }> {
     const number = this.#nextNumber();
     const { seal, own } = this.#login;
-    const answer = await this.#peer.ask({
-      ask: () => this.#sealed(requestMessage(command, number)),
-      read: (bytes) => {
+    const answer = await this.#peer.request({
+      encode: () => this.#sealed(requestMessage(command, number)),
+      decode: (bytes) => {
         const datagram = readSealed(seal, own, bytes);
         if (datagram === undefined || this.#heard.has(datagram.sequence)) return undefined;
         // Some BMCs send wrong checksums. Where the HMAC is right, they add nothing.

@@ -1,7 +1,7 @@
 // Versions 1 and 2c of SNMP: who knows the community may ask. Everybody on the way can read it, and nothing proves an answer.
 // Source: RFC 1157, 4; RFC 1901, 3.
 
-import type { DatagramPeer } from "systole/sdk";
+import type { UdpClient } from "systole/sdk";
 import { type Access, silence } from "./access.ts";
 import { item, numberItem, readFirst, readItems, readNumber, Tag, textItem } from "./ber.ts";
 import { type Answer, Kind, newNumber, type Question, readAnswer, requestBytes } from "./request.ts";
@@ -14,7 +14,7 @@ export interface Channel {
 
 const VERSIONS = { "1": 0, "2c": 1 } as const;
 
-export function openChannel(peer: DatagramPeer, access: Access, version: "1" | "2c", community: string): Channel {
+export function openChannel(peer: UdpClient, access: Access, version: "1" | "2c", community: string): Channel {
   const head = [numberItem(VERSIONS[version]), textItem(community)];
   const read = (bytes: Uint8Array, number: number): Answer | undefined => {
     const [sent, , request] = readItems(readFirst(bytes)?.content ?? bytes) ?? [];
@@ -27,7 +27,7 @@ export function openChannel(peer: DatagramPeer, access: Access, version: "1" | "
       const number = newNumber();
       const message = item(Tag.Sequence, ...head, requestBytes(question, number));
       const { timeoutMs } = access;
-      const answer = await peer.ask({ ask: () => message, read: (bytes) => read(bytes, number), timeoutMs });
+      const answer = await peer.request({ encode: () => message, decode: (bytes) => read(bytes, number), timeoutMs });
       if (answer === undefined) throw silence(access);
       return answer;
     },

@@ -1,7 +1,7 @@
 // Version 3 of SNMP: the device says who it is and what time it has; then each question is sealed for it, and each answer for us.
 // Source: RFC 3412, 6 (message), RFC 3414, 2 to 4 (security parameters, time, discovery).
 
-import type { DatagramPeer, HostCrypto } from "systole/sdk";
+import type { HostCrypto, UdpClient } from "systole/sdk";
 import { type Access, loginFault, silence } from "./access.ts";
 import { type Item, item, numberItem, readFirst, readItems, readNumber, Tag, textItem } from "./ber.ts";
 import type { Channel } from "./open-channel.ts";
@@ -93,13 +93,13 @@ function counterOf({ variable }: Answer): number {
   return oid.startsWith(USM_STATS) ? Number(oid.slice(USM_STATS.length).split(".")[0]) : 0;
 }
 
-export function sealedChannel(peer: DatagramPeer, crypto: HostCrypto, access: Access, user: User): Channel {
+export function sealedChannel(peer: UdpClient, crypto: HostCrypto, access: Access, user: User): Channel {
   /** Only a report may come without a seal where there are keys: it says what is wrong, never how a power is. */
   const exchange = async (envelope: Envelope, data: Uint8Array, salt?: Uint8Array): Promise<Message> => {
     const bytes = messageBytes(envelope, data, salt);
-    const message = await peer.ask({
-      ask: () => bytes,
-      read(answer) {
+    const message = await peer.request({
+      encode: () => bytes,
+      decode(answer) {
         const found = readMessage(answer, envelope);
         const isTrusted =
           found?.isSealed || envelope.keys === undefined || readScoped(found?.data ?? EMPTY)?.kind === Kind.Report;

@@ -58,12 +58,12 @@ export class FakeBmc {
 
   /** As it truly is. */
   get power(): "on" | "off" {
-    return this.outlets.truth(MACHINE) ?? "on";
+    return this.outlets.actualPower(MACHINE) ?? "on";
   }
 
   /** Answers of a datagram; none, if it is not understood. */
-  hear(bytes: Uint8Array): readonly Uint8Array[] {
-    if (this.outlets.trouble.silent === true) return [];
+  receive(bytes: Uint8Array): readonly Uint8Array[] {
+    if (this.outlets.faults.silent === true) return [];
     const opens = readPlain(bytes, Payload.OpenRequest);
     if (opens) return this.#open(opens);
     const rakp1 = readPlain(bytes, Payload.Rakp1);
@@ -76,6 +76,11 @@ export class FakeBmc {
     if (this.#seal.suite.integrity !== 0 && request.sequence <= this.#highest) return [];
     this.#highest = request.sequence;
     return this.#answer(this.#seal, request.payload);
+  }
+
+  /** @deprecated Use `receive`. */
+  hear(bytes: Uint8Array): readonly Uint8Array[] {
+    return this.receive(bytes);
   }
 
   #keyOf(text: string): Uint8Array {
@@ -162,7 +167,7 @@ export class FakeBmc {
     }
     const refusal = this.#options.refusals?.shift();
     if (refusal !== undefined) return [refusal];
-    if (command === 0x01) return [0, this.outlets.reads(MACHINE) === "on" ? 0x21 : 0x20, 0, 0x40, 0];
+    if (command === 0x01) return [0, this.outlets.reportedPower(MACHINE) === "on" ? 0x21 : 0x20, 0, 0x40, 0];
     if (command !== 0x02) return [0xc1];
     this.switched.push(data[0] ?? 0);
     return [this.outlets.switch(MACHINE, data[0] === 1 ? "on" : "off") ? 0 : NOT_POSSIBLE];

@@ -23,9 +23,9 @@ export class FakeHttpSwitch {
   }
 
   #answer(name: string, { method, headers = {}, body }: FetchOptions) {
-    if (this.outlets.trouble.silent === true) throw new Error("The switch does not answer (ETIMEDOUT).");
+    if (this.outlets.faults.silent === true) throw new Error("The switch does not answer (ETIMEDOUT).");
     if (this.#token !== undefined && headers["authorization"] !== `Bearer ${this.#token}`) return { status: 401 };
-    if (method !== "PUT") return { text: this.outlets.reads(name) ?? "" };
+    if (method !== "PUT") return { text: this.outlets.reportedPower(name) ?? "" };
     if (body !== "on" && body !== "off") return { status: 400 };
     return this.outlets.switch(name, body) ? { text: body } : { status: 503, text: "The switch is busy." };
   }

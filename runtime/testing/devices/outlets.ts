@@ -1,7 +1,7 @@
 // What is behind a fake device: the power of each outlet as it truly is, and what the device says of it. Trouble makes a difference between the two.
 
 /** What can be wrong with a device. It may change at any time. */
-export interface Trouble {
+export interface DeviceFaults {
   /** It says that it cannot switch. */
   readonly refuses?: boolean;
   /** It says "off" of what it was told to switch off, and has switched nothing. */
@@ -14,9 +14,12 @@ export interface Trouble {
   readonly delayMs?: number;
 }
 
+/** @deprecated Use `DeviceFaults`. */
+export type Trouble = DeviceFaults;
+
 /** The outlets of one device; all are on at first. */
 export class Outlets {
-  trouble: Trouble = {};
+  faults: DeviceFaults = {};
   readonly #powers: Map<string, "on" | "off">;
   readonly #claimed = new Set<string>();
 
@@ -29,26 +32,44 @@ export class Outlets {
   }
 
   /** As it truly is; undefined for an outlet that there is not. */
-  truth(name: string): "on" | "off" | undefined {
+  actualPower(name: string): "on" | "off" | undefined {
     return this.#powers.get(name);
   }
 
   /** As the device says. */
-  reads(name: string): "on" | "off" | undefined {
-    return this.#claimed.has(name) ? "off" : this.truth(name);
+  reportedPower(name: string): "on" | "off" | undefined {
+    return this.#claimed.has(name) ? "off" : this.actualPower(name);
   }
 
   /** Whether the device says that it has done it. */
   switch(name: string, want: "on" | "off"): boolean {
-    if (this.trouble.refuses === true || !this.#powers.has(name)) return false;
+    if (this.faults.refuses === true || !this.#powers.has(name)) return false;
     this.#claimed.delete(name);
-    if (this.trouble.liesAboutOff === true && want === "off") {
+    if (this.faults.liesAboutOff === true && want === "off") {
       this.#claimed.add(name);
       return true;
     }
     const { names } = this;
     const behind = names[(names.indexOf(name) + 1) % names.length] ?? name;
-    this.#powers.set(this.trouble.wrongOutlet === true ? behind : name, want);
+    this.#powers.set(this.faults.wrongOutlet === true ? behind : name, want);
     return true;
+  }
+
+  /** @deprecated Use `faults`. */
+  get trouble(): DeviceFaults {
+    return this.faults;
+  }
+  set trouble(faults: DeviceFaults) {
+    this.faults = faults;
+  }
+
+  /** @deprecated Use `actualPower`. */
+  truth(name: string): "on" | "off" | undefined {
+    return this.actualPower(name);
+  }
+
+  /** @deprecated Use `reportedPower`. */
+  reads(name: string): "on" | "off" | undefined {
+    return this.reportedPower(name);
   }
 }

@@ -61,22 +61,27 @@ export class FakePdu {
 
   /** As they truly are, in their order. */
   get powers(): readonly ("on" | "off")[] {
-    return OUTLETS.map((name) => this.outlets.truth(name) ?? "on");
+    return OUTLETS.map((name) => this.outlets.actualPower(name) ?? "on");
   }
 
   /** Answers of a datagram; none, if it is not understood. */
-  hear(bytes: Uint8Array): readonly Uint8Array[] {
-    if (this.outlets.trouble.silent === true) return [];
+  receive(bytes: Uint8Array): readonly Uint8Array[] {
+    if (this.outlets.faults.silent === true) return [];
     const parts = readItems(readFirst(bytes)?.content ?? bytes) ?? [];
-    return this.#user === undefined ? this.#hearCommunity(parts) : this.#hearUser(parts);
+    return this.#user === undefined ? this.#receiveCommunity(parts) : this.#receiveUser(parts);
   }
 
-  #hearCommunity([version, community, request]: readonly Item[]): readonly Uint8Array[] {
+  /** @deprecated Use `receive`. */
+  hear(bytes: Uint8Array): readonly Uint8Array[] {
+    return this.receive(bytes);
+  }
+
+  #receiveCommunity([version, community, request]: readonly Item[]): readonly Uint8Array[] {
     if (new TextDecoder().decode(community?.content) !== "private" || request === undefined) return [];
     return [item(Tag.Sequence, numberItem(readNumber(version) ?? 0), textItem("private"), this.#answer(request))];
   }
 
-  #hearUser([, head, security, data]: readonly Item[]): readonly Uint8Array[] {
+  #receiveUser([, head, security, data]: readonly Item[]): readonly Uint8Array[] {
     const [number, , flags] = readItems(head?.content ?? ENGINE) ?? [];
     const [id, boots, , name] = readItems(readFirst(security?.content ?? ENGINE)?.content ?? ENGINE) ?? [];
     const [, , request] = readItems(data?.content ?? ENGINE) ?? [];
@@ -138,7 +143,7 @@ export class FakePdu {
   /** In the order of their OIDs, as far as one model needs it: names stand before or behind all states. */
   #variables(): Readonly<Record<string, Uint8Array>> {
     const { state, names } = this.#model;
-    const said = OUTLETS.map((name) => this.outlets.reads(name) ?? "on");
+    const said = OUTLETS.map((name) => this.outlets.reportedPower(name) ?? "on");
     const rows = said.map((power, at) => [`${state.column}.${at + 1}`, numberItem(state[power])] as const);
     const called = said.map(
       (_, at) => [`${names}.${at + 1}`, textItem(this.#options.names?.[at] ?? `outlet${at + 1}`)] as const,
@@ -150,7 +155,7 @@ export class FakePdu {
     for (const want of ["on", "off"] as const) {
       const { column, value: wanted } = this.#model[want];
       const outlet = oid.slice(column.length + 1);
-      if (!oid.startsWith(`${column}.`) || value !== wanted || this.outlets.truth(outlet) === undefined) continue;
+      if (!oid.startsWith(`${column}.`) || value !== wanted || this.outlets.actualPower(outlet) === undefined) continue;
       return this.outlets.switch(outlet, want);
     }
     return false;

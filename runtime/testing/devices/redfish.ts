@@ -52,7 +52,7 @@ export class FakeRedfish {
       answers[`${ROOT}/Systems/${id}`] = () =>
         json({
           UUID: "4c4c4544-0051-3010-8052-b4c04f4e3132",
-          PowerState: this.says.get(id) ?? (this.outlets.reads(id) === "off" ? "Off" : "On"),
+          PowerState: this.says.get(id) ?? (this.outlets.reportedPower(id) === "off" ? "Off" : "On"),
           Actions: { "#ComputerSystem.Reset": action },
         });
       answers[target] = ({ body = "" }) => this.#reset(id, body);
@@ -61,13 +61,13 @@ export class FakeRedfish {
       Object.entries(answers).map(([path, answer]) => [
         `${origin}${path}`,
         (options) =>
-          this.#heard(() => alter(path === sessions || this.#isKnown(options) ? answer(options) : { status: 401 })),
+          this.#received(() => alter(path === sessions || this.#isKnown(options) ? answer(options) : { status: 401 })),
       ]),
     );
   }
 
-  #heard(answer: () => Partial<FetchResult>): Partial<FetchResult> {
-    if (this.outlets.trouble.silent === true) throw new Error("The BMC does not answer (ETIMEDOUT).");
+  #received(answer: () => Partial<FetchResult>): Partial<FetchResult> {
+    if (this.outlets.faults.silent === true) throw new Error("The BMC does not answer (ETIMEDOUT).");
     return answer();
   }
 

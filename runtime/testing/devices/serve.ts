@@ -10,6 +10,12 @@ import type { Outlets } from "./outlets.ts";
 const LOOPBACK = "127.0.0.1";
 
 /** A device that gets bytes, and answers each piece with any number of others. */
+export interface SocketDevice {
+  readonly outlets?: Outlets;
+  receive(bytes: Uint8Array): readonly Uint8Array[];
+}
+
+/** @deprecated Use `SocketDevice`. */
 export interface ByteDevice {
   readonly outlets?: Outlets;
   hear(bytes: Uint8Array): readonly Uint8Array[];
@@ -30,17 +36,22 @@ export interface ServedDevice {
 }
 
 /** After the delay that the device has now. */
-function later({ outlets }: ByteDevice | HttpDevice, answer: () => void): void {
-  const delayMs = outlets?.trouble.delayMs ?? 0;
+function later({ outlets }: Pick<HttpDevice, "outlets">, answer: () => void): void {
+  const delayMs = outlets?.faults.delayMs ?? 0;
   if (delayMs > 0) setTimeout(answer, delayMs).unref();
   else answer();
 }
 
+/** `hear` comes first: a released subclass of a fake device may override it. */
+function respond(device: SocketDevice | ByteDevice, bytes: Uint8Array): readonly Uint8Array[] {
+  return "hear" in device ? device.hear(bytes) : device.receive(bytes);
+}
+
 /** Answers datagrams. Devices get plain bytes: a part of a Buffer changes with the next one. */
-export async function serveUdp(device: ByteDevice): Promise<ServedDevice> {
+export async function serveUdp(device: SocketDevice | ByteDevice): Promise<ServedDevice> {
   const socket = createSocket("udp4");
   socket.on("message", (bytes, from) => {
-    const answers = device.hear(Uint8Array.from(bytes));
+    const answers = respond(device, Uint8Array.from(bytes));
     later(device, () => {
       for (const answer of answers) socket.send(answer, from.port, from.address);
     });
@@ -55,12 +66,12 @@ export async function serveUdp(device: ByteDevice): Promise<ServedDevice> {
 }
 
 /** Answers what comes over connections, piece by piece. */
-export async function serveTcp(device: ByteDevice): Promise<ServedDevice> {
+export async function serveTcp(device: SocketDevice | ByteDevice): Promise<ServedDevice> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket.on("close", () => sockets.delete(socket)).on("error", () => socket.destroy()));
     socket.on("data", (bytes) => {
-      const answers = device.hear(Uint8Array.from(bytes));
+      const answers = respond(device, Uint8Array.from(bytes));
       later(device, () => {
         for (const answer of answers) socket.write(answer);
       });

@@ -1,7 +1,7 @@
 // A server that the cluster has not started, such as that of the distribution's unit. It may take writes beside the primary.
 
-import { AgentError } from "systole/sdk";
-import { pollUntil } from "../replication/peers.ts";
+import { AgentError, pollUntil } from "systole/sdk";
+import { READ_BACKOFF } from "../replication/peers.ts";
 import type { Ctx } from "./parameters.ts";
 import { hasBeenMember, infoValue, withServer } from "./server.ts";
 
@@ -39,8 +39,8 @@ export async function endStrayServer(ctx: Ctx): Promise<void> {
   // The pid is only what the server says, so signals are sent without root's rights. SHUTDOWN also ends a server of another user, unless it is renamed.
   const { code } = await ctx.run("kill", ["-TERM", pid], { user, allowFailure: true });
   if (code !== 0) await withServer(ctx, (redis) => redis.attempt("SHUTDOWN")).catch(() => undefined);
-  if (await pollUntil(ctx, killAfter, isGone)) return;
+  if (await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: killAfter }, isGone)) return;
   await ctx.run("kill", ["-KILL", pid], { user, allowFailure: true });
-  if (!(await pollUntil(ctx, KILL_TIMEOUT_MS, isGone)))
+  if (!(await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: KILL_TIMEOUT_MS }, isGone)))
     throw new AgentError("generic", `The Redis server that the cluster has not started (pid ${pid}) does not end.`);
 }

@@ -1,16 +1,16 @@
 // A replica while there is no primary: it publishes its position, finds out whether it may be promoted, and claims the role in the record.
 
-import { AgentError } from "systole/sdk";
+import { AgentError, pollUntil } from "systole/sdk";
 import { endContact } from "./contact.ts";
 import {
   type Instance,
   mayFollow,
   type Notice,
   type Peer,
-  pollUntil,
   publish,
   publishedGeneration,
   publishGeneration,
+  READ_BACKOFF,
   readNotice,
   readPeers,
 } from "./peers.ts";
@@ -105,7 +105,7 @@ async function verdictOf(ctx: Instance, record: ReplicationRecord | undefined, o
 /** Waits a moment for the positions of the others, which get the same notification. */
 async function untilPeersPublished(ctx: Instance, term: number): Promise<void> {
   // Nothing shows whether the position of an instance of 5ee2072 is fresh, so it gets the whole time.
-  await pollUntil(ctx, PEERS_TIMEOUT_MS, async () =>
+  await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: PEERS_TIMEOUT_MS }, async () =>
     (await readPeers(ctx)).every(({ notice }) => notice?.role === "empty" || notice?.term === term),
   );
 }

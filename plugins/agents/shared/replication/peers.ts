@@ -1,6 +1,6 @@
 // What the instances of a replicated service publish about themselves, in a transient attribute each.
 
-import { type Context, type Static, Type } from "systole/sdk";
+import { type Backoff, type Context, pollUntil, type Static, Type } from "systole/sdk";
 import { matches, parseJson } from "./json.ts";
 import { Position } from "./record.ts";
 
@@ -43,7 +43,8 @@ export interface Peer {
   readonly legacy: { readonly generation: number; readonly offset: number } | undefined;
 }
 
-const FIRST_POLL_MS = 5;
+/** Slow backoff between attribute reads: under Pacemaker, each read starts a program. */
+export const READ_BACKOFF: Backoff = (waitedMs) => Math.max(5, Math.floor(waitedMs / 2));
 /** A commit takes milliseconds, unless the cluster has no quorum or is forming a view. The caller is told. */
 const COMMIT_TIMEOUT_MS = 2_000;
 
@@ -52,22 +53,12 @@ export function resourceId({ resource }: Instance): string {
   return resource.replace(/:\d+$/, "");
 }
 
-/** Polls with backoff, because under Pacemaker each read starts a program. Resolves with whether the condition came true in time. */
-export async function pollUntil(ctx: Instance, timeoutMs: number, holds: () => Promise<boolean>): Promise<boolean> {
-  for (let waitedMs = 0; !(await holds()); ) {
-    if (waitedMs >= timeoutMs) return false;
-    const pauseMs = Math.min(Math.max(FIRST_POLL_MS, Math.floor(waitedMs / 2)), timeoutMs - waitedMs);
-    await ctx.sleep(pauseMs);
-    waitedMs += pauseMs;
-  }
-  return true;
-}
-
 /** Resolves with whether the cluster has committed the notice in time. */
 export async function publish(ctx: Instance, notice: Notice): Promise<boolean> {
   const [name, value] = [`replication-${resourceId(ctx)}`, JSON.stringify(notice)];
   await ctx.attributes.set(name, value);
-  return await pollUntil(ctx, COMMIT_TIMEOUT_MS, async () => (await ctx.attributes.get(name)) === value);
+  const options = { interval: READ_BACKOFF, timeoutMs: COMMIT_TIMEOUT_MS };
+  return await pollUntil(ctx, options, async () => (await ctx.attributes.get(name)) === value);
 }
 
 /** Instances of release 5ee2072 compare these generations. The term continues their count. */

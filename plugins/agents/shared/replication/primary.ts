@@ -1,6 +1,6 @@
 // The primary keeps the record true: it measures its replicas, admits those that have caught up, and removes those that may exceed the lag limits.
 
-import type { ResourceReport } from "systole/sdk";
+import { backoff, pollUntil, type ResourceReport } from "systole/sdk";
 import { isPromotedByHand, SCORES, termOf } from "./election.ts";
 import {
   type Instance,
@@ -37,9 +37,10 @@ export interface Measurement {
   readonly caughtUp: readonly string[];
 }
 
-const FIRST_POLL_MS = 10;
 /** Bounds the time that a slow replica adds to the primary's monitor. The next monitor measures again. */
 const MEASURE_TIMEOUT_MS = 2_000;
+/** The last delay begins before the timeout and runs in full: 10 + 20 + ... + 1,280 ms. */
+const MEASURE_POLLING = { interval: backoff(10), timeoutMs: 2_550 };
 const RECHECK_MS = 1_000;
 /** So many lags fit into an attribute. */
 const MAX_LAGS = 32;
@@ -52,10 +53,10 @@ const PROBED = "probed-primary";
 export async function measure(ctx: Instance, first: Sample, sample: () => Promise<Sample>): Promise<Measurement> {
   const hasAll = ({ offset }: Link): boolean => offset >= first.position.offset;
   let last = first;
-  for (let pauseMs = FIRST_POLL_MS; !last.links.every(hasAll) && pauseMs < MEASURE_TIMEOUT_MS; pauseMs *= 2) {
-    await ctx.sleep(pauseMs);
-    last = await sample();
-  }
+  await pollUntil(ctx, MEASURE_POLLING, async (waitedMs) => {
+    if (waitedMs > 0) last = await sample();
+    return last.links.every(hasAll);
+  });
   return { first, last, caughtUp: last.links.filter(hasAll).map(({ node }) => node) };
 }
 
