@@ -92,7 +92,7 @@ export {
   type Switchover,
 } from "./resource-agent.ts";
 export type * from "./streams.ts";
-export { planUnitDropIn, type Systemctl, unitStopArguments } from "./systemd-ordering.ts";
+export { type SystemdAccess, SystemdUnit, unitProperty } from "./systemd-unit.ts";
 export {
   defineTransport,
   type TransportConnection,
