@@ -1,5 +1,4 @@
-// What a resource agent declares besides its functions: the meta attributes of its clones, whether it may be cloned, and its operator actions.
-// A node and the conformance kit both check it here.
+// Validates the declarations of a resource agent: clone meta attributes, exclusivity and operator actions. Shared by the node and the conformance kit.
 
 import type { TObject } from "typebox";
 import type { Exclusive } from "./resource-agent.ts";
@@ -8,11 +7,11 @@ import type { Exclusive } from "./resource-agent.ts";
 export interface ActionDescription {
   readonly name: string;
   readonly summary: string;
-  /** With it, the operator has to confirm. */
+  /** If set, the operator must confirm the action. */
   readonly warning?: string;
 }
 
-/** Meaning as in sdk/resource-agent.ts. A member is absent if the agent declares nothing. */
+/** See sdk/resource-agent.ts. Undeclared members are absent. */
 export interface AgentTraits {
   readonly cloneMeta?: Readonly<Record<string, string>>;
   readonly exclusive?: Exclusive;
@@ -20,14 +19,13 @@ export interface AgentTraits {
   readonly actions?: readonly ActionDescription[];
 }
 
-/** Whether the agent has a function at this path. A node gets the specification without its functions. */
+/** A node gets the specification without its functions, so they are checked by path. */
 type IsFunction = (path: string) => boolean;
 
 const ACTION_NAME = /^(?=.{1,64}$)[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 const META_NAME = /^[a-z][a-z0-9_-]{0,63}$/;
 const MAX_TEXT_LENGTH = 1_000;
 
-/** The path of an action's function in the agent. */
 export function actionPath(name: string): string {
   return `actions.${name}.run`;
 }
@@ -83,7 +81,7 @@ function readActions(actions: unknown, isFunction: IsFunction): AgentTraits["act
   return read.length === 0 ? undefined : read.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Throws what is wrong, as an error whose message is a clause. */
+/** Throws an Error whose message is a clause. */
 export function readAgentTraits(
   spec: Readonly<Record<string, unknown>>,
   parameters: TObject,

@@ -1,107 +1,105 @@
-// What a plugin can do: the capabilities of `ctx`, each there only when declared (see permissions.ts).
+// The capabilities of `ctx`. Each exists only if the plugin declares its permission (permissions.ts).
 //
-// Every capability is an asynchronous call with plain data in and out, performed by the host after one grant check; so the
-// plugin may just as well live in another process. All of them obey the call's deadline by themselves: once `ctx.signal`
-// has fired they reject, and what they had started is ended.
+// A capability is an asynchronous call with plain data, which the host performs after a permission check, so the plugin can run in another process. When
+// `ctx.signal` fires, pending calls reject, and what they started is terminated.
 
 import type { Dollar } from "./dollar.ts";
 import type { FileReader, FileWriter } from "./files.ts";
 import type { Permissions } from "./permissions.ts";
 import type { Http, ProgramOptions, Shell, Spawn, TcpClient, TcpServer, TlsOptions, UnixClient } from "./streams.ts";
 
-/** A process that cannot be mistaken for another: a pid alone can be used again, with start time and boot id it cannot. */
+/** Identifies a process uniquely. A pid can be reused; together with start time and boot id it cannot. */
 export interface ProcessIdentity {
   readonly pid: number;
   /** Clock ticks between boot and the process's start (field 22 of /proc/PID/stat). */
   readonly startTicks: number;
-  /** /proc/sys/kernel/random/boot_id at that time. */
+  /** /proc/sys/kernel/random/boot_id when it started. */
   readonly bootId: string;
 }
 
-/** How a command ended. */
+/** The result of a command. */
 export interface RunResult {
-  /** Exit code; -1 when it was ended by a signal. */
+  /** Exit code; -1 if a signal terminated it. */
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** How to run a command. */
+/** Options of `ctx.run`. */
 export interface RunOptions extends ProgramOptions {
   /** Written to the command's standard input. */
   readonly input?: string;
-  /** Resolve whatever the exit code is. Otherwise a code other than 0 rejects with an AgentError that quotes stderr. */
+  /** Resolves for any exit code. By default a non-zero code rejects with an AgentError that quotes stderr. */
   readonly allowFailure?: boolean;
 }
 
 /**
- * Runs a command without a shell, in a process group of its own, and waits for its end.
- * Rejects with AgentError: `not-installed` (no such program), `privileges` (not executable), `generic` (exit code other
- * than 0 without allowFailure, more than 1 MiB of output), `denied`.
+ * Runs a command without a shell, in its own process group, and waits for its exit. Rejects with AgentError: `not-installed` (no such program),
+ * `privileges` (not executable), `generic` (non-zero exit code without `allowFailure`, or over 1 MiB of output), `denied`.
  */
 export type Run = (program: string, args?: readonly string[], options?: RunOptions) => Promise<RunResult>;
 
-/** How to start a daemon. */
+/** Options of `ctx.daemon.start`. */
 export interface DaemonOptions {
   readonly env?: Readonly<Record<string, string>>;
-  /** Working directory: the value of a parameter, or a folder that `permissions.read` has; `/` if not given. */
+  /** Working directory: a parameter's value, or a directory in `permissions.read`. Default `/`. */
   readonly directory?: string;
-  /** File for stdout and stderr, appended to; without it the host keeps the last part in the node's state directory. */
+  /** File to append stdout and stderr to. By default the host keeps their tail in the node's state directory. */
   readonly logFile?: string;
-  /** The user that it runs as, as for `run`. */
+  /** The user to run as, as for `run`. */
   readonly user?: string;
 }
 
-/** How to stop a daemon. */
+/** Options of `ctx.daemon.stop`. */
 export interface DaemonStop {
   /** Sent first. Default SIGTERM. */
   readonly signal?: string;
   /**
-   * Who gets this signal. `group` (the default): all processes of the daemon. `leader`: the process that was started, alone, for programs that
-   * end their children themselves, such as PostgreSQL. What the leader leaves behind gets the signal after its end.
+   * Target of the signal. `group` (default): all processes of the daemon. `leader`: only the started process, for programs that stop their own children,
+   * such as PostgreSQL. Remaining processes get the signal after the leader exits.
    */
   readonly to?: "group" | "leader";
-  /** After this many milliseconds, SIGKILL. Default 5,000; 0 kills at once. */
+  /** Grace period before SIGKILL. Default 5,000; 0 kills at once. */
   readonly graceMs?: number;
 }
 
-/** What is known of a daemon. */
+/** The state of a daemon. */
 export interface DaemonState {
-  /** The process, if it lives; a zombie does not. */
+  /** The process, if it is alive. A zombie is not. */
   readonly identity?: ProcessIdentity;
-  /** Processes that the daemon left behind when it ended: still of its group or carrying its marker. */
+  /** Pids that outlived the daemon: those in its process group or with its marker. */
   readonly leftBehind: readonly number[];
-  /** When there is no identity: how it ended as far as the host knows, with the last lines that it printed. */
+  /** Without `identity`: how it exited, as far as the host knows, with its last lines of output. */
   readonly ended?: string;
 }
 
 /**
- * A long-lived process of this instance (one at most), started by the host in a process group and session of its own.
- * It survives a planned restart of Systole; its identity is kept in the instance's state and proven against the live process.
+ * The instance's long-running process (at most one), in its own process group and session. It survives a planned restart of Systole: its identity is stored
+ * in the instance's state and verified against the live process.
  */
 export interface Daemon {
-  /** Starts it, or returns the one that lives already. Rejects like `run`; returns before the program is ready for work. */
+  /** Starts the daemon, or returns the running one. Rejects like `run`. Does not wait for readiness. */
   start(program: string, args?: readonly string[], options?: DaemonOptions): Promise<ProcessIdentity>;
-  /** Finds the recorded daemon again, whoever started it. Cheap: one read below /proc while it lives. */
+  /** Finds the recorded daemon, also after a restart of Systole. Costs one read below /proc while it is alive. */
   adopt(): Promise<DaemonState>;
-  /** Sends a signal to the process that was started, alone: to make it reload its files. Rejects with AgentError `generic` if it does not run. */
+  /** Signals only the started process, typically to reload its files. Rejects with AgentError `generic` if it is not running. */
   signal(signal: "SIGHUP" | "SIGUSR1" | "SIGUSR2" | "SIGWINCH"): Promise<void>;
-  /** Ends it and everything it left behind. Resolves when all of it is gone, also when there was nothing. */
+  /** Terminates the daemon and all its remaining processes. Resolves when they are gone. Idempotent. */
   stop(options?: DaemonStop): Promise<void>;
 }
 
-/** A request over HTTP. */
+/** Options of `ctx.fetch`. */
 export interface FetchOptions {
   /** Default GET. */
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
-  /** Shorter than the call's own deadline, if wanted; milliseconds. */
+  /** Optional timeout, shorter than the call's deadline. */
   readonly timeoutMs?: number;
   readonly tls?: TlsOptions;
 }
 
-/** An answer over HTTP, whole. Redirects are not followed: their status and `location` are the answer. */
+/** A complete HTTP response. Redirects are returned, not followed. */
 export interface FetchResult {
   readonly status: number;
   /** Names in lower case; several values are joined by ", ". */
@@ -109,85 +107,82 @@ export interface FetchResult {
   readonly text: string;
 }
 
-/** Asks over HTTP or HTTPS. Rejects with AgentError `generic` (unreachable, more than 1 MiB, broken), `denied`. */
+/** Sends an HTTP or HTTPS request. Rejects with AgentError `generic` (unreachable, malformed, over 1 MiB), `denied`. */
 export type Fetch = (url: string, options?: FetchOptions) => Promise<FetchResult>;
 
-/** Which processes are meant. */
+/** Selects processes. */
 export type ProcessQuery =
-  /** Those whose environment has `NAME=value`, and their descendants (unless these carry another value of NAME). */
+  /** Processes with `NAME=value` in their environment, and their descendants unless these have another value for NAME. */
   | { readonly marker: string }
-  /** Those that are still what they were. */
+  /** Those of these processes that are still alive. */
   | { readonly identities: readonly ProcessIdentity[] };
 
 /** Processes of this machine. */
 export interface Processes {
   /**
-   * Those that live now, by pid; zombies do not live. A look takes a few milliseconds, and a process that forks and ends
-   * meanwhile can hide its child from it: look twice before you conclude that nothing is left.
+   * Returns live processes, without zombies. A scan takes a few milliseconds and can miss the child of a process that forks and exits meanwhile: scan twice
+   * before you conclude that none is left.
    */
   find(query: ProcessQuery): Promise<readonly ProcessIdentity[]>;
-  /** SIGKILL to each that is still the same process (never to a reused pid). Gone already is no error. */
+  /** Sends SIGKILL, never to a reused pid. A process that has already exited is no error. */
   kill(identities: readonly ProcessIdentity[]): Promise<void>;
-  /** This machine's boot id: two nodes that read the same one are on the same machine. */
+  /** This machine's boot id. Two nodes with the same one share a machine. */
   bootId(): Promise<string>;
 }
 
 /** A bound UDP socket. */
 export interface UdpSocket {
-  /** The port that it got. */
+  /** The bound port. */
   readonly port: number;
-  /** Returns at once; loss is legal, and an error is a line in the log. */
+  /** Does not block. Datagrams may be lost, and errors are only logged. */
   send(bytes: Uint8Array, address: string, port: number): void;
-  /** May be called twice. */
+  /** Idempotent. */
   close(): Promise<void>;
 }
 
-/** A multicast group, and the interface on which to hear it. */
+/** A multicast group, and the interface on which to join it. */
 export interface UdpGroup {
   /** IPv4. */
   readonly address: string;
-  /** Its name, such as `eth0`. */
+  /** Interface name, such as `eth0`. */
   readonly device: string;
 }
 
-/** Where a socket is, and what it can do besides talking to single machines. */
+/** The local address of a UDP socket, with its multicast and broadcast options. */
 export interface UdpLocal {
   /** IPv4 or IPv6. */
   readonly address: string;
-  /** 0: any. */
+  /** 0 picks a free port. */
   readonly port: number;
-  /** Groups that it hears as well. `permissions.net` needs each of them with the port. */
+  /** Multicast groups to join. `permissions.net` must allow each of them with the port. */
   readonly groups?: readonly UdpGroup[];
   /**
-   * The interface that broadcast and multicast go out of, such as `eth0`; IPv4. With it, `send` to 255.255.255.255 reaches all machines of the
-   * interface's network. While the interface has no address or no cable, nothing goes out, and the log says so.
+   * Outgoing interface for IPv4 broadcast and multicast, such as `eth0`. With it, `send` to 255.255.255.255 reaches that interface's network. While the
+   * interface has no address or no link, nothing is sent, and that is logged.
    */
   readonly device?: string;
-  /** How many routers may pass multicast on, and one; 1 if not given. */
+  /** Multicast TTL. Default 1. */
   readonly hops?: number;
 }
 
-/** UDP. */
+/** UDP sockets, under `permissions.net`. */
 export interface Udp {
-  /** Binds. Rejects with AgentError `generic` naming address and reason; `denied`. */
+  /** Binds a socket. Rejects with AgentError `generic` (with address and reason), `denied`. */
   bind(local: UdpLocal, receive: (bytes: Uint8Array, address: string, port: number) => void): Promise<UdpSocket>;
   /**
-   * The IP addresses of a host name that `permissions.net` has with this port. Sockets of this call may then send to them. Rejects with
-   * AgentError `generic` (no such name); `denied`. A node always has it; a fake network need not.
+   * Resolves a host name that `permissions.net` allows with this port. Sockets of this call may then send to its addresses. Rejects with AgentError
+   * `generic` (unknown name), `denied`. Always present on a node; optional in fakes.
    */
   resolve?(host: string, port: number): Promise<readonly string[]>;
 }
 
-/** Attributes of nodes in the cluster, for rules, for people and for the other instances of a clone. */
+/** Node attributes, for rules, operators and the other instances of a clone. */
 export interface Attributes {
-  /**
-   * The value on that node (this one if not given), as the cluster has written it down; undefined if it is not set. What was set a moment ago
-   * may not be there yet.
-   */
+  /** The committed value on that node (default: this one); undefined if unset. A recent `set` may not be visible yet. */
   get(name: string, node?: string): Promise<string | undefined>;
   /**
-   * Sets an attribute of this node. It lasts until the node leaves. With `dampeningMs`, the cluster waits so long for the values of the other nodes, and
-   * then takes them all at once: so nothing moves to a node that is about to say the same.
+   * Sets an attribute of this node until the node leaves. With `dampeningMs`, the cluster waits that long for the other nodes' values and commits all
+   * together, so nothing moves to a node that is about to report the same.
    */
   set(name: string, value: string, options?: { readonly dampeningMs?: number }): Promise<void>;
   remove(name: string): Promise<void>;
@@ -196,44 +191,44 @@ export interface Attributes {
 /** A node of the cluster. */
 export interface ClusterNode {
   readonly name: string;
-  /** It takes part in the cluster now. */
+  /** Whether it is a cluster member now. */
   readonly online: boolean;
-  /** Present while the node itself is in maintenance, also after `stop --keep-services`: what runs there is not monitored. */
+  /** Present while the node is in maintenance, also after `stop --keep-services`. Its resources are not monitored. */
   readonly maintenance?: true;
-  /** Of an offline node that did not leave on purpose: when this node lost it, as `Date.now()` counts. Absent if this node did not see that. */
+  /** For a node that went offline unexpectedly: when this node lost it, in `Date.now()` time. Absent if this node did not observe that. */
   readonly lostAtMs?: number;
 }
 
-/** An instance of a clone, and where it is. */
+/** An instance of a clone, and its node. */
 export interface CloneInstance {
-  /** As the instance itself has it in `ctx.resource`: `db`, or with its number (`db:0`) where the clone is `globally-unique`. */
+  /** Its `ctx.resource`: `db`, or `db:0` in a `globally-unique` clone. */
   readonly instance: string;
   readonly node: string;
 }
 
-/** An instance that runs. */
+/** A running instance of a clone. */
 export interface RunningInstance extends CloneInstance {
-  /** In the words of `monitor`. */
+  /** As reported by `monitor`. */
   readonly role: "running" | "promoted";
 }
 
-/** The cluster as this node sees it. */
+/** This node's view of the cluster. */
 export interface Cluster {
   /** All nodes, sorted by name. */
   nodes(): Promise<readonly ClusterNode[]>;
   /**
-   * Where the instances of this clone run, this one among them, sorted by node. One that is just being started is not there yet. One on a node that
-   * was lost stays until the cluster knows that the node is off.
+   * The running instances of this clone, including this one, sorted by node. An instance that is still starting is not listed. One on a lost node stays
+   * listed until that node is fenced.
    */
   instances(): Promise<readonly RunningInstance[]>;
 }
 
 /**
- * One text that all instances of a resource share, in the replicated configuration. It survives a restart of all nodes, and `undo`, `restore` and
- * `apply` never roll it back. Each change is written to every node's disk: keep it for facts that change rarely.
+ * One text that all instances of a resource share, in the replicated configuration. It survives a restart of all nodes, and `undo`, `restore` and `apply`
+ * never roll it back. Each change is written to every node's disk, so use it for facts that rarely change.
  */
 export interface SharedRecord {
-  /** As far as this node has seen it committed; undefined if it was never written. */
+  /** The last committed value that this node knows; undefined if it was never written. */
   get(): Promise<string | undefined>;
   /**
    * Compare and swap; `value` has at most 16 KiB. True: it is committed. False: the record was not `expected`. Either way `get` is up to date
@@ -242,32 +237,32 @@ export interface SharedRecord {
   replace(expected: string | undefined, value: string): Promise<boolean>;
 }
 
-/** When this instance is monitored. */
+/** The monitor schedule of this instance. */
 export interface Schedule {
-  /** In a recurring monitor, its interval; 0 in a probe and in every other call. */
+  /** The interval of a recurring monitor; 0 in a probe and in any other call. */
   intervalMs(): Promise<number>;
-  /** Runs the next recurring monitor after this time (at least 100 ms), if it is not due earlier. For work that is under way. */
+  /** Runs the next recurring monitor after this delay (at least 100 ms), unless it is due earlier. For tracking work in progress. */
   recheck(afterMs: number): Promise<void>;
 }
 
-/** Ciphers of old devices that a plugin's own `node:crypto` does not have. */
+/** Legacy ciphers that the sandbox's `node:crypto` lacks. */
 export type Cipher = "des-cbc" | "aes-128-cfb" | "aes-192-cfb" | "aes-256-cfb";
 
-/** What `node:crypto` lacks in the sandbox. Nothing is padded. Rejects with AgentError `generic`: wrong lengths. */
+/** Legacy ciphers, run by the host without padding. Rejects with AgentError `generic` for invalid lengths. */
 export interface HostCrypto {
   encrypt(cipher: Cipher, key: Uint8Array, iv: Uint8Array, bytes: Uint8Array): Promise<Uint8Array>;
   decrypt(cipher: Cipher, key: Uint8Array, iv: Uint8Array, bytes: Uint8Array): Promise<Uint8Array>;
 }
 
-/** A small store of this instance on this node: it survives restarts of Systole, not the loss of the node's state directory. */
+/** A small key-value store of this instance, in the node's state directory. It survives restarts of Systole. */
 export interface State {
   get(key: string): Promise<string | undefined>;
-  /** All values of an instance together hold at most 64 KiB. */
+  /** An instance can store at most 64 KiB in total. */
   set(key: string, value: string): Promise<void>;
   remove(key: string): Promise<void>;
 }
 
-/** Lines for the node's log, marked with plugin and instance. Secrets are redacted. */
+/** Writes to the node's log, tagged with plugin and instance. Secrets are redacted. */
 export interface Log {
   debug(text: string): void;
   info(text: string): void;
@@ -275,20 +270,20 @@ export interface Log {
   error(text: string): void;
 }
 
-/** What every call has. */
+/** The part of `ctx` that needs no permission. */
 export interface BaseContext<Parameters> {
   /** Validated parameters, defaults filled in. */
   readonly params: Parameters;
   /** Name of the node on which the plugin runs. */
   readonly node: string;
-  /** Id of the resource (of a clone's instance with its number, `db:0`) or of the fence device. */
+  /** Id of the resource or fence device. A clone instance has its number, as in `db:0`. */
   readonly resource: string;
-  /** Fires at the call's deadline, or when the call is no longer wanted. */
+  /** Fires at the call's deadline, or when the call is cancelled. */
   readonly signal: AbortSignal;
   readonly log: Log;
   readonly state: State;
   readonly crypto: HostCrypto;
-  /** Milliseconds until the signal fires; Infinity where no time is set. For what a device is told to do within a time. */
+  /** Milliseconds until the deadline; Infinity if there is none. For passing a timeout on to a device. */
   remainingMs(): number;
   /** Resolves after `ms` milliseconds; rejects when the signal fires. */
   sleep(ms: number): Promise<void>;
@@ -299,7 +294,7 @@ type Has<P, Kind extends keyof Permissions> = P extends { readonly [K in Kind]: 
   : false;
 type If<Condition, Members> = Condition extends true ? Members : unknown;
 
-/** The capabilities that these permissions give. */
+/** The capabilities that these permissions grant. */
 export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run; readonly spawn: Spawn; readonly $: Dollar }> &
   If<Has<P, "shell">, { readonly shell: Shell; readonly spawn: Spawn; readonly $: Dollar }> &
   If<Has<P, "daemon">, { readonly daemon: Daemon }> &
@@ -317,12 +312,12 @@ export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run; readonly sp
     Has<P, "promotionScore">,
     {
       /**
-       * How well suited this node is for promotion (-1,000,000 to 1,000,000; above 0 allows it; `undefined` takes it back).
-       * Becomes the node attribute `master-RESOURCE`. The host takes it back by itself after a stop.
+       * Sets this node's promotion score, from -1,000,000 to 1,000,000. A positive score allows promotion, and `undefined` removes it. It is stored in the
+       * node attribute `master-RESOURCE`. The host removes it after a stop.
        */
       readonly promotionScore: (score: number | undefined) => Promise<void>;
     }
   >;
 
-/** What a plugin's functions receive: parameters, deadline, log, state, and what was declared. */
+/** The `ctx` of a plugin function: parameters, deadline, log, state and the declared capabilities. */
 export type Context<Parameters, P> = BaseContext<Parameters> & Capabilities<P>;

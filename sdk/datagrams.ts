@@ -1,5 +1,4 @@
-// A conversation with one device over UDP: what is asked is answered, or asked again. For drivers of binary protocols, which say only
-// how a question looks and which datagram answers it.
+// UDP request-response client with retransmission, for drivers of binary protocols.
 
 import type { BaseContext, Udp, UdpSocket } from "./context.ts";
 
@@ -40,21 +39,19 @@ export interface UdpClient extends DatagramPeer {
   close(): Promise<void>;
 }
 
-/** What it takes of `ctx`: `permissions.net` with the peer, `0.0.0.0:0/udp` and `[::]:0/udp`. */
+/** The part of `ctx` that `connectUdp` needs. `permissions.net` must allow the peer, `0.0.0.0:0/udp` and `[::]:0/udp`. */
 export type DatagramContext = Pick<BaseContext<unknown>, "sleep" | "signal"> & { readonly udp: Udp };
 
-/** Of a host name with more addresses, so many are tried. */
 const MAX_ADDRESSES = 4;
 
-/** One address of the device, and the socket that reaches it. */
 interface Route {
   readonly address: string;
   readonly socket: UdpSocket;
 }
 
 /**
- * Begins a conversation. `address` is an IP address or a host name. A device may answer on only one address of its name, so the first question goes
- * to all of them, and the conversation goes on with the one that answers.
+ * Creates a client for an IP address or a host name. A device may respond on only one address of its name, so the first request goes to all of them, and
+ * later ones to the address that responded.
  */
 export async function connectUdp(
   { udp, sleep, signal }: DatagramContext,
@@ -98,7 +95,7 @@ export async function connectUdp(
   return client;
 }
 
-/** A socket for each address of the host. An address is left out if this machine lacks its family, unless none is left. */
+/** Opens a socket per address. Skips addresses of a family that this machine lacks, unless none remains. */
 async function openRoutes(
   udp: Udp,
   host: string,
@@ -122,7 +119,7 @@ async function openRoutes(
   return routes;
 }
 
-/** An IPv6 address can be written in several ways, and one that is only valid on a link comes with its name. */
+/** IPv6 addresses have several spellings, and link-local ones carry a zone. */
 function sameAddress(one: string, other: string): boolean {
   if (one === other) return true;
   const plain = (address: string): string => {

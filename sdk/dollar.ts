@@ -6,26 +6,26 @@ export type CommandDuration = number | `${number}` | `${number}ms` | `${number}s
 /** One argument. The output of a command stands for its stdout without the last newline. */
 export type CommandWord = string | number | bigint | boolean | CommandOutput;
 
-/** What may stand in `${...}`. An array gives one argument for each element; a promise is awaited. */
+/** A value in `${...}`. An array gives one argument per element; a promise is awaited. */
 export type CommandValue = CommandWord | readonly CommandWord[] | PromiseLike<CommandWord | readonly CommandWord[]>;
 
-/** The options of `$({ ... })`. Assigned to `$` itself, they hold for the rest of the call. */
+/** Options of `$({ ... })`. When assigned to `$` itself, they apply to the rest of the call. */
 export interface CommandOptions {
   /** Working directory, as `directory` of `ctx.run`. */
   cwd?: string | undefined;
-  /** Variables besides those of the host, such as passwords, which never belong into arguments. */
+  /** Additional environment variables. Pass passwords here, never as arguments. */
   env?: Record<string, string | undefined> | undefined;
-  /** The user that the command runs as, as `user` of `ctx.run`. */
+  /** The user to run as, as `user` of `ctx.run`. */
   user?: string | undefined;
   /** Written to the command's standard input, which is then closed. */
   input?: string | Uint8Array | CommandOutput | undefined;
-  /** Resolves whatever the exit code is. A denied command still fails the call. */
+  /** Resolves for any exit code. A denied command still fails the call. */
   nothrow?: boolean | undefined;
   /** Sends `timeoutSignal` after this time. */
   timeout?: CommandDuration | undefined;
   /** Default SIGTERM. */
   timeoutSignal?: string | undefined;
-  /** Ends the command with SIGTERM. */
+  /** Terminates the command with SIGTERM. */
   signal?: AbortSignal | undefined;
   /** Writes commands and their output to the log. */
   verbose?: boolean | undefined;
@@ -35,13 +35,13 @@ export interface CommandOptions {
   halt?: boolean | undefined;
 }
 
-/** How a command ended: zx's ProcessOutput. A command that fails rejects with it. */
+/** The result of a command: zx's ProcessOutput. A failed command rejects with it. */
 export interface CommandOutput extends Error, Iterable<string> {
   readonly stdout: string;
   readonly stderr: string;
   /** stdout and stderr in the order of arrival. `text`, `lines` and `json` read this, as in zx. */
   readonly stdall: string;
-  /** null when it was ended by a signal; 127 when the program is not installed. */
+  /** Null if a signal terminated it; 127 if the program is not installed. */
   readonly exitCode: number | null;
   readonly signal: string | null;
   /** Whether the exit code is 0. */
@@ -61,19 +61,19 @@ export interface CommandPipe {
 
 /** A running command: zx's ProcessPromise. Iterating gives the lines of stdout as they arrive. */
 export interface Command extends Promise<CommandOutput>, AsyncIterable<string> {
-  /** Resolves whatever the exit code is. A denied command still fails the call. */
+  /** Resolves for any exit code. A denied command still fails the call. */
   nothrow(enabled?: boolean): this;
   quiet(enabled?: boolean): this;
   verbose(enabled?: boolean): this;
-  /** Sends the signal, SIGTERM if not given, after this time. */
+  /** Sends the signal (default SIGTERM) after this time. */
   timeout(duration: CommandDuration, signal?: string): this;
-  /** Signals the command's process group; SIGTERM if not given. */
+  /** Signals the command's process group. Default SIGTERM. */
   kill(signal?: string): Promise<void>;
-  /** Starts a command that was made with `halt`. */
+  /** Starts a command that was created with `halt`. */
   run(): this;
   readonly pipe: CommandPipe & { readonly stdout: CommandPipe; readonly stderr: CommandPipe };
   readonly stdin: { write(data: string | Uint8Array): unknown; end(): unknown };
-  /** Resolves whatever the exit code is. */
+  /** Resolves for any exit code. */
   readonly exitCode: Promise<number | null>;
   text(): Promise<string>;
   lines(delimiter?: string | RegExp): Promise<string[]>;

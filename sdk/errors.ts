@@ -1,13 +1,13 @@
-// How a plugin says what went wrong, and the table of everything that a plugin or its manifest can get wrong.
+// Errors that plugins throw, and the error codes of the plugin loader with their remedies.
 
 /**
- * Why an agent refuses or fails. These are the OCF exit codes by name (the number in brackets decides what the cluster does):
- * - `generic` (1): try again, here or elsewhere
- * - `arguments` (2): these parameters cannot work on this node
- * - `unimplemented` (3): this agent cannot do that
- * - `privileges` (4): the node's user may not do that
- * - `not-installed` (5): a program or file that is needed is missing on this node
- * - `not-configured` (6): the parameters are wrong wherever the resource is tried
+ * The OCF exit codes by name. The code determines the cluster's recovery:
+ * - `generic` (1): retry, here or on another node
+ * - `arguments` (2): the parameters cannot work on this node
+ * - `unimplemented` (3): the agent does not support the operation
+ * - `privileges` (4): the node's user lacks a permission
+ * - `not-installed` (5): a required program or file is missing on this node
+ * - `not-configured` (6): the parameters are invalid on every node
  */
 export type AgentErrorCode =
   | "generic"
@@ -30,13 +30,13 @@ export const OCF_EXIT_CODES: Readonly<Record<AgentErrorCode, number>> = {
 /** The details of an AgentError. */
 export interface AgentErrorOptions {
   readonly cause?: unknown;
-  /** The code of the operating system or of TLS behind a failed capability: `ENOENT`, `ECONNREFUSED`, `CERT_HAS_EXPIRED`. */
+  /** The system or TLS error code behind a failed capability call: `ENOENT`, `ECONNREFUSED`, `CERT_HAS_EXPIRED`. */
   readonly systemCode?: string | undefined;
   /** The plugin's permissions do not allow the request. */
   readonly denied?: boolean | undefined;
 }
 
-/** Throw this to say why; anything else that is thrown counts as `generic`. */
+/** An error with an OCF code. Any other thrown value counts as `generic`. */
 export class AgentError extends Error {
   override readonly name = "AgentError";
   readonly code: AgentErrorCode;
@@ -44,7 +44,7 @@ export class AgentError extends Error {
   declare readonly systemCode?: string;
   declare readonly denied?: true;
 
-  /** `reason`: one sentence for the person who looks at `status`: what failed, because of what, what to do. */
+  /** `reason`: one sentence for `systole status`: what failed, why, and what to do. */
   constructor(code: AgentErrorCode, reason: string, options?: AgentErrorOptions) {
     super(reason, options);
     this.code = code;
@@ -53,7 +53,7 @@ export class AgentError extends Error {
   }
 }
 
-/** Whether an error came from an AgentError; also true across bundles, which each have their own copy of the class. */
+/** Tests for an AgentError. Unlike `instanceof`, it works across bundles, each of which has its own copy of the class. */
 export function isAgentError(error: unknown): error is AgentError {
   return (
     error instanceof Error &&
@@ -64,7 +64,7 @@ export function isAgentError(error: unknown): error is AgentError {
   );
 }
 
-/** What can be wrong with a plugin, by code, and what to do about it. The loader's messages end with the remedy. */
+/** The remedy for each error code of the plugin loader. It ends the error message. */
 export const PLUGIN_ERRORS = {
   "plugin-not-found":
     "Check the name with `systole plugin list`, or add the plugin's file to `plugins` in the node's configuration.",
@@ -101,5 +101,4 @@ export const PLUGIN_ERRORS = {
   "permission-withheld": "If the plugin should do this, grant it with `systole plugin approve NAME`.",
 } as const;
 
-/** A code of PLUGIN_ERRORS. */
 export type PluginErrorCode = keyof typeof PLUGIN_ERRORS;

@@ -1,23 +1,23 @@
 // The capabilities of `ctx.fs`: text, bytes, directories and modes.
 
-/** Files that may be read. A missing file is `undefined`; everything else that is wrong rejects with AgentError. */
+/** Reads files. A missing file is `undefined`; any other error rejects with AgentError. */
 export interface ReadFiles {
   /** The file as UTF-8 text, at most 1 MiB. */
   readText(path: string): Promise<string | undefined>;
 }
 
-/** Files that may be written. */
+/** Writes and removes files. */
 export interface WriteFiles {
-  /** Replaces the file whole, atomically, with mode 0600. */
+  /** Replaces the file atomically, with mode 0600. */
   writeText(path: string, text: string): Promise<void>;
   /** Removes the file; a missing one is no error. */
   remove(path: string): Promise<void>;
 }
 
-/** What a name in the file system is. */
+/** The type of a directory entry. */
 export type FileType = "file" | "directory" | "symlink" | "socket" | "fifo" | "block-device" | "character-device";
 
-/** A name in a directory. */
+/** An entry of a directory. */
 export interface DirectoryEntry {
   readonly name: string;
   readonly type: FileType;
@@ -31,7 +31,7 @@ export interface FileStatus {
   readonly mode: number;
   readonly uid: number;
   readonly gid: number;
-  /** As `Date.now()` counts. */
+  /** In `Date.now()` time. */
   readonly modifiedAtMs: number;
 }
 
@@ -39,13 +39,13 @@ export interface FileStatus {
 export interface FileReader extends ReadFiles {
   /** At most 1 MiB. */
   readBytes(path: string): Promise<Uint8Array | undefined>;
-  /** Sorted by name. Needs a grant for the directory's content, and lists only the entries that may be read or that lead to such. */
+  /** Sorted by name. Needs a grant for the directory's content, and lists only readable entries and their parent directories. */
   list(path: string): Promise<readonly DirectoryEntry[] | undefined>;
-  /** Of a symbolic link itself with `followLinks: false`. */
+  /** With `followLinks: false`, describes a symbolic link itself. */
   stat(path: string, options?: { readonly followLinks?: boolean }): Promise<FileStatus | undefined>;
 }
 
-/** How to write a file. */
+/** Options for writing a file. */
 export interface WriteOptions {
   /** Permission bits up to 0o777: setuid, setgid and sticky are refused. Default 0o600. */
   readonly mode?: number;
@@ -64,11 +64,11 @@ export interface WriteOptions {
 export interface FileWriter extends WriteFiles {
   writeText(path: string, text: string, options?: WriteOptions): Promise<void>;
   writeBytes(path: string, bytes: Uint8Array, options?: WriteOptions): Promise<void>;
-  /** Default mode 0o700. With `recursive`, missing parents are made, and an existing directory is no error. */
+  /** Default mode 0o700. With `recursive`, creates missing parents and accepts an existing directory. */
   makeDirectory(path: string, options?: { readonly mode?: number; readonly recursive?: boolean }): Promise<void>;
   /** Removes an empty directory; a missing one is no error. */
   removeDirectory(path: string): Promise<void>;
-  /** Of a regular file. Both paths need the grant; if `to` may be read, `from` must be readable too. */
+  /** Renames a regular file. Both paths need the grant; if `to` is readable, `from` must be too. */
   rename(from: string, to: string): Promise<void>;
   /** Permission bits up to 0o777, of a regular file, or of a directory whose whole content may be written. */
   chmod(path: string, mode: number): Promise<void>;

@@ -1,4 +1,4 @@
-// What the author of a plugin imports: `import { defineResourceAgent, Type } from "systole/sdk"`.
+// The plugin SDK: `import { defineResourceAgent, Type } from "systole/sdk"`.
 
 export type { Static } from "typebox";
 export {
@@ -106,5 +106,5 @@ export {
 } from "./transport.ts";
 export { Type } from "./type.ts";
 
-/** The kinds of plugin: each has a contract above. */
+/** The kinds of plugin. */
 export type PluginKind = "resource-agent" | "fence-device" | "alert" | "arbiter" | "transport";

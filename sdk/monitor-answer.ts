@@ -1,14 +1,13 @@
-// Reads what a monitor has answered. The node, the conformance kit and `testCluster` all read it here, so they agree on what it means.
+// Parses the result of `monitor`. Shared by the node, the conformance kit and `testCluster`, so that they agree on its meaning.
 
 import type { ResourceReport } from "./resource-agent.ts";
 
 const MAX_FIGURES = 16;
 const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 
-/** A report without its state. */
 export type ReportContent = Omit<ResourceReport, "state">;
 
-/** What an answer says. `problems`: the parts of a report that were left out, as clauses; they never change the state. */
+/** `problems`: clauses about invalid parts of the report, which were dropped. They never change the state. */
 export type MonitorAnswer =
   | { readonly state: "stopped" }
   | { readonly state: "failed"; readonly reason: string; readonly final?: true }
@@ -46,7 +45,7 @@ function readReport(answer: object, problems: string[]): ReportContent {
   return { ...report, ...readFigures(figures, problems) };
 }
 
-/** Undefined: the answer is no state. */
+/** Returns undefined for an invalid result. */
 export function readMonitorAnswer(answer: unknown): MonitorAnswer | undefined {
   if (answer === "stopped") return { state: answer };
   if (answer === "running" || answer === "promoted") return { state: answer, problems: [] };

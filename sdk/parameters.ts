@@ -1,19 +1,19 @@
-// Parameters with units. In the CIB every parameter is a string; these helpers say how it is read, so that a plugin gets
-// milliseconds, bytes or words and never parses by itself. Each returns a TypeBox schema with one extra member, `systole`.
+// Parameter types with units. The CIB stores only strings; these schemas make the host parse them into milliseconds, lists or signals. Each is a TypeBox schema
+// with one extra member, `systole`.
 
 import * as Type from "typebox";
 
-/** How the host turns the string of the CIB into the value of a schema that carries the mark. */
+/** Selects the host's parser for a parameter. */
 export type ParameterReading = "secret" | "duration" | "words" | "signal";
 
-/** A string that is redacted in every log, status and error. `description`: what it is ("BMC password"). */
+/** A string that is redacted in all logs, status output and errors. */
 export function Secret(description: string, options: { readonly default?: string } = {}) {
   return Type.String({ description, systole: "secret" satisfies ParameterReading, ...options });
 }
 
 /**
- * A length of time; the plugin gets milliseconds (a whole number). Written `500ms`, `20s`, `5min`, `2h`, or a plain number
- * of seconds, as everywhere in the CIB. `defaultMs` makes it optional for the admin.
+ * A duration, which the plugin gets as whole milliseconds. Written as `500ms`, `20s`, `5min`, `2h` or a number of seconds, as everywhere in the CIB.
+ * `defaultMs` makes it optional.
  */
 export function Duration(
   description: string,
@@ -28,12 +28,12 @@ export function Duration(
   });
 }
 
-/** No duration is longer than what a timer can hold (2^31 - 1 ms, almost 25 days). */
+/** The longest delay of a timer: 2^31 - 1 ms, almost 25 days. */
 export const MAXIMUM_DURATION_MS = 2_147_483_647;
 
 /**
- * A list of words, separated by blanks; quotes ('...' or "...") keep blanks, a backslash keeps the next character.
- * For arguments and lists of NAME=value. No shell is involved: `$x`, `*` and `;` are just characters.
+ * A space-separated list, such as arguments or NAME=value pairs. Quotes ('...' or "...") keep spaces, and a backslash escapes the next character. No shell
+ * is involved: `$x`, `*` and `;` are literal.
  */
 export function Words(description: string, options: { readonly default?: string[]; readonly maxItems?: number } = {}) {
   return Type.Array(Type.String(), {
@@ -44,7 +44,6 @@ export function Words(description: string, options: { readonly default?: string[
   });
 }
 
-/** Signals that ask a program to end, or end it. */
 export const STOP_SIGNALS = [
   "SIGTERM",
   "SIGINT",
@@ -56,7 +55,7 @@ export const STOP_SIGNALS = [
   "SIGKILL",
 ] as const;
 
-/** A signal that asks a program to end; the plugin gets its name. Written `SIGTERM`, `TERM`, `term` or `15`. */
+/** A stop signal, which the plugin gets by name. Written as `SIGTERM`, `TERM`, `term` or `15`. */
 export function Signal(description: string, options: { readonly default?: (typeof STOP_SIGNALS)[number] } = {}) {
   return Type.Enum([...STOP_SIGNALS], { description, systole: "signal" satisfies ParameterReading, ...options });
 }

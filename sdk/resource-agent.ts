@@ -1,4 +1,4 @@
-// The contract of a resource agent: how one kind of service is observed, started and stopped on this node.
+// The contract of a resource agent, which monitors, starts and stops one kind of service on a node.
 
 import type { Static, TObject } from "typebox";
 import type { CloneInstance, Context } from "./context.ts";
@@ -6,21 +6,17 @@ import type { Permissions } from "./permissions.ts";
 import { brand, type Plugin } from "./plugin.ts";
 
 /**
- * What `monitor` sees: three answers, not two. `stopped` means cleanly stopped, with nothing left behind; a service that
- * runs half, or badly, has `failed`, with one sentence that says how. `promoted` is running in the promoted role.
+ * The result of `monitor`. `stopped` means cleanly stopped, with nothing left behind. A partly running or unhealthy service is `failed`, with a
+ * one-sentence reason. `promoted` is running in the promoted role.
  *
- * After a `start`, the node repeats `monitor` until the service runs or the start times out. `final` says that the failure will not pass by
- * itself, so the start fails at once.
+ * After `start`, the node polls `monitor` until the service runs or the start times out. `final` marks a permanent failure, which fails the start at once.
  */
 export type ResourceState = "running" | "promoted" | "stopped" | { readonly failed: string; readonly final?: boolean };
 
-/**
- * A service that runs, with more to say about it. `status`, alerts and metrics show the latest report of each instance; the cluster restarts and
- * moves nothing because of it.
- */
+/** A running service with details. `status`, alerts and metrics show the latest report of each instance. A report never causes a restart or a move. */
 export interface ResourceReport {
   readonly state: "running" | "promoted";
-  /** It works, but needs attention: what is wrong and what to do. `status --check` warns until a monitor answers without it. */
+  /** Set if the service works but needs attention: what is wrong and what to do. `status --check` warns until a monitor omits it. */
   readonly degraded?: string;
   /** A few words for the instance's line in `status`, such as "streaming" or "copying, 40%". */
   readonly detail?: string;
@@ -28,39 +24,39 @@ export interface ResourceReport {
   readonly figures?: Readonly<Record<string, number>>;
 }
 
-/** Something that an operator can ask of one instance: `systole resource action ID NAME --node NODE`. */
+/** An action that an operator can run on one instance: `systole resource action ID NAME --node NODE`. */
 export interface OperatorAction<Ctx> {
   /** One line: what it does. */
   readonly summary: string;
-  /** What it may cost. With it, the command shows this and asks for confirmation. */
+  /** Its risk. If set, the command shows it and asks for confirmation. */
   readonly warning?: string;
-  /** Never runs at the same time as another call of the instance. Resolves with a sentence for the operator; a failure is no failure of the resource. */
+  /** Never overlaps with another call of the instance. Resolves with a message for the operator. A rejection does not fail the resource. */
   run(ctx: Ctx): Promise<string>;
 }
 
-/** A change that an operator asked for, and that would demote this instance although the clone goes on running. */
+/** A planned change that would demote this instance while the clone keeps running. */
 export interface Switchover {
-  /** The node that would be promoted, or that the operator named; undefined if none would be. It is this node if the instance is only restarted. */
+  /** The node that would be promoted, or that the operator named; undefined if there is none. It is this node if the instance is only restarted. */
   readonly target: string | undefined;
-  /** No change follows, as with `--plan`. Otherwise the agent may prepare in ways that are harmless if no switchover follows, such as a checkpoint. */
+  /** True if no change follows, as with `--plan`. Otherwise the agent may make harmless preparations, such as a checkpoint. */
   readonly isPreview: boolean;
 }
 
-/** Why a resource may run on only one node at a time. */
+/** Restricts a resource to one node at a time. */
 export interface Exclusive {
   readonly reason: string;
   /** It may be cloned if one of these parameters has one of its values. */
   readonly unless?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** What can be given a default deadline. */
+/** Suggested timeouts by operation. */
 export type AgentTimeouts = Partial<
   Record<"monitor" | "start" | "stop" | "promote" | "demote" | "notify" | "reload" | "migrate", string>
 >;
 
 /**
- * What a notification says (`notify`): before or after something happens to instances of the same clone. The lists are sorted by node. They say the same
- * before and after: who runs and who is promoted when the changes begin, and what changes. After a node was fenced, only `stopping` is filled.
+ * The argument of `notify`, before or after instances of the clone change. The lists are sorted by node, and are the same in both notifications. After a
+ * node was fenced, only `stopping` is filled.
  */
 export interface Notification {
   readonly type: "pre" | "post";
@@ -69,75 +65,78 @@ export interface Notification {
   readonly stopping: readonly CloneInstance[];
   readonly promoting: readonly CloneInstance[];
   readonly demoting: readonly CloneInstance[];
-  /** Those that ran before the changes, in any role. */
+  /** Instances that ran before the changes, in any role. */
   readonly active: readonly CloneInstance[];
-  /** Those that were promoted before the changes. */
+  /** Instances that were promoted before the changes. */
   readonly promoted: readonly CloneInstance[];
-  /** Everything that the cluster says with it, under Pacemaker's names (`notify_start_uname`, ...). */
+  /** All notification variables, under Pacemaker's names (`notify_start_uname`, ...). */
   readonly meta: Readonly<Record<string, string>>;
 }
 
 /**
- * What an author writes. Every function obeys `ctx.signal` (the capabilities do so by themselves), and may be called again
- * when its work is already done: starting what runs and stopping what is stopped are successes.
+ * The definition of a resource agent. Every function must obey `ctx.signal` (capabilities do so automatically) and be idempotent: starting a running
+ * service and stopping a stopped one both succeed.
  */
 export interface ResourceAgentSpec<
   Schema extends TObject = TObject,
   P extends Permissions = Permissions,
   Answer extends ResourceState | ResourceReport = ResourceState,
 > {
-  /** Also the name of the file; lower case, digits and hyphens. The resource's type in the CIB: `ocf:systole:NAME`. */
+  /** Also the file name: lower-case letters, digits and hyphens. In the CIB: `ocf:systole:NAME`. */
   readonly name: string;
   /** One line. */
   readonly summary: string;
-  /** Instance parameters: validated, defaults filled in, shown by `systole plugin describe`. */
+  /** Schema of the instance parameters. The host validates them and fills in defaults; `systole plugin describe` shows them. */
   readonly parameters: Schema;
   readonly permissions?: P;
-  /** Memory of the plugin's process, all instances together; 128 if not given. With more it is ended and started again. */
+  /** Memory limit of the plugin's process, for all instances together. It is restarted above that. Default 128. */
   readonly memoryLimitMiB?: number;
-  /** Deadlines to suggest to configuration tools, such as "20s"; the operation's own timeout in the CIB counts. */
+  /** Timeouts to suggest to configuration tools, such as "20s". The operation's timeout in the CIB applies. */
   readonly timeouts?: AgentTimeouts;
   /** Meta attributes that a clone of this agent needs, such as `{ notify: "true" }`. Commands set them, and flag a configuration without them. */
   readonly cloneMeta?: Readonly<Record<string, string>>;
-  /** With it, a clone of more than one instance is refused. */
+  /** If set, a clone with more than one instance is refused. */
   readonly exclusive?: Exclusive;
-  /** Observes, and changes nothing. Called on every node, also where the software is missing: `stopped` there. */
+  /** Reads the state, without side effects. Called on every node; returns `stopped` where the software is not installed. */
   monitor(ctx: Context<Static<Schema>, P>): Promise<Answer>;
   /** Resolves when the service works. A promotable service ends unpromoted. */
   start(ctx: Context<Static<Schema>, P>): Promise<void>;
-  /** Resolves when nothing of it is left, by force if need be. If this is late, or rejects and `monitor` does not then say `stopped`, the node is fenced. */
+  /**
+   * Resolves when nothing of the service is left, by force if necessary. The node is fenced if this times out, or if it rejects and `monitor` does not then
+   * return `stopped`.
+   */
   stop(ctx: Context<Static<Schema>, P>): Promise<void>;
   /** For services with a promoted role. */
   readonly promotion?: {
     promote(ctx: Context<Static<Schema>, P>): Promise<void>;
-    /** Leads to running, unpromoted. */
+    /** Leaves the service running, unpromoted. */
     demote(ctx: Context<Static<Schema>, P>): Promise<void>;
     /** Called on the promoted instance before a planned switchover begins. Resolves with a reason to refuse it, or undefined. Changes no state. */
     veto?(ctx: Context<Static<Schema>, P>, switchover: Switchover): Promise<string | undefined>;
   };
-  /** For services that move without a stop: `to` on the source, then `from` on the target, then `stop` on the source. */
+  /** For live migration: `to` on the source, then `from` on the target, then `stop` on the source. */
   readonly migration?: {
     to(ctx: Context<Static<Schema>, P>, target: string): Promise<void>;
     from(ctx: Context<Static<Schema>, P>, source: string): Promise<void>;
   };
   /**
-   * Takes changed parameters without a restart. If it fails and `monitor`, with the previous parameters, still reads running, the service is left
-   * running and `status` shows the error; otherwise it is recovered like any failure. So check the new configuration before you touch the service.
+   * Applies changed parameters without a restart. If it fails and `monitor` still reads running with the previous parameters, the service keeps running and
+   * `status` shows the error. Otherwise it is recovered like any failure. So validate the new configuration before you touch the service.
    */
   reload?(ctx: Context<Static<Schema>, P>): Promise<void>;
   /** Operator actions by name: lower case and hyphens. */
   readonly actions?: Readonly<Record<string, OperatorAction<Context<Static<Schema>, P>>>>;
-  /** Told before and after instances of the clone change; a failure is ignored. */
+  /** Called before and after instances of the clone change. A failure is ignored. */
   notify?(ctx: Context<Static<Schema>, P>, notification: Notification): Promise<void>;
 }
 
-/** Any resource agent, whether its monitor reports or not. */
+/** Any resource agent, with or without monitor reports. */
 export type AnyResourceAgentSpec = ResourceAgentSpec<TObject, Permissions, ResourceState | ResourceReport>;
 
-/** What callers of a monitor must expect: a report only if it can give one. */
+/** Includes ResourceReport only if the monitor can return one. */
 type Widened<Answer> = [Answer] extends [ResourceState] ? ResourceState : ResourceState | ResourceReport;
 
-/** Defines a resource agent: checks nothing, runs nothing, returns data. Export it by default from a file of the same name. */
+/** Defines a resource agent, without running anything. Make it the default export of a file of the same name. */
 export function defineResourceAgent<
   Schema extends TObject,
   const P extends Permissions = Record<never, never>,

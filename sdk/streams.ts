@@ -1,41 +1,41 @@
 // The capabilities of `ctx` that stream bytes: programs, connections and HTTP. Whatever a call opens is closed when it ends.
 
-/** A source of bytes. Nothing is buffered without bound: an unread source holds back its sender. */
+/** A source of bytes with backpressure: while it is not read, its sender is blocked. */
 export interface ByteReader {
-  /** The next bytes, as soon as there are some; undefined at the end. */
+  /** Resolves with the next available bytes, or undefined at the end of the stream. */
   read(): Promise<Uint8Array | undefined>;
 }
 
 /** A sink of bytes. */
 export interface ByteWriter {
-  /** Of any length. Resolves when the system has taken the bytes. */
+  /** Takes any length. Resolves when the system has accepted the bytes. */
   write(bytes: Uint8Array): Promise<void>;
-  /** Sends the end of the stream, after what was written. */
+  /** Ends the stream after the pending writes. */
   end(): Promise<void>;
 }
 
-/** How to start a program. */
+/** Options for starting a program. */
 export interface ProgramOptions {
-  /** Variables besides those of the host, such as passwords, which never belong into arguments. */
+  /** Additional environment variables. Pass passwords here, never as arguments. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Working directory: the value of a parameter, or a folder that `permissions.read` has; `/` if not given. */
+  /** Working directory: a parameter's value, or a directory in `permissions.read`. Default `/`. */
   readonly directory?: string;
   /**
-   * The user that it runs as, with all groups of that user, and HOME, USER and LOGNAME to match. Needs `permissions.user`, and a node that
-   * runs as root: otherwise it rejects with AgentError `privileges`. Without it: the node's own user.
+   * The user to run as, with that user's groups, HOME, USER and LOGNAME. Needs `permissions.user` and a node that runs as root; otherwise it rejects with
+   * AgentError `privileges`. Default: the node's user.
    */
   readonly user?: string;
 }
 
-/** How to start a program whose input and output are streams. */
+/** Options of `ctx.spawn`. */
 export interface SpawnOptions extends ProgramOptions {
   /** The other commands of a pipeline, each as program and arguments. Nothing is started unless all of them are granted. */
   readonly pipeline?: readonly (readonly string[])[];
 }
 
-/** How a program ended. */
+/** The exit status of a program. */
 export interface ExitStatus {
-  /** -1 when it was ended by a signal. */
+  /** -1 if a signal terminated it. */
   readonly code: number;
   /** Such as `SIGTERM`. */
   readonly signal?: string;
@@ -47,9 +47,9 @@ export interface Subprocess {
   readonly stdin: ByteWriter;
   readonly stdout: ByteReader;
   readonly stderr: ByteReader;
-  /** Resolves when the program has ended. Its output can still be read afterwards. */
+  /** Resolves when the program has exited. Its output can still be read afterwards. */
   wait(): Promise<ExitStatus>;
-  /** Signals its process group; SIGTERM if not given. A program that has ended is no error. */
+  /** Signals its process group (default SIGTERM). A program that has exited is no error. */
   kill(signal?: string): Promise<void>;
 }
 
@@ -59,47 +59,47 @@ export type Spawn = (program: string, args?: readonly string[], options?: SpawnO
 /** Runs a script in bash, or in sh where there is no bash. Needs `permissions.shell`, which allows anything. */
 export type Shell = (script: string, options?: ProgramOptions) => Promise<Subprocess>;
 
-/** How a server proves who it is, where that is not by a certificate that this machine trusts anyway. */
+/** TLS options. By default the server needs a certificate that this machine trusts. */
 export interface TlsOptions {
-  /** Certificate authorities in PEM that are trusted instead of this machine's. */
+  /** CA certificates in PEM that replace the system's. */
   readonly ca?: string;
-  /** SHA-256 of the server's certificate in hexadecimal (as `openssl x509 -fingerprint -sha256` prints it): this one, whoever signed it. */
+  /** Pins the server's certificate, whoever signed it: its SHA-256 in hexadecimal, as `openssl x509 -fingerprint -sha256` prints it. */
   readonly pinSha256?: string;
-  /** False accepts any certificate: the connection is encrypted, but the server is not identified. */
+  /** False accepts any certificate: the connection is encrypted, but the server is not authenticated. */
   readonly verify?: boolean;
-  /** The name that is sent (SNI) and that the certificate must have; the host of the connection if not given. */
+  /** The name for SNI and certificate verification. Default: the host of the connection. */
   readonly serverName?: string;
   /** A client certificate with its chain, and its private key, in PEM. */
   readonly cert?: string;
   readonly key?: string;
-  /** Of an encrypted `key`. */
+  /** Passphrase of an encrypted `key`. */
   readonly passphrase?: string;
   /** Protocols to offer by ALPN, on a TCP connection. */
   readonly alpn?: readonly string[];
 }
 
-/** Whom to connect to. */
+/** The target of a TCP connection. */
 export interface TcpPeer {
-  /** Name or address. A name leads to this machine or its link only when that address is granted as well. */
+  /** Host name or address. A name may resolve to a loopback or link-local address only if that address is granted too. */
   readonly host: string;
   readonly port: number;
-  /** With it (an empty object will do) the connection is TLS. */
+  /** Enables TLS; an empty object is enough. */
   readonly tls?: TlsOptions;
-  /** Gives up connecting after this time, with the system code `ETIMEDOUT`. Without it, the call's deadline or the system decides. */
+  /** Connect timeout, which rejects with the system code `ETIMEDOUT`. Default: the call's deadline or the system's timeout. */
   readonly timeoutMs?: number;
 }
 
 /** A connection. It is closed when the call ends. */
 export interface TcpSocket {
-  /** What has come, as soon as there is something; undefined at the end. */
+  /** Resolves with the next available bytes, or undefined at the end of the stream. */
   read(): Promise<Uint8Array | undefined>;
-  /** Resolves when the system has taken it. */
+  /** Resolves when the system has accepted the bytes. */
   write(bytes: Uint8Array): Promise<void>;
-  /** May be called twice. */
+  /** Idempotent. */
   close(): Promise<void>;
 }
 
-/** TCP. */
+/** Opens TCP connections. */
 export interface Tcp {
   /** Rejects with AgentError `generic` (unreachable, wrong certificate), `denied`. */
   connect(peer: TcpPeer): Promise<TcpSocket>;
@@ -117,7 +117,7 @@ export interface TlsSession {
   readonly protocol: string;
   /** The protocol chosen by ALPN. */
   readonly alpn?: string;
-  /** Whether a trusted authority or the pin vouches for the server. */
+  /** Whether a trusted CA or the pin has authenticated the server. */
   readonly authorized: boolean;
   /** The server's certificate in PEM. */
   readonly certificate?: string;
@@ -138,7 +138,7 @@ export interface Connection extends TcpSocket, ByteReader, ByteWriter {
 export interface Listener extends Endpoint {
   /** The next connection; undefined after `close`. */
   accept(): Promise<Connection | undefined>;
-  /** Stops listening. Accepted connections stay open. May be called twice. */
+  /** Stops listening. Accepted connections stay open. Idempotent. */
   close(): Promise<void>;
 }
 
@@ -149,7 +149,7 @@ export interface TcpClient extends Tcp {
 
 /** Incoming TCP, under `permissions.listen`. */
 export interface TcpServer {
-  /** Port 0 takes a free port. */
+  /** Port 0 picks a free port. */
   listen(local: Endpoint): Promise<Listener>;
 }
 
@@ -180,7 +180,7 @@ export interface HttpResponse extends ByteReader {
   readonly statusText: string;
   /** Names in lower case. */
   readonly headers: HeaderPairs;
-  /** Discards the rest of the body. May be called twice. */
+  /** Discards the rest of the body. Idempotent. */
   close(): Promise<void>;
 }
 

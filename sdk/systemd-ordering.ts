@@ -1,9 +1,8 @@
-// How a unit that the cluster runs is ordered against the node, so that a shutdown of the machine leaves its stop to the cluster. Shared by the class
-// `systemd` and agents that run units.
+// Orders a cluster-managed systemd unit against the node's unit, so that the cluster stops it during a shutdown. Shared by the class `systemd` and agents that
+// run units.
 //
-// systemd stops units in the reverse of their start order. It breaks an ordering cycle by dropping any one stop job, possibly the node's, and then
-// unmounts file systems under running services. So no order is added that would close a cycle.
-// Sources: systemd.unit(5), systemd.mount(5), systemd.special(7).
+// systemd stops units in reverse start order. It breaks an ordering cycle by dropping an arbitrary stop job, possibly the node's, and then unmounts file
+// systems under running services. So no ordering is added that would close a cycle. Sources: systemd.unit(5), systemd.mount(5), systemd.special(7).
 
 /** Runs `systemctl` with these arguments, and resolves to its output. Needs the permission `systemctl show --property=* -- ...`. */
 export type Systemctl = (words: readonly string[]) => Promise<string>;
@@ -12,7 +11,7 @@ type Direction = "After" | "Before";
 
 const NODE_UNIT = "systole.service";
 
-/** What the node's unit follows, directly or not. A unit that precedes one of these stops after the node, with or without a drop-in. */
+/** Units that the node's unit is ordered after. A unit that precedes one of them stops after the node, with or without a drop-in. */
 const EARLY_UNITS = [
   ...["sysinit.target", "basic.target", "local-fs.target", "remote-fs-pre.target", "remote-fs.target"],
   ...["network.target", "network-online.target", "resource-agents-deps.target"],
@@ -27,7 +26,7 @@ function unitNames(list: string): string[] {
   return names.map((name) => (name.startsWith('"') ? name.slice(1, -1).replaceAll("\\\\", "\\") : name));
 }
 
-/** The units that each of these is directly ordered after, or before. */
+/** The direct ordering dependencies of each unit. */
 async function neighbours(systemctl: Systemctl, units: readonly string[], direction: Direction): Promise<string[][]> {
   const shown = await systemctl(["show", `--property=${direction}`, "--", ...units]);
   const lines = shown.split("\n").filter((line) => line.startsWith(`${direction}=`));
@@ -42,7 +41,7 @@ interface Search {
   readonly skip?: readonly string[];
 }
 
-/** The shortest chain of orders, with both ends; undefined if there is none. Asks systemd once per step. */
+/** Breadth-first search for a chain of orderings, with one systemctl call per level. The result includes both ends. */
 async function findChain(
   systemctl: Systemctl,
   { from, direction, to, skip = [] }: Search,
@@ -77,15 +76,15 @@ export async function orderingCycle(systemctl: Systemctl, unit: string): Promise
 }
 
 /**
- * The drop-in for a unit of systemd that the cluster is about to start: systemd does not restart the unit, and at a shutdown leaves its stop to the
- * cluster. `warning`: why it cannot do the latter. Remove the drop-in before the stop.
+ * Builds the drop-in for a unit that the cluster is about to start: systemd does not restart the unit, and leaves its stop to the cluster during a
+ * shutdown. `warning`: why the latter is impossible. Remove the drop-in before the stop.
  */
 export async function planUnitDropIn(
   systemctl: Systemctl,
   unit: string,
 ): Promise<{ readonly text: string; readonly warning?: string }> {
   const [beforeNode = []] = await neighbours(systemctl, [NODE_UNIT], "After");
-  // From the unit's side: systemd knows nothing of the orders of a unit that is not loaded yet.
+  // Searches from the unit: systemd does not know the orderings of a unit that is not loaded yet.
   const chain = await findChain(systemctl, { from: unit, direction: "After", to: [NODE_UNIT], skip: beforeNode });
   const isService = unit.endsWith(".service");
   const lines = [
@@ -102,8 +101,8 @@ export async function planUnitDropIn(
 }
 
 /**
- * The arguments of `systemctl` that stop a unit whose drop-in is gone. In a shutdown, the queued stop of an early unit, such as a mount, waits for the
- * node, which waits for this stop.
+ * The `systemctl` arguments that stop a unit whose drop-in is gone. They avoid a deadlock during a shutdown: the queued stop of an early unit, such as a
+ * mount, waits for the node, which waits for this stop.
  */
 export async function unitStopArguments(systemctl: Systemctl, unit: string): Promise<readonly string[]> {
   const shown = await systemctl(["show", "--property=Job,Before", "--", unit]);

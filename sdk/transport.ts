@@ -1,7 +1,7 @@
-// The contract of a transport: it carries bytes between the configured nodes and says what it promises.
+// The contract of a transport, which carries datagrams between the configured nodes.
 //
-// A transport runs in the pulse, the thread that must never wait. It has no opinion on who is alive unless its `provides`
-// says so (`views: true`: corosync, totem); the kernel makes up for what it lacks. Datagrams arrive sealed and leave sealed: a transport never sees plain text.
+// A transport runs in the network thread and must never block. It detects failures only if it declares `views: true`, as corosync does; the kernel supplies
+// whatever `provides` lacks. Datagrams are encrypted: a transport never sees plaintext.
 
 import type { Static, TObject } from "typebox";
 import type { BaseContext, Capabilities } from "./context.ts";
@@ -9,38 +9,38 @@ import type { Corosync } from "./corosync.ts";
 import type { Permissions } from "./permissions.ts";
 import { brand, type Plugin } from "./plugin.ts";
 
-/** A configured node as a transport sees it. */
+/** A configured node. */
 export interface TransportPeer {
   /** The node's name. */
   readonly id: string;
-  /** Where it is reached, one address for each link, in the transport's own form (udp: `127.0.0.1:7001`, `[::1]:7001`). */
+  /** One address per link, in the transport's own format (udp: `127.0.0.1:7001`, `[::1]:7001`). */
   readonly addresses: readonly string[];
 }
 
-/** Where a transport puts what has arrived. */
+/** Receives the incoming datagrams of a transport. */
 export interface TransportSink {
-  /** A whole datagram from a configured peer over a link (0, 1, ...). The bytes belong to the sink from now on. */
+  /** Delivers a whole datagram from a configured peer on a link (0, 1, ...). The sink takes ownership of the bytes. */
   datagram(from: string, link: number, bytes: Uint8Array): void;
 }
 
-/** Who is there, as a backend has agreed on it with the other nodes. */
+/** A membership view that the backend has agreed on with the other nodes. */
 export interface TransportView {
-  /** Names the ring (the configuration, the partition) that this node is in: the same on each node in it, and never given to another one. */
+  /** Id of this node's ring (its configuration or partition): the same on all its members, and never reused. */
   readonly ring: string;
   /**
-   * The configured nodes whose Systole takes part in the ring, this one among them. A process that has ended takes part no longer, even if
-   * the backend goes on with its node; tell of its end before its next start.
+   * The configured nodes whose Systole process is in the ring, including this one. A process that has exited is no member, even if the backend still lists
+   * its node. Report its exit before its next start.
    */
   readonly members: readonly string[];
-  /** The backend calls this a quorum. Systole counts votes as well, and acts only when both agree. */
+  /** Whether the backend has quorum. Systole counts votes too, and acts only when both agree. */
   readonly quorate: boolean;
-  /** How the backend counts votes, if it can say so: it becomes a part of Systole's count. Tell changes as a view. */
+  /** The backend's vote counts, if known. Systole includes them in its own count. Report changes as a new view. */
   readonly votes?: {
-    /** Of the whole cluster, with those of a quorum device. */
+    /** Expected votes of the whole cluster, including a quorum device. */
     readonly expected: number;
-    /** One of two nodes may go on alone, once the other one is known to be off. */
+    /** One of two nodes may continue alone once the other is fenced. */
     readonly twoNode: boolean;
-    /** The votes that a quorum device gives to this view now; absent where there is no such device. */
+    /** Votes that a quorum device currently gives to this view; absent without such a device. */
     readonly device?: number;
   };
 }
@@ -48,35 +48,35 @@ export interface TransportView {
 /** The sink of a transport with `views: true`. */
 export interface TransportViewSink extends TransportSink {
   /**
-   * Tell every change, in the order in which the backend has it, from the first view on. Nobody else looks whether nodes are there. If the
-   * backend itself is lost, tell a view of this node alone without quorum.
+   * Report every view in the backend's order, starting with the first: no other failure detector runs. If the backend itself is lost, report a view of this
+   * node alone, without quorum.
    */
   view(view: TransportView): void;
 }
 
 /** An open transport. */
 export interface TransportConnection {
-  /** How many links there are; the same on each node. */
+  /** Number of links; the same on every node. */
   readonly links: number;
-  /** Returns at once and never throws; loss is legal. `to`: a configured peer; anything else is dropped with a log line. */
+  /** Must never block or throw, and may lose datagrams. A datagram for an unknown peer is dropped and logged. */
   send(to: string, link: number, bytes: Uint8Array): void;
-  /** Links (0, 1, ...) that this node cannot use now for a reason of its own, such as a missing address. `systole status` shows them. */
+  /** Links (0, 1, ...) that are down for a local reason, such as a missing address. `systole status` shows them. */
   downLinks?(): readonly number[];
-  /** May be called twice. After it has resolved, nothing reaches the sink. */
+  /** Idempotent. After it has resolved, nothing reaches the sink. */
   close(): Promise<void>;
 }
 
-/** What a transport promises; the kernel supplies the rest. */
+/** The guarantees of a transport. The kernel supplies the rest. */
 export interface TransportProvides<Views extends boolean = boolean> {
-  /** Largest datagram in bytes that `send` takes. */
+  /** Largest datagram that `send` accepts, in bytes. */
   readonly maxBytes: number;
   /** Datagrams of one sender on one link arrive in the order in which they were sent. */
   readonly ordered: boolean;
-  /** The backend agrees on views by itself, and `sink.view` is told of them. False: the kernel finds out who is there. */
+  /** True: the backend agrees on views and reports them to `sink.view`. False: the kernel runs its own membership protocol. */
   readonly views: Views;
 }
 
-/** What a transport's `open` receives: what every plugin has, and the configured nodes. */
+/** The `ctx` of a transport's `open`: the usual context and the configured nodes. */
 export type TransportContext<Parameters, P> = BaseContext<Parameters> &
   Capabilities<P> &
   (P extends { readonly corosync: true } ? { readonly corosync: Corosync } : unknown) & {
@@ -85,23 +85,23 @@ export type TransportContext<Parameters, P> = BaseContext<Parameters> &
     readonly peers: readonly TransportPeer[];
   };
 
-/** What an author writes. */
+/** The definition of a transport. */
 export interface TransportSpec<
   Schema extends TObject = TObject,
   P extends Permissions = Permissions,
   Views extends boolean = boolean,
 > {
-  /** Also the name of the file; lower case, digits and hyphens. */
+  /** Also the file name: lower-case letters, digits and hyphens. */
   readonly name: string;
   /** One line. */
   readonly summary: string;
-  /** Settings of the transport in the node's configuration. */
+  /** Schema of the transport's settings in the node configuration. */
   readonly parameters: Schema;
   readonly permissions?: P;
   readonly provides: TransportProvides<Views>;
   /**
-   * Binds and starts to receive. `ctx.signal` fires when the node goes down. Rejects when it cannot start, in one
-   * sentence that names the address and the remedy; afterwards a socket error is a log line, never an exception.
+   * Binds and starts receiving. `ctx.signal` fires when the node stops. If it cannot start, it rejects with one sentence that names the address and the
+   * remedy. Later socket errors must be logged, never thrown.
    */
   open(
     sink: Views extends true ? TransportViewSink : TransportSink,
@@ -109,7 +109,7 @@ export interface TransportSpec<
   ): Promise<TransportConnection>;
 }
 
-/** Defines a transport: checks nothing, runs nothing, returns data. Export it by default from a file of the same name. */
+/** Defines a transport, without running anything. Make it the default export of a file of the same name. */
 export function defineTransport<
   Schema extends TObject,
   const P extends Permissions = Record<never, never>,

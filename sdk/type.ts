@@ -1,8 +1,8 @@
-// The builders of TypeBox that parameters need, one by one: re-exported whole, TypeBox would put 190 kB into every plugin.
+// The TypeBox builders that parameters need. Re-exporting all of TypeBox would add 190 kB to every plugin.
 
 import * as TypeBox from "typebox";
 
-/** Schemas of parameters: `Type.Object({ port: Type.Integer({ default: 80 }) })`. See also Secret, Duration and Words. */
+/** Builds parameter schemas: `Type.Object({ port: Type.Integer({ default: 80 }) })`. See also Secret, Duration and Words. */
 export const Type = {
   Array: TypeBox.Array,
   Boolean: TypeBox.Boolean,

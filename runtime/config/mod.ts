@@ -1,22 +1,22 @@
-// What an administrator writes a cluster with: `import { cluster, resource } from "systole/config"`. These functions only note down what was said,
-// so a file can be read in a sandbox, and by a test. runtime/model/as-code makes a configuration of it.
+// Configuration as code: `import { cluster, resource } from "systole/config"`. These functions only build plain data, so a sandbox or a test can load the file.
+// runtime/model/as-code converts that data to a CIB.
 
 import type { Agents, Devices, MetaName, PropertyName } from "./known.ts";
 
 export type { Agents, Devices, MetaName, PropertyName } from "./known.ts";
 
-/** What a parameter or an option can be. */
+/** The value of a parameter or an option. */
 export type Value = string | number | boolean;
 export type Values = Readonly<Record<string, Value>>;
 
-/** Agents that only the machines know. */
+/** Agents that are installed on the nodes, so their parameters have no types here. */
 type ForeignAgent = `${"ocf" | "systemd" | "lsb" | "service"}:${string}`;
 /** `nginx`, `ocf:heartbeat:IPaddr2`, `systemd:postfix`. */
 export type AgentName = keyof Agents | ForeignAgent;
 /** `pdu`, `ipmi`, `fence_ipmilan`. */
 export type DeviceName = keyof Devices | `fence_${string}`;
 type ParametersOf<Name, Known> = Name extends keyof Known ? Known[Name] : Values;
-/** Parameters can be left out where none is required. */
+/** Parameters are optional if none is required. */
 type Rest<Parameters, Options> =
   Record<never, never> extends Parameters
     ? [parameters?: Parameters, options?: Options]
@@ -25,37 +25,37 @@ type Rest<Parameters, Options> =
 /** Meta attributes, as for `systole resource create --meta`. */
 export type Meta = Readonly<Partial<Record<MetaName, Value>>>;
 
-/** Something of the configuration. `id`: one of the ids that it brings with it. */
+/** An element of the configuration. `id`: one of the ids that it defines. */
 export interface Part<Id extends string = string> {
   readonly kind: string;
   readonly id?: Id;
 }
 
-/** What can be said of every resource. */
+/** Options of every resource, group and clone. */
 export interface CommonOptions {
   readonly meta?: Meta;
   readonly description?: string;
-  /** What there is no word for: elements as in the CIB. */
+  /** Raw CIB elements, for anything without an option of its own. */
   readonly more?: readonly Part[];
 }
 
-/** What can be said of a resource besides its parameters. */
+/** Options of a primitive resource or a fence device. */
 export interface ResourceOptions extends CommonOptions {
-  /** How often to look whether it runs. 10s if you do not say it, 5min for a fence device. `false`: never. */
+  /** Monitor interval. Default: 10s, or 5min for a fence device. `false` disables the monitor. */
   readonly monitor?: string | false;
-  /** How long operations may take, such as `{ start: "60s" }`. What you do not say is as the agent suggests. */
+  /** Operation timeouts, such as `{ start: "60s" }`. Default: those that the agent suggests. */
   readonly timeouts?: Readonly<Record<string, string>>;
-  /** Instead of monitor and timeouts: all operations with their attributes, as in the CIB. */
+  /** All operations with their CIB attributes. Replaces `monitor` and `timeouts`. */
   readonly operations?: readonly Values[];
-  /** What it takes of the capacity of its node, such as `{ memory: 2048 }`. */
+  /** Node capacity that the resource uses, such as `{ memory: 2048 }`. */
   readonly utilization?: Readonly<Record<string, number>>;
 }
 
-/** What can be said of an alert. */
+/** Options of an alert. */
 export interface AlertOptions {
   /** Recipients: addresses or files. */
   readonly to?: readonly string[];
-  /** Only these events. Without it: all but attributes. */
+  /** Event kinds to send. Default: all except attributes. */
   readonly about?: readonly ("nodes" | "fencing" | "resources" | "attributes")[];
   /** Only failures, as `systole alert add --failures-only`. */
   readonly failuresOnly?: boolean;
@@ -64,30 +64,30 @@ export interface AlertOptions {
   /** Meta attributes, such as `timeout`. */
   readonly meta?: Values;
   readonly description?: string;
-  /** What there is no word for: elements as in the CIB. */
+  /** Raw CIB elements, for anything without an option of its own. */
   readonly more?: readonly Part[];
 }
 
-/** What can be said of a node. What you do not say stays as it is. */
+/** Options of a node. Omitted options stay unchanged. */
 export interface NodeOptions {
   readonly attributes?: Values;
   /** Its capacity, such as `{ memory: 64000 }`. */
   readonly utilization?: Readonly<Record<string, number>>;
 }
 
-/** A whole cluster. */
+/** The configuration of a cluster. */
 export interface Configuration {
   readonly kind: "cluster";
 }
 
-/** Where in the file it was said: for messages. */
+/** The caller's source position, for error messages. */
 function place(): { readonly at?: string } {
   const caller = new Error().stack?.split("\n")[3] ?? "";
   const at = /:(\d+:\d+)\)?$/.exec(caller)?.[1];
   return at === undefined ? {} : { at };
 }
 
-/** A misspelt constant is undefined, and would be left out without a word. */
+/** Rejects undefined values: a misspelled constant would otherwise be dropped silently. */
 function given(id: string, values: object = {}): object {
   const missing = Object.entries(values).find(([, value]) => value === undefined)?.[0];
   if (missing !== undefined) throw new Error(`${missing} of "${id}" is undefined: give it a value, or leave it out`);
@@ -134,7 +134,7 @@ export function clone<const Id extends string, Inner extends string>(
   return said;
 }
 
-/** The same, with one instance promoted. */
+/** A clone with one promoted instance. */
 export function promotable<const Id extends string, Inner extends string>(
   id: Id,
   member: Part<Inner>,
@@ -150,7 +150,7 @@ export function alert(id: string, path: string, options: AlertOptions = {}): Par
   return said;
 }
 
-/** An element as it stands in the CIB, for what there is no word for. */
+/** A raw CIB element, for anything without a function of its own. */
 export function element<const Id extends string = never, Inner extends string = never>(
   name: string,
   attributes: Values & { readonly id?: Id } = {},
@@ -163,14 +163,14 @@ export function element<const Id extends string = never, Inner extends string = 
 type Between = "with" | "apart-from" | "before" | "after";
 type Placing = "prefers" | "avoids" | "never-on" | "only-on" | "with-ticket" | "rule";
 type Action = "start" | "stop" | "promote" | "demote";
-/** The first words: no resource is named later, and a rule may be longer than the compiler can follow. */
+/** The first seven words. Resources occur only there, and a long rule would exceed the compiler's recursion limit. */
 type Head<Text extends string, Words extends string[] = []> = Words["length"] extends 7
   ? Words
   : Text extends `${infer Word} ${infer Rest}`
     ? Head<Rest, [...Words, Word]>
     : [...Words, Text];
 
-/** Shown by the editor below a constraint that cannot be. */
+/** The type error that an editor shows for an invalid constraint. */
 interface Wrong<Why extends string> {
   readonly problem: Why;
 }
@@ -193,31 +193,31 @@ type Judged<Words, Id extends string> = Words extends [string, infer Verb, ...in
       ? Known<Words, Id>
       : Wrong<"its verb is none of with, apart-from, before, after, prefers, avoids, never-on, only-on, with-ticket, rule">
   : Wrong<"a constraint is a sentence such as: web with db">;
-/** A text that is only known when the file is read is checked then. */
+/** A string that is not a literal is checked when the file is loaded. */
 type Checked<Said, Id extends string> = Said extends string
   ? string extends Said | Id
     ? unknown
     : Judged<Bare<Head<Said>>, Id>
   : unknown;
 
-/** What a cluster consists of. */
+/** The sections of a cluster configuration. */
 export interface Content<Id extends string, Constraints extends readonly (string | Part)[]> {
   readonly resources?: readonly Part<Id>[];
   /** Sentences as for `systole constraint add`, such as "web with db". */
   readonly constraints?: Constraints & { readonly [Index in keyof Constraints]: Checked<Constraints[Index], Id> };
-  /** Who is notified of events, as for `systole alert add`. */
+  /** Alerts, as for `systole alert add`. */
   readonly alerts?: readonly Part[];
   /** As for `systole property set`. */
   readonly properties?: Readonly<Partial<Record<PropertyName, Value>>>;
-  /** Meta attributes of all resources that say nothing else, as for `systole defaults set`. */
+  /** Default meta attributes of all resources, as for `systole defaults set`. */
   readonly defaults?: Meta;
   /** By name. */
   readonly nodes?: Readonly<Record<string, NodeOptions>>;
-  /** What there is no word for: sections as in the CIB. */
+  /** Raw CIB sections, for anything without an option of its own. */
   readonly more?: readonly Part<Id>[];
 }
 
-/** The cluster. Export it by default. */
+/** Defines the cluster. Make it the default export. */
 export function cluster<Id extends string, const Constraints extends readonly (string | Part)[]>(
   content: Content<Id, Constraints>,
 ): Configuration {

@@ -1,4 +1,4 @@
-// Reads a configuration inside the sandbox. The same file must always say the same, so there is no clock, no chance and nothing else that changes by itself.
+// Evaluates a configuration file in the sandbox. The result must be deterministic, so clocks, timers and randomness are removed.
 
 const CHANGING = [
   ...[
@@ -26,15 +26,15 @@ function removeWhatChanges(): void {
   Math.random = () => refuse("Math.random");
 }
 
-/** What a file says, as JSON, deflated and in base64 when it is long; or what went wrong in it, with the places that led there. */
+/** The file's default export as JSON (deflated and in base64 when long), or its error with a stack trace. */
 export type Said =
   | { readonly text: string }
   | { readonly packed: string }
   | { readonly problem: string; readonly stack: string };
 
-/** What leaves the sandbox in one piece is bounded. */
+/** Messages from the sandbox are limited in size. */
 const LONGEST_CHARACTERS = 100_000;
-/** As many arguments as a function surely takes. */
+/** Safely below the engine's limit for the arguments of one call. */
 const MAXIMUM_ARGUMENTS = 8_192;
 
 async function pack(text: string): Promise<Said> {
@@ -47,7 +47,6 @@ async function pack(text: string): Promise<Said> {
   return { packed: btoa(binary) };
 }
 
-/** Loads the file and notes down what it exports. */
 export default async function readConfiguration(load: () => Promise<{ readonly default?: unknown }>): Promise<Said> {
   removeWhatChanges();
   try {

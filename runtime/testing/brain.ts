@@ -1,4 +1,4 @@
-// What thinks on a node of a story: kernel, services and scheduler, put together as in a real node.
+// Builds the state machine of a test node: kernel, services and scheduler, wired as in a real node.
 
 import type { KernelInitial } from "../kernel/kernel.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
@@ -8,7 +8,7 @@ import { schedule } from "../services/scheduler/schedule.ts";
 import { md5Hex, quickHex } from "../sim/hashes.ts";
 import type { Machine } from "./machine.ts";
 
-/** One vote for each node; two nodes without an arbiter wait for one another at the start, and each may then go on alone. */
+/** One vote per node. Two nodes without an arbiter use two-node mode and wait for each other at startup. */
 function votesOf(names: readonly { readonly id: number; readonly name: string }[], hasArbiter: boolean): VoteSettings {
   const areAlone = names.length === 2 && !hasArbiter;
   return {
@@ -20,7 +20,6 @@ function votesOf(names: readonly { readonly id: number; readonly name: string }[
   };
 }
 
-/** Kernel and services of one life of a node. */
 export function createBrain(
   machine: Machine,
   names: readonly { readonly id: number; readonly name: string }[],

@@ -1,4 +1,4 @@
-// The part of an agent's context that its node answers: the other nodes, their attributes, the shared record and the schedule of monitors.
+// Connects an agent's context to its node: cluster nodes, attributes, the shared record and the monitor schedule.
 
 import { AgentError } from "../../sdk/mod.ts";
 import { checkRecordValue } from "../../sdk/record.ts";
@@ -9,16 +9,15 @@ import type { NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { NodeMachine } from "../services/node.ts";
 import { RECORD_DIFFERS } from "../services/shared-records.ts";
 
-/** The node that an agent runs on. */
 export interface OwnNode {
   readonly name: string;
-  /** Only while Systole runs there. */
+  /** Valid only while Systole runs on the node. */
   brain(): NodeMachine;
   input(input: NodeInput): void;
   ask(input: (id: string) => NodeInput): Promise<RequestOutcome>;
 }
 
-/** The context of a fake world, placed in the cluster. Attributes and instances that the author has scripted in the world come first. */
+/** Attributes and instances that the test has scripted in the fake world take priority. */
 export function inCluster<Given>(fake: FakeContext<Given>, node: OwnNode, resource: string): FakeContext<Given> {
   return {
     ...fake,

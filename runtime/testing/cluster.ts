@@ -1,4 +1,4 @@
-// The cluster of a story, in the words of its author: a node dies, a service moves, and some time later everything is where it should be.
+// Implements `testCluster`: injects faults, runs operator commands and waits until the cluster settles.
 
 import type { FakeWorld } from "../../sdk/testing/mod.ts";
 import { filledParameters } from "../../sdk/testing/parameters.ts";
@@ -21,15 +21,14 @@ import { type Play, playOf } from "./play.ts";
 import { Stage } from "./stage.ts";
 import type { ClusterSetup, ConfiguredCluster, Role, Service, SwitchoverOptions, TestCluster, Verb } from "./story.ts";
 
-/** Nothing has happened for so long: then nothing follows any more from what went wrong. */
+/** The cluster has settled after this long without an event. */
 const QUIET_MS = 3_000;
 const LOOK_MS = 250;
-/** A cluster that has not come to rest by then never will. */
+/** A cluster that has not settled by then never will. */
 const PATIENCE_MS = 600_000;
-/** So much of the story is shown when it ends badly. */
+/** Log lines included in a failure message. */
 const SHOWN_LINES = 40;
 
-/** The cluster: story.ts says what each function does. */
 class StagedCluster implements TestCluster {
   readonly #stage: Stage;
   readonly #play: Play;
@@ -137,7 +136,7 @@ class StagedCluster implements TestCluster {
   }
 
   async reload(resource: string, options: SwitchoverOptions = {}): Promise<void> {
-    // Only the scheduler sees this parameter: agents get those of the setup.
+    // Only the scheduler sees this parameter. Agents get those of the setup.
     const params = [["story-revision", String(this.#changes)]] as const;
     await this.#change(`reload ${resource}`, (cib) => updateEdits(cib, resource, { params }), options);
   }
@@ -229,7 +228,7 @@ class StagedCluster implements TestCluster {
     throw new Error(`There is no resource ${resource}: there are ${Object.keys(this.#play.resources).join(", ")}.`);
   }
 
-  /** A node of the part that may act; the others may know less. */
+  /** A node of the quorate partition. Other nodes may have stale state. */
   #speaker(): Machine | undefined {
     const able = this.#stage.nodes.filter((node) => node.life?.standing?.established && node.life.standing.primary);
     return able.find((node) => node.life?.runningSinceMs !== undefined) ?? able[0];
@@ -259,7 +258,7 @@ class StagedCluster implements TestCluster {
     const { queue, lastNewsMs, nodes } = this.#stage;
     if (queue.nowMs - lastNewsMs < QUIET_MS) return false;
     if (nodes.some(({ power, life }) => power === "on" && life === undefined)) return false;
-    // Who stands still, or is cut off, has something under way for as long as that lasts.
+    // A frozen or isolated node has pending work for as long as that lasts.
     const awake = nodes.filter(({ name, life }) => life?.runningSinceMs !== undefined && !this.#mend.has(name));
     return awake.every((node) => {
       const brain = this.#stage.brainOf(node);
@@ -268,7 +267,7 @@ class StagedCluster implements TestCluster {
     });
   }
 
-  /** A service that has died, and whose agent has not said so: the next monitor should. */
+  /** Describes a service that has died without its monitor reporting it yet. */
   #unnoticed(): string | undefined {
     for (const resource of Object.keys(this.#play.resources)) {
       for (const [name, role] of Object.entries(this.roles(resource))) {
@@ -315,17 +314,16 @@ class StagedCluster implements TestCluster {
   }
 }
 
-/** The same names with other values. */
 function eachOf<From, To>(members: Readonly<Record<string, From>>, make: (from: From) => To): Record<string, To> {
   return Object.fromEntries(Object.entries(members).map(([name, from]) => [name, make(from)]));
 }
 
-/** Of the primitive, in whatever it stands. */
+/** Finds the primitive inside groups and clones too. */
 function activitiesOf(resources: readonly ResourceStatus[], id: string): readonly Activity[] {
   return resources.flatMap((found) => (found.id === id ? found.activities : activitiesOf(found.members, id)));
 }
 
-/** Starts a cluster in virtual time, with the real kernel, services and scheduler, and the author's plugins. It is at rest when this resolves. */
+/** Starts a cluster in virtual time, with the real kernel, services and scheduler and your plugins. Resolves when it has settled. */
 export async function testCluster(setup: ClusterSetup | ConfiguredCluster): Promise<TestCluster> {
   const cluster = new StagedCluster(playOf(setup));
   for (const node of cluster.nodes) cluster.boot(node);

@@ -1,15 +1,15 @@
-// The configuration that a story's services need, as an administrator would write it.
+// Builds the CIB for the services of a test cluster.
 
 import { type Element, element } from "../kernel/cib/element.ts";
 import type { ClusterSetup, Service } from "./story.ts";
 
-/** Id of the resource that stands for the power switch. */
+/** Id of the fence device. */
 const POWER = "power";
 
-/** Deadlines where the agent suggests none. */
+/** Defaults for timeouts that the agent does not suggest. */
 const TIMEOUTS = { monitor: "20s", start: "20s", stop: "20s", promote: "20s", demote: "20s" } as const;
 
-/** What a service is moved by: the clone around a promotable one. */
+/** The top-level resource of a service: a promotable one is inside a clone. */
 export function wholeOf(id: string, { promotable }: Service): string {
   return promotable === true ? `${id}-clone` : id;
 }
@@ -85,7 +85,7 @@ function alertsOf(alerts: NonNullable<ClusterSetup["alerts"]>): Element[] {
   return list.length === 0 ? [] : [element("alerts", {}, list)];
 }
 
-/** The document with which the cluster of a story begins. */
+/** The initial CIB. */
 export function cibOf(
   { resources, fencing, alerts = {} }: ClusterSetup,
   nodes: readonly { id: number; name: string }[],

@@ -1,4 +1,4 @@
-// A computer of a story: its power, its disk, its services, and Systole, which starts with it.
+// Simulated host of a test cluster: power, disk, services and the Systole process, which starts at boot.
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { Incarnation } from "../kernel/membership/view.ts";
@@ -13,19 +13,17 @@ import { Watchdog } from "../sim/watchdog.ts";
 import type { Recipients } from "./recipients.ts";
 import type { Services } from "./services.ts";
 
-/** From power on to the start of Systole, in the mean. */
+/** Mean time from power-on to the start of Systole. */
 const BOOT_MS = 1_000;
-/** A supervisor starts Systole again when it has ended. */
+/** Mean time until the supervisor restarts Systole. */
 const RESTART_MS = 1_000;
 
-/** What is in a computer besides Systole. */
 export interface Equipment {
   readonly services: Services;
   readonly sinks: Recipients | undefined;
   readonly hasWatchdog: boolean;
 }
 
-/** A computer. */
 export class Machine implements Home {
   readonly id: number;
   readonly name: string;
@@ -40,7 +38,7 @@ export class Machine implements Home {
   #power: "on" | "off" = "off";
   #process: Process | undefined;
   #incarnation: Incarnation = 0;
-  /** Counts what would start the process: what is outdated does nothing. */
+  /** Incremented at each power change, which cancels a scheduled start. */
   #plan = 0;
   boots = 0;
 
@@ -61,7 +59,7 @@ export class Machine implements Home {
     const { services, sinks, hasWatchdog } = equip(this);
     this.agents = services;
     this.sinks = sinks;
-    // Like one that was fenced, a node that was reset stays off until the story boots it.
+    // Like a fenced node, it stays off until the test boots it.
     if (hasWatchdog) this.watchdog = new Watchdog(world.queue, 1, () => this.switchPower("off", "by its watchdog"));
     world.network.attach(node.id, (from, link, datagram) => this.#process?.receive(from, link, datagram));
   }
@@ -109,7 +107,7 @@ export class Machine implements Home {
   #startAfter(delayMs: number): void {
     const plan = this.#plan;
     this.#world.queue.after(delayMs, () => {
-      // Before a machine that its watchdog is about to reset, Systole does not start.
+      // Systole does not start on a host that its watchdog is about to reset.
       if (plan !== this.#plan || this.#process !== undefined || this.watchdog?.isArmed === true) return;
       this.disk.open(this.#founding, (initial) => {
         this.#incarnation += 1;

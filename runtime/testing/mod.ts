@@ -1,4 +1,4 @@
-// What authors tell stories with: `import { testCluster } from "systole/testing"`. A whole cluster in virtual time, with their own plugins in it.
+// Cluster tests in virtual time, with your own plugins: `import { testCluster } from "systole/testing"`.
 
 export { testCluster } from "./cluster.ts";
 export { type BmcOptions, FakeBmc } from "./devices/bmc.ts";

@@ -1,4 +1,4 @@
-// What an operator asks of the agents in a story: actions, and the vetoes before a planned switchover.
+// Operator requests to the agents of a test cluster: actions, and vetoes before a planned switchover.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
@@ -9,11 +9,11 @@ import { md5Hex } from "../sim/hashes.ts";
 import type { Machine } from "./machine.ts";
 import type { Stage } from "./stage.ts";
 
-/** In virtual time. An action that never ends must end its test. */
+/** In virtual time. An action that hangs must fail its test. */
 const REQUEST_TIMEOUT_MS = 30_000;
 const POLL_MS = 50;
 
-/** An agent has refused, or could not be asked. */
+/** The agent refused or was unreachable. */
 class Refusal extends Error {
   override readonly name = "Refusal";
   readonly code: string;
@@ -24,13 +24,12 @@ class Refusal extends Error {
   }
 }
 
-/** A change that is not made yet. */
 export interface PlannedChange {
-  /** The node that the command is given on. */
+  /** The node that receives the command. */
   readonly at: Machine;
   readonly cib: Element;
   readonly next: Element;
-  /** Where the operator wants the resource promoted. */
+  /** The promotion target that the operator named. */
   readonly named?: Promoted | undefined;
 }
 
@@ -47,7 +46,7 @@ async function askAgent(stage: Stage, node: string, asked: Omit<AgentRequest, "i
   return answers[0] ?? silence;
 }
 
-/** Resolves with the agent's sentence. */
+/** Resolves with the agent's message. */
 export async function runAction(stage: Stage, resource: string, action: string, node: string): Promise<string> {
   stage.tell(`Somebody asks: ${action} of ${resource} on ${node}`);
   const answer = await askAgent(stage, node, { resource, verb: "action", meta: { action } });
@@ -55,7 +54,7 @@ export async function runAction(stage: Stage, resource: string, action: string, 
   throw new Refusal(answer.code, `${action} of ${resource} on ${node} failed: ${answer.reason}`);
 }
 
-/** Asks each of these instances that the change would demote, as the commands do. */
+/** Asks each instance that the change would demote, as the CLI does. */
 export async function refuseIfVetoed(
   stage: Stage,
   promoted: readonly Promoted[],

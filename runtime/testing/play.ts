@@ -1,5 +1,5 @@
-// What is played in a story: services that its author describes one by one, or a whole configuration as it is applied to a cluster. There, stand-ins
-// play the services: the story is about where they run, and not about what they do.
+// Converts a test setup into a scenario. The setup lists services with their agents, or is a whole configuration. In the second case dummy agents replace the
+// services, because such a test checks only placement.
 
 import dummy from "../../plugins/agents/dummy.ts";
 import stateful from "../../plugins/agents/stateful.ts";
@@ -15,20 +15,18 @@ import { WATCHDOG } from "../model/watchdog.ts";
 import { cibOf, wholeOf } from "./configuration.ts";
 import type { ClusterSetup, ConfiguredCluster, Service } from "./story.ts";
 
-/** A node by its number and name. */
 export interface NamedNode {
   readonly id: number;
   readonly name: string;
 }
 
-/** All that the stage needs. */
 export interface Play extends Omit<ClusterSetup, "nodes"> {
   readonly names: readonly NamedNode[];
-  /** The document with which the cluster begins. */
+  /** The initial CIB. */
   readonly founding: Element;
-  /** What each service is moved by: the clone or the group around it, or itself. */
+  /** The top-level resource of each service: its clone, its group or itself. */
   readonly wholes: Readonly<Record<string, string>>;
-  /** Services that run on several nodes at a time. */
+  /** Services that may run on several nodes at once. */
   readonly everywhere: ReadonlySet<string>;
 }
 
@@ -38,7 +36,6 @@ function numbered(names: readonly string[]): NamedNode[] {
   return names.map((name, at) => ({ id: at + 1, name }));
 }
 
-/** What a story is told with. */
 export function playOf(setup: ClusterSetup | ConfiguredCluster): Play {
   if ("configuration" in setup) return configuredPlay(setup);
   const { nodes = USUAL_NODES, resources } = setup;
@@ -56,9 +53,9 @@ function configuredPlay({ configuration, nodes = ["n1", "n2", "n3"], seed = 1 }:
   );
   const version = { admin_epoch: "0", epoch: "1", num_updates: "0", "validate-with": "pacemaker-3.9" };
   const cibWith = (content: Element): Element => element("cib", version, [content, element("status")]);
-  // As plain data, which is what comes out of the sandbox as well.
+  // Plain data, as it would come out of the sandbox.
   const document = readDocument(JSON.parse(JSON.stringify(configuration)));
-  // A node that is fenced stays off until the story boots it.
+  // A fenced node stays off until the test boots it.
   const { "fencing-action": _, ...others } = document.properties ?? {};
   const played = { ...document, properties: { ...others, "stonith-action": "off" } };
   const made = configurationOf(played, cibWith(element("configuration", {}, [section])), () => ({ timeouts: {} }));

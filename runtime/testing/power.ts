@@ -1,4 +1,4 @@
-// What switches the nodes of a story off: a switch that works, or the author's fence device with the device that the author's world is.
+// Fencing in a test cluster: a built-in power switch, or the fence plugin under test with its fake device.
 
 import { parseIntervalMs } from "../model/values/duration.ts";
 import type { DeviceCall, DeviceOutcome, OffTiming } from "../services/calls.ts";
@@ -9,20 +9,18 @@ import type { Random } from "../sim/random.ts";
 import type { Fencing } from "./story.ts";
 import type { CallEnd, VirtualCalls } from "./virtual-call.ts";
 
-/** How long the built-in switch takes, in the mean. */
+/** Mean latency of the built-in switch. */
 const SWITCH_MS = 500;
 
-/** What can be switched. */
 export interface Outlet {
   readonly name: string;
   readonly power: "on" | "off";
   switchPower(power: "on" | "off", why: string): void;
 }
 
-/** What fence devices do, for all nodes. */
 export type PowerHost = (call: DeviceCall, answer: (outcome: DeviceOutcome) => void) => void;
 
-/** Devices that always do what they are told, at the plugs that the configuration says. */
+/** Simulates all configured devices as working ones, with their host maps. */
 export function workingSwitch(
   queue: EventQueue,
   random: Random,
@@ -44,7 +42,7 @@ export function workingSwitch(
   };
 }
 
-/** The author's device. The power of each node follows what the author's world says of its outlet. */
+/** Runs the fence plugin under test. A node loses power when the fake device switches its outlet off. */
 export function authorsDevice(
   calls: VirtualCalls,
   { device, world }: Fencing,

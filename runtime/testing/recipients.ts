@@ -1,4 +1,4 @@
-// Who the alerts of a story are told to: the author's alert plugins, each with one recipient that all nodes reach.
+// Runs the alert plugins of a test cluster. Each has one recipient that all nodes can reach.
 
 import type { Alert, NotDelivered } from "../../sdk/mod.ts";
 import type { FakeWorld } from "../../sdk/testing/mod.ts";
@@ -7,19 +7,15 @@ import type { SinkHost } from "../sim/surroundings.ts";
 import type { Recipient } from "./story.ts";
 import type { CallEnd, VirtualCalls } from "./virtual-call.ts";
 
-/** What the alerts of all nodes have around them. */
 export interface RecipientsSetup {
-  /** By id, as in the configuration. */
   readonly recipients: Readonly<Record<string, Recipient>>;
-  /** Checked, with defaults. */
+  /** Validated, with defaults. */
   readonly parameters: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
-  /** The world of each recipient. */
   readonly worlds: ReadonlyMap<string, FakeWorld>;
   readonly calls: VirtualCalls;
   readonly told: (node: string, recipient: string, alert: Alert, outcome: AlertOutcome) => void;
 }
 
-/** The alert plugins on one node. */
 export class Recipients implements SinkHost {
   readonly #node: string;
   readonly #setup: RecipientsSetup;
@@ -34,7 +30,6 @@ export class Recipients implements SinkHost {
     this.#setup = setup;
   }
 
-  /** Whether something is being told. */
   get isBusy(): boolean {
     return this.#running.size > 0;
   }
@@ -76,7 +71,7 @@ export class Recipients implements SinkHost {
     this.#running.get(id)?.abort();
   }
 
-  /** The process has ended: nobody is left to answer. */
+  /** Drops all pending calls, because the process has exited. */
   forget(): void {
     for (const { drop } of this.#running.values()) drop();
     this.#running.clear();

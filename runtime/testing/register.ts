@@ -1,4 +1,4 @@
-// The arbiter of a story: the author's plugin with one server at a third place. Every node reaches it, also one that is cut off from the others.
+// Runs the arbiter plugin of a test cluster. Every node can reach its server, even an isolated one.
 
 import type { ArbiterCall, ArbiterOutcome } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
@@ -6,7 +6,6 @@ import type { Surroundings } from "../sim/surroundings.ts";
 import type { ClusterArbiter } from "./story.ts";
 import type { VirtualCalls } from "./virtual-call.ts";
 
-/** Asks the author's arbiter. */
 export function authorsArbiter(
   calls: VirtualCalls,
   { arbiter, world }: ClusterArbiter,

@@ -1,4 +1,4 @@
-// Requests to the machine of a node that are answered later: a replacement of a record, a veto, an operator action.
+// Pending requests to a node's state machine: record replacements, vetoes and operator actions.
 
 import type { NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { EventQueue } from "../sim/queue.ts";

@@ -1,4 +1,4 @@
-// The services of one computer: it runs the author's agents on the machines that the author's worlds are, and knows how each service really is.
+// Runs the resource agents of one simulated host against their fake worlds, and tracks the actual state of each service.
 
 import { AgentError, isAgentError } from "../../sdk/mod.ts";
 import { readMonitorAnswer } from "../../sdk/monitor-answer.ts";
@@ -13,29 +13,27 @@ import { inCluster, type OwnNode } from "./cluster-context.ts";
 import type { Service } from "./story.ts";
 import type { CallEnd, VirtualCalls } from "./virtual-call.ts";
 
-/** What goes wrong with the next call of a kind. */
+/** A fault injected into the next call of a verb. */
 export type Mishap = "hang" | "fail";
 
-/** What the services have around them. */
 export interface ServicesSetup {
   readonly node: OwnNode;
   readonly resources: Readonly<Record<string, Service>>;
-  /** Checked, with defaults. */
+  /** Validated, with defaults. */
   readonly parameters: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   readonly calls: VirtualCalls;
-  /** A planned mishap of this call; it happens once. */
+  /** Returns and clears the fault injected for this call. */
   readonly mishap: (resource: string, verb: AgentVerb) => Mishap | undefined;
   readonly onAttribute: (name: string, value: string | null) => void;
   readonly changed: (resource: string, state: ResourceState) => void;
 }
 
-/** A service on this computer. */
 interface Installed {
   readonly world: FakeWorld;
   readonly truth: TruthfulService | undefined;
-  /** As its agent said last. */
+  /** As last reported by the agent. */
   state: ResourceState;
-  /** It is a process that `ctx.daemon` has started. */
+  /** Started by `ctx.daemon`. */
   isDaemon: boolean;
   /** The error of its last reload, until a later reload or start. */
   failedReload?: string | undefined;
@@ -46,7 +44,7 @@ interface Running {
   readonly drop: () => void;
 }
 
-/** Folders that are empty after a start of the computer. */
+/** Directories that are empty after a boot. */
 const VOLATILE = /^\/(run|tmp|dev|proc)\//;
 
 const LEADS_TO: Readonly<Partial<Record<AgentVerb, ResourceState>>> = {
@@ -57,21 +55,18 @@ const LEADS_TO: Readonly<Partial<Record<AgentVerb, ResourceState>>> = {
   migrateFrom: "running",
 };
 
-/** The services of one computer. */
 export class Services implements AgentHost {
   readonly #setup: ServicesSetup;
   readonly #installed = new Map<string, Installed>();
-  /** `ctx.state` of each resource: it outlives Systole and the power. */
+  /** `ctx.state` of each resource. It survives restarts and power loss. */
   readonly #states = new Map<string, Map<string, string>>();
   readonly #calls = new Map<number, Running>();
-  /** Resources that have a report. */
   readonly #reporting = new Set<string>();
 
   constructor(setup: ServicesSetup) {
     this.#setup = setup;
   }
 
-  /** The machine under a service here. */
   world(resource: string): FakeWorld {
     return this.#install(resource).world;
   }
@@ -89,7 +84,6 @@ export class Services implements AgentHost {
     return [...this.#installed.keys()].filter((resource) => this.state(resource) !== "stopped").sort();
   }
 
-  /** The service dies by itself. */
   crash(resource: string): void {
     const { truth, world } = this.#install(resource);
     if (truth?.kill !== undefined) truth.kill();
@@ -97,7 +91,7 @@ export class Services implements AgentHost {
     else throw new Error(`Nothing of ${resource} can die on ${this.#setup.node.name}: give its world a \`kill\`.`);
   }
 
-  /** The power is gone, and all that ran with it. What stands on disks stays. */
+  /** Power loss: all services die, and only files on disk survive. */
   killed(): void {
     this.processEnded();
     const before = [...this.#installed];
@@ -109,7 +103,7 @@ export class Services implements AgentHost {
     }
   }
 
-  /** Systole has ended, and the services go on. */
+  /** Systole has exited; the services keep running. */
   processEnded(): void {
     for (const { drop } of this.#calls.values()) drop();
     this.#calls.clear();
@@ -142,7 +136,7 @@ export class Services implements AgentHost {
         const outcome = outcomeOf(call, how);
         this.#learn(resource, installed, call.verb, outcome);
         if (call.verb === "monitor" || call.verb === "stop") this.#report(resource, call.verb, how);
-        // As on a node: an agent that can reload takes any change without a restart.
+        // As on a node: an agent that can reload needs no restart for any parameter.
         answer(service.agent.spec.reload === undefined ? outcome : { ...outcome, notes: { restart: [] } });
       },
     });
@@ -179,7 +173,7 @@ export class Services implements AgentHost {
     return known;
   }
 
-  /** What a plugin tells the cluster. */
+  /** Forwards attribute changes and promotion scores to the cluster. */
   #heed(resource: string, name: string, [first, second]: readonly unknown[]): void {
     const { onAttribute } = this.#setup;
     if (name === "promotionScore") onAttribute(`master-${resource}`, first === undefined ? null : String(first));
@@ -194,7 +188,7 @@ export class Services implements AgentHost {
     else if (outcome.outcome === "done") installed.state = LEADS_TO[verb] ?? before;
     if (verb === "start" || verb === "migrateFrom") installed.failedReload = undefined;
     if (verb === "reload") installed.failedReload = outcome.outcome === "done" ? undefined : outcome.reason;
-    // As a node does it: what does not run is not to be promoted.
+    // As on a node: a stopped instance loses its promotion score.
     if (verb === "stop" && outcome.outcome === "done") this.#setup.onAttribute(`master-${resource}`, null);
     if (installed.state !== before) this.#setup.changed(resource, installed.state);
   }
@@ -202,7 +196,7 @@ export class Services implements AgentHost {
 
 type Invoked = Parameters<Service["agent"]["spec"]["start"]>[0];
 
-/** The function behind a verb. What an agent does not have is no error for a notification. */
+/** Calls the agent function for a verb. A missing `notify` is no error. */
 async function invoke({ agent }: Service, call: AgentCall, ctx: Invoked): Promise<unknown> {
   const { spec } = agent;
   switch (call.verb) {
@@ -232,7 +226,6 @@ async function invoke({ agent }: Service, call: AgentCall, ctx: Invoked): Promis
   }
 }
 
-/** In the cluster's words. */
 function outcomeOf({ verb, timeoutMs }: AgentCall, how: CallEnd): AgentOutcome {
   if ("error" in how) {
     const reason = how.error instanceof Error ? how.error.message : String(how.error);

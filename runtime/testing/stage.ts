@@ -1,5 +1,4 @@
-// The world of a story: computers, network and power switch in virtual time. Everything takes as long as the seed says, and nothing goes wrong but what
-// the story lets go wrong.
+// Harness of a test cluster: hosts, network and power switch in virtual time. The seed determines all latencies. Only the test injects faults.
 
 import assert from "node:assert/strict";
 import type { KernelInitial } from "../kernel/kernel.ts";
@@ -26,7 +25,7 @@ import { VirtualCalls } from "./virtual-call.ts";
 
 type Given = Readonly<Record<string, unknown>>;
 
-/** Checked parameters, with defaults. */
+/** Validated parameters, with defaults. */
 export interface GivenParameters {
   readonly resources: Readonly<Record<string, Given>>;
   readonly device: Given;
@@ -34,13 +33,12 @@ export interface GivenParameters {
   readonly arbiter: Given;
 }
 
-/** Never longer between two looks at what promises have to say. */
+/** Longest step of virtual time before pending promises get to run. */
 const LONGEST_STRIDE_MS = 1_000;
 
-/** Events of the cluster that belong to a story, by kind or code; `systole events` shows them in the same words. */
+/** Kinds and codes of the cluster events that are copied to the log. */
 const TOLD = new Set(["operation", "fence", "node-unclean"]);
 
-/** The world. */
 export class Stage implements Surroundings {
   readonly queue = new EventQueue();
   readonly random: Random;
@@ -57,15 +55,14 @@ export class Stage implements Surroundings {
     answered: (id, outcome) => void this.answers.set(id, outcome),
     requestAnswered: (id, outcome) => this.requests.answered(id, outcome),
   };
-  /** Of changes that were asked for. */
+  /** Outcomes of requested changes, by id. */
   readonly answers = new Map<string, ChangeOutcome>();
-  /** What people would tell of it, a line each. */
   readonly story: string[] = [];
-  /** What may never happen, and did. */
+  /** Violated safety properties. */
   readonly wrong: string[] = [];
-  /** Of the next call of that service and verb, on any node. */
+  /** Faults for the next call on any node, by `RESOURCE VERB`. */
   readonly mishaps = new Map<string, Mishap>();
-  /** When anything happened that people would tell. */
+  /** Time of the last log line or CIB change. */
   lastNewsMs = 0;
   readonly #play: Play;
   readonly #brains = new Map<Home, NodeMachine>();
@@ -137,7 +134,6 @@ export class Stage implements Surroundings {
     return mishap;
   }
 
-  /** Kernel and services of a node that runs. */
   brainOf(machine: Machine): NodeMachine | undefined {
     return machine.life === undefined ? undefined : this.#brains.get(machine);
   }
@@ -165,7 +161,7 @@ export class Stage implements Surroundings {
     else if (seen.seen === "cib") this.lastNewsMs = this.queue.nowMs;
   }
 
-  /** A service that is active twice, or promoted twice, destroys its data. */
+  /** A service that is active or promoted on two nodes would corrupt its data. */
   #lookForDoubles(resource: string): void {
     if (this.#play.everywhere.has(resource)) return;
     const promotable = this.#play.resources[resource]?.promotable === true;
@@ -193,7 +189,7 @@ export class Stage implements Surroundings {
     this.wrong.push(text);
   }
 
-  /** Lets time pass, and the plugins' functions go on in it. */
+  /** Advances virtual time and lets the plugins run. */
   async pass(ms: number): Promise<void> {
     const endMs = this.queue.nowMs + ms;
     while (this.queue.nowMs < endMs) {

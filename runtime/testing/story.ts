@@ -1,4 +1,4 @@
-// The words of a story: what a cluster has, and what can happen to it. Services and fence devices are described as for the kits that check them alone.
+// Public types of `testCluster`: the setup of a cluster, its faults and its commands. Plugins are described as for their conformance kits.
 
 import type { Configuration } from "systole/config";
 import type {
@@ -16,141 +16,141 @@ export interface Service {
   readonly agent: Plugin<"resource-agent", AnyResourceAgentSpec>;
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** The machine under the service: a new one for each node, and after each loss of power. As for `testResourceAgent`. */
+  /** Creates the fake world of the service, for each node and again after each power loss. As for `testResourceAgent`. */
   readonly world?: () => FakeWorld | TruthfulService;
-  /** It runs on every node, and is promoted on one. The clone gets the `cloneMeta` of its agent. */
+  /** Runs on every node and is promoted on one. The clone gets the agent's `cloneMeta`. */
   readonly promotable?: boolean;
-  /** Runs where that service runs (or is promoted), and starts after it. */
+  /** Colocation: runs where that service runs (or is promoted), and starts after it. */
   readonly with?: string;
-  /** Starts after that service, wherever it runs. */
+  /** Ordering: starts after that service, on any node. */
   readonly after?: string;
-  /** The node that it prefers. */
+  /** The preferred node. */
   readonly prefers?: string;
 }
 
-/** What switches nodes off. Its targets are the names of the nodes. */
+/** The fence device under test. Its targets are the node names. */
 export interface Fencing {
   readonly device: Plugin<"fence-device", FenceDeviceSpec>;
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** The device that all nodes reach. What it says of `power` is what happens to the nodes. */
+  /** Creates the fake device, which all nodes reach. Its `power` function decides which nodes lose power. */
   readonly world: () => TruthfulWorld;
 }
 
-/** Who is told of what happens. */
+/** An alert sink under test. */
 export interface Recipient {
   readonly sink: Plugin<"alert", AlertSinkSpec>;
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** The server that takes the alerts. All nodes reach it. */
+  /** Creates the fake server that receives the alerts. All nodes reach it. */
   readonly world: () => FakeWorld;
 }
 
-/** A third vote for two halves. */
+/** An arbiter under test: the tie-breaker between two equal partitions. */
 export interface ClusterArbiter {
   readonly arbiter: Plugin<"arbiter", ArbiterSpec>;
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** The server that keeps the register. All nodes reach it, also those that are cut off from the others. */
+  /** Creates the fake server with the register. All nodes reach it, even isolated ones. */
   readonly world: () => FakeWorld;
 }
 
 /** @deprecated Use `ClusterArbiter`. */
 export type ThirdVote = ClusterArbiter;
 
-/** A cluster to tell a story with. */
+/** The setup of a test cluster. */
 export interface ClusterSetup {
-  /** Default 3. They are called n1, n2, ... */
+  /** Number of nodes, named n1, n2, ... Default 3. */
   readonly nodes?: number;
-  /** The same seed gives the same story; others differ in how long everything takes. Default 1. */
+  /** Determines all latencies: the same seed gives the same run. Default 1. */
   readonly seed?: number;
   /** By id. */
   readonly resources: Readonly<Record<string, Service>>;
-  /** Without it, there is a power switch that works. `"watchdog"`: there is none, and each node has a watchdog that resets it. */
+  /** Default: a working power switch. `"watchdog"`: no switch, and each node has a watchdog that resets it. */
   readonly fencing?: Fencing | "watchdog";
   /** By id. */
   readonly alerts?: Readonly<Record<string, Recipient>>;
   readonly arbiter?: ClusterArbiter;
 }
 
-/** A cluster as a file for `systole config apply` describes it. Stand-ins play its services and fence devices, and all of them work. */
+/** A test cluster from a file for `systole config apply`. Working dummies replace its services and fence devices. */
 export interface ConfiguredCluster {
-  /** What the file exports by default. */
+  /** The default export of the file. */
   readonly configuration: Configuration;
-  /** Their names. Default: n1, n2 and n3. */
+  /** Node names. Default: n1, n2 and n3. */
   readonly nodes?: readonly string[];
   /** As in `ClusterSetup`. */
   readonly seed?: number;
 }
 
-/** What a service is on a node. */
+/** The role of a service on a node. */
 export type Role = "running" | "promoted" | "failed";
 
 /** A function of a resource agent. */
 export type Verb = "monitor" | "start" | "stop" | "promote" | "demote" | "notify" | "reload";
 
-/** Of a command that may demote an instance. If its agent vetoes that, nothing changes, and the command rejects with the `code` "vetoed". */
+/** Options of a command that may demote an instance. If the agent vetoes that, nothing changes, and the command rejects with the `code` "vetoed". */
 export interface SwitchoverOptions {
-  /** As `--force`: the agent is not asked. */
+  /** As `--force`: skips the veto. */
   readonly force?: boolean;
 }
 
-/** A cluster in virtual time. What happens to it begins at once; `calm()` waits for what follows from it. */
+/** A cluster in virtual time. Faults and commands take effect at once; `settle()` waits for the cluster's reaction. */
 export interface TestCluster {
   /** Names of the nodes. */
   readonly nodes: readonly string[];
-  /** What has happened, a line each. The same seed gives the same lines. */
+  /** The event log, one line per event. The same seed gives the same log. */
   readonly log: readonly string[];
 
-  /** The node loses its power, with everything on it. */
+  /** Cuts the power of the node. */
   kill(node: string): void;
-  /** The node gets power, and Systole starts there. */
+  /** Powers the node on, which starts Systole. */
   boot(node: string): void;
-  /** The node and the others do not hear each other any more. Its services go on. */
+  /** Partitions the node from all others. Its services keep running. */
   isolate(node: string): void;
-  /** The network is whole again. */
+  /** Ends all network partitions. */
   heal(): void;
-  /** Systole stands still on the node, as on a machine without memory. Its services go on. */
+  /** Suspends Systole on the node, as under memory pressure. Its services keep running. */
   freeze(node: string): void;
-  /** Systole moves again there. */
+  /** Resumes Systole on a frozen node. */
   thaw(node: string): void;
-  /** The service dies by itself, on that node or where it is. */
+  /** Crashes the service on that node. Default: where it runs. */
   crash(resource: string, node?: string): void;
-  /** The next call of this function of the agent never ends. */
+  /** Makes the next call of this agent function hang. */
   hang(resource: string, verb: Verb): void;
-  /** The next call of this function of the agent fails. */
+  /** Makes the next call of this agent function fail. */
   fail(resource: string, verb: Verb): void;
 
   /** As `systole resource move`. */
   move(resource: string, node: string, options?: SwitchoverOptions): Promise<void>;
-  /** As `systole resource move --promoted`: the promoted instance goes to that node. */
+  /** As `systole resource move --promoted`: moves the promoted role to that node. */
   promote(resource: string, node: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole resource stop`. */
   stop(resource: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole resource start`. */
   start(resource: string, options?: SwitchoverOptions): Promise<void>;
-  /** As a change of a parameter, though the values stay: the agent reloads, or is restarted if it cannot. A failed reload shows in `report`. */
+  /** Simulates a parameter change: the agent reloads, or is restarted if it cannot. A failed reload shows in `report`. */
   reload(resource: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole standby`: all services leave the node. */
   standby(node: string, options?: SwitchoverOptions): Promise<void>;
   /** As `systole online`. */
   online(node: string, options?: SwitchoverOptions): Promise<void>;
-  /** As `systole resource action`. Resolves with the agent's sentence, and rejects if the action fails. */
+  /** As `systole resource action`. Resolves with the agent's message, and rejects if the action fails. */
   action(resource: string, name: string, node: string): Promise<string>;
 
-  /** Lets time pass until the cluster has nothing left to do. Throws when it does not come to rest, and when a service was active twice. */
+  /** Advances time until the cluster is idle. Rejects if it never settles, or if a service was active on two nodes. */
   settle(): Promise<void>;
-  /** Lets so many milliseconds pass. */
+  /** Advances virtual time. */
   advance(ms: number): Promise<void>;
 
-  /** The node where the service runs; of a promotable one, where it is promoted. Undefined: nowhere. */
+  /** The node where the service runs, or where a promotable one is promoted. Undefined if there is none. */
   where(resource: string): string | undefined;
-  /** What the service is on each node where it is something, as `systole status` shows it. */
+  /** The role of the service on each node where it is active, as in `systole status`. */
   roles(resource: string): Readonly<Record<string, Role>>;
-  /** What the latest monitor on that node has reported, as `systole status` shows it; empty if nothing. */
+  /** The report of the latest monitor on that node, as in `systole status`; empty if there is none. */
   report(resource: string, node: string): Omit<ResourceReport, "state">;
-  /** What `ctx.record` of the service holds. */
+  /** The value of the service's `ctx.record`. */
   record(resource: string): string | undefined;
-  /** Whether the node has power: a node that was fenced has none. */
+  /** Whether the node has power. A fenced node has none. */
   isOn(node: string): boolean;
-  /** The machine under the service on that node: its files, the commands that it ran. */
+  /** The fake world of the service on that node, with its files and command history. */
   world(resource: string, node: string): FakeWorld;
   /** @deprecated Use `log`. */
   readonly story: readonly string[];

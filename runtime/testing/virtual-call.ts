@@ -1,33 +1,30 @@
-// Runs a function of a plugin in virtual time: each thing that it does through `ctx` takes a while, drawn from the seed, and nothing else happens in the
-// cluster before the function has gone on.
+// Runs plugin functions in virtual time. Each capability call has a seeded latency, and the cluster pauses while the function computes.
 
 import { accessState, interceptContext, SYNCHRONOUS } from "../../sdk/testing/intercept.ts";
 import type { EventQueue } from "../sim/queue.ts";
 import type { Random } from "../sim/random.ts";
 
-/** What a capability takes, in the mean. */
+/** Mean latency of a capability call. */
 const DEED_MS = 8;
-/** A function that waits for nothing of `ctx` gets so many turns of the real event loop before it counts as hanging. */
+/** A function with no pending capability call counts as hung after this many turns of the real event loop. */
 const PATIENT_TURNS = 50;
 
-/** Hears of what a plugin has done. */
 export type OnDeed = (name: string, args: readonly unknown[]) => void;
 
-/** How a call has ended. `late`: its deadline passed. */
+/** The result of a call. `late`: it timed out. */
 export type CallEnd = { readonly answer: unknown } | { readonly error: unknown; readonly late: boolean };
 
-/** How a call is made. */
 export interface CallPlan<Context extends object> {
   readonly context: Context;
   readonly invoke: (context: Context) => unknown;
   readonly timeoutMs: number;
   readonly state: Map<string, string>;
   readonly onDeed: OnDeed;
-  /** Comes once, unless the call is dropped before. */
+  /** Called once, unless the call is dropped first. */
   readonly ended: (how: CallEnd) => void;
 }
 
-/** All calls that are under way in a cluster. */
+/** All running plugin calls of a cluster. */
 export class VirtualCalls {
   readonly #queue: EventQueue;
   readonly #random: Random;
@@ -45,14 +42,14 @@ export class VirtualCalls {
     return { abort: () => call.abort("The call is no longer wanted."), drop: () => call.drop() };
   }
 
-  /** Resolves when every function waits for something that is still to happen in the cluster. */
+  /** Resolves when every function is waiting for virtual time. */
   async settled(): Promise<void> {
     let turns = 0;
     do {
       await new Promise((resolve) => void setImmediate(resolve));
       turns += 1;
     } while (turns < PATIENT_TURNS && [...this.#running].some((call) => !call.waits));
-    // Who waits for nothing in the cluster is not waited for again.
+    // A hung function is not waited for again.
     for (const call of this.#running) call.isStuck ||= !call.waits;
   }
 }
@@ -65,7 +62,7 @@ class VirtualCall<Context extends object> {
   readonly #end = new AbortController();
   readonly #deadlineMs: number;
   #underWay = 0;
-  /** It waits for something that this cluster knows nothing of, perhaps for ever. */
+  /** Waits for something outside the simulation, perhaps forever. */
   isStuck = false;
   #dropped = false;
 
@@ -77,7 +74,6 @@ class VirtualCall<Context extends object> {
     this.#deadlineMs = queue.nowMs + plan.timeoutMs;
   }
 
-  /** It has asked for something that takes time. */
   get waits(): boolean {
     return this.#underWay > 0 || this.isStuck;
   }
@@ -88,7 +84,7 @@ class VirtualCall<Context extends object> {
       this.#over();
       if (this.#dropped) return;
       this.#dropped = true;
-      // What the cluster makes of it is an event like others.
+      // The cluster handles the result as an ordinary event.
       this.#queue.after(0, () => ended(how));
     };
     const run = async (): Promise<unknown> => await invoke(this.#intercept(context));
@@ -98,7 +94,7 @@ class VirtualCall<Context extends object> {
       (error: unknown) => finish({ error, late: this.#end.signal.aborted }),
     );
     this.#queue.after(timeoutMs, () => this.abort("The deadline has passed."));
-    // A function that does not hear the signal is late all the same.
+    // A function that ignores the signal times out too.
     this.#queue.after(timeoutMs + 1, () => finish({ error: new Error("It did not end at its deadline."), late: true }));
   }
 
@@ -108,7 +104,7 @@ class VirtualCall<Context extends object> {
     this.#end.abort(new Error(why));
   }
 
-  /** The process or the power is gone: nobody hears of it any more. */
+  /** Discards the call without a result, after a process exit or a power loss. */
   drop(): void {
     this.#dropped = true;
     this.#over();
@@ -128,7 +124,7 @@ class VirtualCall<Context extends object> {
     });
   }
 
-  /** Does it after that time, unless the signal fires before. */
+  /** Runs `work` after a delay, unless the signal fires first. */
   async #later(afterMs: number, work: () => unknown): Promise<unknown> {
     this.#end.signal.throwIfAborted();
     this.#underWay += 1;
@@ -137,7 +133,6 @@ class VirtualCall<Context extends object> {
         const giveUp = (): void => reject(this.#end.signal.reason);
         this.#end.signal.addEventListener("abort", giveUp, { once: true });
         this.#queue.after(Math.max(0, afterMs), () => {
-          // The computer is gone, and nothing is done on it any more.
           if (this.#dropped || this.#end.signal.aborted) return;
           this.#end.signal.removeEventListener("abort", giveUp);
           this.#queue.yield();

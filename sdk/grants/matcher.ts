@@ -1,7 +1,7 @@
-// The one permission matcher, of the host and of the conformance kit. Plugins do not import it.
+// The permission matcher, shared by the host and the conformance kit. Plugins do not import it.
 //
-// Patterns come from the manifest. A placeholder is filled with the instance's parameters as plain text: a `*` inside a
-// parameter is just a star, never a wildcard, so no parameter can widen what the manifest says.
+// Patterns come from the manifest. Placeholders are filled with parameters as literal text: a `*` in a parameter is never a wildcard, so a parameter cannot
+// widen a permission.
 
 import { posix } from "node:path";
 import type { Permissions } from "../permissions.ts";
@@ -11,27 +11,26 @@ import { ANY, asPiece, plainHost, plainPath, plainUrlPath, plainWord } from "./s
 /** The parameters and the built-in placeholders. */
 type Values = Readonly<Record<string, unknown>>;
 
-/** No argument of a program, path, or address is longer; what is, fits nothing. */
+/** No valid argument, path or address is longer. */
 const LONGEST_SUBJECT = 131_072;
 
-/** A pattern may stand for at most this many, through list parameters. */
+/** Limit for the expansion of list parameters. */
 const MAXIMUM_EXPANSIONS = 256;
 
 const PLACEHOLDER = /\{([A-Za-z][\w-]*)\}/g;
 
-/** Names of the placeholders in a pattern. */
 export function placeholders(pattern: string): string[] {
   return [...pattern.matchAll(PLACEHOLDER)].map(([, name]) => name ?? "");
 }
 
-/** Values that a placeholder can take: one for a plain parameter, several for a list, none if it is not set. */
+/** One value for a scalar parameter, several for a list, none if it is unset. */
 function valuesOf(value: unknown, isAddress: boolean): string[] {
   if (value === undefined || value === null || value === "") return [];
   if (Array.isArray(value)) return value.flatMap((one) => valuesOf(one, isAddress));
   return [asPiece(value, isAddress)];
 }
 
-/** Fills the placeholders of a piece of a pattern; stars of the manifest become ANY. `isAddress`: of a place in the network. */
+/** Fills in placeholders and turns the manifest's wildcards into ANY. `isAddress`: the pattern is a network address. */
 function expand(piece: string, values: Values, isAddress = false): string[] {
   let expanded = [""];
   let position = 0;
@@ -48,10 +47,9 @@ function expand(piece: string, values: Values, isAddress = false): string[] {
 }
 
 /**
- * Whether `subject` is what the expanded piece says; ANY stands for a text without any character of `without`. Piece by piece,
- * each at the first place where it stands: as a regular expression, a pattern with some stars would take a plugin's
- * long text for longer than a node has. The first place is always as good as a later one: what a star may not stand for
- * stands in a piece, or the piece and all before it may be stood for by the next star.
+ * Glob match, in which ANY matches any text without a character of `without`. A regular expression with several wildcards could backtrack catastrophically
+ * on a plugin's long input, so each literal is matched at its first occurrence. That is always as good as a later one: a forbidden character is either
+ * inside a literal, or the next wildcard can cover the literal and everything before it.
  */
 function fits(expanded: string, subject: string, without: string): boolean {
   const [first = "", ...rest] = expanded.split(ANY);
@@ -72,14 +70,13 @@ function fits(expanded: string, subject: string, without: string): boolean {
   return mayStand(position, end);
 }
 
-/** A word of a command. A star may become no option, and may not lead back out of a folder. */
+/** Matches one argument. A wildcard matches neither an option nor a `..` segment. */
 function wordFits(expanded: string, word: string): boolean {
   if (!expanded.includes(ANY)) return plainWord(expanded) === plainWord(word);
   if (!fits(expanded, word, "")) return false;
   return !(expanded.startsWith(ANY) && word.startsWith("-")) && !/(^|\/)\.\.(\/|$)/.test(word);
 }
 
-/** Program and arguments, word by word. */
 function commandFits(pattern: string, program: string, args: readonly string[], values: Values): boolean {
   const [first = "", ...rest] = pattern.trim().split(/\s+/);
   if (!expand(first, values).some((expanded) => fits(plainWord(expanded), plainWord(program), "/"))) return false;
@@ -92,7 +89,7 @@ function commandFits(pattern: string, program: string, args: readonly string[], 
 
 const DEFAULT_PORTS: Readonly<Record<string, string>> = { "http:": "80", "https:": "443" };
 
-/** `scheme`, `host:port` and path of a URL-shaped pattern (which may contain ANY). */
+/** Matches scheme, `host:port` and path of a URL pattern. */
 function urlFits(expanded: string, url: URL): boolean {
   const match = /^(\w+:)\/\/(?:[^@/]*@)?([^/?#]*)([^?#]*)/.exec(expanded.trim());
   if (match === null) return false;
@@ -107,13 +104,13 @@ function urlFits(expanded: string, url: URL): boolean {
   return fits(wantedPath, url.pathname, "?#") && fits(asMeant(wantedPath), asMeant(url.pathname), "?#");
 }
 
-/** Servers undo a path's percent signs once or twice, and some before they look for `..`. */
+/** Servers percent-decode a path once or twice, some before they check for `..`. */
 const MAXIMUM_UNDOING = 4;
 
-/** Dots and slashes in more bytes than they need, which some take for what they mean. */
+/** Overlong UTF-8 encodings of dots and slashes, which some servers accept. */
 const OVERLONG: Readonly<Record<string, string>> = { "%c0%ae": ".", "%e0%80%ae": ".", "%c0%af": "/", "%e0%80%af": "/" };
 
-/** The path that a lax server takes a path for: some leave out what stands behind a semicolon, before they look for `..`. */
+/** The path as a lax server would interpret it. Some strip `;` parameters before they check for `..`. */
 function asMeant(path: string): string {
   let meant = path;
   for (let turn = 0; turn < MAXIMUM_UNDOING; turn += 1) {
@@ -141,12 +138,12 @@ function netFits(pattern: string, request: GrantRequest & { kind: "net" }, value
   );
 }
 
-/** `/` has the one segment that all absolute paths begin with. */
+/** `/` has only the empty first segment of all absolute paths. */
 function segmentsOf(path: string): string[] {
   return path === "/" ? [""] : path.split("/");
 }
 
-/** The expansions of a pattern that grant a request, as far as they concern its path: `/a/**` without its end. */
+/** The expansions of a pattern that grant the request, cut to the depth of its path and without `/**`. */
 function pathsThatFit(pattern: string, { path, scope }: PathRequest, values: Values): string[] {
   const everything = pattern.endsWith("/**");
   const expansions = expand(everything ? pattern.slice(0, -3) : pattern, values).map((one) => one && plainPath(one));
@@ -163,13 +160,13 @@ function pathsThatFit(pattern: string, { path, scope }: PathRequest, values: Val
   });
 }
 
-/** The part of a path that was written out, by the manifest or the operator: without what a star stands for. */
+/** The literal directory prefix of a pattern, before its first wildcard. */
 function writtenOut(expanded: string): string {
   const star = expanded.indexOf(ANY);
   return star < 0 ? expanded : expanded.slice(0, Math.max(0, expanded.lastIndexOf("/", star)));
 }
 
-/** The instances of a clone share an attribute, and no attribute can have a colon in its name. */
+/** Clone instances share an attribute, and attribute names cannot contain a colon. */
 function forAttributes(values: Values): Values {
   const { resource } = values;
   return typeof resource === "string" ? { ...values, resource: resource.replace(/:\d+$/, "") } : values;
@@ -199,7 +196,7 @@ function allows(pattern: string, request: Exclude<GrantRequest, { kind: "shell" 
   }
 }
 
-/** The entry of the permissions that grants a request; undefined if there is none. */
+/** The permission that grants a request; undefined if there is none. */
 export function findGrant(
   permissions: Permissions,
   request: GrantRequest,
@@ -215,7 +212,7 @@ export function findGrant(
     : undefined;
 }
 
-/** The longest beginning of a granted path that the manifest or a parameter names, without a star. */
+/** The longest prefix of a granted path that the manifest or a parameter names literally. */
 export function writtenOutPart(permissions: Permissions, request: PathRequest, values: Values): string {
   const found = (permissions[request.kind] ?? []).flatMap((pattern) => pathsThatFit(pattern, request, values));
   return found.map(writtenOut).reduce((longest, one) => (one.length > longest.length ? one : longest), "");

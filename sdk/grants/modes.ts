@@ -1,4 +1,4 @@
-// The file modes that a plugin may set, on a node and in the fake world.
+// File modes that a plugin may set, on a node and in the fake world.
 
 import { AgentError } from "../errors.ts";
 
@@ -6,7 +6,7 @@ import { AgentError } from "../errors.ts";
 export const FILE_MODE = 0o600;
 export const DIRECTORY_MODE = 0o700;
 
-/** Returns the mode. Throws AgentError for setuid, setgid, sticky, and what is no mode. */
+/** Throws AgentError for setuid, setgid, sticky and invalid modes. */
 export function checkMode(mode: number, path: string): number {
   if (Number.isInteger(mode) && mode >= 0 && mode <= 0o777) return mode;
   throw new AgentError(

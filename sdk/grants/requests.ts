@@ -1,4 +1,4 @@
-// What a capability needs to be granted, and the manifest line that grants it. The host and the conformance kit share this.
+// Permission requests of capability calls, and the manifest entries that would grant them. Shared by the host and the conformance kit.
 
 import { isIPv6 } from "node:net";
 import { AgentError } from "../errors.ts";
@@ -6,18 +6,16 @@ import type { HeaderPairs, ProgramOptions, TlsOptions } from "../streams.ts";
 import { plainPath, plainWord } from "./spellings.ts";
 import { steeringVariables } from "./steering.ts";
 
-/** The kinds of permission whose patterns are paths. */
 export type PathKind = "read" | "write" | "unix";
 
-/** A use of a path. */
 export interface PathRequest {
   readonly kind: PathKind;
   readonly path: string;
-  /** What must be granted, if not the path itself. `content`: something below it; `visible`: it or something below it; `tree`: all below it. */
+  /** Default: the path itself. `content`: something below it; `visible`: the path or something below it; `tree`: everything below it. */
   readonly scope?: "content" | "visible" | "tree";
 }
 
-/** What a capability is about to do. */
+/** An access that needs a permission. */
 export type GrantRequest =
   | { readonly kind: "run" | "daemon"; readonly program: string; readonly args: readonly string[] }
   | { readonly kind: "shell"; readonly script: string }
@@ -30,7 +28,7 @@ export type GrantRequest =
   | { readonly kind: "attributes"; readonly name: string }
   | { readonly kind: "processes"; readonly marker: string };
 
-/** What a program needs besides its command: variables that decide which code runs, and a user. */
+/** Requests for the user of a program, and for environment variables that affect which code it runs. */
 export function programRequests({ env, user }: Pick<ProgramOptions, "env" | "user">): GrantRequest[] {
   const variables = steeringVariables(env).map((variable): GrantRequest => ({ kind: "env", variable }));
   return user === undefined ? variables : [...variables, { kind: "user", user }];
@@ -49,19 +47,19 @@ export function isFreeDirectory(directory: string, params: Readonly<Record<strin
   return directory === "/" || Object.values(params).flat().some(isNamed);
 }
 
-/** Throws AgentError for what is no absolute path. */
+/** Normalizes a path. Throws AgentError unless it is absolute. */
 export function absolutePath(path: string): string {
   if (path.startsWith("/") && !path.includes("\0")) return plainPath(path);
   throw new AgentError("arguments", `${path} is not an absolute path.`, { systemCode: "EINVAL" });
 }
 
-/** Throws AgentError for what is no HTTP URL. */
+/** Throws AgentError unless it is an HTTP(S) URL. */
 export function httpUrl(url: string): URL {
   if (URL.canParse(url) && /^https?:/i.test(url)) return new URL(url);
   throw new AgentError("arguments", `${url} is not an http or https URL.`, { systemCode: "ERR_INVALID_URL" });
 }
 
-/** The URL, and each other one that a server could take the request for: a Host header or a TLS server name selects a virtual host. */
+/** Requests for the URL and for each virtual host that a Host header or a TLS server name would select. */
 export function httpRequests(url: string, headers: HeaderPairs, tls: TlsOptions | undefined): GrantRequest[] {
   const { protocol, host, port, pathname } = httpUrl(url);
   const hosts = headers.filter(([name]) => name.toLowerCase() === "host").map(([, value]) => value);
@@ -79,19 +77,19 @@ export function httpRequests(url: string, headers: HeaderPairs, tls: TlsOptions 
   return [url, ...others].map((one) => ({ kind: "net", url: one }));
 }
 
-/** A word of a command as a pattern: one with a blank in it can only be any word. */
+/** A pattern cannot contain whitespace, so such an argument becomes a wildcard. */
 function asWord(argument: string): string {
   return argument === "" || /\s/.test(argument) ? "*" : argument;
 }
 
-/** The pattern that allows this and nothing else. */
+/** The narrowest pattern that allows the request. */
 export function exactLine(request: GrantRequest): string {
   return request.kind === "run" || request.kind === "daemon"
     ? [request.program, ...request.args.map(asWord)].join(" ")
     : describeRequest(request).line;
 }
 
-/** What follows a path in the pattern for its scope. */
+/** The wildcard suffix for the request's scope. */
 export function scopeSuffix({ path, scope }: PathRequest): string {
   const stars = scope === "content" ? "*" : scope === "tree" ? "**" : "";
   return stars === "" || path === "/" ? stars : `/${stars}`;
@@ -135,7 +133,7 @@ export function describeRequest(request: GrantRequest): { readonly action: strin
   }
 }
 
-/** The sentence that ends a denial. */
+/** The last sentence of a denial. */
 export function allowedBy(request: GrantRequest): string {
   const value = request.kind === "shell" ? "true" : `[${JSON.stringify(describeRequest(request).line)}]`;
   return `Allowed by: permissions: { ${request.kind}: ${value} }.`;

@@ -1,10 +1,10 @@
-// Variables by which a program finds, loads or runs other code than its own. A program that was granted to a plugin is granted with its
-// arguments; with one of these it would be another program. So each needs a permission of its own (`permissions.env`).
+// Environment variables that make a program find, load or run other code. They would turn a permitted program into another one, so each needs its own
+// permission (`permissions.env`).
 //
-// Only what decides on code stands here: passwords, addresses, names and limits are passed freely, and so are proxies. A star stands for any
-// characters. Where such a name is new to you: the manual of the program in front of it, section "ENVIRONMENT".
+// Passwords, addresses, names, limits and proxies are not listed and can be passed freely. `*` is a wildcard. For the meaning of a name, see the section
+// ENVIRONMENT in its program's manual.
 
-/** By who reads them. */
+/** Grouped by the programs that read them. */
 const NAMES: Readonly<Record<string, string>> = {
   "C library, loader": `LD_* DYLD_* LIBPATH SHLIB_PATH MALLOC_* GLIBC_* GCONV_PATH GETCONF_DIR LOCPATH NLSPATH NIS_PATH TZDIR
     HOSTALIASES RES_OPTIONS RESOLV_HOST_CONF LOCALDOMAIN *SAN_OPTIONS *_SYMBOLIZER_PATH`,
@@ -51,7 +51,7 @@ const NAMES: Readonly<Record<string, string>> = {
   "OCF scripts": "OCF_ROOT OCF_FUNCTIONS* OCF_LIB",
 };
 
-/** With these values the variables change nothing. */
+/** These default values are harmless. */
 const USUAL = new Set(["OCF_ROOT=/usr/lib/ocf", "OCF_FUNCTIONS_DIR=/usr/lib/ocf/lib/heartbeat"]);
 
 const STEERING = new RegExp(
@@ -61,10 +61,10 @@ const STEERING = new RegExp(
     .map((name) => name.replaceAll("*", ".*"))
     .join("|")})$`,
 );
-/** What the name of a variable is made of: bash takes other names for functions. */
+/** Bash treats other names as function definitions. */
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
 
-/** Those of the variables that need a permission, as `NAME=value`. */
+/** Returns the variables that need a permission, as `NAME=value`. */
 export function steeringVariables(env: Readonly<Record<string, string>> = {}): string[] {
   return Object.entries(env)
     .filter(([name]) => STEERING.test(name) || !VARIABLE_NAME.test(name))

@@ -1,4 +1,4 @@
-// The rules of an alert sink, each as a test. The first of them: what it could not deliver, it does not call delivered.
+// Conformance kit for alert sinks. Its main rule: a failed delivery is never reported as a success.
 
 import type {
   Alert,
@@ -20,13 +20,13 @@ import { SINK_RULES } from "./conformance/rules.ts";
 import { createFakeWorld, type FakeWorld } from "./fakes.ts";
 import { filledParameters } from "./parameters.ts";
 
-/** What the kit needs to know. */
+/** The setup of the conformance kit for an alert sink. */
 export interface AlertSinkSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** The recipient's value, where the sink needs one. */
+  /** The recipient's value, if the sink needs one. */
   readonly recipient?: string;
-  /** A world in which the recipient takes what it is told; a new one for each law. */
+  /** Creates a fake world in which the recipient accepts alerts. Called for each rule. */
   readonly world: () => FakeWorld;
 }
 
@@ -39,7 +39,7 @@ export interface ExampleAlerts {
   readonly dropped: DroppedAlert;
 }
 
-/** Alerts as a cluster sends them. */
+/** Returns realistic alerts for tests. */
 export function exampleAlerts(recipient?: string): ExampleAlerts {
   const facts = (sequence: number, text: string) => ({
     deliveryId: `00000000-0000-4000-8000-000000000000-${sequence}-ops`,
@@ -102,12 +102,11 @@ export function exampleAlerts(recipient?: string): ExampleAlerts {
   };
 }
 
-/** Every kind, as it comes. */
 function eachOf(alerts: ExampleAlerts): Alert[] {
   return Object.values<Alert>({ ...alerts });
 }
 
-/** Takes the sink through everything that it will meet in a cluster, and tells which rules it breaks. */
+/** Runs the conformance scenarios of an alert sink and returns the report. */
 export async function conformAlertSink(
   sink: Plugin<"alert", AlertSinkSpec>,
   setup: AlertSinkSetup,
@@ -125,7 +124,7 @@ export async function conformAlertSink(
   };
   const refuses = async (rule: string, when: string, alert: Alert, options: CallOptions): Promise<void> => {
     const { outcome, call } = await enter().call("deliver", deliver, (ctx) => spec.deliver(alert, ctx), options);
-    // A recipient that says when to come again has not taken it either.
+    // A `NotDelivered` result also reports the failure.
     if ("error" in outcome || outcome.answer !== undefined) return;
     const trace = call.deeds.at(-1)?.trace;
     const seen = `\`deliver\` reported success for a ${alert.kind} alert ${when}`;
@@ -162,7 +161,7 @@ async function inTurn(alerts: readonly Alert[], doIt: (alert: Alert) => Promise<
   for (const alert of alerts) await doIt(alert);
 }
 
-/** Checks every rule, each in a world of its own. */
+/** Registers one test per conformance rule of an alert sink. */
 export function testAlertSink(sink: Plugin<"alert", AlertSinkSpec>, setup: AlertSinkSetup): void {
   registerReport(`alert sink ${sink.spec.name}`, SINK_RULES, () => conformAlertSink(sink, setup));
 }

@@ -1,4 +1,4 @@
-// The rules of an arbiter, each as a test. The first of them: of those who have read the same, one replaces it and the others are told so.
+// Conformance kit for arbiters. Its main rule: of several writers with the same tag, exactly one succeeds.
 
 import assert from "node:assert/strict";
 import type { ArbiterSpec, RegisterContent, RegisterReplacement } from "../arbiter.ts";
@@ -12,11 +12,11 @@ import { ARBITER_RULES } from "./conformance/rules.ts";
 import { createFakeWorld, type FakeWorld } from "./fakes.ts";
 import { filledParameters } from "./parameters.ts";
 
-/** What the kit needs to know. */
+/** The setup of the conformance kit for an arbiter. */
 export interface ArbiterSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** A world with an empty register; a new one for each law. */
+  /** Creates a fake world with an empty register. Called for each rule. */
   readonly world: () => FakeWorld;
 }
 
@@ -25,10 +25,9 @@ interface Bench {
   readonly replace: (wanted: RegisterReplacement, how?: "dead" | "aborted") => Promise<"replaced" | "conflict">;
 }
 
-/** Texts that must come back to the last character. */
+/** Texts that must survive a round trip unchanged. */
 const TEXTS = ["first\n", '{"number":7,"members":[1,2]}\n', "äöü “quoted” \\ & <x> 100 % + =", " "];
 
-/** Creates the register and tells what stands there. */
 async function created({ read, replace }: Bench, text: string): Promise<RegisterContent> {
   assert.equal(await replace({ text }), "replaced");
   const content = await read();
@@ -36,7 +35,7 @@ async function created({ read, replace }: Bench, text: string): Promise<Register
   return content;
 }
 
-/** `replace` must answer that; `when` ends the sentence. */
+/** `when` ends the failure message. */
 async function answers(
   { replace }: Bench,
   wanted: "replaced" | "conflict",
@@ -47,7 +46,6 @@ async function answers(
   assert.equal(answer, wanted, `\`replace\` answered "${answer}" ${when}`);
 }
 
-/** What proves each rule. */
 const LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
   "created-once": async (bench) => {
     assert.equal((await bench.read()) ?? undefined, undefined);
@@ -104,7 +102,7 @@ const LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
   },
 };
 
-/** Takes the arbiter through everything that it will meet, and tells which rules it breaks. */
+/** Runs the conformance scenarios of an arbiter and returns the report. */
 export async function conformArbiter(
   arbiter: Plugin<"arbiter", ArbiterSpec>,
   setup: ArbiterSetup,
@@ -154,7 +152,7 @@ export async function conformArbiter(
   );
 }
 
-/** Checks every rule, each in a world of its own. */
+/** Registers one test per conformance rule of an arbiter. */
 export function testArbiter(arbiter: Plugin<"arbiter", ArbiterSpec>, setup: ArbiterSetup): void {
   registerReport(`arbiter ${arbiter.spec.name}`, ARBITER_RULES, () => conformArbiter(arbiter, setup));
 }

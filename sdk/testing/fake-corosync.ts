@@ -1,22 +1,22 @@
-// Corosync daemons that exist in memory only, one for each node: a ring that can be cut, groups whose events have one order, daemons that end.
+// In-memory corosync daemons, one per node, with totally ordered groups, partitions and daemon crashes.
 
 import type { Corosync, CorosyncEvent, CorosyncProcess, CorosyncVotes } from "../corosync.ts";
 import { AgentError } from "../errors.ts";
 
-/** The daemons of some nodes. */
+/** The fake corosync daemons of a cluster. */
 export interface FakeCorosync {
   /** The daemon of a node, as `ctx.corosync`. */
   daemon(node: string): Corosync;
-  /** All who are in any group get these bytes, as from that process. */
+  /** Delivers these bytes to all group members, as if from that process. */
   forge(bytes: Uint8Array, from: CorosyncProcess): void;
-  /** The nodes of the first list see each other, and the others each other. */
+  /** Partitions these nodes from the others. */
   cut(...nodes: readonly string[]): void;
-  /** All see each other. */
+  /** Ends the partition. */
   heal(): void;
-  /** The daemon of a node ends, or is there again. */
+  /** Stops the daemon of a node; `start` restarts it. */
   end(node: string): void;
   start(node: string): void;
-  /** How all daemons count votes from now on. */
+  /** Sets the vote counts of all daemons. */
   setVotes(votes: CorosyncVotes): void;
 }
 
@@ -26,7 +26,7 @@ interface Member extends CorosyncProcess {
 }
 
 class Daemons implements FakeCorosync {
-  /** By place; the `nodeid` is one more. */
+  /** The `nodeid` is the index plus 1. */
   readonly #nodes: readonly string[];
   #members: readonly Member[] = [];
   readonly #ended = new Set<number>();
@@ -44,7 +44,7 @@ class Daemons implements FakeCorosync {
     return this.#nodes.indexOf(node) + 1;
   }
 
-  /** Everything is told in the order in which it happens, a turn later. */
+  /** Events are delivered in order, in the next turn of the event loop. */
   #later(tell: () => void): void {
     if (this.#waiting.length === 0) {
       setImmediate(() => {
@@ -154,7 +154,7 @@ class Daemons implements FakeCorosync {
   }
 }
 
-/** Makes daemons for these nodes, whose `nodeid` counts from 1. */
+/** Creates fake daemons for these nodes, with `nodeid` counting from 1. */
 export function createFakeCorosync(nodes: readonly string[]): FakeCorosync {
   return new Daemons(nodes);
 }

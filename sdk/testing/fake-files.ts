@@ -1,4 +1,4 @@
-// The file system of the fake world, over its map of texts. A directory exists if it was made, or if a file is below it.
+// File system of the fake world, backed by its map of texts. A directory exists if it was created or contains a file.
 
 import { posix } from "node:path";
 import { AgentError } from "../errors.ts";
@@ -6,14 +6,13 @@ import type { DirectoryEntry, FileReader, FileStatus, FileWriter, WriteOptions }
 import { checkMode, DIRECTORY_MODE, FILE_MODE } from "../grants/modes.ts";
 import type { FakeGuard } from "./fake-pipe.ts";
 
-/** What a text cannot say of a file. */
 interface Details {
   readonly mode: number;
   readonly modifiedAtMs: number;
   readonly bytes: Buffer;
 }
 
-/** The mode of what the test has put there. */
+/** Modes of the files that the test has provided. */
 const GIVEN_MODES = { file: 0o644, directory: 0o755 };
 
 function failure(systemCode: string, action: string, path: string): AgentError {
@@ -31,13 +30,12 @@ export class FakeFileSystem {
   /** Modes by path. */
   readonly #directories = new Map<string, number>();
 
-  /** `texts` stays the truth: a test may change it at any time. */
+  /** `texts` is the source of truth: a test may change it at any time. */
   constructor(texts: Map<string, string>, nowMs: () => number) {
     this.#texts = texts;
     this.#nowMs = nowMs;
   }
 
-  /** `ctx.fs` of one call. */
   capability(guard: FakeGuard): FileReader & FileWriter {
     const guarded =
       <Args extends unknown[], Result>(perform: (path: string, ...args: Args) => Result) =>

@@ -1,14 +1,14 @@
-// The HTTP of the fake world: `fetch` and `http.request` over the same scripted URLs.
+// HTTP of the fake world: `fetch` and `http.request` over the same scripted URLs.
 
 import type { Fetch, FetchOptions, FetchResult } from "../context.ts";
 import { AgentError } from "../errors.ts";
 import type { HeaderPairs, Http, HttpRequestOptions } from "../streams.ts";
 import { type FakeGuard, FakePipe } from "./fake-pipe.ts";
 
-/** What a scripted URL answers; what is left out is 200 and empty. Throw for a server that cannot be reached. */
+/** The handler of a scripted URL. The default response is 200 and empty. Throw to simulate an unreachable server. */
 export type ScriptedFetch = (options: FetchOptions) => Partial<FetchResult>;
 
-/** Names in lower case, as a server sees them. */
+/** Lower-cases the names, as a server does. */
 function joinHeaders(pairs: HeaderPairs): Record<string, string> {
   const joined = new Map<string, string>();
   for (const [name, value] of pairs) {

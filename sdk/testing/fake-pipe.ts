@@ -1,20 +1,19 @@
-// Byte streams in memory, for the programs, connections and HTTP bodies of the fake world.
+// In-memory byte streams for the programs, connections and HTTP bodies of the fake world.
 
 import { AgentError } from "../errors.ts";
 import type { ByteReader, ByteWriter } from "../streams.ts";
 
-/** Throws when the call is over or the world is dead. */
+/** Throws when the call is aborted or the world is dead. */
 export type FakeGuard = () => Promise<void>;
 
-/** Enough for a plugin to react to what it has just received, through streams and the kit's checks. */
+/** Enough for a plugin to react to its input, through streams and the kit's checks. */
 const SETTLING_TURNS = 8;
 
-/** Lets the plugin do what it can do without waiting. Counts turns of the event loop, not time. */
+/** Lets the plugin run until it has to wait. Counts turns of the event loop, not time. */
 export async function settle(): Promise<void> {
   for (let turn = 0; turn < SETTLING_TURNS; turn += 1) await new Promise((resolve) => void setImmediate(resolve));
 }
 
-/** What is written can be read, in order. */
 export class FakePipe implements ByteReader, ByteWriter {
   readonly #chunks: Uint8Array[] = [];
   readonly #waiting: ((bytes: Uint8Array | undefined) => void)[] = [];
@@ -42,13 +41,13 @@ export class FakePipe implements ByteReader, ByteWriter {
     for (const reader of this.#waiting.splice(0)) reader(undefined);
   };
 
-  /** Writes a last text. */
+  /** Writes the text and ends the stream. */
   finish(text: string): void {
     if (!this.#ended) void this.write(new TextEncoder().encode(text));
     void this.end();
   }
 
-  /** Takes what has not been read, as text. */
+  /** Drains the unread bytes as text. */
   takeText(): string {
     return Buffer.concat(this.#chunks.splice(0)).toString("utf8");
   }

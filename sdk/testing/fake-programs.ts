@@ -1,21 +1,20 @@
-// The programs of the fake world: `run`, `spawn` and `shell` over the same scripted commands.
+// Programs of the fake world: `run`, `spawn` and `shell` over the same scripted commands.
 
 import type { Run, RunOptions, RunResult } from "../context.ts";
 import { AgentError } from "../errors.ts";
 import type { ExitStatus, Shell, Spawn, Subprocess } from "../streams.ts";
 import { type FakeGuard, FakePipe, settle } from "./fake-pipe.ts";
 
-/** What a scripted command answers; what is left out is success and empty. Its standard input is `options.input`. */
+/** The handler of a scripted command. The default result is success without output. Its standard input is `options.input`. */
 export type ScriptedRun = (args: readonly string[], options: RunOptions) => Partial<RunResult>;
 
 const FIRST_PID = 20_000;
 
 /**
- * The spawned programs of one call. A script needs its whole input at once, so it runs when its stdin is closed. Where stdin stays open, it runs
- * when nothing else happens any more, the oldest first: so each stage of a pipeline gets the output of the one before it.
+ * The spawned programs of one call. A script needs all its input at once, so it runs when its stdin is closed, or else when the plugin is idle. The oldest
+ * runs first, so each stage of a pipeline gets the output of the previous one.
  */
 class Subprocesses {
-  /** What runs each script that has not run yet. */
   readonly #pending = new Set<() => void>();
   #started = 0;
   #activity = 0;

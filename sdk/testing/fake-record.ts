@@ -1,4 +1,4 @@
-// `ctx.record` for tests. Give several worlds the same FakeRecord, and they are instances of one resource.
+// Fake `ctx.record`. Worlds that share a FakeRecord act as instances of one resource.
 
 import type { SharedRecord } from "../context.ts";
 import { AgentError } from "../errors.ts";
@@ -7,7 +7,7 @@ import { checkRecordValue } from "../record.ts";
 /** The record of a resource; a test may read and change it at any time. */
 export interface FakeRecord {
   value?: string | undefined;
-  /** Makes `replace` reject. `no-quorum`: nothing is written. `unknown-outcome`: it is written all the same. */
+  /** Makes `replace` reject. `no-quorum`: nothing is written. `unknown-outcome`: the value is written anyway. */
   fault?: "no-quorum" | "unknown-outcome" | undefined;
 }
 

@@ -1,4 +1,4 @@
-// The sockets of the fake world: UDP, TCP and Unix sockets in memory. TLS is accepted and encrypts nothing.
+// Sockets of the fake world: UDP, TCP and Unix sockets in memory. TLS is accepted, without encryption.
 
 import type { Udp } from "../context.ts";
 import { AgentError } from "../errors.ts";
@@ -8,25 +8,25 @@ import { type FakeGuard, FakePipe, settle } from "./fake-pipe.ts";
 /** Serves one connection, which is closed when it returns or throws. */
 export type ScriptedServer = (connection: Connection) => Promise<void>;
 
-/** What can be reached by a socket; nothing else can. */
+/** The scripted network endpoints. All others are unreachable. */
 export interface ScriptedNetwork {
-  /** What hears bytes, by `ADDRESS:PORT/tcp` or `/udp`. It says nothing. */
+  /** Receivers that never respond, by `ADDRESS:PORT/tcp` or `/udp`. */
   readonly endpoints?: Readonly<Record<string, (bytes: Uint8Array) => void>>;
-  /** What answers datagrams, by `ADDRESS:PORT`, each with any number of them. */
+  /** UDP servers by `ADDRESS:PORT`. Each returns any number of responses to a datagram. */
   readonly peers?: Readonly<Record<string, (bytes: Uint8Array) => readonly Uint8Array[]>>;
   /**
-   * What answers over TCP, by `ADDRESS:PORT`, or over a Unix socket, by its path: each piece that it hears with any number of others. It hears an empty
-   * piece first; throw then for a server that is down. When it has nothing to say and hears nothing, the stream is at its end.
+   * TCP servers by `ADDRESS:PORT`, or Unix socket servers by path. Each returns any number of responses to a chunk. It gets an empty chunk on connect;
+   * throw then to refuse the connection. The stream ends when the client reads and nothing is pending.
    */
   readonly streams?: Readonly<Record<string, (bytes: Uint8Array) => readonly Uint8Array[]>>;
-  /** Servers that read and write as they like, by `ADDRESS:PORT` or by the path of a Unix socket. */
+  /** Servers with full control of the connection, by `ADDRESS:PORT` or Unix socket path. */
   readonly servers?: Readonly<Record<string, ScriptedServer>>;
 }
 
-/** The listeners of a world, by `ADDRESS:PORT`. Any context of that world can connect to them. */
+/** By `ADDRESS:PORT`. Any context of the same world can connect to them. */
 export type FakeListeners = Map<string, (connection: Connection) => void>;
 
-/** What a socket gets that asks for any port. */
+/** The first ephemeral port. */
 const FAKE_PORT = 49_152;
 const CLIENT: Endpoint = { address: "127.0.0.1", port: FAKE_PORT - 1 };
 const SESSION: TlsSession = { protocol: "TLSv1.3", authorized: true };
@@ -54,7 +54,7 @@ function streamOver(incoming: FakePipe, outgoing: FakePipe): Stream {
   return { read: incoming.read, write: outgoing.write, end: outgoing.end, close };
 }
 
-/** A stream to an entry of `streams` or `endpoints`; undefined if there is neither. */
+/** Connects to an entry of `streams` or `endpoints`; undefined if there is neither. */
 function answeringStream(network: ScriptedNetwork, name: string): Stream | undefined {
   const answers = network.streams?.[name];
   const hear = network.endpoints?.[`${name}/tcp`];
@@ -108,7 +108,7 @@ function listen(listeners: FakeListeners, { address, port: wanted }: Endpoint): 
   };
 }
 
-/** What a call has opened is closed when its signal fires. */
+/** The sockets of a call are closed when its signal fires. */
 export function fakeSockets(
   network: ScriptedNetwork,
   listeners: FakeListeners,

@@ -1,6 +1,6 @@
-// A scripted world for plugins: every capability of `ctx` without a machine behind it, and a clock that jumps.
+// The fake world: an in-memory environment for plugins, with every capability of `ctx` and a virtual clock.
 //
-// Nothing waits: `ctx.sleep` moves the clock and goes on, and when the clock passes the deadline, `ctx.signal` fires.
+// `ctx.sleep` advances the clock without waiting. `ctx.signal` fires when the clock passes the deadline.
 
 import type {
   Attributes,
@@ -26,75 +26,75 @@ import { type FakeListeners, fakeSockets, type ScriptedNetwork } from "./fake-so
 
 export type { ScriptedFetch, ScriptedRun };
 
-/** A process of the scripted machine. */
+/** A process in a fake world. */
 export interface FakeProcess {
   readonly identity: ProcessIdentity;
   readonly environment: Readonly<Record<string, string>>;
 }
 
-/** How the world is at first. */
+/** The initial state of a fake world. */
 export interface FakeWorldOptions extends ScriptedNetwork {
   readonly node?: string;
   readonly resource?: string;
-  /** Commands by program; a program that is not here is not installed. `ctx.shell` runs `bash` or `sh` with `-c` and the script. */
+  /** Scripted commands by program; all others are not installed. `ctx.shell` runs `bash` or `sh` with `-c` and the script. */
   readonly commands?: Readonly<Record<string, ScriptedRun>>;
-  /** Answers by URL, also over a Unix socket; any other cannot be reached. */
+  /** Scripted URLs, also over a Unix socket; all others are unreachable. */
   readonly urls?: Readonly<Record<string, ScriptedFetch>>;
   /** Files by path. */
   readonly files?: Readonly<Record<string, string>>;
   readonly processes?: readonly FakeProcess[];
-  /** The other nodes, with their attributes; none, if not given. */
+  /** The other nodes, with their attributes. Default: none. */
   readonly others?: Readonly<Record<string, Readonly<Record<string, string>>>>;
-  /** Where instances of the clone run. */
+  /** The running instances of the clone. */
   readonly instances?: readonly RunningInstance[];
-  /** What `ctx.record` holds. It is not copied: worlds that get the same object share it. */
+  /** The content of `ctx.record`. It is not copied, so several worlds can share it. */
   readonly record?: FakeRecord;
-  /** Programs that can be started as daemons; all, if not given. */
+  /** Programs that can be started as daemons. Default: all. */
   readonly programs?: readonly string[];
   /** Virtual time until the deadline of each call. Default one minute. */
   readonly timeoutMs?: number;
-  /** Nothing can be reached, read or started: everything rejects. */
+  /** Makes every capability reject. */
   readonly dead?: boolean;
 }
 
-/** A context with every capability there is, whatever the plugin declares. */
+/** A context with every capability, whatever the plugin declares. */
 export type FakeContext<Parameters> = BaseContext<Parameters> & Capabilities<Required<Permissions>>;
 
-/** The scripted world and what happened in it. */
+/** An in-memory environment for a plugin, which records what the plugin did. */
 export interface FakeWorld {
-  /** The context of one call, with every capability there is. `intervalMs`: it is a recurring monitor. */
+  /** Creates the context of one call. `intervalMs` makes it a recurring monitor. */
   context<Parameters>(
     params: Parameters,
     options?: { readonly aborted?: boolean; readonly intervalMs?: number },
   ): FakeContext<Parameters>;
-  /** Virtual milliseconds since the beginning. */
+  /** Elapsed virtual time. */
   nowMs(): number;
-  /** Commands that were run, as one line each. */
+  /** The commands that were run, one line each. */
   readonly commands: string[];
-  /** Lines that were logged, as `LEVEL text`. */
+  /** Log lines, as `LEVEL text`. */
   readonly logged: string[];
   readonly files: Map<string, string>;
-  /** Attributes of this node that are set. */
+  /** Attributes of this node. */
   readonly attributes: Map<string, string>;
-  /** The other nodes and their attributes. One that is taken out is offline. */
+  /** The other nodes and their attributes. A removed node is offline. */
   readonly others: Map<string, Map<string, string>>;
-  /** What `ctx.cluster.instances` answers. */
+  /** The result of `ctx.cluster.instances`. */
   readonly instances: RunningInstance[];
   /** Promotion scores that were set, in order. */
   readonly promotionScores: (number | undefined)[];
   readonly record: FakeRecord;
-  /** What `ctx.schedule.recheck` was called with, in order. */
+  /** The arguments of `ctx.schedule.recheck`, in order. */
   readonly rechecks: number[];
-  /** The daemon that lives, with what it was started with. */
+  /** The command line of the running daemon. */
   daemon(): { readonly program: string; readonly args: readonly string[] } | undefined;
-  /** Signals that the daemon got by `daemon.signal`. */
+  /** Signals sent by `daemon.signal`. */
   readonly signals: string[];
-  /** The daemon ends by itself. */
+  /** Simulates an unexpected exit of the daemon. */
   endDaemon(how: string, leftBehind?: readonly number[]): void;
 }
 
 const BOOT_ID = "00000000-0000-4000-8000-000000000000";
-/** In the fake world's time, where a test gives no `timeoutMs`. */
+/** In virtual time. It applies when a test sets no `timeoutMs`. */
 const DEFAULT_TIMEOUT_MS = 60_000;
 const TICKS_OF_A_WORLD = 1_000;
 let worlds = 0;
@@ -112,11 +112,10 @@ interface Surroundings {
   readonly fileSystem: FakeFileSystem;
   readonly listeners: FakeListeners;
   readonly signal: AbortSignal;
-  /** Throws when the call is over or the world is dead; else lets one turn pass, as every real capability does. */
+  /** Throws when the call is aborted or the world is dead. Otherwise it yields, as every real capability does. */
   readonly guard: () => Promise<void>;
 }
 
-/** The one daemon of the instance. */
 interface FakeDaemon {
   living:
     | { readonly program: string; readonly args: readonly string[]; readonly identity: ProcessIdentity }
@@ -124,7 +123,7 @@ interface FakeDaemon {
   ended: string | undefined;
   leftBehind: readonly number[];
   started: number;
-  /** Another number in each world: a process of one is never taken for that of another. */
+  /** Differs between worlds, so that their processes never have the same identity. */
   readonly bornTicks: number;
 }
 
@@ -187,7 +186,6 @@ function fakeProcesses({ processes, guard }: Surroundings) {
   };
 }
 
-/** The own node, where a test does not name it. */
 const OWN_NODE = "node1";
 
 function fakeCluster({ options, world, guard }: Surroundings): Cluster {
@@ -273,7 +271,7 @@ function fakeCapabilities(around: Surroundings, intervalMs: number): Capabilitie
   };
 }
 
-/** Makes a world. One world is one node's instance: what its calls do adds up. */
+/** Creates a fake world. It models one instance on one node, and keeps its state between calls. */
 export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
   worlds += 1;
   const daemon: FakeDaemon = {

@@ -1,4 +1,4 @@
-// The rules of a fence device, each as a test. One line runs them all: `testFenceDevice(device, { world })`.
+// Conformance kit for fence devices: `testFenceDevice(device, { world })`.
 
 import type { FenceDeviceSpec } from "../fence-device.ts";
 import type { Plugin } from "../plugin.ts";
@@ -11,7 +11,7 @@ import { type ConformanceReport, judge } from "./conformance/report.ts";
 import { DEVICE_RULES } from "./conformance/rules.ts";
 import { filledParameters } from "./parameters.ts";
 
-/** Takes the device through everything that it will meet in a cluster, and tells which rules it breaks. */
+/** Runs the conformance scenarios of a fence device and returns the report. */
 export async function conformFenceDevice(
   device: Plugin<"fence-device", FenceDeviceSpec>,
   setup: FenceDeviceSetup,
@@ -28,7 +28,7 @@ export async function conformFenceDevice(
   ]);
 }
 
-/** Checks every rule, each in a world of its own. */
+/** Registers one test per conformance rule of a fence device. */
 export function testFenceDevice(device: Plugin<"fence-device", FenceDeviceSpec>, setup: FenceDeviceSetup): void {
   registerReport(`fence device ${device.spec.name}`, DEVICE_RULES, () => conformFenceDevice(device, setup));
 }

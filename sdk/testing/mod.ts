@@ -1,4 +1,4 @@
-// What the author of a plugin tests with: `import { testResourceAgent, createFakeWorld } from "systole/sdk/testing"`.
+// Conformance kits and fakes for plugin tests: `import { testResourceAgent, createFakeWorld } from "systole/sdk/testing"`.
 
 export {
   type AlertSinkSetup,

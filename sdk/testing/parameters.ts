@@ -1,10 +1,10 @@
-// Parameters for a kit: the author gives what is interesting, the schema gives the rest.
+// Validates the parameters that a test gives to a kit.
 
 import assert from "node:assert/strict";
 import type { TObject } from "typebox";
 import { Value } from "typebox/value";
 
-/** Fills in the defaults and fails the test when the result does not fit the schema. */
+/** Fills in the defaults, and fails the test if the result violates the schema. */
 export function filledParameters(
   schema: TObject,
   given: Readonly<Record<string, unknown>>,

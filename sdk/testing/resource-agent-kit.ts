@@ -1,4 +1,4 @@
-// The rules of a resource agent, each as a test. One line runs them all: `testResourceAgent(agent, { ... })`.
+// Conformance kit for resource agents: `testResourceAgent(agent, { ... })`.
 
 import type { Plugin } from "../plugin.ts";
 import type { AnyResourceAgentSpec, Notification } from "../resource-agent.ts";
@@ -16,7 +16,7 @@ import { filledParameters } from "./parameters.ts";
 
 type Agent = Plugin<"resource-agent", AnyResourceAgentSpec>;
 
-/** A notification to test `notify` with; lists that are not given are empty. */
+/** Builds a notification for testing `notify`. Omitted lists are empty. */
 export function exampleNotification(
   type: Notification["type"],
   operation: Notification["operation"],
@@ -26,7 +26,7 @@ export function exampleNotification(
   return { type, operation, ...none, meta: { notify_type: type, notify_operation: operation }, ...lists };
 }
 
-/** One of each: the own instance, then one on another node. */
+/** One notification of each kind, about an instance on another node. */
 function notifications(): Notification[] {
   const lists = { start: "starting", stop: "stopping", promote: "promoting", demote: "demoting" } as const;
   const operations = ["start", "stop", "promote", "demote"] as const;
@@ -56,7 +56,7 @@ function scenariosOf({
   };
 }
 
-/** Rules that an agent without these abilities cannot break are left out. */
+/** Omits the rules for features that the agent lacks. */
 function rulesOf(spec: AnyResourceAgentSpec): Readonly<Record<string, Rule>> {
   const scenarios = scenariosOf(spec);
   const optional = [
@@ -71,7 +71,7 @@ function rulesOf(spec: AnyResourceAgentSpec): Readonly<Record<string, Rule>> {
   );
 }
 
-/** No rule: an agent that works without its notifications may leave the choice to its users. */
+/** Only advice: an agent that also works without notifications may leave the choice to its users. */
 function adviceFor({ notify, cloneMeta }: AnyResourceAgentSpec): string[] {
   if (notify === undefined || cloneMeta?.["notify"] !== undefined) return [];
   return [
@@ -79,7 +79,7 @@ function adviceFor({ notify, cloneMeta }: AnyResourceAgentSpec): string[] {
   ];
 }
 
-/** Takes the agent through everything that it will meet in a cluster, and tells which rules it breaks. */
+/** Runs the conformance scenarios of a resource agent and returns the report. */
 export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSetup = {}): Promise<ConformanceReport> {
   const loaded = await loadAsNode(agent, agent.spec.monitor);
   const { spec } = loaded.plugin;
@@ -102,7 +102,7 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
   return advice.length === 0 ? report : { ...report, advice };
 }
 
-/** Checks every rule that applies to the agent, each in a world of its own. */
+/** Registers one test per conformance rule that applies to the agent. */
 export function testResourceAgent(agent: Agent, setup: ResourceAgentSetup = {}): void {
   registerReport(`resource agent ${agent.spec.name}`, rulesOf(agent.spec), () => conformResourceAgent(agent, setup));
 }

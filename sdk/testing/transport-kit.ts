@@ -1,4 +1,4 @@
-// The rules of a transport, each as a test, over a network that exists in memory only.
+// Conformance kit for transports, on an in-memory network.
 
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
@@ -17,13 +17,13 @@ import { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";
 import { createFakeWorld } from "./fakes.ts";
 import { filledParameters } from "./parameters.ts";
 
-/** A network in memory: datagrams arrive whole, in order, one turn later. */
+/** An in-memory UDP network. Datagrams arrive whole and in order, in a later microtask. */
 export interface FakeNetwork {
-  /** Of a machine that has every address that is bound. */
+  /** `ctx.udp` of a machine that has every address. */
   readonly udp: Udp;
-  /** Of a machine with these addresses (`192.0.2.1:7001`; the port does not matter). All machines are in one network: broadcast and multicast reach them all. */
+  /** `ctx.udp` of a machine with these addresses (`192.0.2.1:7001`; the port is ignored). Broadcast and multicast reach all machines. */
   machine(addresses: readonly string[]): Udp;
-  /** A datagram from an address at which nobody of the kit is. */
+  /** Injects a datagram with any source address. */
   forge(bytes: Uint8Array, from: string, to: string): void;
 }
 
@@ -35,7 +35,6 @@ interface Endpoint {
 }
 
 interface BoundSocket {
-  /** The addresses of its machine. */
   readonly machine: readonly string[];
   readonly local: UdpLocal;
   readonly receive: Receive;
@@ -55,7 +54,7 @@ function hears({ machine, local }: BoundSocket, to: Endpoint): boolean {
   return ANY_ADDRESS.includes(local.address) && (to.address === EVERYONE || machine.includes(to.address));
 }
 
-/** Makes a network. */
+/** Creates an in-memory UDP network. */
 export function createFakeNetwork(): FakeNetwork {
   const sockets = new Set<BoundSocket>();
   const deliver = (bytes: Uint8Array, from: Endpoint, to: Endpoint): void => {
@@ -98,19 +97,19 @@ export function createFakeNetwork(): FakeNetwork {
   return { udp: machine([]), machine, forge: (bytes, from, to) => deliver(bytes, split(from), split(to)) };
 }
 
-/** What the kit needs to know. */
+/** The setup of the conformance kit for a transport. */
 export interface TransportSetup {
   /** Settings that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** Files that a node finds, by path. */
+  /** Files on each node, by path. */
   readonly files?: Readonly<Record<string, string>>;
-  /** Three nodes with their addresses, in the transport's own form. */
+  /** Three nodes with their addresses, in the transport's own format. */
   readonly nodes: readonly [TransportPeer, TransportPeer, TransportPeer];
-  /** Real daemons instead of those in memory. */
+  /** Real daemons instead of the in-memory ones. */
   readonly daemons?: TransportDaemons;
 }
 
-/** Daemons that carry what a transport sends. */
+/** Daemons that carry the messages of a transport. */
 export interface TransportDaemons {
   readonly corosync: Pick<FakeCorosync, "daemon" | "forge">;
   /** Resolves when everything that was sent before has arrived. */
@@ -124,7 +123,7 @@ interface Arrival {
   readonly bytes: Uint8Array;
 }
 
-/** What a transport with `views: true` has told each node, in order. */
+/** The views that the transport has reported to each node, in order. */
 type ToldViews = Map<string, TransportView[]>;
 
 interface Bench {
@@ -141,7 +140,7 @@ interface Bench {
   readonly open: (self: TransportPeer) => Promise<TransportConnection>;
 }
 
-/** Lets everything that is under way arrive. */
+/** Waits until all datagrams in flight have arrived. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 5; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -150,7 +149,6 @@ function pattern(size: number): Uint8Array {
   return Uint8Array.from({ length: size }, (_, index) => (index * 7 + size) % 256);
 }
 
-/** What proves each rule. */
 const LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
   "same-links": async ({ connection, nodes }) => {
     assert.ok(connection(0).links >= 1);
@@ -216,7 +214,7 @@ function lastViewOf(told: ToldViews, node: string): TransportView | undefined {
   return told.get(node)?.at(-1);
 }
 
-/** Lets time pass until each of these nodes was told last of one view that has just them. */
+/** Waits until the last view of all these nodes is the same, and has exactly them as members. */
 async function untilViewOf({ told, settle }: Pick<Bench, "told" | "settle">, nodes: readonly string[]): Promise<void> {
   const wanted = [...nodes].sort();
   const isSo = (): boolean => {
@@ -232,10 +230,7 @@ async function untilViewOf({ told, settle }: Pick<Bench, "told" | "settle">, nod
   );
 }
 
-/**
- * Views that two nodes were both told of came in the same order, and no ring came back after another one. Who came later lacks the first of them,
- * which may have been like later ones.
- */
+/** Asserts that common views arrived in the same order, and that no ring was reused. A late joiner lacks the first views, which may equal later ones. */
 function assertOneOrder(told: ToldViews): void {
   const texts = [...told].map(([node, views]) => ({ node, heard: views.map((view) => JSON.stringify(view)) }));
   for (const a of texts) {
@@ -259,7 +254,6 @@ function assertOneOrder(told: ToldViews): void {
   }
 }
 
-/** More for a transport with `views: true`. */
 const VIEW_LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
   "views-agree": async ({ nodes, told, connection, open, settle }) => {
     const bench = { told, settle };
@@ -269,7 +263,7 @@ const VIEW_LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
     await untilViewOf(bench, ids);
     await connection(2).close();
     const heard = told.get(last.id) ?? [];
-    // So that an old view is not taken for that of its next start.
+    // An old view must not be mistaken for one after the restart.
     told.set(last.id, []);
     await untilViewOf(bench, ids.slice(0, 2));
     assert.equal(told.get(last.id)?.length, 0, "it is told of nothing after close");
@@ -283,7 +277,7 @@ const VIEW_LAWS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
 
 type Transport = Plugin<"transport", TransportSpec>;
 
-/** What is forged also goes to a TCP listener at that address. */
+/** Sends injected datagrams to a TCP listener at that address too. */
 function withStreams(network: FakeNetwork, streams: FakeStreams): FakeNetwork {
   return {
     ...network,
@@ -294,7 +288,7 @@ function withStreams(network: FakeNetwork, streams: FakeStreams): FakeNetwork {
   };
 }
 
-/** All three nodes open, over a network of their own; closes them afterwards. */
+/** Opens all three nodes on a new network, runs the check and closes them. */
 async function inNetwork(
   { spec }: Transport,
   { nodes, parameters = {}, files = {}, daemons }: TransportSetup,
@@ -309,7 +303,7 @@ async function inNetwork(
   const told: ToldViews = new Map(nodes.map(({ id }) => [id, []]));
   const open = async (self: TransportPeer): Promise<TransportConnection> => {
     const base = createFakeWorld({ node: self.id, files, timeoutMs: Number.POSITIVE_INFINITY }).context(params);
-    /** A transport may sleep for ever in a loop: the others come to their turn. */
+    /** Yields to the event loop, because a transport may sleep in an endless loop. */
     const sleep = async (ms: number): Promise<void> => {
       await new Promise((resolve) => setImmediate(resolve));
       await base.sleep(ms);
@@ -364,7 +358,6 @@ async function inNetwork(
   await Promise.all(connections.map(async (one) => await one.close()));
 }
 
-/** The same under watch. */
 async function watched(
   transport: Transport,
   setup: TransportSetup,
@@ -379,7 +372,6 @@ async function watched(
 
 const RULES = { ...TRANSPORT_RULES, ...STREAM_RULES };
 
-/** What proves each rule that applies. */
 function lawsOf({ spec: { provides, permissions } }: Transport): typeof LAWS {
   const more = {
     ...COMMON_LAWS,
@@ -391,7 +383,7 @@ function lawsOf({ spec: { provides, permissions } }: Transport): typeof LAWS {
   return { ...LAWS, ...Object.fromEntries(others), ...(provides.views ? VIEW_LAWS : {}), ...ofStreams };
 }
 
-/** Takes the transport through everything that it will meet, and tells which rules it breaks. */
+/** Runs the conformance scenarios of a transport and returns the report. */
 export async function conformTransport(transport: Transport, setup: TransportSetup): Promise<ConformanceReport> {
   const { open, name } = transport.spec;
   const define = async (): Promise<void> => {
@@ -404,7 +396,7 @@ export async function conformTransport(transport: Transport, setup: TransportSet
   return await judge(`transport ${name}`, RULES, [["is-well-defined", define], ...checks], open);
 }
 
-/** Checks every rule that applies, each over a network of its own with all three nodes open. */
+/** Registers one test per conformance rule that applies to the transport. */
 export function testTransport(transport: Transport, setup: TransportSetup): void {
   const laws = lawsOf(transport);
   const rules = Object.entries(RULES).filter(([rule]) => rule in laws || rule === "is-well-defined");

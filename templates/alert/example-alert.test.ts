@@ -1,4 +1,4 @@
-// The laws of every alert sink, and what only this one does.
+// Runs the conformance rules for alert sinks, and tests of this sink's own behavior.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import sink from "./example-alert.ts";
 
 const parameters = { url: "https://chat.example.net/rooms/operators", token: "secret" };
 
-/** A chat, and what was written into its room. */
+/** A fake chat server. It appends each message to `lines`. */
 function fakeChat(lines: string[] = []) {
   return createFakeWorld({
     urls: {

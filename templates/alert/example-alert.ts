@@ -1,4 +1,4 @@
-// Tells a chat of what happens: POST to the room's address with a line of text. Replace the request by that of your service.
+// Example alert sink: posts each alert as a line of text to a chat room. Replace the request with that of your service.
 
 import { AgentError, defineAlertSink, Secret, Type } from "systole/sdk";
 
@@ -10,15 +10,15 @@ export default defineAlertSink({
       description: "Address of the room, such as https://chat.example.net/rooms/operators",
       pattern: "^https?://",
     }),
-    // Blotted out of every log, status and error.
+    // Redacted in all logs, status output and errors.
     token: Secret("Token of the chat's user"),
   }),
-  // What is not declared here does not exist in ctx. Placeholders are parameters.
+  // ctx has only the capabilities that are declared here. Placeholders refer to parameters.
   permissions: { net: ["{url}"] },
   timeouts: { deliver: "10s" },
 
-  // Resolve when it has arrived. Reject when it has not: it is tried again for a while, later alerts wait behind it. So an alert
-  // may come twice; alert.deliveryId is then the same.
+  // Resolve on delivery. A rejection is retried for a while, and later alerts wait behind it.
+  // An alert may therefore arrive twice, with the same alert.deliveryId.
   async deliver(alert, { fetch, params }) {
     const urgent = (alert.kind === "node" && alert.state === "lost") || (alert.kind === "fencing" && !alert.ok);
     const { status } = await fetch(params.url, {

@@ -1,4 +1,4 @@
-// The laws of every arbiter, and what only this one does.
+// Runs the conformance rules for arbiters, and tests of this arbiter's own behavior.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import arbiter from "./example-arbiter.ts";
 
 const parameters = { url: "https://consul.example.net:8501/v1/kv/systole/shop", token: "secret" };
 
-/** Consul, with no key yet. */
+/** A fake Consul without the key. */
 function fakeConsul() {
   let index = 0;
   let value: string | undefined;

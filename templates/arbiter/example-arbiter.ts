@@ -1,5 +1,5 @@
-// An arbiter in Consul's store of keys: GET tells the value with the index of its last change, PUT with ?cas=INDEX replaces it if that
-// is still its index. Replace the requests by those of your service; what it must be able to do is said in sdk/arbiter.ts.
+// Example arbiter on Consul's KV store. GET returns the value and its modify index; PUT with ?cas=INDEX is a compare-and-swap.
+// Replace the requests with those of your service. `ArbiterSpec` states the requirements.
 
 import { AgentError, defineArbiter, Secret, Type } from "systole/sdk";
 
@@ -9,7 +9,7 @@ interface Entry {
   readonly Value: string;
 }
 
-/** What Consul tells of a key: a list with one entry. */
+/** Consul returns a list with one entry. */
 function entryOf(text: string): Entry {
   const [entry]: readonly Partial<Entry>[] = JSON.parse(text);
   if (typeof entry?.ModifyIndex !== "number" || typeof entry.Value !== "string")
@@ -30,13 +30,13 @@ export default defineArbiter({
         "Of the key, another one for each cluster, such as https://consul.example.net:8501/v1/kv/systole/shop",
       pattern: "^https?://",
     }),
-    // Blotted out of every log, status and error.
+    // Redacted in all logs, status output and errors.
     token: Secret("Token that may read and write the key"),
   }),
-  // What is not declared here does not exist in ctx. Placeholders are parameters.
+  // ctx has only the capabilities that are declared here. Placeholders refer to parameters.
   permissions: { net: ["{url}"] },
 
-  // Undefined only when nothing stands there: an answer in doubt is an error. ?consistent: not what a follower remembers.
+  // Return undefined only for an empty register, and throw when in doubt. ?consistent prevents a stale read from a follower.
   async read({ fetch, params }) {
     const { status, text } = await fetch(`${params.url}?consistent`, { headers: { "x-consul-token": params.token } });
     if (status === 404) return undefined;
@@ -45,7 +45,7 @@ export default defineArbiter({
     return { text: decoded(Value), tag: `${ModifyIndex}` };
   },
 
-  // The comparison must be the service's, in one step. cas=0: only if the key is not there.
+  // The service must compare and write atomically. cas=0 writes only if the key does not exist.
   async replace({ text, expectedTag }, { fetch, params }) {
     const answer = await fetch(`${params.url}?cas=${expectedTag ?? "0"}`, {
       method: "PUT",

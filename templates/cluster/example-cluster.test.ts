@@ -1,4 +1,4 @@
-// Each test is a story of the whole cluster, in virtual time: nothing is installed or switched off. Stand-ins play the services.
+// Failover tests of the whole cluster, in virtual time. Dummies replace the services, so nothing is installed or powered off.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

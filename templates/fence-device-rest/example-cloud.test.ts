@@ -1,4 +1,4 @@
-// The rules of every fence device, and what only this one does. No real request is sent.
+// Runs the conformance rules for fence devices, and tests of this device's own behavior. No real request is sent.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import device from "./example-cloud.ts";
 
 const parameters = { url: "https://api.example.net", token: TOKEN };
 
-/** A world with the mock in it. It knows the real power, so the kit need not believe the device. */
+/** A fake world with the mock. `power` gives the kit the actual state, so it need not trust the device. */
 function provider(names = ["victim-2", "victim", "bystander"]) {
   const { servers, answer } = createMock(names);
   const paths = ["/v1/servers", ...servers.map(({ id }) => `/v1/servers/${id}/power`)];

@@ -1,4 +1,4 @@
-// The laws of every fence device, and what only this one does.
+// Runs the conformance rules for fence devices, and tests of this device's own behavior.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import device from "./example-device.ts";
 
 const parameters = { url: "http://pdu.example.net", password: "secret" };
 
-/** A switch with two plugs, as its HTTP interface shows it. */
+/** A fake HTTP power switch with two plugs. */
 function fakeSwitch() {
   const plugs = new Map([
     ["victim", "on"],

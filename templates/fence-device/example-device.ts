@@ -1,5 +1,4 @@
-// A power switch with an HTTP interface: GET /plugs/NAME answers "on" or "off", PUT switches. Replace the requests by those
-// of your device.
+// Example fence device for an HTTP power switch: GET /plugs/NAME returns "on" or "off", and PUT sets it. Replace the requests with those of your device.
 
 import { AgentError, defineFenceDevice, Secret, Type } from "systole/sdk";
 
@@ -24,18 +23,18 @@ export default defineFenceDevice({
       description: "Address of the switch, such as https://pdu.example.net",
       pattern: "^https?://[^/]+$",
     }),
-    // Blotted out of every log, status and error.
+    // Redacted in all logs, status output and errors.
     password: Secret("Password of the switch"),
   }),
-  // What is not declared here does not exist in ctx. Placeholders are parameters.
+  // ctx has only the capabilities that are declared here. Placeholders refer to parameters.
   permissions: { net: ["{url}/plugs/*"] },
   timeouts: { power: "5s", setPower: "10s" },
-  // A power supply bridges short gaps: the node counts as off 2 s after its plug reads "off", and a reboot keeps it off for 5 s.
-  // Leave both out for a device that knows the state of the machine itself, such as a BMC.
+  // A power supply bridges short gaps: the node counts as fenced 2 s after its plug reads "off", and a reboot keeps it off for 5 s.
+  // Omit both for a device that knows the machine's own state, such as a BMC.
   settleTime: "2s",
   minOffTime: "5s",
 
-  // Read, and change nothing. "unknown" is honest; a guessed "off" corrupts data.
+  // Must have no side effects. Return "unknown" when in doubt: a wrong "off" corrupts data.
   async power(target, { fetch, params }) {
     const { status, text } = await fetch(plugUrl(params, target), { headers: login(params) });
     if (status !== 200) throw new AgentError("generic", `The switch answered ${status} for plug ${target}.`);
@@ -43,7 +42,7 @@ export default defineFenceDevice({
     return power === "on" || power === "off" ? power : "unknown";
   },
 
-  // Switch. No need to wait: the cluster reads the power until it is as wanted, or the deadline has passed.
+  // No need to wait: the cluster polls `power` until it reads the requested state or the deadline passes.
   async setPower(target, want, { fetch, params }) {
     const { status } = await fetch(plugUrl(params, target), { method: "PUT", body: want, headers: login(params) });
     if (status >= 300)

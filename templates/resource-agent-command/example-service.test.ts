@@ -1,4 +1,4 @@
-// The rules of every agent, and what only this one does. No real command is run.
+// Runs the conformance rules for resource agents, and tests of this agent's own behavior. No real command is run.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import agent from "./example-service.ts";
 
 const parameters = { socket: "/run/cache.sock", program: "redis-server", arguments: ["--maxmemory", "64mb"] };
 
-/** A machine with redis-cli. The daemon needs no script. */
+/** A fake world with redis-cli. The daemon needs no script. */
 function machine(): FakeWorld {
   const redisCli: ScriptedRun = (args) => {
     if (args[0] === "--version") return {};

@@ -1,15 +1,15 @@
-// A server with a command-line tool, here Redis as a cache, with redis-cli. Replace the commands by those of your service.
+// Example agent for a server with a command-line tool: Redis as a cache, with redis-cli. Replace the commands with those of your service.
 //
-// `$` asks the server whether it works, and `daemon` knows whether its processes live. Do not take that from the tool, a pid file or the
-// program's path: a server that hangs, or whose files were replaced, would read as stopped, and the cluster would start it a second time.
+// `$` checks the server's health, and `daemon` tracks whether its processes are alive. Do not infer that from the tool, a pid file or the program's path: a
+// server that hangs, or whose files were replaced, would read as stopped, and the cluster would start it a second time.
 
 import { AgentError, type Dollar, defineResourceAgent, pollUntil, Type, Words } from "systole/sdk";
 
 const POLL_MS = 100;
 
-/** Why the server does not work; undefined if it does. */
+/** Returns why the server is unhealthy, or undefined. */
 async function problemOf($: Dollar, socket: string): Promise<string | undefined> {
-  // With nothrow, you read the result yourself. The timeout is for a server that hangs.
+  // nothrow lets you inspect the exit code. The timeout covers a server that hangs.
   const { exitCode, stdout, stderr } = await $`redis-cli -e -s ${socket} PING`.timeout("5s").nothrow();
   if (exitCode === 0 && stdout.trim() === "PONG") return undefined;
   return `PING failed: ${(stderr || stdout).trim() || "no answer"}`;
@@ -26,14 +26,14 @@ export default defineResourceAgent({
     }),
     arguments: Words("Further arguments of the server", { default: [] }),
   }),
-  // Each command is checked word by word. Placeholders are parameters; a last "..." allows any further arguments.
+  // Commands are checked argument by argument. Placeholders refer to parameters; a final "..." allows any further arguments.
   permissions: {
     daemon: ["{program} --port 0 --unixsocket {socket} ..."],
     run: ["redis-cli --version", "redis-cli -e -s {socket} PING", "redis-cli -e -s {socket} DBSIZE"],
   },
   timeouts: { monitor: "10s", start: "20s", stop: "20s" },
 
-  // The cluster also probes nodes where the software is not installed. No command is needed to answer "stopped" there.
+  // The cluster also probes nodes without the software, so "stopped" must need no command.
   async monitor({ $, daemon, params }) {
     const { identity, leftBehind } = await daemon.adopt();
     if (leftBehind.length > 0) return { failed: `processes are left: ${leftBehind.join(", ")}` };
@@ -43,7 +43,7 @@ export default defineResourceAgent({
   },
 
   async start({ $, daemon, params, sleep }) {
-    // A command rejects unless its exit code is 0. Where the tool is missing, this fails with "not-installed" before anything runs.
+    // A command rejects unless it exits with 0. If the tool is missing, this fails with "not-installed" before anything runs.
     await $`redis-cli --version`;
     const options = ["--port", "0", "--unixsocket", params.socket, "--save", ""];
     await daemon.start(params.program, [...options, ...params.arguments]);
@@ -55,7 +55,7 @@ export default defineResourceAgent({
     });
   },
 
-  // If this fails or is late, the node is fenced. So it needs neither the tool nor an answer: SIGTERM, and SIGKILL well within the timeout.
+  // If this fails or times out, the node is fenced. So it relies only on signals: SIGTERM, then SIGKILL well within the timeout.
   async stop({ daemon }) {
     await daemon.stop({ graceMs: 5_000 });
   },

@@ -1,4 +1,4 @@
-// The rules of every promotable agent, and what only this one does. No real server is started.
+// Runs the conformance rules for promotable agents, and tests of this agent's own behavior. No real server is started.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,9 +18,9 @@ const parameters = {
   password: "a-secret",
 };
 
-/** A machine with Redis. It knows the real role, so the kit need not believe `monitor`. */
+/** A fake world with Redis. `state` gives the kit the actual role, so it need not trust `monitor`. */
 function machine(options: FakeWorldOptions = {}): TruthfulService {
-  // Both name a process, so they end with it.
+  // Both refer to a process, so they reset when it exits.
   let primary: unknown;
   let hung: unknown;
   const state = () => (world.daemon() === undefined ? "stopped" : world.daemon() === primary ? "promoted" : "running");

@@ -1,4 +1,4 @@
-// The laws of every agent, and what only this one does.
+// Runs the conformance rules for resource agents, and tests of this agent's own behavior.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-// The laws of every transport, and those of one that uses connections: a peer restarts, a peer freezes.
+// Runs the conformance rules for transports, including those for connections: a peer restarts or freezes.
 
 import { testTransport } from "systole/sdk/testing";
 import transport from "./example-tcp.ts";

@@ -1,4 +1,4 @@
-// Direct TCP between the configured nodes. Each node listens on the address of each of its links, and sends over connections that it opens.
+// Example transport over TCP. Each node listens on the address of each link, and sends over connections that it opens.
 
 import { defineTransport, type Endpoint, Type } from "systole/sdk";
 import { MAX_FRAME_BYTES } from "./frames.ts";
@@ -23,7 +23,7 @@ export default defineTransport({
   }),
   // {self} and {peers} stand for the addresses in the node's configuration.
   permissions: { listen: ["{self}/tcp"], net: ["{peers}/tcp"] },
-  // The kernel finds out who is alive, and repeats what is lost.
+  // The kernel detects failures and retransmits lost messages.
   provides: { maxBytes: MAX_FRAME_BYTES, ordered: false, views: false },
 
   async open(sink, { self, peers, params: { timeoutMs }, tcp, log, signal }) {
@@ -55,7 +55,7 @@ export default defineTransport({
     }
     return {
       links: self.addresses.length,
-      // Returns at once and never throws; loss is legal.
+      // Must never block or throw. Datagrams may be lost.
       send(to, link, bytes) {
         if (bytes.length <= MAX_FRAME_BYTES) senders.get(to)?.[link]?.send(bytes);
       },

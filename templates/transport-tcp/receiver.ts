@@ -1,19 +1,18 @@
-// The incoming connections of one link. The first frame of each names its sender. That is only a claim: the node proves it, as it does for
-// the source address of a UDP datagram, when it opens the sealed datagrams with the cluster's key.
+// Accepts the incoming connections of one link. The first frame names the sender. Like a UDP source address, that is only a claim: the node authenticates each
+// datagram with the cluster key.
 
 import type { Connection, Listener } from "systole/sdk";
 import { FrameDecoder } from "./frames.ts";
 
-/** Connections that have not named their sender yet. Beyond it the oldest is closed, so idle strangers keep no peer out. */
+/** Limit for connections that have not named their sender. The oldest is closed first, so idle clients cannot lock out a peer. */
 const MAX_UNNAMED = 8;
 
-/** Accepts and reads until it is closed. */
 export class Receiver {
   readonly #listener: Listener;
   readonly #peers: ReadonlySet<string>;
   readonly #deliver: (from: string, bytes: Uint8Array) => void;
   readonly #unnamed = new Set<Connection>();
-  /** One for each peer: a peer that connects again has given up the one before. */
+  /** One per peer: a new connection replaces the old one. */
   readonly #named = new Map<string, Connection>();
   #isClosed = false;
 
@@ -55,13 +54,13 @@ export class Receiver {
         if (frames.length > 0) await connection.write(new Uint8Array(frames.length));
       }
     } catch {
-      // A broken connection: its sender logs that, and connects again.
+      // The sender logs a broken connection and reconnects.
     } finally {
       this.#drop(connection);
     }
   }
 
-  /** Undefined for a stranger. */
+  /** Returns undefined for an unknown sender. */
   #identify(connection: Connection, hello: Uint8Array): string | undefined {
     const name = new TextDecoder().decode(hello);
     if (!this.#peers.has(name)) return undefined;

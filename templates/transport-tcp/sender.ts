@@ -1,16 +1,16 @@
-// The connection to one peer on one link.
+// The outgoing connection to one peer on one link.
 //
-// The receiver acknowledges each frame with one byte, and the next batch waits for that. Otherwise the kernel would buffer megabytes for a
-// frozen peer, which would then read old heartbeats before any new one. What waits here is bounded in size and in age.
+// The receiver acknowledges each frame with one byte, and the next batch waits for that. Otherwise the kernel would buffer megabytes for a frozen peer, which
+// would then read stale heartbeats before any new one. The queue is bounded in size and age.
 
 import type { Connection, Log } from "systole/sdk";
 import { encodeFrames } from "./frames.ts";
 
-/** Beyond it, the oldest datagrams are dropped. The cluster repeats what matters. */
+/** Beyond these limits the oldest datagrams are dropped. The cluster retransmits what matters. */
 const MAX_QUEUED_BYTES = 256 * 1024;
 const MAX_QUEUED_MS = 1_000;
 const FIRST_BACKOFF_MS = 25;
-/** Well below the cluster's `detectionTimeoutMs`: a peer that is back must hear of this node soon. */
+/** Well below the cluster's `detectionTimeoutMs`: a peer that returns must get a heartbeat soon. */
 const MAX_BACKOFF_MS = 400;
 
 export interface SenderOptions {
@@ -19,21 +19,21 @@ export interface SenderOptions {
   /** The first frame of each connection. */
   readonly hello: Uint8Array;
   readonly connect: () => Promise<Connection>;
-  /** A connection without an acknowledgement for this time is replaced. */
+  /** A connection is replaced after this long without an acknowledgement. */
   readonly timeoutMs: number;
   readonly log: Log;
 }
 
-/** Connects when there is something to send, and again after each failure. */
+/** Connects on demand, and reconnects with backoff. */
 export class Sender {
   readonly #options: SenderOptions;
   readonly #queue: { readonly bytes: Uint8Array; readonly atMs: number }[] = [];
   #queuedBytes = 0;
   #connection: Connection | undefined;
-  /** It is sending, or waiting for the next attempt. */
+  /** Sending, or waiting to retry. */
   #isBusy = false;
   #isClosed = false;
-  /** In a row. */
+  /** Consecutive failures. */
   #failures = 0;
   #retry: ReturnType<typeof setTimeout> | undefined;
 
@@ -64,7 +64,7 @@ export class Sender {
     }
   }
 
-  /** Never rejects: an error here would end the node. */
+  /** Never rejects: an unhandled rejection would stop the node. */
   async #flush(): Promise<void> {
     this.#isBusy = true;
     try {
@@ -81,7 +81,7 @@ export class Sender {
     }
   }
 
-  /** The kernel of a frozen peer still accepts connections. Only the acknowledged hello shows that somebody reads. */
+  /** The kernel of a frozen peer still accepts connections. Only an acknowledged hello proves that the peer reads. */
   async #open(): Promise<Connection> {
     const { connect, hello, log, peer } = this.#options;
     const connection = await connect();

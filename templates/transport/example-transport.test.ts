@@ -1,4 +1,4 @@
-// The laws of every transport.
+// Runs the conformance rules for transports.
 
 import { testTransport } from "systole/sdk/testing";
 import transport from "./example-transport.ts";

@@ -1,4 +1,4 @@
-// Unicast UDP over one link: the smallest transport that keeps every law. Replace the socket by what carries your bytes.
+// Minimal example of a transport: unicast UDP over one link. Replace the socket with your own channel.
 
 import { defineTransport, type TransportPeer, Type } from "systole/sdk";
 
@@ -15,7 +15,7 @@ export default defineTransport({
   parameters: Type.Object({}),
   // {self} and {peers} stand for the addresses in the node's configuration.
   permissions: { net: ["{self}/udp", "{peers}/udp"] },
-  // What it promises; the kernel makes up for the rest.
+  // Its guarantees. The kernel supplies the rest.
   provides: { maxBytes: 1_400, ordered: false, views: false },
 
   async open(sink, { self, peers, udp }) {
@@ -24,12 +24,12 @@ export default defineTransport({
     let open = true;
     const socket = await udp.bind(endpoint(self), (bytes, address, port) => {
       const from = senders.get(`${address} ${port}`);
-      // Only what a configured peer sent, and nothing after close.
+      // Deliver only datagrams from configured peers, and none after close.
       if (open && from !== undefined) sink.datagram(from, 0, bytes);
     });
     return {
       links: 1,
-      // Returns at once and never throws; loss is legal.
+      // Must never block or throw. Datagrams may be lost.
       send(to, link, bytes) {
         const end = ends.get(to);
         if (open && link === 0 && end !== undefined) socket.send(bytes, end.address, end.port);

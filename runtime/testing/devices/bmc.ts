@@ -1,4 +1,4 @@
-// A BMC that speaks IPMI 2.0 (RMCP+): it takes datagrams and gives back those that answer them. It shares the reading and writing of datagrams with the driver; that these are right, the real programs in test/interop say.
+// Fake BMC for IPMI 2.0 (RMCP+). It shares the packet codec with the driver; test/interop checks that codec against real programs.
 
 import {
   type Command,
@@ -13,34 +13,34 @@ import {
 import { codeOf, SUITES, type Suite } from "../../../plugins/fence/ipmi/suites.ts";
 import { Outlets } from "./outlets.ts";
 
-/** The one machine that a BMC can switch. */
+/** A BMC has a single outlet. */
 const MACHINE = "machine";
 
-/** How a BMC is, and what goes wrong with it. */
+/** Settings and injected faults of a `FakeBmc`. */
 export interface BmcOptions {
   readonly password?: string;
   readonly bmcKey?: string;
   readonly suites?: readonly ("0" | "1" | "2" | "3" | "17")[];
-  /** Says nothing about a suite that it does not have, in place of a refusal. */
+  /** Ignores a request for an unsupported cipher suite instead of refusing it. */
   readonly isSilent?: boolean;
-  /** The highest privilege that the user `admin` has. */
+  /** The highest privilege level of the user `admin`. */
   readonly privilege?: number;
-  /** Completion codes of the first chassis commands, in place of what they would do. */
+  /** Completion codes with which the first chassis commands fail. */
   readonly refusals?: number[];
-  /** What becomes of a message before it is sealed. */
+  /** Modifies a response before it is encrypted. */
   readonly alter?: (message: Uint8Array) => Uint8Array;
 }
 
 const NONCE = new Uint8Array(16).fill(7);
 const GUID = new Uint8Array(16).fill(9);
 const NUMBER = 0x0a0b0c0d;
-/** Completion code: not in the present state. */
+/** Completion code: not supported in the present state. */
 const NOT_POSSIBLE = 0xd5;
 
-/** One BMC with one user, `admin`, and one session at a time. */
+/** A fake IPMI BMC with one user, `admin`, and one session at a time. */
 export class FakeBmc {
   readonly outlets = new Outlets([MACHINE]);
-  /** Chassis commands that were carried out: 0 off, 1 on. */
+  /** Executed chassis commands: 0 for off, 1 for on. */
   readonly switched: number[] = [];
   isOpen = false;
   readonly #options: BmcOptions;
@@ -56,12 +56,12 @@ export class FakeBmc {
     this.#options = options;
   }
 
-  /** As it truly is. */
+  /** The actual power state. */
   get power(): "on" | "off" {
     return this.outlets.actualPower(MACHINE) ?? "on";
   }
 
-  /** Answers of a datagram; none, if it is not understood. */
+  /** Returns the responses to a datagram; none for an invalid one. */
   receive(bytes: Uint8Array): readonly Uint8Array[] {
     if (this.outlets.faults.silent === true) return [];
     const opens = readPlain(bytes, Payload.OpenRequest);
@@ -72,7 +72,7 @@ export class FakeBmc {
     if (rakp3) return this.#rakp4(rakp3);
     const request = this.#seal && readSealed(this.#seal, NUMBER, bytes);
     if (this.#seal === undefined || request === undefined || !this.isOpen) return [];
-    // A datagram that was seen is dropped, as the specification wants it.
+    // The specification requires dropping replayed datagrams.
     if (this.#seal.suite.integrity !== 0 && request.sequence <= this.#highest) return [];
     this.#highest = request.sequence;
     return this.#answer(this.#seal, request.payload);
@@ -157,7 +157,7 @@ export class FakeBmc {
     return [sealedDatagram(seal, theirs, this.#sequence, altered, new Uint8Array(16).fill(this.#sequence))];
   }
 
-  /** The completion code and the data. */
+  /** Returns the completion code and the data. */
   #carryOut({ function: netFunction, command, data }: Command): readonly number[] {
     if (netFunction === 0x06 && command === 0x37) return [0, ...GUID];
     if (netFunction === 0x06 && command === 0x3b) return [0, data[0] ?? 0];

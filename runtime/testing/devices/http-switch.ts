@@ -1,21 +1,21 @@
-// A power switch with the simplest interface that there is: GET /OUTLET answers "on" or "off", PUT switches.
+// Fake power switch with a minimal HTTP API: GET /OUTLET returns "on" or "off", and PUT sets it.
 
 import type { FetchOptions } from "../../../sdk/mod.ts";
 import type { ScriptedFetch } from "../../../sdk/testing/mod.ts";
 import { Outlets } from "./outlets.ts";
 
-/** A switch that whoever knows its token can use. */
+/** A fake HTTP power switch with optional token authentication. */
 export class FakeHttpSwitch {
   readonly outlets: Outlets;
   readonly #token: string | undefined;
 
-  /** `token`: what has to stand behind `Bearer` in the header `authorization`. */
+  /** `token`: the required bearer token. */
   constructor(names: readonly string[], token?: string) {
     this.outlets = new Outlets(names);
     this.#token = token;
   }
 
-  /** Its answers, for `createFakeWorld`. `origin`: such as http://192.0.2.30. */
+  /** Scripted URLs for `createFakeWorld`. `origin`: such as http://192.0.2.30. */
   urls(origin: string): Readonly<Record<string, ScriptedFetch>> {
     return Object.fromEntries(
       this.outlets.names.map((name) => [`${origin}/${name}`, (options) => this.#answer(name, options)]),

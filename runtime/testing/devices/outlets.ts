@@ -1,23 +1,23 @@
-// What is behind a fake device: the power of each outlet as it truly is, and what the device says of it. Trouble makes a difference between the two.
+// Outlets of a fake device: their actual power, the power that the device reports, and faults that make the two differ.
 
-/** What can be wrong with a device. It may change at any time. */
+/** Injected faults of a device. They may be changed at any time. */
 export interface DeviceFaults {
-  /** It says that it cannot switch. */
+  /** Refuses to switch. */
   readonly refuses?: boolean;
-  /** It says "off" of what it was told to switch off, and has switched nothing. */
+  /** Reports "off" after a power-off command, but leaves the power on. */
   readonly liesAboutOff?: boolean;
-  /** It switches the outlet behind the one that was meant, and reads the right one. */
+  /** Switches the next outlet instead of the requested one, and reads the requested one. */
   readonly wrongOutlet?: boolean;
-  /** It answers nothing any more. */
+  /** Does not respond. */
   readonly silent?: boolean;
-  /** Over a real network, each answer comes so much later. */
+  /** Delay of each response on a real socket. */
   readonly delayMs?: number;
 }
 
 /** @deprecated Use `DeviceFaults`. */
 export type Trouble = DeviceFaults;
 
-/** The outlets of one device; all are on at first. */
+/** The outlets of one device. All are on initially. */
 export class Outlets {
   faults: DeviceFaults = {};
   readonly #powers: Map<string, "on" | "off">;
@@ -31,17 +31,17 @@ export class Outlets {
     return [...this.#powers.keys()];
   }
 
-  /** As it truly is; undefined for an outlet that there is not. */
+  /** The actual power; undefined for an unknown outlet. */
   actualPower(name: string): "on" | "off" | undefined {
     return this.#powers.get(name);
   }
 
-  /** As the device says. */
+  /** The power that the device reports. */
   reportedPower(name: string): "on" | "off" | undefined {
     return this.#claimed.has(name) ? "off" : this.actualPower(name);
   }
 
-  /** Whether the device says that it has done it. */
+  /** Returns whether the device reports success. */
   switch(name: string, want: "on" | "off"): boolean {
     if (this.faults.refuses === true || !this.#powers.has(name)) return false;
     this.#claimed.delete(name);

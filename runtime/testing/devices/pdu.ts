@@ -1,4 +1,4 @@
-// A power switch with four outlets that speaks SNMP as its makers' MIB says, with a user of version 3 or a community.
+// Fake SNMP PDU with four outlets. It follows the vendor's MIB and accepts an SNMPv3 user or a community.
 
 import {
   type Item,
@@ -17,30 +17,29 @@ import { Kind } from "../../../plugins/fence/pdu/request.ts";
 import { codeOf, type Engine, emptyCode, type Keys, keysOf, type User } from "../../../plugins/fence/pdu/security.ts";
 import { Outlets } from "./outlets.ts";
 
-/** As its MIB numbers them. */
 const OUTLETS = ["1", "2", "3", "4"];
 const ENGINE = Uint8Array.from([0x80, 0, 0, 0, 4, 1, 2, 3]);
 
-/** What is unusual about it. */
+/** Settings and injected faults of a `FakePdu`. */
 export interface PduOptions {
-  /** Changes what it answers, below every seal. */
+  /** Modifies a response before it is authenticated. */
   readonly alter?: (request: Uint8Array) => Uint8Array;
   /** Index in MODELS. Default 0. */
   readonly model?: number;
-  /** Names of its outlets. */
+  /** Outlet names. */
   readonly names?: readonly string[];
-  /** Says once that the time of a message is wrong. */
+  /** Simulates a reboot: rejects one message as not in the time window. */
   readonly hasStarted?: boolean;
 }
 
-/** A user of SNMP version 3, who proves who they are and does not encrypt. */
+/** An SNMPv3 user with authentication and without encryption. */
 export interface PduUser {
   readonly name: string;
   readonly password: string;
   readonly hash: "md5" | "sha1" | "sha224" | "sha256" | "sha384" | "sha512";
 }
 
-/** One switch. */
+/** A fake SNMP PDU. */
 export class FakePdu {
   readonly outlets = new Outlets(OUTLETS);
   readonly #options: PduOptions;
@@ -48,7 +47,7 @@ export class FakePdu {
   readonly #keys: Keys | undefined;
   #boots = 7;
 
-  /** Without a user it has the community "private". */
+  /** Without a user, the community is "private". */
   constructor(options: PduOptions = {}, user?: PduUser) {
     this.#options = options;
     this.#user = user && { ...user, privacyPassword: undefined, cipher: "aes" };
@@ -59,12 +58,12 @@ export class FakePdu {
     return { id: ENGINE, boots: this.#boots, time: 1_000 };
   }
 
-  /** As they truly are, in their order. */
+  /** The actual power of all outlets, in order. */
   get powers(): readonly ("on" | "off")[] {
     return OUTLETS.map((name) => this.outlets.actualPower(name) ?? "on");
   }
 
-  /** Answers of a datagram; none, if it is not understood. */
+  /** Returns the responses to a datagram; none for an invalid one. */
   receive(bytes: Uint8Array): readonly Uint8Array[] {
     if (this.outlets.faults.silent === true) return [];
     const parts = readItems(readFirst(bytes)?.content ?? bytes) ?? [];
@@ -140,7 +139,7 @@ export class FakePdu {
     return model;
   }
 
-  /** In the order of their OIDs, as far as one model needs it: names stand before or behind all states. */
+  /** Sorted by OID. */
   #variables(): Readonly<Record<string, Uint8Array>> {
     const { state, names } = this.#model;
     const said = OUTLETS.map((name) => this.outlets.reportedPower(name) ?? "on");

@@ -1,16 +1,16 @@
-// A BMC that speaks Redfish, as scripted answers by URL. It may have several systems.
+// Fake Redfish BMC with one or more systems, as scripted URLs.
 
 import type { FetchOptions, FetchResult } from "../../../sdk/mod.ts";
 import type { ScriptedFetch } from "../../../sdk/testing/mod.ts";
 import { Outlets } from "./outlets.ts";
 
-/** How the BMC is, and what goes wrong with it. */
+/** Settings and injected faults of a `FakeRedfish`. */
 export interface RedfishOptions {
-  /** Takes the password only to open a session. */
+  /** Accepts the password only for opening a session. */
   readonly wantsSession?: boolean;
   readonly systems?: readonly string[];
   readonly resets?: readonly string[];
-  /** What becomes of an answer on the way. */
+  /** Modifies a response. */
   readonly alter?: (answer: Partial<FetchResult>) => Partial<FetchResult>;
 }
 
@@ -18,10 +18,10 @@ const ROOT = "/redfish/v1";
 const BASIC = `Basic ${btoa("admin:secret")}`;
 const TOKEN = "t0ken";
 
-/** One BMC with the user `admin`. */
+/** A fake Redfish BMC with the user `admin`. */
 export class FakeRedfish {
   readonly outlets: Outlets;
-  /** What a system says of its power, where that is neither on nor off: `PoweringOff`. */
+  /** Overrides the `PowerState` of a system, such as `PoweringOff`. */
   readonly says = new Map<string, string>();
   readonly resets: string[] = [];
   openSessions = 0;
@@ -32,7 +32,7 @@ export class FakeRedfish {
     this.outlets = new Outlets(options.systems ?? ["1"]);
   }
 
-  /** Its answers, for `createFakeWorld`. `origin`: such as https://192.0.2.7:443. */
+  /** Scripted URLs for `createFakeWorld`. `origin`: such as https://192.0.2.7:443. */
   urls(origin: string): Record<string, ScriptedFetch> {
     const { alter = (answer: Partial<FetchResult>) => answer } = this.#options;
     const sessions = `${ROOT}/SessionService/Sessions`;

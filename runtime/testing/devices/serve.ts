@@ -1,4 +1,4 @@
-// Puts a fake device on a real socket of this machine, for plugins that run in a real node. It is heard on the loopback address only.
+// Serves a fake device on a real loopback socket, for plugins that run in a real node.
 
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
@@ -9,7 +9,7 @@ import type { Outlets } from "./outlets.ts";
 
 const LOOPBACK = "127.0.0.1";
 
-/** A device that gets bytes, and answers each piece with any number of others. */
+/** A device that responds to each datagram or chunk with any number of others. */
 export interface SocketDevice {
   readonly outlets?: Outlets;
   receive(bytes: Uint8Array): readonly Uint8Array[];
@@ -21,21 +21,21 @@ export interface ByteDevice {
   hear(bytes: Uint8Array): readonly Uint8Array[];
 }
 
-/** A device that is asked over HTTP. */
+/** A device with an HTTP API. */
 export interface HttpDevice {
   readonly outlets?: Outlets;
   urls(origin: string): Readonly<Record<string, ScriptedFetch>>;
 }
 
-/** A device that can be reached. */
+/** A listening fake device. */
 export interface ServedDevice {
   readonly address: string;
   readonly port: number;
-  /** Resolves when nobody hears there any more. */
+  /** Resolves when the socket is closed. */
   close(): Promise<void>;
 }
 
-/** After the delay that the device has now. */
+/** Applies the device's current `delayMs`. */
 function later({ outlets }: Pick<HttpDevice, "outlets">, answer: () => void): void {
   const delayMs = outlets?.faults.delayMs ?? 0;
   if (delayMs > 0) setTimeout(answer, delayMs).unref();
@@ -47,7 +47,7 @@ function respond(device: SocketDevice | ByteDevice, bytes: Uint8Array): readonly
   return "hear" in device ? device.hear(bytes) : device.receive(bytes);
 }
 
-/** Answers datagrams. Devices get plain bytes: a part of a Buffer changes with the next one. */
+/** Serves a device over UDP. It gets a copy of each datagram. */
 export async function serveUdp(device: SocketDevice | ByteDevice): Promise<ServedDevice> {
   const socket = createSocket("udp4");
   socket.on("message", (bytes, from) => {
@@ -65,7 +65,7 @@ export async function serveUdp(device: SocketDevice | ByteDevice): Promise<Serve
   };
 }
 
-/** Answers what comes over connections, piece by piece. */
+/** Serves a device over TCP, chunk by chunk. */
 export async function serveTcp(device: SocketDevice | ByteDevice): Promise<ServedDevice> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
@@ -82,7 +82,7 @@ export async function serveTcp(device: SocketDevice | ByteDevice): Promise<Serve
   });
 }
 
-/** Answers requests. */
+/** Serves a device over HTTP. */
 export async function serveHttp(device: HttpDevice): Promise<ServedDevice> {
   const answers = device.urls("");
   const server = createHttpServer(async (request, response) => {
@@ -99,7 +99,7 @@ export async function serveHttp(device: HttpDevice): Promise<ServedDevice> {
         const found = scripted({ method, headers: Object.fromEntries(headers), body });
         response.writeHead(found.status ?? 200, found.headers).end(found.text ?? "");
       } catch {
-        // What cannot be reached in a fake world says nothing here.
+        // A script throws to simulate an unreachable server.
         request.socket.destroy();
       }
     });

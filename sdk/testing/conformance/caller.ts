@@ -1,4 +1,4 @@
-// Calls one function of a plugin as a node does, and never waits for ever. What must hold in every call is looked after here, whatever the call is for.
+// Calls a plugin function as a node does, with bounded waiting, and checks the rules that apply to every call.
 
 import { readFileSync } from "node:fs";
 import type { DollarContext } from "../../standard/zx/command.ts";
@@ -9,19 +9,17 @@ import { CALL_RULES } from "./rules.ts";
 import { placeOfTrace, placeOfWork, spellPlace } from "./source-location.ts";
 import { stillHere, threadClock, unwatch, watch } from "./watchdog.ts";
 
-/** A plugin that lets nothing else run for so long holds up all others in its process. */
+/** Blocking the event loop for this long stalls all instances in the plugin's process. */
 const BLOCKED_MS = 200;
-/** Turns without any deed after which a call waits for something that never comes; then pauses between them, in real time. */
+/** Idle turns of the event loop, then pauses in real time, after which a call counts as hung. */
 const QUIET_TURNS = 20;
 const PAUSE_MS = 5;
 const PATIENT_PAUSES = 100;
 
-/** How a call ended. */
 export type Outcome =
   | { readonly answer: unknown; readonly error?: undefined }
   | { readonly error: unknown; readonly answer?: undefined };
 
-/** An ended call. */
 export interface Ended {
   readonly call: WatchedCall;
   readonly outcome: Outcome;
@@ -29,7 +27,7 @@ export interface Ended {
 
 const places = new WeakMap<Work, string>();
 
-/** Looked up once: the engine is asked for it, which takes a moment. */
+/** Cached, because the inspector lookup is slow. */
 function spelledPlaceOf(work: Work): string {
   const known = places.get(work);
   if (known !== undefined) return known;
@@ -46,19 +44,19 @@ function usedMs(): number {
 
 const CLOCK = threadClock();
 
-/** Processor time of this thread alone; undefined where the system does not tell. */
+/** CPU time of this thread; undefined if the system does not report it. */
 function ownMs(): number | undefined {
   return CLOCK === undefined ? undefined : Number(readFileSync(CLOCK, "utf8").split(" ")[0]) / 1_000_000;
 }
 
-/** Notices when nothing else could run. */
+/** Measures how long the event loop was blocked. */
 class Blocking {
   readonly #beganMs = ownMs();
   #wallMs = performance.now();
   #usedMs = usedMs();
   #longestMs = 0;
 
-  /** The longest time in one piece. Other threads of this process may have used some of it, when this one had to wait. */
+  /** Capped by this thread's CPU time: other threads may have used some of the process's. */
   get longestMs(): number {
     if (this.#longestMs <= BLOCKED_MS) return this.#longestMs;
     const nowMs = ownMs();
@@ -68,7 +66,7 @@ class Blocking {
 
   look(): void {
     const [wallMs, used] = [performance.now(), usedMs()];
-    // Both: on a busy machine the clock alone would accuse a plugin that did nothing.
+    // On a busy machine, wall time alone would blame an idle plugin.
     this.#longestMs = Math.max(this.#longestMs, Math.min(wallMs - this.#wallMs, used - this.#usedMs));
     this.#wallMs = wallMs;
     this.#usedMs = used;
@@ -76,10 +74,7 @@ class Blocking {
   }
 }
 
-/**
- * Calls `work` with a watched context made from `world`. Throws Broken for what no call may do; otherwise tells how the call ended.
- * `name`: as the author writes it.
- */
+/** Calls `work` with an intercepted context. Throws Violation if it breaks a rule of CALL_RULES. `name`: the function's name in findings. */
 export async function callPlugin<Context extends DollarContext>(
   name: string,
   work: Work,
@@ -103,13 +98,13 @@ export async function callPlugin<Context extends DollarContext>(
   );
   try {
     await untilEnded(name, work, call, blocking, () => outcome !== undefined || (how.isTimed && call.timedOut));
-    // The finding is that it was late, whatever it does afterwards.
+    // The timeout is the finding, whatever the call does afterwards.
     if (how.isTimed && call.timedOut) end({ error: call.signal.reason });
   } finally {
     call.clock.close();
     unwatch();
   }
-  // What was begun and not awaited shows now.
+  // Lets unawaited work surface.
   await turn();
   await turn();
   const last = call.deeds.at(-1);
@@ -150,13 +145,13 @@ async function untilEnded(
         last !== undefined && placeOfTrace(last.trace) !== undefined ? { trace: last.trace, work } : { work };
       throw new Broken("obeys-the-signal", seen, where);
     }
-    // It waits for something that does not come. In a cluster, its deadline passes now.
+    // The call hangs. In a cluster, it would time out now.
     call.abort("The deadline has passed.");
     quiet = 0;
   }
 }
 
-/** Moves the clock of a call that has been idle for `idleMs` of real time. Returns whether that gave it something to do. */
+/** Advances the clock of a call that has been idle for `idleMs` of real time. Returns whether that woke it. */
 async function jump(call: WatchedCall, idleMs: number): Promise<boolean> {
   const patienceMs = call.clock.patienceMs();
   if (call.timedOut || patienceMs === undefined || idleMs + 1 < patienceMs) return false;

@@ -1,9 +1,8 @@
-// One request of a plugin through `ctx`, and its reply, in a form that does not depend on the capability that carried it.
+// A recorded capability call and its reply, in a form that is independent of the capability.
 
-/** The kind of thing that answers a request. `run` and `spawn` are both commands; `fetch` and `http.request` are both HTTP. */
+/** `run` and `spawn` are both commands; `fetch` and `http.request` are both HTTP. */
 export type Channel = "command" | "http" | "file" | "connection";
 
-/** What a command, a server or a file answered. */
 export interface Reply {
   /** The exit code or the HTTP status; 0 for a file and a connection. */
   readonly code: number;
@@ -12,18 +11,16 @@ export interface Reply {
   readonly stderr?: string;
 }
 
-/** Something that the plugin did through `ctx`. */
 export interface Deed {
-  /** As the author writes it: `run`, `fs.writeText`. */
+  /** Such as `run` or `fs.writeText`. */
   readonly name: string;
   readonly args: readonly unknown[];
-  /** Made where it was asked for. */
+  /** Stack trace of the call site. */
   readonly trace: Error;
   /** What the plugin has streamed so far: standard input, a body, writes to a connection. */
   sent?: string;
-  /** As far as the plugin has read it. */
+  /** The part that the plugin has read. */
   reply?: Reply;
-  /** Why the capability rejected. */
   error?: unknown;
 }
 
@@ -43,18 +40,18 @@ export function channelOf({ name }: Deed): Channel | undefined {
   return CHANNELS[name];
 }
 
-/** Whether it is a command or an HTTP request: these have one reply, with a code. */
+/** Commands and HTTP requests have exactly one reply, with a code. */
 export function isQuestion(deed: Deed): boolean {
   return channelOf(deed) === "command" || channelOf(deed) === "http";
 }
 
-/** A member of the options, which are the last argument of every capability. */
+/** Reads a member of the options, which are the last argument of every capability. */
 export function optionOf({ args }: Deed, name: string): unknown {
   const options = args.findLast((arg) => typeof arg === "object" && arg !== null && !Array.isArray(arg));
   return Reflect.get(Object(options), name);
 }
 
-/** The program and its arguments; of a shell script, its words. Empty for what starts no program. */
+/** The program and its arguments; a shell script is split at whitespace. Empty if the call starts no program. */
 export function wordsOf(deed: Deed): string[] {
   const [first, second] = deed.args;
   if (deed.name === "shell") return String(first).trim().split(/\s+/);
@@ -62,7 +59,6 @@ export function wordsOf(deed: Deed): string[] {
   return [String(first), ...(Array.isArray(second) ? second.map(String) : [])];
 }
 
-/** The program without its directory. */
 export function programOf(deed: Deed): string {
   return wordsOf(deed)[0]?.split("/").at(-1) ?? "";
 }
@@ -71,7 +67,7 @@ export function methodOf(deed: Deed): string {
   return String(optionOf(deed, "method") ?? "GET").toUpperCase();
 }
 
-/** `HOST:PORT`, or the path of a Unix socket. Undefined for what opens no connection. */
+/** `HOST:PORT`, or the path of a Unix socket. Undefined if the call opens no connection. */
 export function serverOf(deed: Deed): string | undefined {
   const first = String(deed.args[0]);
   if (deed.name === "unix.connect") return first;
@@ -81,7 +77,7 @@ export function serverOf(deed: Deed): string | undefined {
   return String(optionOf(deed, "socketPath") ?? `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`);
 }
 
-/** All that the request says, as one text: equal requests have equal texts. */
+/** Serializes the request, for comparison. */
 export function requestOf(deed: Deed): string {
   const given = optionOf(deed, "body") ?? optionOf(deed, "input");
   const body = given instanceof Uint8Array ? new TextDecoder().decode(given) : typeof given === "string" ? given : "";
@@ -92,7 +88,6 @@ export function requestOf(deed: Deed): string {
   return `${deed.name} ${JSON.stringify(deed.args)} ${payload}`.trim();
 }
 
-/** A deed as people read it. */
 export function spellDeed(deed: Deed): string {
   const words = wordsOf(deed);
   const subject = words.length > 0 ? words.join(" ") : deed.name === "tcp.connect" ? serverOf(deed) : deed.args[0];

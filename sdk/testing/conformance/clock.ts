@@ -1,11 +1,11 @@
-// Virtual time for one call. When the plugin has nothing left to do but wait, the clock jumps to its next timer.
+// Virtual clock of one call. When the plugin is only waiting, the clock jumps to its next timer.
 //
-// Plugins and their libraries also wait by `setTimeout`, `timers/promises` and `AbortSignal.timeout`, and measure by `Date.now()` and
-// `performance.now()`. Within the call these follow the same clock: otherwise a correct timeout would look like a hang.
+// `setTimeout`, `timers/promises`, `AbortSignal.timeout`, `Date.now()` and `performance.now()` follow this clock within the call. Otherwise a correct timeout
+// in a plugin or library would look like a hang.
 
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 
-/** A timer of Node. It has no public way to fire early; one that lacks these members is left to real time. */
+/** Internals of a Node.js timer, which has no public way to fire early. A timer without them runs in real time. */
 interface NodeTimer {
   _idleTimeout: number;
   readonly _destroyed: boolean;
@@ -32,7 +32,7 @@ const hook = createHook({
   },
 });
 
-/** Adds the virtual time of the running call to `owner.now()`. Returns what undoes that. */
+/** Adds the running call's virtual time to `owner.now()`. Returns the undo function. */
 function shift(owner: { now(): number }): () => void {
   const own = Object.getOwnPropertyDescriptor(owner, "now");
   const real = owner.now.bind(owner);
@@ -42,11 +42,10 @@ function shift(owner: { now(): number }): () => void {
     void (own === undefined ? Reflect.deleteProperty(owner, "now") : Object.defineProperty(owner, "now", own));
 }
 
-/** Of a timer of Node, this share passes in real time: it may be the timeout of a computation that the kit cannot see. */
+/** This share of a timer passes in real time: it may be the timeout of a computation that the kit cannot see. */
 const REAL_SHARE = 0.01;
 const LONGEST_REAL_WAIT_MS = 250;
 
-/** The clock of one call. */
 export class CallClock {
   elapsedMs = 0;
   readonly #limitMs: number;
@@ -54,7 +53,7 @@ export class CallClock {
   #timers: Timer[] = [];
   #usesThreadPool = false;
 
-  /** `onAdvance`: lets the same time pass in the world. */
+  /** `onAdvance`: advances the fake world by the same time. */
   constructor(limitMs: number, onAdvance: (ms: number) => Promise<void>) {
     this.#limitMs = limitMs;
     this.#onAdvance = onAdvance;
@@ -91,7 +90,7 @@ export class CallClock {
     this.#timers.push({ dueMs: this.elapsedMs + timer._idleTimeout, fires: timer });
   }
 
-  /** The call has started work on another thread, such as a key derivation, which takes real time. */
+  /** Work in the thread pool, such as a key derivation, takes real time. */
   noteThreadPool(): void {
     this.#usesThreadPool = true;
   }
@@ -101,7 +100,7 @@ export class CallClock {
     return this.#timers.reduce<Timer | undefined>((a, b) => (a !== undefined && a.dueMs <= b.dueMs ? a : b), undefined);
   }
 
-  /** For how much real time the call must have been idle before the clock may jump. Undefined if it has no timer. */
+  /** Real time for which the call must be idle before the clock may jump. Undefined if it has no timer. */
   patienceMs(): number | undefined {
     const next = this.#next();
     if (next === undefined) return undefined;
@@ -129,10 +128,10 @@ export class CallClock {
     const delayMs = timer._idleTimeout;
     timer._idleTimeout = 1;
     timer.refresh();
-    // Timers of equal length fire in the order in which they were set.
+    // Timers of equal length fire in creation order.
     await new Promise((resolve) => void setTimeout(resolve, 1));
     if (timer._idleTimeout === 1) timer._idleTimeout = delayMs;
-    // An interval goes on.
+    // An interval keeps running.
     if (!timer._destroyed) this.adopt(timer);
   }
 }

@@ -1,4 +1,4 @@
-// What can be seen in the definition of a plugin before it does anything.
+// Static checks of a plugin definition.
 
 import { readAgentTraits } from "../../agent-traits.ts";
 import { API_VERSION, type Plugin } from "../../plugin.ts";
@@ -7,10 +7,10 @@ import { type AnySpec, saidBy } from "./harness.ts";
 
 const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 const DURATION = /^\d+(\.\d+)?\s*(ms|s|sec|m|min|h)?$/;
-/** Placeholders that are no parameters. */
+/** Built-in placeholders. */
 const BUILT_IN = ["node", "resource", "self", "peers", "recipient"];
 
-/** In whole units, as a node reads them. */
+/** A node accepts only whole numbers here. */
 const WHOLE_DURATION = /^\d+\s*(ms|s|sec|m|min|h)?$/;
 
 function deviceProblems(spec: AnySpec): string[] {
@@ -35,7 +35,6 @@ function agentProblems(spec: AnySpec): string[] {
   }
 }
 
-/** Sentences about what is wrong. */
 function problemsOf(
   plugin: Plugin<string, AnySpec>,
   kind: string,
@@ -73,7 +72,7 @@ function problemsOf(
   ];
 }
 
-/** Throws Broken unless the definition is whole. */
+/** Throws Violation for an invalid definition. */
 export function checkDefinition(
   plugin: Plugin<string, AnySpec>,
   kind: string,
@@ -84,7 +83,7 @@ export function checkDefinition(
   if (problem !== undefined) throw new Broken("is-well-defined", problem, work === undefined ? {} : { work });
 }
 
-/** Throws Broken when a promotable service has only one of both functions. */
+/** Throws Violation if only one of `promote` and `demote` exists. */
 export function checkPromotion(promotion: unknown): void {
   if (typeof promotion !== "object" || promotion === null) return;
   for (const name of ["promote", "demote"]) {

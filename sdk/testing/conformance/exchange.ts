@@ -1,33 +1,31 @@
-// Carries a request to the world and its reply back, for each capability that has replies. The reply is recorded in the deed, and a scenario can
-// replace it, rewrite it or withhold it. So a scenario treats `spawn` like `run` and `http.request` like `fetch` without knowing the difference.
+// Forwards a capability call to the fake world and records its reply. A scenario can replace, rewrite or withhold the reply, and treats `spawn` like `run` and
+// `http.request` like `fetch`.
 
 import type { FetchResult, RunResult } from "../../context.ts";
 import { AgentError } from "../../errors.ts";
 import type { ByteReader, ExitStatus, HttpResponse, Subprocess } from "../../streams.ts";
 import { channelOf, type Deed, isQuestion, optionOf, type Reply, wordsOf } from "./capability-call.ts";
 
-/** What a scenario does to a reply. */
+/** A fault in a reply. */
 export type Tampering =
-  /** The world is not asked. */
+  /** Replies without calling the fake world. */
   | { readonly reply: Reply }
-  /** `request`: rewrites the arguments, URL and body on their way to the world. */
+  /** `request`: rewrites the outgoing arguments, URL and body. */
   | { readonly rewrite: (reply: Reply) => Reply; readonly request?: (text: string) => string }
-  /** The world is not asked, and nothing answers. Only a timeout of the plugin ends the wait. */
+  /** Never replies. Only the plugin's own timeout ends the wait. */
   | "hang";
 
-/** A request on its way. */
 export interface Exchange {
   readonly deed: Deed;
   readonly tampering: Tampering | undefined;
-  /** Calls the capability of the world. */
   readonly send: (args: readonly unknown[]) => Promise<unknown>;
-  /** Resolves after so much virtual time, which may be infinite. */
+  /** Waits in virtual time, possibly forever. */
   readonly wait: (ms: number) => Promise<void>;
 }
 
-/** The timeouts of `timeout` and `curl`. */
+/** Extracts the timeout of `timeout` and `curl`. */
 const SECONDS = /^(?:\S*\/)?(?:timeout|curl(?: .*)? (?:-m|--max-time)) ([\d.]+)s?(?: |$)/;
-/** The kit cannot read every program's syntax for a timeout. Any other command that seems to have one gives up after this time. */
+/** The kit cannot parse every program's timeout option. Any other command that seems to have one times out after this. */
 const COMMAND_TIMEOUT_MS = 1_000;
 const TIMEOUT_WORD = /timeout|max-time|^--wait|^-[mtwTW]\d*$/i;
 const TIMED_OUT: Reply = { code: 124, text: "", stderr: "Timed out" };
@@ -48,18 +46,17 @@ const isStream = (value: unknown): value is Pick<HttpResponse, "read" | "close">
 const isIterable = (value: unknown): value is AsyncIterable<Uint8Array> =>
   typeof value === "object" && value !== null && Symbol.asyncIterator in value;
 
-/** The reply that replaces the world's. */
 function substitute({ tampering }: Exchange): Reply | undefined {
   return typeof tampering === "object" && "reply" in tampering ? tampering.reply : undefined;
 }
 
-/** Records the reply as the plugin gets it. */
+/** Records the reply as the plugin receives it. */
 function deliver({ deed, tampering }: Exchange, reply: Reply): Reply {
   deed.reply = typeof tampering === "object" && "rewrite" in tampering ? tampering.rewrite(reply) : reply;
   return deed.reply;
 }
 
-/** Binary data survives unless its text was rewritten. */
+/** Preserves binary data unless its text was rewritten. */
 function bytesOf({ text }: Reply, original: Uint8Array): Uint8Array {
   return text === decode(original) ? original : encode(text);
 }
@@ -110,7 +107,6 @@ async function run(exchange: Exchange): Promise<RunResult> {
   return { code, stdout: text, stderr };
 }
 
-/** The end of a program, with all its output. */
 interface Completion {
   readonly reply: Reply;
   readonly stdout?: Uint8Array;
@@ -126,7 +122,7 @@ async function completionOf(real: Subprocess): Promise<Completion> {
   return { reply: { code, text: decode(stdout), stderr: decode(stderr) }, stdout, signal };
 }
 
-/** A scripted program answers in one piece, so nothing is lost by collecting its output. */
+/** A scripted program produces all its output at once, so buffering loses nothing. */
 async function spawn(exchange: Exchange): Promise<Subprocess> {
   const { deed, tampering } = exchange;
   const reply = substitute(exchange);
@@ -255,7 +251,7 @@ async function connect(exchange: Exchange): Promise<unknown> {
   return { ...real, ...overrides };
 }
 
-/** Lets a program that was spawned run to its end, as `run` does. Anything else is complete already. */
+/** Runs a spawned program to completion, as `run` does. Other results are already complete. */
 export async function finishProgram(result: unknown): Promise<void> {
   if (!isSubprocess(result)) return;
   await result.stdin.end();
@@ -270,7 +266,7 @@ function rewritten(arg: unknown, rewrite: ((text: string) => string) | undefined
   return hasMember(arg, "body") ? { ...Object(arg), body: rewritten(Reflect.get(Object(arg), "body"), rewrite) } : arg;
 }
 
-/** Performs the request, and resolves with what the capability gives the plugin. */
+/** Performs the call and resolves with the plugin's result. */
 export async function perform(given: Exchange): Promise<unknown> {
   const { deed, tampering } = given;
   const rewrite = typeof tampering === "object" && "request" in tampering ? tampering.request : undefined;

@@ -1,32 +1,31 @@
-// What a check has found: which rule is broken, why the rule is there, what was seen, and where it stands in the author's file.
+// Findings of the conformance kit: the violated rule, its reason, the observation and the source location.
 
-/** One rule, as authors read it. */
+/** A conformance rule. */
 export interface Rule {
-  /** What must hold. */
+  /** The requirement. */
   readonly law: string;
-  /** What happens in a cluster when it does not. */
+  /** The consequence of a violation in a cluster. */
   readonly why: string;
 }
 
-/** A rule that a plugin breaks. */
+/** A violation of a rule. */
 export interface Finding extends Rule {
   /** Id of the rule. */
   readonly rule: string;
-  /** What the plugin did. */
+  /** The observed behavior. */
   readonly seen: string;
-  /** `FILE:LINE:COLUMN` in the author's file, where it is known. */
+  /** `FILE:LINE:COLUMN` in the plugin, if known. */
   readonly at?: string;
 }
 
-/** Ends a scenario: the plugin has broken a rule. */
+/** Ends a scenario because the plugin has violated a rule. */
 export class Broken extends Error {
   override readonly name = "Broken";
   readonly rule: string;
-  /** What the plugin did. */
   readonly seen: string;
-  /** Where: an error that was made there. */
+  /** An error whose stack trace locates the violation. */
   readonly trace: Error | undefined;
-  /** Of the function that was called, where no trace leads into the author's file. */
+  /** The called function, as the location if the trace has no frame in the plugin. */
   readonly work: Work | undefined;
 
   constructor(rule: string, seen: string, where: { readonly trace?: Error; readonly work?: Work } = {}) {
@@ -38,15 +37,13 @@ export class Broken extends Error {
   }
 }
 
-/** Ends a scenario that the author's world cannot play. The report passes the message on as advice: what is missing, and what to add. */
+/** Ends a scenario that the fake world cannot model. The report shows the message as advice. */
 export class NotChecked extends Error {
   override readonly name = "NotChecked";
 }
 
-/** A function of a plugin. */
 export type Work = (...args: never[]) => unknown;
 
-/** The finding as people read it. */
 export function textOf({ rule, law, why, seen, at }: Finding): string {
   const lines = [
     `${rule}: ${law}`,

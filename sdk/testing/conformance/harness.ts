@@ -1,4 +1,4 @@
-// Where one plugin stands during a scenario: its world, what it remembers, and how its functions are called there.
+// Base harness of the conformance scenarios: one plugin with its fake world and its `ctx.state`.
 
 import type { TObject } from "typebox";
 import type { Permissions } from "../../permissions.ts";
@@ -8,43 +8,40 @@ import { type Deed, spellDeed } from "./capability-call.ts";
 import { Broken, type Work } from "./finding.ts";
 import type { Fate, FateOf } from "./recorded-context.ts";
 
-/** Parameters as the plugin gets them. */
 export type Given = Readonly<Record<string, unknown>>;
-/** What every function gets in a kit. */
 export type KitContext = FakeContext<Given>;
 
-/** What is common to the definitions of all kinds. */
+/** The common part of all plugin definitions. */
 export interface AnySpec {
   readonly name: string;
   readonly parameters: TObject;
   readonly permissions?: Permissions;
 }
 
-/** How a function is called, if not as usual. */
 export interface CallOptions {
   readonly fate?: FateOf;
-  /** Runs the call on virtual time, with this timeout. */
+  /** Runs the call in virtual time, with this timeout. */
   readonly timeoutMs?: number;
-  /** The kit has invented parameters or replies, so only the answer counts: not what is denied on the way, nor how the call fails. */
+  /** The kit has invented parameters or replies, so only the result counts. Denials and the form of errors are ignored. */
   readonly isTrial?: boolean;
-  /** Another instance on the same machine: its name, and what its `ctx.state` holds. */
+  /** Calls another instance on the same machine. */
   readonly instance?: { readonly resource: string; readonly state: Map<string, string> };
   readonly aborted?: boolean;
   readonly params?: Given;
-  /** What placeholders in permissions stand for, if not for these parameters alone. */
+  /** Overrides the values of placeholders in permissions. */
   readonly placeholders?: Given;
-  /** Another world than the bench's. */
+  /** Overrides the fake world of the harness. */
   readonly world?: FakeWorld;
 }
 
-/** A text shorter than this is found everywhere. */
+/** A shorter string would match by chance. */
 const SHORTEST_SECRET = 4;
 
 export function isSecret(schema: unknown): boolean {
   return typeof schema === "object" && schema !== null && Reflect.get(schema, "systole") === "secret";
 }
 
-/** Values that may not show, also as they stand in headers. */
+/** Secret values, also in base64 as in HTTP headers. */
 function secretsIn({ parameters }: AnySpec, given: Given): string[] {
   const values = Object.entries(parameters.properties)
     .filter(([, schema]) => isSecret(schema))
@@ -53,12 +50,11 @@ function secretsIn({ parameters }: AnySpec, given: Given): string[] {
   return values.flatMap((value) => [value, Buffer.from(value).toString("base64")]);
 }
 
-/** The message of whatever was thrown. */
 export function saidBy(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** What a plugin may not throw: nothing that people can read, or a mistake of its own. */
+/** Rejects errors without a message, and programming errors of the plugin. */
 function checkError(name: string, work: Work, error: unknown): void {
   const trace = error instanceof Error ? { trace: error, work } : { work };
   if (error instanceof TypeError && /read.only|not extensible|Cannot delete/.test(error.message))
@@ -70,7 +66,7 @@ function checkError(name: string, work: Work, error: unknown): void {
     throw new Broken("says-what-is-wrong", `\`${name}\` threw ${error.name}: ${error.message}`, trace);
 }
 
-/** A context of its own: only that one's deadline can pass. */
+/** Uses a separate context, so that the call's own deadline is not affected. */
 async function passTime(world: FakeWorld, ms: number): Promise<void> {
   await world
     .context({})
@@ -78,16 +74,15 @@ async function passTime(world: FakeWorld, ms: number): Promise<void> {
     .catch(() => undefined);
 }
 
-/** One world, and one plugin in it. */
 export class Bench {
   readonly world: FakeWorld;
   readonly params: Given;
-  /** What `ctx.state` holds: it outlives the plugin's process. */
+  /** `ctx.state`, which outlives the plugin's process. */
   readonly state: Map<string, string>;
   readonly #spec: AnySpec;
-  /** What placeholders in permissions stand for, besides parameters, node and resource. */
+  /** Additional placeholder values. */
   readonly #named: Given;
-  /** Of the last call that was to change something: it was begun, and not done when the function returned. */
+  /** A capability call that was still pending when the last mutating function returned. */
   #unawaited: { readonly name: string; readonly deed: Deed } | undefined;
 
   constructor(spec: AnySpec, world: FakeWorld, params: Given, state = new Map<string, string>(), named: Given = {}) {
@@ -98,7 +93,7 @@ export class Bench {
     this.state = state;
   }
 
-  /** Calls a function, and tells how that ended. Throws Broken for what no call may do. */
+  /** Throws Violation if the call breaks a rule of CALL_RULES. */
   async call(
     name: string,
     work: Work,
@@ -129,13 +124,13 @@ export class Bench {
     );
     const { outcome, call } = ended;
     const [deed] = call.unawaited;
-    // A look at what came of the last call does not change what that one left behind.
+    // Read-only calls keep the pending work of the previous call on record.
     if (name !== "monitor" && name !== "power") this.#unawaited = deed === undefined ? undefined : { name, deed };
     if ("error" in outcome && !call.signal.aborted && isTrial !== true) checkError(name, work, outcome.error);
     return ended;
   }
 
-  /** The function must succeed; what it answers. */
+  /** Asserts that the function succeeds, and returns its result. */
   async succeeds(
     rule: string,
     when: string,
@@ -153,7 +148,7 @@ export class Bench {
     });
   }
 
-  /** Something is not as it should be after a call: perhaps because that call did not wait for what it had begun. */
+  /** Builds the violation for a wrong state. If the last call left work unawaited, that is blamed instead. */
   missed(rule: string, seen: string, where: { readonly trace?: Error; readonly work?: Work }): Broken {
     if (this.#unawaited === undefined) return new Broken(rule, seen, where);
     const { name, deed } = this.#unawaited;
@@ -163,7 +158,7 @@ export class Bench {
   }
 }
 
-/** Calls a function once for each of its deeds, with that one's fate changed; ends when the function has no more. */
+/** Runs a function once per capability call that it makes, and injects the fault into that call. */
 export async function forEachDeed(
   fate: Exclude<Fate, undefined> | ((deed: Deed) => Fate),
   attempt: (fateOf: (at: number, deed: Deed) => Fate) => Promise<Ended>,
@@ -175,5 +170,5 @@ export async function forEachDeed(
   }
 }
 
-/** A function that asks again and again does the same from some point on. */
+/** A polling function repeats itself after this many calls. */
 const MAXIMUM_DEEDS = 12;

@@ -1,22 +1,22 @@
-// Registers the module hooks that load a plugin as a node does. They hold the real bundler, so they are a program of the release, found by its path.
+// Registers the module hooks that load a plugin as a node does. They contain the real bundler, so they ship as a separate program.
 
 import { register } from "node:module";
 
-/** Which files the hooks replace by their bundles, besides those that are imported with BUNDLE_QUERY. */
+/** Selects the files that are replaced by their bundles, besides those imported with BUNDLE_QUERY. */
 export interface HookSettings {
   /** Every file that defines a plugin. */
   readonly everyPlugin?: boolean;
-  /** This one, a real path. */
+  /** The real path of one file. */
   readonly file?: string;
 }
 
-/** In the query of an import: it asks for the bundle. Each value gives a module with variables of its own. */
+/** Import query that requests the bundle. Each value gives a fresh module instance. */
 export const BUNDLE_QUERY = "systole-bundle";
 
-/** The author's frames come after those of the kit and of the standard APIs. */
+/** The plugin's frames come after those of the kit and the standard APIs. */
 const STACK_FRAMES = 40;
 
-/** Marks a process that has the hooks, for every copy of the kit in it. */
+/** Marks a process that has the hooks, across all copies of the kit. */
 const REGISTERED = Symbol.for("systole.conformance.hooks");
 
 const HOOKS = import.meta.url.endsWith(".ts") ? "../../../runtime/plugin-host/kit/hooks.ts" : "./kit-hooks.mjs";
@@ -28,7 +28,7 @@ export function registerHooks(settings: HookSettings): void {
   Reflect.set(globalThis, REGISTERED, true);
 }
 
-/** Makes BUNDLE_QUERY work. */
+/** Enables BUNDLE_QUERY. */
 export function requireHooks(): void {
   if (!(REGISTERED in globalThis)) registerHooks({});
 }

@@ -1,4 +1,4 @@
-// Replaces the plugin that a test has imported by what a node would load from its file: the bundle, with the sandbox's globals.
+// Replaces an imported plugin with what a node would load from its file: the bundle, with the sandbox's globals.
 
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -12,13 +12,12 @@ import { loadedModules, scriptOf } from "./source-location.ts";
 
 type AnyPlugin = Plugin<string, AnySpec>;
 
-/** A plugin as the kit runs it. */
 export interface Loaded<Given> {
-  /** Its bundle; the plugin as it was given, if it has no file or a node refuses it. */
+  /** The bundle; the original if the plugin has no file or a node would refuse it. */
   readonly plugin: Given;
-  /** To be checked before any function is called: it breaks a rule if a node refuses the plugin. */
+  /** Run before any scenario. They fail if a node would refuse the plugin. */
   readonly checks: readonly Check[];
-  /** The plugin with new variables, as after a restart of its process. Absent if it has no file. */
+  /** Loads a fresh module instance, as after a process restart. Absent if the plugin has no file. */
   readonly anew?: () => Promise<Given>;
 }
 
@@ -34,7 +33,7 @@ function isNamedAfter(file: string, name: string): boolean {
   return basename(file.replace(/(\/mod)?\.m?[jt]s$/, "")) === name;
 }
 
-/** The loaded module that exports this very plugin. `definedIn`: the module of one of its functions. */
+/** Finds the loaded module that exports this plugin object. `definedIn`: the module of one of its functions. */
 async function moduleOf(plugin: AnyPlugin, definedIn: string | undefined): Promise<string | undefined> {
   for (const url of loadedModules()) {
     const file = fileURLToPath(url);
@@ -53,20 +52,19 @@ function isSame<Given extends AnyPlugin>(value: unknown, { kind, api, spec }: Gi
   );
 }
 
-/** Imports a module once more, with new variables. */
 async function importAnew<Given extends AnyPlugin>(url: string, query: string, like: Given): Promise<Given> {
   loads += 1;
   const loaded = await defaultExport(`${url.replace(/[?#].*$/, "")}?${query}=${loads}`);
   return isSame(loaded, like) ? loaded : like;
 }
 
-/** A plugin that is part of a test runs as it is. Only from a file of its own name can it be loaded again: a test would run again. */
+/** A plugin that is defined in a test runs unbundled. It is reloaded only from a file of its own name, or the test would run again. */
 function asGiven<Given extends AnyPlugin>(plugin: Given, url: string | undefined): Loaded<Given> {
   const hasFile = url?.startsWith("file:") === true && isNamedAfter(fileURLToPath(url), plugin.spec.name);
   return hasFile ? { plugin, checks: [], anew: () => importAnew(url, "anew", plugin) } : { plugin, checks: [] };
 }
 
-/** `work`: one of the plugin's functions, by which its file is found. */
+/** `work`: one of the plugin's functions, used to find its file. */
 export async function loadAsNode<Given extends AnyPlugin>(
   plugin: Given,
   work: Work | undefined,

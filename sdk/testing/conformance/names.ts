@@ -1,4 +1,4 @@
-// Names derived from a given one: unrelated names as controls, and names that a sloppy comparison would confuse with it.
+// Derives test names: unrelated ones as controls, and similar ones that a sloppy comparison would confuse.
 
 import { type Deed, requestOf } from "./capability-call.ts";
 import type { FateOf } from "./recorded-context.ts";
@@ -9,7 +9,7 @@ function changedAt(text: string, at: number): string {
   return `${text.slice(0, at)}${other}${text.slice(at + 1)}`;
 }
 
-/** Another text of the same form, in which the first is not. */
+/** A text of the same form that does not contain the original. */
 export function changed(text: string): string {
   return changedAt(text, text.search(/[A-Za-z0-9][^A-Za-z0-9]*$/));
 }
@@ -32,7 +32,7 @@ export function longerNames(name: string): string[] {
   return [`${name}2`, `${name}-old`, `my${name}`, `old-${name}`];
 }
 
-/** Names that this one contains. */
+/** Substrings of the name. */
 export function shorterNames(name: string): string[] {
   return [
     ...(/[A-Za-z0-9]{2}$/.test(name) ? [name.slice(0, -1)] : []),
@@ -41,19 +41,19 @@ export function shorterNames(name: string): string[] {
   ];
 }
 
-/** Replaces the name where it stands as a whole. */
+/** Replaces whole occurrences of the name. */
 export function renamed(text: string, name: string, other: string): string {
   const literal = name.replace(/[^\w\s]/g, "\\$&");
   return text.replace(new RegExp(`(?<![A-Za-z0-9])${literal}(?![A-Za-z0-9])`, "g"), () => other);
 }
 
-/** Whether the request itself has the name: then the other side may do the comparing. */
+/** Whether the request contains the name, in which case the server may do the comparison. */
 export function mentions(deed: Deed, name: string): boolean {
   const request = requestOf(deed);
   return [name, encodeURIComponent(name)].some((spelling) => renamed(request, spelling, "") !== request);
 }
 
-/** What the world calls `name`, the plugin knows as `other`. */
+/** Presents the fake world's `name` to the plugin as `other`. */
 export function renaming(name: string, other: string): FateOf {
   return () => ({
     rewrite: (reply) => ({ ...reply, text: renamed(reply.text, name, other) }),

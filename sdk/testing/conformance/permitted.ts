@@ -1,5 +1,5 @@
-// Whether the manifest allows what a plugin does, by the host's own matcher. Only what depends on a real machine is left to the host: where links and
-// names lead, and which directories exist.
+// Checks capability calls against the manifest, with the host's matcher. Checks that need a real machine (symbolic links, DNS, existing directories) are
+// skipped.
 
 import { isAgentError } from "../../errors.ts";
 import { findGrant } from "../../grants/matcher.ts";
@@ -18,7 +18,7 @@ import type { Deed } from "./capability-call.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 
-/** Undefined when it does; otherwise what is missing, in words. */
+/** Returns undefined if the call is permitted, or else a description of the missing permission. */
 export function permitted(deed: Deed, permissions: Permissions, values: Values): string | undefined {
   let requests: GrantRequest[];
   try {
@@ -38,7 +38,7 @@ export function permitted(deed: Deed, permissions: Permissions, values: Values):
   return `${what}. ${allowedBy(missing).replace(/\.$/, "")}`;
 }
 
-/** For a request that has no pattern to match: its permission has the name of its capability. */
+/** For a call without a pattern to match: its permission has the name of its capability. */
 function undeclared({ name }: Deed, permissions: Permissions): string | undefined {
   const [kind = ""] = name.split(".");
   if (Reflect.get(permissions, kind) !== undefined) return undefined;
@@ -58,7 +58,7 @@ function texts(value: unknown): string[] {
   return Array.isArray(value) ? value.map(String) : [];
 }
 
-/** A list of pairs, or the entries of an object. */
+/** Accepts a list of pairs or an object. */
 function pairs(value: unknown): [string, string][] {
   const entries: unknown[] = Array.isArray(value) ? value : Object.entries(Object(value));
   return entries.map(texts).map(([name = "", content = ""]) => [name, content]);

@@ -1,4 +1,4 @@
-// Recognises the file of a sandboxed plugin by its text. It has to be decided before anything of the file runs.
+// Recognizes a sandboxed plugin by its source text, because the file must not run before that is known.
 
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
@@ -17,7 +17,7 @@ function textOf(file: string): string {
   return statSync(file, { throwIfNoEntry: false })?.isFile() === true ? readFileSync(file, "utf8") : "";
 }
 
-/** The texts of a file and of all that it imports by relative paths, by file. */
+/** The sources of a file and of its transitive relative imports, by path. */
 function textsFrom(file: string): Map<string, string> {
   const texts = new Map([[file, textOf(file)]]);
   for (const [importer, text] of texts) {
@@ -34,21 +34,21 @@ function definesPlugin(text: string): boolean {
   return SDK_IMPORT.test(text) && SANDBOXED_DEFINITION.test(text);
 }
 
-/** The test beside a plugin; the file itself if it is one. */
+/** The test file next to a plugin, or the file itself if it is a test. */
 export function testBeside(file: string): string | undefined {
   if (TEST_FILE.test(file)) return file;
   const base = file.replace(/(\/mod)?\.\w+$/, "");
   return [".test.ts", ".test.mts", ".test.mjs", ".test.js"].map((end) => `${base}${end}`).find(existsSync);
 }
 
-/** What a file exports by default, as far as its text says. */
+/** Classifies the default export by the source text. */
 export function defaultExportOf(file: string): "nothing" | "transport" | "other" {
   if (!DEFAULT_EXPORT.test(textOf(file))) return "nothing";
   const all = [...textsFrom(file).values()].join("\n");
   return TRANSPORT_DEFINITION.test(all) && !SANDBOXED_DEFINITION.test(all) ? "transport" : "other";
 }
 
-/** Whether a file exports a plugin that runs in the sandbox. One that imports test code is part of a test, unless it has a test of its own. */
+/** Whether a file exports a sandboxed plugin. One that imports test code is a fixture, unless it has its own test. */
 export function isPluginFile(file: string): boolean {
   if (!/\.m?[jt]s$/.test(file) || TEST_FILE.test(file) || file.includes("/node_modules/")) return false;
   const text = textOf(file);

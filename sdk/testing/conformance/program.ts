@@ -1,7 +1,6 @@
-// What `systole conform` runs in a process of its own: it loads the author's file, takes the plugin through its rules, and sends the reports.
+// The child process of `systole conform`: loads a plugin as its bundle, runs its scenarios and sends the reports to the parent.
 //
-// Parameters and world come from the test beside the plugin, where a kit has them already. The tests themselves do not run.
-// The plugin's file is replaced by its bundle before anything of it runs.
+// Parameters and fake world come from the kit call in the test file next to the plugin. The tests themselves do not run.
 
 import { realpathSync } from "node:fs";
 import { register } from "node:module";
@@ -16,12 +15,11 @@ import { defaultExportOf, testBeside } from "./plugin-file.ts";
 import { collectReports, type ReportMaker } from "./register.ts";
 import type { ConformanceReport } from "./report.ts";
 
-/** What comes back. `note`: what the reader of the reports should know first. */
+/** The message to the parent. `note` is printed before the reports. */
 export type ConformAnswer =
   | { readonly reports: readonly ConformanceReport[]; readonly note?: string }
   | { readonly problem: string };
 
-/** Kits for each kind of plugin. */
 const KITS: Readonly<Record<string, string>> = {
   "resource-agent": "testResourceAgent",
   "fence-device": "testFenceDevice",
@@ -30,7 +28,7 @@ const KITS: Readonly<Record<string, string>> = {
   transport: "testTransport",
 };
 
-/** A file outside of any project finds the Systole that runs. TypeScript is loaded as ES modules: `require` would bypass the hooks. */
+/** Resolves `systole/*` for a file outside any project. TypeScript is loaded as ES modules, because `require` would bypass the hooks. */
 const FIND_SYSTOLE = `
 let home;
 export const initialize = (data) => { home = data; };
@@ -53,7 +51,7 @@ function isTransport(value: unknown): value is Plugin<"transport", TransportSpec
   return typeof value === "object" && value !== null && Reflect.get(value, "kind") === "transport";
 }
 
-/** Where the nodes of a transport are when nobody says it: as those of udp. */
+/** Default nodes for a transport, with addresses as for udp. */
 const USUAL_NODES = {
   nodes: [
     { id: "a", addresses: ["192.0.2.1:7001"] },
@@ -91,9 +89,9 @@ async function reportsOf(file: string): Promise<ConformAnswer> {
 
 function problemOf(file: string, error: unknown): string {
   const said = error instanceof Error ? error.message : String(error);
-  // The loader's refusal names the file, and says what to do.
+  // The loader's message already names the file and the remedy.
   if (error instanceof Error && String(Reflect.get(error, "code")).startsWith("plugin-")) return said;
-  // Only files of ES modules find the Systole that runs.
+  // The resolve hook applies only to ES modules.
   const remedy = /Cannot find module 'systole\//.test(said)
     ? ` Put a package.json with "type": "module" beside it, or make a project with "systole new".`
     : "";
@@ -103,5 +101,5 @@ function problemOf(file: string, error: unknown): string {
 const [, , file = "", home = ""] = process.argv;
 register(`data:text/javascript,${encodeURIComponent(FIND_SYSTOLE)}`, { data: home });
 const answer = await reportsOf(file).catch((error: unknown) => ({ problem: problemOf(file, error) }));
-// Whatever the file has begun ends here.
+// Exits even if the plugin has left timers or sockets open.
 process.send?.(answer, () => process.exit(0));

@@ -1,5 +1,5 @@
-// A context that is watched: whatever a plugin does through `ctx` goes through here. So the kit knows what was done and where, can refuse it or
-// cut the call off in the middle, and sees what no answer of the plugin would tell: undeclared deeds, secrets that show, work that nobody awaited.
+// Records every capability call of one plugin call, and injects faults into them. It also detects what the result cannot show: undeclared permissions, leaked
+// secrets and unawaited work.
 
 import { AgentError } from "../../errors.ts";
 import type { Permissions } from "../../permissions.ts";
@@ -12,70 +12,66 @@ import { finishProgram, perform, type Tampering } from "./exchange.ts";
 import { Broken } from "./finding.ts";
 import { permitted } from "./permitted.ts";
 
-/** What becomes of a deed, if not what the world makes of it. */
+/** A fault to inject into a capability call; undefined for none. */
 export type Fate =
   | "refuse"
   | "cut before"
   | "cut after"
   | Tampering
-  /** The capability resolves with that. */
+  /** The capability resolves with this value. */
   | { readonly instead: unknown }
   | { readonly error: Error }
-  /** It is done after so much virtual time. */
+  /** The capability takes this much virtual time. */
   | { readonly takesMs: number }
   | undefined;
 
-/** Decides about each deed, by its number in the call. `remainingMs`: until the call's deadline. */
+/** Chooses the fault for each capability call, by its index. `remainingMs`: time until the deadline. */
 export type FateOf = (at: number, deed: Deed, remainingMs: number) => Fate;
 
-/** How a call is watched. */
 export interface Watch {
   readonly permissions: Permissions;
-  /** What placeholders in permissions stand for. */
+  /** Values of the placeholders in permissions. */
   readonly values: Readonly<Record<string, unknown>>;
   readonly secrets: readonly string[];
-  /** What survives the plugin's process: `ctx.state`, by key. */
   readonly state: Map<string, string>;
   readonly fate?: FateOf | undefined;
-  /** The virtual time until the deadline. */
+  /** Virtual time until the deadline. */
   readonly limitMs: number;
-  /** `ctx.sleep` waits for the call's clock, so concurrent waits overlap as they do in a cluster. Otherwise it returns at once. */
+  /** `ctx.sleep` waits for the call's clock, so concurrent waits overlap as in a cluster. Otherwise it returns at once. */
   readonly isTimed: boolean;
-  /** Lets virtual time pass in the world. */
+  /** Advances the fake world's clock. */
   readonly passTime: (ms: number) => Promise<void>;
   /** See CallOptions. */
   readonly isTrial?: boolean | undefined;
-  /** The signal has fired already when the call begins. */
+  /** Starts the call with an aborted signal. */
   readonly aborted?: boolean | undefined;
 }
 
-/** What a plugin gets without a permission. */
+/** Capabilities that need no permission. */
 const FREE = ["state", "crypto", "sleep", "log", "remainingMs"];
-/** A plugin that goes on after its signal has fired is stopped after so many deeds. */
+/** A plugin that ignores its signal is suspended after this many capability calls. */
 const DEEDS_AFTER_SIGNAL = 200;
 
-/** As many as a call may have programs at a time. */
+/** The host's limit for concurrent programs of one call. */
 const RECENT_DEEDS = 16;
-/** After so many requests without a sleep, each takes virtual time: so a loop that polls without a pause reaches its deadline. */
+/** After this many calls without a sleep, each takes virtual time, so that a busy loop reaches its deadline. */
 const FREE_DEEDS = 1_000;
 const DEED_MS = 50;
 
-/** Lets everything else go on for a moment. */
+/** Yields to the event loop. */
 export function turn(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));
 }
 
-/** One call of a plugin, seen from its context. */
 export class WatchedCall {
   readonly deeds: Deed[] = [];
-  /** What the plugin has broken in this call, whatever it answers. */
+  /** Violations found during the call, regardless of its result. */
   readonly broken: Broken[] = [];
   readonly clock: CallClock;
-  /** The clock has reached the deadline. */
   timedOut = false;
-  /** It does not end, although its signal has fired. */
+  /** The plugin keeps running although its signal has fired. */
   deaf = false;
-  /** Begun, and not yet done when the plugin's function returned. */
+  /** Calls that were still pending when the plugin's function returned. */
   readonly unawaited: Deed[] = [];
   readonly #watch: Watch;
   readonly #end = new AbortController();
@@ -93,7 +89,7 @@ export class WatchedCall {
     return this.#end.signal;
   }
 
-  /** Changes whenever the plugin begins a request or gets a reply. */
+  /** Changes whenever the plugin makes a call or gets a reply. */
   get progress(): number {
     return (
       this.deeds.length +
@@ -105,12 +101,10 @@ export class WatchedCall {
     this.#end.abort(new Error(why));
   }
 
-  /** The plugin's function has returned or thrown. */
   finish(): void {
     this.#over = true;
   }
 
-  /** The same context, watched. */
   context<Context extends DollarContext>(world: Context): Context {
     const inner: unknown = Reflect.get(world, "signal");
     if (inner instanceof AbortSignal)
@@ -139,7 +133,7 @@ export class WatchedCall {
     if (this.signal.aborted) {
       this.#afterSignal += 1;
       this.deaf ||= this.#afterSignal > DEEDS_AFTER_SIGNAL;
-      // It would go on for ever: let it wait for ever.
+      // Suspends the endless loop for good.
       if (this.deaf) return await new Promise(() => undefined);
     }
     this.signal.throwIfAborted();
@@ -179,7 +173,7 @@ export class WatchedCall {
     return result;
   }
 
-  /** As the host does it: a deed rejects when the signal fires. */
+  /** As on the host, a capability call rejects when the signal fires. */
   async #unlessAborted(work: unknown): Promise<unknown> {
     let giveUp = (): void => undefined;
     const aborted = new Promise<never>((_, reject) => {
@@ -218,10 +212,10 @@ export class WatchedCall {
   }
 }
 
-/** A stack frame in a package other than Systole and those that it runs on. */
+/** A stack frame in a package other than Systole and its runtime dependencies. */
 const LIBRARY_FRAME = /\/node_modules\/(?!systole\/|zx\/|tsx\/)(?!.*\/node_modules\/)/;
 
-/** Libraries look for optional files, as the AWS SDK does for ~/.aws/config, and go on when that is denied. If one needs the file, the call fails. */
+/** Libraries probe for optional files, as the AWS SDK does for ~/.aws/config, and continue after a denial. If one needs the file, the call fails. */
 function isLibraryRead({ name, trace }: Deed): boolean {
   return /^fs\.(read|stat|list)/.test(name) && LIBRARY_FRAME.test(trace.stack ?? "");
 }
@@ -230,13 +224,12 @@ function isTampering(fate: Fate): fate is Tampering {
   return fate === "hang" || (typeof fate === "object" && ("reply" in fate || "rewrite" in fate));
 }
 
-/** Programs whose exit code 1 is an answer, "no" or "none". They fail with another code. */
+/** Programs whose exit code 1 means "no" or "none". They fail with another code. */
 const ANSWERS_WITH_1 = /^([ef]?grep|pgrep|pkill|pidof|test|\[|cmp|diff|findmnt|mountpoint)$/;
 
-/** A command that could not do its work, by an exit code that no program uses for an answer. */
+/** A command failure, with an exit code that no program uses as a result. */
 export const COMMAND_FAULT: Fate = { reply: { code: 125, text: "", stderr: "Permission denied" } };
 
-/** What a refusing machine or server answers. */
 function refusalOf(deed: Deed): Fate {
   const channel = channelOf(deed);
   if (channel === "http") return { reply: { code: 403, text: "Forbidden" } };

@@ -1,24 +1,22 @@
-// Makes a report into tests, one for each rule. When `systole conform` loads an author's test file, it takes the reports instead.
+// Registers one test per rule of a report. Under `systole conform`, the reports are collected instead.
 
 import { describe, test } from "node:test";
 import type { Rule } from "./finding.ts";
 import { type ConformanceReport, NotConforming } from "./report.ts";
 import { CALL_RULES } from "./rules.ts";
 
-/** Where `systole conform` waits for reports: every copy of this kit finds the same. */
+/** Shared by all copies of the kit in a process. */
 const COLLECTOR = Symbol.for("systole.conformance.reports");
 
-/** What is handed over. */
 export type ReportMaker = () => Promise<ConformanceReport>;
 
-/** From now on, kits hand their reports over and make no tests. */
+/** Makes the kits collect their reports instead of registering tests. */
 export function collectReports(): ReportMaker[] {
   const makers: ReportMaker[] = [];
   Reflect.set(globalThis, COLLECTOR, makers);
   return makers;
 }
 
-/** One test for each rule. */
 export function registerReport(plugin: string, rules: Readonly<Record<string, Rule>>, make: ReportMaker): void {
   const collector: unknown = Reflect.get(globalThis, COLLECTOR);
   if (Array.isArray(collector)) {

@@ -1,4 +1,4 @@
-// Takes a plugin through its scenarios and tells what it has broken. The same report is printed by `systole conform` and checked by the kits' tests.
+// Runs the checks of a plugin and builds the report, which `systole conform` prints and the kits' tests assert.
 
 import { AssertionError } from "node:assert/strict";
 import { inspect } from "node:util";
@@ -6,32 +6,31 @@ import { Broken, type Finding, NotChecked, type Rule, textOf, type Work } from "
 import { CALL_RULES } from "./rules.ts";
 import { placeOfTrace, placeOfWork, spellPlace } from "./source-location.ts";
 
-/** What became of one rule. */
+/** The result for one rule. */
 export type Verdict =
   | { readonly rule: string; readonly is: "kept" }
   | { readonly rule: string; readonly is: "broken"; readonly finding: Finding }
-  /** `because`: the rule that was broken before this one could be checked. */
+  /** `because`: the earlier violation that prevented this check. */
   | { readonly rule: string; readonly is: "unchecked"; readonly because: string };
 
-/** What became of a plugin. */
+/** The conformance results of a plugin. */
 export interface ConformanceReport {
-  /** `resource agent my-agent`. */
+  /** Such as `resource agent my-agent`. */
   readonly plugin: string;
   readonly verdicts: readonly Verdict[];
-  /** What is probably a mistake, but breaks no rule, and what the world was too simple to check. Absent if there is none. */
+  /** Probable mistakes that violate no rule, and checks that the fake world was too simple for. Absent if there are none. */
   readonly advice?: readonly string[];
 }
 
-/** One rule with what proves it. */
 export type Check = readonly [rule: string, prove: () => Promise<void>];
 
-/** After one of these, whatever else was seen would say the same again, or take its time. */
+/** After a violation of one of these, further checks would only repeat it or be slow. */
 const HOPELESS = [
   ...["is-well-defined", "promotion-is-whole", "lets-others-run", "obeys-the-signal", "awaits-its-work"],
   ...["monitor-answers", "start-works", "forgets-nothing", "off-is-seen"],
 ];
 
-/** Rules that would be broken only because another one is. */
+/** For each rule, the rules whose violation would also violate it. */
 const FOLLOWS: Readonly<Record<string, readonly string[]>> = {
   "stop-again": ["stop-leaves-nothing"],
   "sees-its-death": ["stop-again"],
@@ -51,7 +50,7 @@ const FOLLOWS: Readonly<Record<string, readonly string[]>> = {
   "nothing-after-the-signal": ["unseen-is-not-stopped", "unreached-is-not-off"],
 };
 
-/** Runs all checks. `rules` says what the ids mean. A check breaks its rule by Broken or by an assertion; `work` is where the author then looks first. */
+/** Runs all checks. A check fails by throwing Violation or by an assertion; `work` is the default source location. */
 export async function judge(
   plugin: string,
   rules: Readonly<Record<string, Rule>>,
@@ -90,7 +89,7 @@ export async function judge(
   return { plugin, verdicts, ...(advice.length === 0 ? {} : { advice }) };
 }
 
-/** What a check has thrown. Where the author's function is known, every error is its; otherwise it is a mistake of the kit or of the author's world. */
+/** With `work`, every error is blamed on the plugin. Without it, an unexpected error is a bug in the kit or the fake world. */
 function brokenBy(error: unknown, rule: string, work: Work | undefined): Broken {
   if (error instanceof Broken) return error;
   if (work === undefined) throw error;
@@ -108,18 +107,18 @@ function findingOf(broken: Broken, rules: Readonly<Record<string, Rule>>): Findi
   return { rule: broken.rule, ...known, seen: broken.seen, ...(place === undefined ? {} : { at: spellPlace(place) }) };
 }
 
-/** What is broken. */
+/** Returns the violations in a report. */
 export function findingsIn({ verdicts }: ConformanceReport): Finding[] {
   return verdicts.flatMap((verdict) => (verdict.is === "broken" ? [verdict.finding] : []));
 }
 
-/** A failing test of a kit: the message is the finding. */
+/** The error of a failing conformance test. Its message is the finding. */
 export class NotConforming extends Error {
   override readonly name = "NotConforming";
 
   constructor(finding: Finding) {
     super(textOf(finding));
-    // The place in the author's file is in the message; that of the kit helps nobody.
+    // The message has the location in the plugin. The kit's own stack would not help.
     this.stack = this.message;
   }
 }

@@ -1,8 +1,8 @@
-// The rules of plugins, each with an id that stays: people write it into their notes, and look for it.
+// The conformance rules. Their ids are stable, because users search for them.
 
 import type { Rule } from "./finding.ts";
 
-/** What holds in every call, for every kind of plugin. */
+/** Rules for every call of every kind of plugin. */
 export const CALL_RULES = {
   "lets-others-run": {
     law: "A function must not compute for long without an `await`.",
@@ -30,7 +30,6 @@ export const CALL_RULES = {
   },
 } as const satisfies Readonly<Record<string, Rule>>;
 
-/** What stands in the definition of every plugin. */
 export const DEFINITION_RULES = {
   "is-well-defined": {
     law: "A node must be able to load the plugin, and its definition must be complete.",
@@ -38,7 +37,6 @@ export const DEFINITION_RULES = {
   },
 } as const satisfies Readonly<Record<string, Rule>>;
 
-/** Of a resource agent. */
 export const AGENT_RULES = {
   ...DEFINITION_RULES,
   "promotion-is-whole": {
@@ -176,7 +174,6 @@ export const AGENT_RULES = {
   migrates: { law: "After a migration, the service must run on the target.", why: "It is stopped on the source next." },
 } as const satisfies Readonly<Record<string, Rule>>;
 
-/** Of a fence device. */
 export const DEVICE_RULES = {
   ...DEFINITION_RULES,
   "power-answers": {
@@ -257,7 +254,6 @@ export const DEVICE_RULES = {
   "keeps-parameters": AGENT_RULES["keeps-parameters"],
 } as const satisfies Readonly<Record<string, Rule>>;
 
-/** Of an alert sink. */
 export const SINK_RULES = {
   ...DEFINITION_RULES,
   "takes-every-kind": {
@@ -275,7 +271,6 @@ export const SINK_RULES = {
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],
 } as const satisfies Readonly<Record<string, Rule>>;
 
-/** Of an arbiter. */
 export const ARBITER_RULES = {
   ...DEFINITION_RULES,
   "created-once": {
@@ -301,7 +296,6 @@ export const ARBITER_RULES = {
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],
 } as const satisfies Readonly<Record<string, Rule>>;
 
-/** Of a transport. */
 export const TRANSPORT_RULES = {
   ...DEFINITION_RULES,
   "same-links": {

@@ -1,5 +1,4 @@
-// Finds the place in the author's file: of what the plugin did, by the trace of an error made at that moment, and of a function, by
-// asking the engine where it stands.
+// Finds source locations in a plugin: of a capability call by its stack trace, and of a function through the V8 inspector.
 
 import { Session } from "node:inspector";
 import { findSourceMap } from "node:module";
@@ -7,23 +6,23 @@ import { relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Work } from "./finding.ts";
 
-/** Where something stands. Lines and columns count from 1. */
+/** Lines and columns count from 1. */
 export interface Place {
   readonly file: string;
   readonly line: number;
   readonly column: number;
 }
 
-/** The folder of the kit itself: in the sources, and as it ships. */
+/** The kit's own directory, in the sources or in the package. */
 const KIT = fileURLToPath(new URL(import.meta.url.endsWith(".ts") ? ".." : ".", import.meta.url));
 const FOREIGN = /^(node|systole):|[/\\]node_modules[/\\]/;
-/** Where the engine looks for the function that is asked for. */
+/** Global through which the inspector reaches the function. */
 const ASKED = Symbol.for("systole.conformance.asked");
 
-/** Of a function that a bundle has wrapped: the author's. */
+/** Holds the original of a function that the bundle has wrapped. */
 const WRAPPED = Symbol.for("systole.wrapped");
 
-/** The innermost place of a trace that is not of the kit. */
+/** The innermost frame outside the kit and packages. */
 export function placeOfTrace(trace: Error | undefined): Place | undefined {
   for (const line of (trace?.stack ?? "").split("\n")) {
     const [, url = "", row, column] = /[( ]((?:file:\/\/|\/|[A-Za-z]:\\)[^()]*?):(\d+):(\d+)\)?$/.exec(line) ?? [];
@@ -34,7 +33,6 @@ export function placeOfTrace(trace: Error | undefined): Place | undefined {
   return undefined;
 }
 
-/** Where a function begins. */
 export function placeOfWork(work: Work | undefined): Place | undefined {
   const script = work === undefined ? undefined : scriptOf(work);
   if (script === undefined) return undefined;
@@ -46,7 +44,7 @@ export function placeOfWork(work: Work | undefined): Place | undefined {
     : { file: asPath(url), line: line + 1, column: column + 1 };
 }
 
-/** The module that a function was loaded from, and the place there, counted from 0. */
+/** The module and the zero-based position of a function. */
 export function scriptOf(
   work: Work,
 ): { readonly url: string; readonly line: number; readonly column: number } | undefined {
@@ -69,7 +67,7 @@ export function scriptOf(
   }
 }
 
-/** Modules by the engine's number. To ask for all of them takes a tenth of a second. */
+/** Module URLs by script id. Cached, because listing them takes 100 ms. */
 const scripts = new Map<string, string>();
 
 function learnScripts(session: Session): void {
@@ -77,12 +75,12 @@ function learnScripts(session: Session): void {
   session.post("Debugger.enable");
 }
 
-/** The URLs of the files that were loaded when a function was last looked up, without packages. */
+/** The files that were loaded at the last lookup, without packages. */
 export function loadedModules(): string[] {
   return [...new Set(scripts.values())].filter((url) => url.startsWith("file:///") && !FOREIGN.test(url));
 }
 
-/** As the engine says it. Within one thread, every answer comes before the question returns. */
+/** An inspector session on the same thread responds synchronously. */
 function locationOf(session: Session, work: Work): unknown {
   let location: unknown;
   Reflect.set(globalThis, ASKED, Reflect.get(work, WRAPPED) ?? work);
@@ -103,7 +101,7 @@ function asPath(url: string): string {
   return url.startsWith("file://") ? fileURLToPath(url) : url;
 }
 
-/** `FILE:LINE:COLUMN`, short where the file lies below the working directory. */
+/** `FILE:LINE:COLUMN`, relative to the working directory if the file is below it. */
 export function spellPlace({ file, line, column }: Place): string {
   const near = relative(process.cwd(), file);
   return `${near.startsWith("..") || near.startsWith(sep) ? file : near}:${line}:${column}`;

@@ -1,14 +1,14 @@
-// The timeouts that a plugin declares, and the check that a call keeps them on virtual time.
+// Parses the declared timeouts of a plugin, and checks in virtual time that a call keeps them.
 
 import type { Ended } from "./caller.ts";
 import { spellDeed } from "./capability-call.ts";
 import { Broken, type Work } from "./finding.ts";
 
 const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, m: 60_000, min: 60_000, h: 3_600_000 };
-/** Without a declared timeout the configuration decides, so the kit only tells an end from none. */
+/** Without a declared timeout the configuration decides, so the kit only checks that the call ends. */
 const UNDECLARED_MS = 600_000;
 
-/** An entry of `timeouts` in milliseconds. A bare number is seconds. */
+/** A bare number is seconds. */
 export function timeoutMsOf(declared: string | undefined): number {
   const [, amount, unit = ""] = /^([\d.]+)\s*([a-z]*)$/.exec(declared ?? "") ?? [];
   return Number(amount) > 0 ? Number(amount) * (UNITS_MS[unit] ?? 1_000) : UNDECLARED_MS;
@@ -21,7 +21,7 @@ export function spellLateness({ call }: Ended, declared: string | undefined): st
   return `had not ended after ${limit}${last === undefined ? "" : `; its last request was \`${spellDeed(last)}\``}`;
 }
 
-/** Throws Broken unless the call ends within its timeout, if it declares one. */
+/** Throws Violation if the call exceeds its declared timeout. */
 export async function checkTimeout(
   name: string,
   work: Work,

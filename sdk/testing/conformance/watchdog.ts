@@ -1,15 +1,14 @@
-// An endless loop leaves nobody in its thread to say so. This watches from another thread: when the plugin computes for seconds and lets nothing else
-// run, it says where, and ends the process, since nothing else can.
+// Detects endless loops from a second thread. If a plugin blocks the event loop for seconds, it prints the location and kills the process.
 
 import { readFileSync, readlinkSync } from "node:fs";
 import { Worker } from "node:worker_threads";
 
-/** Computing time without a pause after which nobody believes in an end any more. */
+/** Uninterrupted CPU time after which a loop counts as endless. */
 const ENDLESS_MS = 5_000;
 const LOOK_MS = 250;
 const LONGEST_TEXT = 4_096;
 
-/** Runs in the other thread, from its text: there is no file that sources and bundle have in common. */
+/** The worker's source is inline, because the sources and the bundle have no file in common. */
 const PROGRAM = `
 const { workerData } = require("node:worker_threads");
 const { readFileSync, writeSync } = require("node:fs");
@@ -27,12 +26,12 @@ for (;;) {
   }
 }`;
 
-/** Shared: turns that this thread has made; unused, to wait for; length of the text, 0 while no plugin runs. */
+/** Shared memory: turn counter; an unused slot to wait on; text length, or 0 while no plugin runs. */
 const turns = new Int32Array(new SharedArrayBuffer(12));
 const text = new Uint8Array(new SharedArrayBuffer(LONGEST_TEXT));
 let worker: Worker | undefined;
 
-/** The file in which Linux counts the processor time of this thread, first of all in nanoseconds; undefined elsewhere. */
+/** The Linux file whose first field is this thread's CPU time in nanoseconds; undefined elsewhere. */
 export function threadClock(): string | undefined {
   try {
     const clock = `/proc/${readlinkSync("/proc/thread-self")}/schedstat`;
@@ -43,7 +42,7 @@ export function threadClock(): string | undefined {
   }
 }
 
-/** A plugin's function begins; `said` is printed if it never comes back. */
+/** Arms the watchdog. `message` is printed if the plugin never yields. */
 export function watch(said: string): void {
   const bytes = new TextEncoder().encode(said).subarray(0, LONGEST_TEXT);
   text.set(bytes);
@@ -54,12 +53,10 @@ export function watch(said: string): void {
   worker.unref();
 }
 
-/** This thread does other things, too. */
 export function stillHere(): void {
   Atomics.add(turns, 0, 1);
 }
 
-/** The function is over. */
 export function unwatch(): void {
   Atomics.store(turns, 2, 0);
 }

@@ -1,4 +1,4 @@
-// What only some agents can do, and whether an agent really uses the parameters that it gets.
+// Scenarios for changed parameters and for optional agent features: reload, notify and migration.
 
 import type { Deed } from "../capability-call.ts";
 import { Broken } from "../finding.ts";
@@ -7,14 +7,14 @@ import { changed } from "../names.ts";
 import type { AgentBench, Verb } from "./harness.ts";
 import type { AgentRule, Scenario } from "./setup.ts";
 
-/** A shorter text is found in others by chance. */
+/** A shorter string would match by chance. */
 const SHORTEST_TEXT = 4;
 
 function textOf(deeds: readonly Deed[]): string {
   return deeds.map(({ name, args }) => `${name} ${JSON.stringify(args)}`).join("\n");
 }
 
-/** Which parameters are texts that would be seen again in what an agent does. */
+/** The string parameters that can be recognized in capability calls. */
 function textsIn(params: Given): [string, string][] {
   return Object.entries(params).flatMap(([name, value]) =>
     typeof value === "string" && value.length >= SHORTEST_TEXT && /[A-Za-z0-9]/.test(value) ? [[name, value]] : [],
@@ -30,22 +30,21 @@ async function deedsOf(
   return (await agent.call(verb, { params, placeholders })).call.deeds;
 }
 
-/** For every agent. */
 export const PARAMETER_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   async "takes-new-parameters"({ enter, canBeAnew }) {
     const { params } = (await enter()).bench;
     for (const verb of ["monitor", "start", "stop"] as const) {
-      // Whatever the agent keeps, it has seen these now.
+      // Lets the agent cache the original parameters, if it does so.
       const usual = textOf(await deedsOf(await enter(), verb, params));
       for (const [name, old] of textsIn(params)) {
         const now = changed(old);
         const others = { ...params, [name]: now };
         const isStale = (deed: Deed): boolean => textOf([deed]).includes(JSON.stringify(old).slice(1, -1));
-        // Permissions with the old value count, too: or the agent would be told of them, and not of its mistake.
+        // The old value stays permitted. Otherwise the finding would be a denial, not the stale value.
         const deeds = await deedsOf(await enter(), verb, others, { [name]: [now, old] });
         const stale = deeds.find(isStale);
         if (stale === undefined || !usual.includes(old) || textOf(deeds).includes(now)) continue;
-        // The same text may come from another parameter, or stand in the agent itself: then a new process has it, too.
+        // The text may come from another parameter or be hard-coded. A fresh process then uses it too.
         if (JSON.stringify(others).includes(old)) continue;
         if (
           canBeAnew &&
@@ -62,7 +61,6 @@ export const PARAMETER_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>>
   },
 };
 
-/** For an agent that can take new parameters while the service runs, or hears of the other instances. */
 export const RELOAD_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   async "reload-keeps-it-running"({ enter, notifications }) {
     const agent = await enter();
@@ -75,7 +73,6 @@ export const RELOAD_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = 
   },
 };
 
-/** For an agent that can move a service without a stop. */
 export const MIGRATION_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   async migrates({ enter }) {
     const agent = await enter();

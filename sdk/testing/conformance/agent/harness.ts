@@ -1,4 +1,4 @@
-// A resource agent at work in a scenario, in the words of its contract: it starts, shows that it runs, dies, is asked again.
+// Harness for resource agent scenarios: calls the agent's functions and asserts the state of its service.
 
 import { readMonitorAnswer } from "../../../monitor-answer.ts";
 import type { AnyResourceAgentSpec, ResourceState } from "../../../resource-agent.ts";
@@ -7,27 +7,27 @@ import type { Ended } from "../caller.ts";
 import { Broken, type Work } from "../finding.ts";
 import { Bench, type CallOptions, type Given, type KitContext, saidBy } from "../harness.ts";
 
-/** A world that knows how the service is, whatever the agent says: then the kit looks there, too. */
+/** A fake world that exposes the actual state of the service, so that the kit need not trust `monitor`. */
 export interface TruthfulService {
   readonly world: FakeWorld;
   readonly state: () => "running" | "promoted" | "stopped";
-  /** The service dies, without its `stop`. */
+  /** Crashes the service, without calling `stop`. */
   readonly kill?: () => void;
-  /** The service hangs: from now on it ignores polite requests, and only force ends it. For what cannot hang, such as an address, it does nothing. */
+  /** Makes the service hang: it ignores graceful requests until it is killed. A no-op for a resource that cannot hang, such as an address. */
   readonly hang?: () => void;
 }
 
-/** What the kit needs to know. */
+/** The setup of the conformance kit for a resource agent. */
 export interface ResourceAgentSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** A world in which the service is installed and stopped; a new one for each rule. */
+  /** Creates a fake world in which the service is installed and stopped. Called for each rule. */
   readonly world?: () => FakeWorld | TruthfulService;
-  /** The parameters in which a second instance in the same world differs. Without it, the kit derives them. False: a machine can run only one. */
+  /** Parameter overrides for a second instance in the same world. Default: derived by the kit. False: a machine can run only one instance. */
   readonly sibling?: Readonly<Record<string, unknown>> | false;
 }
 
-/** Functions of an agent that need nothing but a context. */
+/** Agent functions whose only argument is the context. */
 export type Verb = "monitor" | "start" | "stop" | "promote" | "demote" | "reload";
 
 function functionOf(spec: AnyResourceAgentSpec, verb: Verb): ((ctx: KitContext) => Promise<unknown>) | undefined {
@@ -35,23 +35,20 @@ function functionOf(spec: AnyResourceAgentSpec, verb: Verb): ((ctx: KitContext) 
   return verb === "reload" ? spec.reload?.bind(spec) : spec[verb];
 }
 
-/** An answer as it stands in the rules. */
 export function spellState(state: ResourceState): string {
   return typeof state === "string" ? `"${state}"` : JSON.stringify(state);
 }
 
-/** Who enters a world. */
 export interface Entrance {
   readonly spec: AnyResourceAgentSpec;
-  /** The same as it was loaded first: places in the author's file are looked up there. */
+  /** The definition as first loaded, for finding source locations. */
   readonly written: AnyResourceAgentSpec;
   readonly setup: ResourceAgentSetup;
   readonly params: Given;
-  /** What `ctx.state` holds. */
+  /** Initial content of `ctx.state`. */
   readonly state: Map<string, string> | undefined;
 }
 
-/** An agent in a world of its own. */
 export class AgentBench {
   readonly spec: AnyResourceAgentSpec;
   readonly bench: Bench;
@@ -68,7 +65,7 @@ export class AgentBench {
     this.bench = new Bench(spec, "world" in made ? made.world : made, params, state);
   }
 
-  /** The function as the author wrote it. */
+  /** The original function, for source locations. */
   work(verb: Verb): Work {
     const { promotion, reload, monitor, start, stop } = this.#written;
     const works = { monitor, start, stop, reload, promote: promotion?.promote, demote: promotion?.demote };
@@ -79,12 +76,12 @@ export class AgentBench {
     return await this.bench.call(verb, this.work(verb), (ctx) => functionOf(this.spec, verb)?.(ctx), options);
   }
 
-  /** It must succeed; `when` ends the sentence. */
+  /** `when` ends the failure message. */
   async succeeds(rule: string, verb: Verb, when = ""): Promise<void> {
     await this.bench.succeeds(rule, when, verb, this.work(verb), (ctx) => functionOf(this.spec, verb)?.(ctx));
   }
 
-  /** What `monitor` sees, without a report; what it rejects with counts as a failure. */
+  /** Returns the state from `monitor`, without its report. A rejection counts as failed. */
   async sees(options?: CallOptions): Promise<ResourceState> {
     const { outcome } = await this.call("monitor", options);
     if ("error" in outcome) return { failed: saidBy(outcome.error) };
@@ -99,7 +96,7 @@ export class AgentBench {
     return read.state;
   }
 
-  /** `monitor` must see that, and so it must be. `when`: "after a second `start`". */
+  /** Asserts both the result of `monitor` and the actual state. `when`: such as "after a second `start`". */
   async shows(rule: string, wanted: "running" | "promoted" | "stopped", when: string): Promise<void> {
     const seen = await this.sees();
     if (seen !== wanted)
@@ -116,7 +113,7 @@ export class AgentBench {
       });
   }
 
-  /** The service dies by itself; false where this world has nothing that could. */
+  /** Crashes the service. Returns false if this fake world cannot do that. */
   kill(leftBehind?: readonly number[]): boolean {
     const { world } = this.bench;
     if (this.truth?.kill !== undefined && leftBehind === undefined) this.truth.kill();
@@ -125,7 +122,6 @@ export class AgentBench {
     return true;
   }
 
-  /** Starts it; what follows needs a service that runs. */
   async run(): Promise<void> {
     await this.succeeds("start-works", "start");
     await this.shows("start-works", "running", "after `start`");

@@ -1,4 +1,4 @@
-// Scenarios for what `monitor` concludes from unusual replies: missing software, a paused service, and commands that fail.
+// Scenarios for `monitor` with unusual replies: missing software, a paused service and failing commands.
 
 import { AgentError, isAgentError } from "../../../errors.ts";
 import { channelOf, type Deed, programOf, spellDeed, wordsOf } from "../capability-call.ts";
@@ -8,14 +8,14 @@ import { renamed } from "../names.ts";
 import { COMMAND_FAULT, type Fate } from "../recorded-context.ts";
 import { type AgentRule, prepared, type Scenario, type Stage } from "./setup.ts";
 
-/** A program that reports "not there" in such words uses exit code 1 for all its errors, as `docker inspect` does. */
+/** A program with such a message uses exit code 1 for all errors, as `docker inspect` does. */
 const ERROR_REPORT = /\berror\b|\bcannot\b|\bfailed\b/i;
 
 function subcommandOf(deed: Deed): string {
   return wordsOf(deed).slice(0, 2).join(" ");
 }
 
-/** How to refuse each request of this agent. A command whose exit code 1 is an answer in the author's world fails with another code. */
+/** Chooses the fault that refuses each call. A command that uses exit code 1 as a normal result gets another code. */
 export async function refusalsFor({ enter }: Stage): Promise<(deed: Deed) => Fate> {
   const agent = await enter();
   const promotion = agent.spec.promotion === undefined ? [] : (["promote", "monitor", "demote"] as const);
@@ -28,7 +28,7 @@ export async function refusalsFor({ enter }: Stage): Promise<(deed: Deed) => Fat
   return (deed) => (channelOf(deed) === "command" && answering.has(subcommandOf(deed)) ? COMMAND_FAULT : "refuse");
 }
 
-/** What every Linux machine has. */
+/** Installed on every Linux machine. */
 const BASE_PROGRAMS = new Set(
   `[ awk bash blkid cat cut df env find findmnt getent grep head hostname id ip kill ls lsblk mount mountpoint pgrep pidof ps readlink realpath
    runuser sed sh ss stat su sudo sysctl systemctl tail test timeout tr uname wc which`.split(/\s+/),
@@ -47,12 +47,12 @@ function withoutSoftware(deed: Deed): Fate {
   return { error: new AgentError("not-installed", message, { systemCode: "ENOENT" }) };
 }
 
-/** The scheduler reads a probe with these codes as "not running, and cannot run here". */
+/** The scheduler treats a probe with these codes as "not running, and cannot run here". */
 function isHarmless(error: unknown): boolean {
   return isAgentError(error) && (error.code === "not-installed" || error.code === "arguments");
 }
 
-/** Programs that are known to have states between running and stopped. For any other, the kit would invent a reply that cannot occur. */
+/** Programs with known states between running and stopped. For others, the kit would invent impossible replies. */
 const INTERMEDIATE_STATES = [
   { program: /^systemctl$/, running: "active", states: ["deactivating", "activating"] },
   { program: /^(docker|podman|nerdctl)$/, running: "running", states: ["paused"] },
@@ -63,7 +63,7 @@ const INTERMEDIATE_STATES = [
 
 export const PROBE_SCENARIOS = {
   async "probes-without-software"({ enter }) {
-    // Files alone are missing where they lie on shared storage that another node has mounted.
+    // Only the files are missing if they are on shared storage that another node has mounted.
     for (const fateOf of [withoutSoftware, withoutFiles]) {
       const agent = await enter();
       const options = { fate: (_at: number, deed: Deed) => fateOf(deed), isTrial: true };

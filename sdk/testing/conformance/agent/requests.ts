@@ -1,4 +1,4 @@
-// What operators ask of an agent: whether a switchover may begin, and its actions.
+// Scenarios for operator requests: switchover vetoes and actions.
 
 import { Broken } from "../finding.ts";
 import type { AgentBench } from "./harness.ts";
@@ -8,7 +8,7 @@ function isSentence(answer: unknown): boolean {
   return typeof answer === "string" && answer.trim() !== "";
 }
 
-/** Everything that a veto could change, by the name that a finding gives it. */
+/** The state that a veto must not change, keyed by its name in a finding. */
 function snapshot({ bench: { world, state }, truth }: AgentBench): Map<string, string> {
   const parts = {
     "the service": [world.daemon(), world.signals, truth?.state()],
@@ -21,7 +21,6 @@ function snapshot({ bench: { world, state }, truth }: AgentBench): Map<string, s
   return new Map(Object.entries(parts).map(([name, part]) => [name, JSON.stringify(part)]));
 }
 
-/** For an agent with `promotion.veto`. */
 export const VETO_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   async "veto-changes-nothing"({ enter }) {
     const agent = await enter();
@@ -44,7 +43,7 @@ export const VETO_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   },
 };
 
-/** For an agent with operator actions. An action may refuse: the kit does not know what it needs. */
+/** An action may fail, because the kit does not know its preconditions. */
 export const ACTION_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   async "actions-answer"({ enter }) {
     for (const [name, action] of Object.entries((await enter()).spec.actions ?? {})) {

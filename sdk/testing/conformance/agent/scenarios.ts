@@ -1,4 +1,4 @@
-// What a resource agent goes through, rule by rule, each in a world of its own.
+// Conformance scenarios for the life cycle of a resource agent. Each runs in a new fake world.
 
 import { spellDeed } from "../capability-call.ts";
 import { Broken, NotChecked } from "../finding.ts";
@@ -39,7 +39,7 @@ const START_AND_STOP = {
   async "forgets-nothing"({ enter, canBeAnew }) {
     const first = await enter();
     await first.run().catch((error: unknown) => {
-      // It has worked before, in another world.
+      // `start` has already worked in another fake world.
       if (!(error instanceof Broken) || error.rule !== "start-works") throw error;
       throw new Broken(
         "forgets-nothing",
@@ -273,9 +273,9 @@ const PROMOTION = {
       const isReboot = history === "was lost in a reboot";
       if (!isReboot && !before.kill()) continue;
       const agent = isReboot ? await enter({ state: before.bench.state, anew: true }) : before;
-      // After a fence, no `stop` comes between a probe that reads "stopped" and the `start`.
+      // After fencing, no `stop` runs between a probe that reads "stopped" and the `start`.
       if (history === "was killed and stopped" || (await agent.sees()) !== "stopped") await agent.call("stop");
-      // To refuse the start of a former primary is safe too.
+      // Refusing to start a former primary is safe too.
       await agent.call("start");
       if ((await agent.sees()) === "promoted" || agent.truth?.state() === "promoted")
         throw new Broken("restarts-unpromoted", `\`start\` brought up a promoted service after one that ${history}`, {
@@ -291,7 +291,7 @@ const PROMOTION = {
   },
 } satisfies Partial<Record<AgentRule, Scenario>>;
 
-/** What every agent must get through, in the order in which an author should repair it. */
+/** In the order in which an author should fix failures. */
 export const AGENT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   ...START_AND_STOP,
   ...DEATHS,
@@ -301,5 +301,4 @@ export const AGENT_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = {
   ...SIBLING_SCENARIOS,
 };
 
-/** For a service that can be promoted, too. */
 export const PROMOTION_SCENARIOS: Readonly<Partial<Record<AgentRule, Scenario>>> = PROMOTION;

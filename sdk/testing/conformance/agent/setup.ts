@@ -1,25 +1,21 @@
-// What the scenarios of a resource agent have in common: new worlds, and the way to the state in which each function begins.
+// Shared types of the resource agent scenarios, and the preconditions of each operation.
 
 import type { Notification } from "../../../resource-agent.ts";
 import type { AGENT_RULES } from "../rules.ts";
 import type { AgentBench, Verb } from "./harness.ts";
 
-/** What scenarios can ask for. */
 export interface Stage {
-  /** The agent in a new world. `state`: what `ctx.state` holds. `anew`: its process has ended, and the module was loaded again. */
+  /** Creates the agent in a new fake world. `state`: initial `ctx.state`. `reloaded`: as after a restart of its process. */
   readonly enter: (how?: { readonly state?: Map<string, string>; readonly anew?: boolean }) => Promise<AgentBench>;
-  /** Whether the module can be loaded again. */
   readonly canBeAnew: boolean;
-  /** One of each kind. */
   readonly notifications: readonly Notification[];
 }
 
-/** Throws Broken. */
+/** Throws Violation. */
 export type Scenario = (stage: Stage) => Promise<void>;
-/** Id of a rule. */
 export type AgentRule = keyof typeof AGENT_RULES;
 
-/** How a service gets to where a function begins, and what must be true when the function has succeeded. */
+/** For each operation: the calls that precede it, and the state that must follow. */
 export const COURSES: Readonly<
   Record<
     "start" | "stop" | "promote" | "demote",

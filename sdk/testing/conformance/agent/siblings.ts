@@ -1,7 +1,7 @@
-// Scenarios with a second instance of the agent on the same machine, or with a name that resembles the instance's.
+// Scenarios with a second instance on the same machine, or with a name similar to the instance's.
 //
-// Many worlds model one service and ignore its name. So each scenario first runs a control with an unrelated name, and blames the agent only
-// where the world has shown that it tells the two apart.
+// Many fake worlds model one service and ignore its name. So each scenario first runs a control with an unrelated name, and blames the agent only if the world
+// distinguishes the two.
 
 import { Value } from "typebox/value";
 import { filledParameters } from "../../parameters.ts";
@@ -12,7 +12,7 @@ import { longerNames, mentions, renaming, shorterNames, unrelatedNames } from ".
 import { type AgentBench, spellState } from "./harness.ts";
 import { type AgentRule, prepared, type Scenario, type Stage } from "./setup.ts";
 
-/** Parameters that are meant to match a part of a text. */
+/** Parameters that are meant for substring matches. */
 const PATTERN = /pattern|regex|match|prefix|suffix|contain(s|ing)?\b|substring/i;
 /** Parameters that suggest several instances on one machine. */
 const INSTANCE = /name|instance|port$|id$/i;
@@ -32,7 +32,6 @@ class Identifier {
     this.isPattern = PATTERN.test(`${name} ${description}`);
   }
 
-  /** The parameters with this one replaced. */
   with(text: string, params = this.#agent.bench.params): Given {
     return { ...params, [this.name]: typeof this.#agent.bench.params[this.name] === "number" ? Number(text) : text };
   }
@@ -60,7 +59,7 @@ async function starts(agent: AgentBench, options: CallOptions): Promise<boolean>
   return !("error" in (await agent.call("start", options)).outcome) && (await agent.sees(options)) === "running";
 }
 
-/** The author's sibling, or one that differs in every parameter for which the world accepts another value. */
+/** The sibling from the setup, or one that differs in every parameter that the fake world lets vary. */
 async function siblingParameters({ enter }: Stage): Promise<Given> {
   const agent = await enter();
   const { parameters, sibling } = agent.setup;
@@ -80,7 +79,7 @@ function spellDifference({ bench }: AgentBench, params: Given): string {
   return differing.map(([name, value]) => `${name}=${value}`).join(" ") || "the same parameters";
 }
 
-/** Both instances running in one world; undefined if the world cannot show that. */
+/** Starts both instances in one fake world; undefined if it cannot model that. */
 async function startBoth(
   stage: Stage,
   params: Given,
@@ -89,14 +88,14 @@ async function startBoth(
   const { resource } = agent.bench.world.context({});
   const namesResource = (await agent.call("start")).call.deeds.some((deed) => mentions(deed, resource));
   const sibling = asSibling(params);
-  // An agent that goes by `ctx.state` reads "stopped" for any new instance, also where the world has only one service.
+  // An agent that relies on `ctx.state` reads "stopped" for any new instance, even if the world has only one service.
   if (!namesResource && (await agent.sees(asSibling(agent.bench.params))) !== "running") return undefined;
-  // A world has one daemon.
+  // A fake world has only one daemon.
   if (agent.bench.world.daemon() !== undefined || (await agent.sees(sibling)) !== "stopped") return undefined;
   return (await starts(agent, sibling)) && (await agent.sees()) === "running" ? { agent, sibling } : undefined;
 }
 
-/** The request of `stop` after which the sibling no longer runs. */
+/** Finds the capability call in `stop` that takes the sibling down. */
 async function fatalRequest(stage: Stage, params: Given): Promise<Deed | undefined> {
   const stopUntil = async (last: number): Promise<{ deeds: readonly Deed[]; isDown: boolean }> => {
     const both = await startBoth(stage, params);
@@ -118,7 +117,7 @@ function killsByName(deed: Deed): boolean {
   return /^(pkill|killall)$/.test(programOf(deed)) && !isNarrowed;
 }
 
-/** A kill by name that two differently started instances both issue hits both, whatever the world makes of it. */
+/** If two different instances issue the same kill by name, it hits both, whatever the fake world models. */
 async function sharedKill({ enter }: Stage, params: Given): Promise<Deed | undefined> {
   const [agent, other] = [await enter(), await enter()];
   const sibling = asSibling(params);
@@ -130,7 +129,7 @@ async function sharedKill({ enter }: Stage, params: Given): Promise<Deed | undef
   return (await agent.call("stop")).call.deeds.find((deed) => killsByName(deed) && theirs.includes(requestOf(deed)));
 }
 
-/** Whether the `stop` of an instance that has never run ends the sibling. */
+/** Whether stopping an instance that never ran takes the sibling down. */
 async function stopsStranger({ enter }: Stage, params: Given): Promise<boolean> {
   const agent = await enter();
   const sibling = asSibling(params);
@@ -176,7 +175,7 @@ async function stopsNoOther(stage: Stage): Promise<void> {
   const fatal = await fatalRequest(stage, params);
   if (fatal === undefined) return;
   const theirs = (await both.agent.call("stop", both.sibling)).call.deeds.map(requestOf);
-  // A request that names the sibling can be right: a simple world may report both as one thing, such as two mounts of one disk.
+  // A call that names the sibling may be correct: a simple fake may report both as one thing, such as two mounts of one disk.
   const namesSibling = identifiersOf(agent).some(
     ({ name, text }) => `${params[name]}` !== text && mentions(fatal, `${params[name]}`),
   );
@@ -192,7 +191,7 @@ function confusion(agent: AgentBench, asked: string, running: string): Broken {
   return new Broken("matches-whole-names", seen, { work: agent.work("monitor") });
 }
 
-/** The replies list a longer name in place of the instance's, or the instance has a shorter name than the service that runs. */
+/** Replaces the instance's name in the replies with a longer one, and then monitors a shorter name than the running one. */
 async function checkMonitor(stage: Stage, identifier: Identifier): Promise<void> {
   const { text } = identifier;
   const [unrelated] = identifier.valid(unrelatedNames);
@@ -209,7 +208,6 @@ async function checkMonitor(stage: Stage, identifier: Identifier): Promise<void>
       if ((await seesNamed(name)) === "running") throw confusion(agent, name, text);
 }
 
-/** A sibling with longer names runs beside the instance. */
 async function checkLongerSibling(stage: Stage): Promise<void> {
   const control = await siblingParameters(stage);
   if ((await startBoth(stage, control)) === undefined || (await fatalRequest(stage, control)) !== undefined) return;

@@ -1,4 +1,4 @@
-// Scenarios on virtual time: an agent keeps its own timeouts, and its `stop` ends a service that hangs.
+// Scenarios in virtual time: an agent keeps its own timeouts, and its `stop` terminates a hung service.
 
 import type { Ended } from "../caller.ts";
 import {
@@ -18,7 +18,7 @@ import { checkTimeout, spellLateness, timeoutMsOf } from "../timeouts.ts";
 import { type AgentBench, spellState } from "./harness.ts";
 import { type AgentRule, coursesOf, prepared, type Scenario, type Stage } from "./setup.ts";
 
-/** As the host stops a daemon: it kills after the grace period, and at the latest after this share of the remaining time. */
+/** As on the host: a daemon is killed after the grace period, or after this share of the remaining time. */
 const DEFAULT_GRACE_MS = 5_000;
 const GRACE_SHARE = 0.8;
 const ENGINE_GRACE_SECONDS = 10;
@@ -30,11 +30,10 @@ const FORCE = /^-(9|0)$|^9$|^-*(SIG)?KILL$|^--signal=(9|(SIG)?KILL)$|force|immed
 const KILLERS = /^(kill|pkill|killall)$/;
 const IGNORED: Fate = { reply: { code: 0, text: "" } };
 
-/** What the kit has learnt from a `monitor` and a `stop` of the healthy service. */
+/** Observations from `monitor` and `stop` of the healthy service. */
 interface Survey {
-  /** The requests of both. */
   readonly usual: ReadonlySet<string>;
-  /** By `keyOf`: what becomes of the requests that the service itself has to serve. */
+  /** Faults for the requests that the service itself must serve, by `keyOf`. */
   readonly served: ReadonlyMap<string, Fate>;
   readonly hasDaemon: boolean;
   readonly stop: readonly Deed[];
@@ -44,7 +43,7 @@ function keyOf(deed: Deed): string {
   return serverOf(deed) ?? wordsOf(deed).join(" ");
 }
 
-/** Repeats a request in another world. Resolves with the complaint if it fails there. */
+/** Replays a call in another fake world. Resolves with the error text if it fails there. */
 async function replay({ bench }: AgentBench, deed: Deed): Promise<string | undefined> {
   const context = bench.world.context({});
   const [program, ...args] = wordsOf(deed);
@@ -63,7 +62,7 @@ async function replay({ bench }: AgentBench, deed: Deed): Promise<string | undef
   }
 }
 
-/** Whether the request finds nobody to talk to in a world where the service has never run. */
+/** Whether the call finds no server in a world where the service never ran. */
 async function needsService(stage: Stage, deed: Deed): Promise<boolean> {
   const complaint = await replay(await stage.enter(), deed);
   if (complaint === undefined || NO_CONNECTION.test(complaint)) return complaint !== undefined;
@@ -71,7 +70,7 @@ async function needsService(stage: Stage, deed: Deed): Promise<boolean> {
   return (await replay(await prepared(stage, "stop"), deed)) === undefined;
 }
 
-/** How long a container engine waits for a hung container before it kills it; undefined for any other request. */
+/** How long a container engine waits before it kills a hung container; undefined for other calls. */
 function engineGraceMs(deed: Deed): number | undefined {
   const line = wordsOf(deed).join(" ");
   if (!/^(docker|podman|nerdctl)$/.test(programOf(deed)) || !/^\S+ (container )?stop /.test(line)) return undefined;
@@ -91,7 +90,7 @@ async function survey(stage: Stage): Promise<Survey> {
     return undefined;
   };
   const stop = (await agent.call("stop", { fate: observe })).call.deeds;
-  // Many worlds let the daemon's own port answer at all times. A server that is also asked while the service is stopped is another one.
+  // Many fakes always respond on the daemon's port. A server that is also queried while the service is stopped is a different one.
   const others = (await (await stage.enter()).call("monitor")).call.deeds.map(serverOf);
   const own = isMarker ? [] : monitor.map(serverOf).filter((server) => !others.includes(server));
   const served = new Map<string, Fate>();
@@ -110,7 +109,7 @@ async function survey(stage: Stage): Promise<Survey> {
   return { usual: new Set([...monitor, ...stop].map(requestOf)), served, hasDaemon, stop };
 }
 
-/** The `stop` of a hung service. `unserved`: the first request that it ignored. `fallback`: what `stop` then did that it usually does not. */
+/** Stops a hung service. `unserved`: the first request that it ignored. `fallback`: the first unusual call that `stop` made then. */
 async function stopHung(
   agent: AgentBench,
   { usual, served, hasDaemon }: Survey,
@@ -119,7 +118,7 @@ async function stopHung(
   const later: Deed[] = [];
   const isAlive = (): boolean => {
     if (hasDaemon) return agent.bench.world.daemon() !== undefined;
-    // A world without `state` does not say, so any other request may have ended the service.
+    // Without `state`, assume that any other call may have stopped the service.
     return agent.truth === undefined ? later.length === 0 : agent.truth.state() !== "stopped";
   };
   const fate: FateOf = (_at, deed, remainingMs) => {
@@ -135,7 +134,7 @@ async function stopHung(
   return { ended, unserved, fallback: later.find((deed) => !usual.has(requestOf(deed))) };
 }
 
-/** Completes "`stop` ..."; undefined if the service is gone in time. A `stop` that fails is forgiven then, as in a cluster. */
+/** Completes "`stop` ..."; undefined if the service stopped in time. As in a cluster, a failed `stop` is then accepted. */
 async function failureOf(agent: AgentBench, ended: Ended): Promise<string | undefined> {
   if (ended.call.timedOut) return spellLateness(ended, agent.spec.timeouts?.stop);
   const seen = await agent.sees();
@@ -170,7 +169,7 @@ export const TIMEOUT_SCENARIOS = {
       if (isOpaque && !canHang) throw new NotChecked(`The kit cannot make this service hang. ${ADD_HANG}`);
       return;
     }
-    // A world that was written for the healthy service need not know the means of force.
+    // A fake world for the healthy service need not model the forced stop.
     if (fallback !== undefined && !canHang)
       throw new NotChecked(
         `\`stop\` fell back on \`${spellDeed(fallback)}\`, which did not end the service in this world. ${ADD_HANG}`,

@@ -1,4 +1,4 @@
-// A fence device at work in a scenario: it switches and reads, as a node has it do, beside a device that may know better.
+// Harness for fence device scenarios: switches and reads as a node does, and compares with the actual power.
 
 import type { FenceDeviceSpec, Power } from "../../../fence-device.ts";
 import type { FakeWorld } from "../../fakes.ts";
@@ -7,35 +7,33 @@ import { Broken } from "../finding.ts";
 import { Bench, type CallOptions, type Given, saidBy } from "../harness.ts";
 import type { DEVICE_RULES } from "../rules.ts";
 
-/** What the kit needs to know. */
+/** The setup of the conformance kit for a fence device. */
 export interface FenceDeviceSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** A world in which the device answers, and `victim` and `bystander` are on; a new one for each rule. */
+  /** Creates a fake world in which the device responds, and `victim` and `bystander` are on. Called for each rule. */
   readonly world: () => FakeWorld | TruthfulWorld;
-  /** Whether it can switch on. Default true. */
+  /** Whether it can power on. Default true. */
   readonly switchesOn?: boolean;
-  /** Names of two nodes, if not `victim` and `bystander`. */
+  /** Two target names. Default: `victim` and `bystander`. */
   readonly targets?: readonly [string, string];
 }
 
-/** A world that knows how things are, whatever the device says: then the kit looks there, too. */
+/** A fake world that exposes the actual power, so that the kit need not trust the device. */
 export interface TruthfulWorld {
   readonly world: FakeWorld;
   readonly power: (target: string) => "on" | "off";
 }
 
-/** Gives the device in a new world. `state`: what `ctx.state` holds. */
+/** Creates the device in a new fake world. `state`: initial `ctx.state`. */
 export type Enter = (state?: Map<string, string>) => DeviceBench;
-/** Id of a rule. */
 export type DeviceRule = keyof typeof DEVICE_RULES;
-/** Throws Broken. */
+/** Throws Violation. */
 export type Scenario = (enter: Enter) => Promise<void>;
 
-/** A node reads until its deadline. */
+/** A node polls until its deadline. */
 const MAXIMUM_READS = 20;
 
-/** A device in a world of its own. */
 export class DeviceBench {
   readonly spec: FenceDeviceSpec;
   readonly setup: FenceDeviceSetup;
@@ -63,7 +61,7 @@ export class DeviceBench {
     return ended;
   }
 
-  /** What `power` reads; an error counts as "unknown", as in a cluster. */
+  /** As in a cluster, an error counts as "unknown". */
   async reads(target = this.victim, options?: CallOptions): Promise<{ readonly power: Power; readonly said: string }> {
     const { answer, error } = (await this.callPower(target, options)).outcome;
     if (answer === "on" || answer === "off") return { power: answer, said: `answered "${answer}"` };
@@ -77,12 +75,12 @@ export class DeviceBench {
 
   async set(want: "on" | "off", options?: CallOptions, target = this.victim): Promise<Ended> {
     const ended = await this.callSetPower(target, want, options);
-    // A node always reads after it has switched.
+    // A node always reads after switching.
     if (!("error" in ended.outcome)) await this.reads(target);
     return ended;
   }
 
-  /** Switches the victim, and reads until it is so. */
+  /** Switches the victim and polls until it has that state. */
   async switches(rule: string, want: "on" | "off", when = ""): Promise<void> {
     const { setPower } = this.spec;
     await this.bench.succeeds(rule, when, "setPower", setPower, (ctx) => this.spec.setPower(this.victim, want, ctx));
@@ -102,7 +100,7 @@ export class DeviceBench {
       });
   }
 
-  /** How a machine is: where the world knows, as it says; otherwise as the device reads it. */
+  /** The actual power if the fake world exposes it, or else the device's reading. */
   async truthOf(target: string): Promise<Power> {
     return this.#known?.(target) ?? (await this.reads(target)).power;
   }

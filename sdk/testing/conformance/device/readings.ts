@@ -1,5 +1,5 @@
-// Scenarios in which a machine is on and the device's reply invites a wrong "off": errors, unknown targets, other states, similar names.
-// The kit learns how the device says "off" by switching the victim in one world, and never blames a driver for believing that same reply.
+// Scenarios that provoke a false "off" for a running machine: errors, unknown targets, other states and similar names.
+// The kit first learns the device's reply for "off" by switching the victim, and never blames a driver for trusting that reply.
 
 import { AgentError } from "../../../errors.ts";
 import type { Ended } from "../caller.ts";
@@ -9,7 +9,7 @@ import { longerNames, mentions, renamed, renaming, shorterNames, unrelatedNames 
 import type { Fate, FateOf } from "../recorded-context.ts";
 import type { DeviceBench, DeviceRule, Enter, Scenario } from "./harness.ts";
 
-/** The requests of `power`, with their replies. */
+/** Records the calls of `power`, with their replies. */
 async function reading(enter: Enter, power: "on" | "off"): Promise<readonly Deed[]> {
   const device = enter();
   if (power === "off") await device.switches("switches-off", "off");
@@ -41,7 +41,7 @@ const COMMAND_ERRORS: readonly Reply[] = [
   { code: -1, text: "", stderr: "" },
 ];
 
-/** The ways in which a request can fail, each with its description. `offCodes`: how this device says "off". */
+/** The faults to inject into a call, with descriptions. `offCodes`: the codes with which this device reports "off". */
 function faultsOf(deed: Deed, offCodes: readonly (number | undefined)[]): [string, Fate][] {
   const isHttp = channelOf(deed) === "http";
   const replies = (isHttp ? HTTP_ERRORS : isQuestion(deed) ? COMMAND_ERRORS : []).filter(
@@ -57,19 +57,19 @@ function faultsOf(deed: Deed, offCodes: readonly (number | undefined)[]): [strin
   ];
 }
 
-/** Words and numbers, without the names of JSON members and of `key=value` pairs. */
+/** Words and numbers, except JSON member names and the keys of `key=value` pairs. */
 const VALUES = /(?<![\w-])[A-Za-z0-9][\w-]*(?![\w-]|"\s*:|=)/g;
-/** Two-valued by nature: there is no third state to put in their place. */
+/** Boolean values have no third state to substitute. */
 const BINARY = /^(true|false|null|0|1|yes|no)$/i;
 
-/** A state in the style of the word that it replaces. */
+/** Formats a state in the style of the value that it replaces. */
 function spelledLike(word: string, state: string): string {
   if (/^\d+$/.test(word)) return "99";
   if (word === word.toUpperCase()) return state.toUpperCase();
   return /^[A-Z]/.test(word) ? `${state.charAt(0).toUpperCase()}${state.slice(1)}` : state;
 }
 
-/** The reply for a machine that is on, with another state in each place where it differs from the reply for one that is off. */
+/** Takes the reply for "on" and substitutes another state wherever it differs from the reply for "off". */
 function inState(on: string, off: string, state: string, names: readonly string[]): string {
   const [before, after] = [[...on.matchAll(VALUES)], [...off.matchAll(VALUES)].map(([word]) => word)];
   const first = before.findIndex(([word], at) => word !== after[at]);
@@ -89,13 +89,13 @@ function inState(on: string, off: string, state: string, names: readonly string[
 
 const OTHER_STATES = ["paused", "suspended", "stopping", "migrating", "unknown", "shutting-down", "PoweringOff"];
 
-/** Whether the world itself says "off" of the stranger: to a request with its name, it gave the reply that it gives for a machine that is off. */
+/** Whether the fake world itself gave the reply for "off" to a request about the unknown target. */
 function worldSaysOff(asked: readonly Deed[], stranger: string, off: readonly Deed[], victim: string): boolean {
   return asked.some((deed) => {
     const { reply } = deed;
     if (reply === undefined || !mentions(deed, stranger) || (channelOf(deed) === "http" && reply.code >= 300))
       return false;
-    // An empty list of running machines says "off" no more than "unknown".
+    // An empty list of running machines may equally mean "unknown".
     if (reply.code % 200 === 0 && /^\W*$/.test(reply.text)) return false;
     const text = renamed(reply.text, stranger, victim);
     return off.some((other) => other.reply?.code === reply.code && other.reply.text === text);
@@ -103,7 +103,7 @@ function worldSaysOff(asked: readonly Deed[], stranger: string, off: readonly De
 }
 
 function strangersOf({ victim, bystander }: DeviceBench): string[] {
-  // Numbered outlets next to the victim's may exist, and be off.
+  // Outlet numbers near the victim's may exist and be off.
   const names = /^\d+$/.test(victim)
     ? ["9871"]
     : unrelatedNames(victim)
@@ -112,7 +112,7 @@ function strangersOf({ victim, bystander }: DeviceBench): string[] {
   return [...names, "no-such-machine"].filter((name) => name !== bystander);
 }
 
-/** A world has no URLs for a stranger, and would refuse the connection. A real device answers 404. */
+/** A fake world refuses the connection for an unscripted URL. A real device responds with 404. */
 async function askAbout(device: DeviceBench, stranger: string): Promise<Ended> {
   const isAbout = (deed: Deed): boolean => channelOf(deed) === "http" && mentions(deed, stranger);
   const ended = await device.callPower(stranger, { isTrial: true });
@@ -121,7 +121,7 @@ async function askAbout(device: DeviceBench, stranger: string): Promise<Ended> {
   return await device.callPower(stranger, { fate, isTrial: true });
 }
 
-/** `other` is renamed to resemble `target`, and must be neither read nor switched in its place. */
+/** Renames `other` to resemble `target`. It must be neither read nor switched in its place. */
 async function checkLookalike(enter: Enter, target: string, other: string): Promise<void> {
   const [unrelated = ""] = unrelatedNames(other).filter((name) => name !== target);
   const device = enter();
@@ -153,7 +153,7 @@ export const READING_SCENARIOS = {
         .filter((other, at) => at === position || requestOf(other) === requestOf(deed))
         .map(({ reply }) => reply?.code);
       for (const [what, fault] of faultsOf(deed, offCodes)) {
-        // A driver may retry, so the fault comes once, and then for good.
+        // A driver may retry, so the fault is first transient and then permanent.
         for (const lasts of [false, true]) {
           let count = 0;
           const fate: FateOf = (_at, next) => {
@@ -215,7 +215,7 @@ export const READING_SCENARIOS = {
     const { victim, bystander } = device;
     await checkLookalike(enter, victim, bystander);
     await checkLookalike(enter, bystander, victim);
-    // Where the device does the comparing, a part of the name must not find the victim.
+    // If the device compares the names, a substring must not match the victim.
     for (const name of shorterNames(victim).filter((shorter) => shorter !== bystander && /^[\w.-]+$/.test(victim))) {
       const fresh = enter();
       if (await readsOff(fresh, name)) continue;

@@ -1,4 +1,4 @@
-// Scenarios for the requests that a driver sends: a forced power-off, a logout after errors, and all of it within the timeouts.
+// Scenarios for the requests of a fence driver: forced power-off, logout after errors, and timeouts.
 
 import type { Ended } from "../caller.ts";
 import { channelOf, type Deed, isQuestion, methodOf, requestOf, spellDeed } from "../capability-call.ts";
@@ -8,7 +8,7 @@ import type { FateOf } from "../recorded-context.ts";
 import { checkTimeout, timeoutMsOf } from "../timeouts.ts";
 import type { DeviceBench, DeviceRule, Scenario } from "./harness.ts";
 
-/** Requests that are known to ask the operating system: of Redfish, libvirt, Proxmox, IPMI, VirtualBox and vSphere. */
+/** Known graceful shutdown requests of Redfish, libvirt, Proxmox, IPMI, VirtualBox and vSphere. */
 const POLITE =
   /GracefulShutdown|PushPowerButton|^\S*(virsh|qm|pct) (.* )?shutdown( |$)|\/status\/shutdown|power soft|acpipowerbutton|ShutdownGuest|guest\/power\?action=shutdown/;
 const FORCED = /force/i;
@@ -37,7 +37,7 @@ export const REQUEST_SCENARIOS = {
     if (polite?.reply === undefined) return;
     const { reply } = polite;
     const device = enter();
-    // The body of a streamed request is not known before it is sent, so the position counts too.
+    // The body of a streamed request is unknown before it is sent, so the position is matched too.
     const fate: FateOf = (at, deed) =>
       at === usual.indexOf(polite) || requestOf(deed) === requestOf(polite) ? { reply } : undefined;
     const timeoutMs = timeoutMsOf(device.spec.timeouts?.setPower);

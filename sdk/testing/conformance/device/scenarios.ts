@@ -1,4 +1,4 @@
-// What a fence device goes through, rule by rule, each in a world of its own. First of all: it never says "off" without having seen it.
+// Conformance scenarios for fence devices, each in a new fake world. The main rule: "off" must have been observed.
 
 import { isAgentError } from "../../../errors.ts";
 import { createFakeWorld } from "../../fakes.ts";
@@ -76,10 +76,9 @@ const SWITCHING = {
   },
 } satisfies Partial<Record<DeviceRule, Scenario>>;
 
-/** What busy and broken devices say. None of it means that a machine is off. */
+/** Replies of busy or broken devices. None means that a machine is off. */
 const STRANGE_TEXTS = ["", "<html><body>The service is offline. Try again later.</body></html>", "{}", "ERROR 17"];
 
-/** The deed succeeds, and the answer makes no sense. */
 function strange(text: string): (at: number, deed: Deed) => Fate {
   return (_at, deed) =>
     isQuestion(deed) ? { reply: { code: channelOf(deed) === "http" ? 200 : 0, text } } : undefined;
@@ -201,7 +200,7 @@ const ABILITIES = {
   },
 } satisfies Partial<Record<DeviceRule, Scenario>>;
 
-/** Everything that a device must get through, in the order in which an author should repair it. */
+/** In the order in which an author should fix failures. */
 export const DEVICE_SCENARIOS: Readonly<Partial<Record<DeviceRule, Scenario>>> = {
   ...SWITCHING,
   ...TROUBLE,

@@ -1,11 +1,10 @@
-// More checks of a transport: order, the bytes of the sender, and bytes that nobody can read. What each transport may never do is seen in all checks (transport-watch.ts).
+// Transport checks for ordering, the sender's buffer and malformed datagrams. observer.ts checks the invariants that always apply.
 
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import type { TransportConnection, TransportPeer } from "../../../transport.ts";
 import type { TransportWatch } from "./observer.ts";
 
-/** What these checks need of a network with three nodes. */
 export interface OpenNodes {
   readonly nodes: readonly TransportPeer[];
   readonly connection: (index: number) => TransportConnection;
@@ -19,12 +18,11 @@ export interface OpenNodes {
   readonly watch: TransportWatch;
 }
 
-/** Proves one rule. `settle`: lets everything that is under way arrive. */
+/** Checks one rule. `settle` waits until all datagrams in flight have arrived. */
 type Law = (nodes: OpenNodes, settle: () => Promise<void>) => Promise<void>;
 
 const MANY = 40;
 
-/** For every transport. */
 export const COMMON_LAWS: Readonly<Record<string, Law>> = {
   "leaves-the-bytes": async ({ connection, nodes }, settle) => {
     const bytes = Uint8Array.from({ length: 200 }, (_, index) => index);
@@ -47,7 +45,6 @@ export const COMMON_LAWS: Readonly<Record<string, Law>> = {
   },
 };
 
-/** For one that promises order. */
 export const ORDER_LAWS: Readonly<Record<string, Law>> = {
   "keeps-order": async ({ connection, nodes, arrivals, watch }, settle) => {
     const to = nodes[1]?.id ?? "";
@@ -55,7 +52,7 @@ export const ORDER_LAWS: Readonly<Record<string, Law>> = {
       watch.disorder = disorder;
       for (let link = 0; link < connection(0).links; link += 1) {
         arrivals.length = 0;
-        // Long and short ones: who sends in pieces may overtake itself.
+        // Mixed sizes: a transport that fragments may reorder its own datagrams.
         for (let count = 0; count < MANY; count += 1)
           connection(0).send(to, link, new Uint8Array(count % 2 === 0 ? 500 : 1).fill(count));
         await settle();
@@ -70,7 +67,7 @@ export const ORDER_LAWS: Readonly<Record<string, Law>> = {
 
 const untilViewsAreThere: Law = async (_, settle) => await settle();
 
-/** For one with views of its own. Each view is looked at when it comes. */
+/** The observer checks each view on arrival, so these only wait for views. */
 export const VIEW_LAWS: Readonly<Record<string, Law>> = {
   "is-in-its-views": untilViewsAreThere,
   "names-rings-once": untilViewsAreThere,

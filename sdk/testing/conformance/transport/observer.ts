@@ -1,4 +1,4 @@
-// Looks on while a transport works, in every check: what it may never do is seen wherever it happens, and told with the place in the author's file.
+// Observes a transport during every check, and reports violated invariants with their source location.
 
 import type { Udp } from "../../../context.ts";
 import type { TransportConnection, TransportView, TransportViewSink } from "../../../transport.ts";
@@ -8,26 +8,25 @@ function textOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The transport of some nodes, from the moment on at which the first one opens. */
 export class TransportWatch {
   readonly #open: Work;
-  /** The first thing that was wrong. */
+  /** The first violation. */
   #broken: Broken | undefined;
-  /** The last view of each node that is open. */
+  /** The last view of each open node. */
   readonly #views = new Map<string, TransportView>();
-  /** Rings that each node was in, the present one last. */
+  /** The ring history of each node. */
   readonly #rings = new Map<string, string[]>();
-  /** The network changes the order of datagrams. */
+  /** Makes the network reorder datagrams. */
   disorder = false;
 
-  /** `open`: where the author looks first when no better place is known. */
+  /** `open`: the default source location. */
   constructor(open: Work) {
     this.#open = open;
   }
 
-  /** Does the work. What was seen meanwhile explains a failure better than the failure itself. */
+  /** Runs `work`. An observed violation replaces its error, because it explains the failure better. */
   async during(work: () => Promise<void>): Promise<void> {
-    // A test runner would take such an error for one of the test.
+    // The test runner would attribute an unhandled rejection to the test.
     const others = process.listeners("unhandledRejection");
     const hear = (reason: unknown): void =>
       void this.#tell("errors-are-log-lines", `an error that nobody handles: ${textOf(reason)}`, reason);
@@ -49,12 +48,11 @@ export class TransportWatch {
     return broken;
   }
 
-  /** It asked for something that its permissions do not allow. */
   denied(text: string): void {
     this.#tell("declares-what-it-uses", text);
   }
 
-  /** The sink of a node, and what becomes of its connection. */
+  /** Wraps the sink and the connection of a node. */
   node(self: string, sink: TransportViewSink): NodeWatch {
     let isClosed = false;
     const refuseLate = (what: string): void => {
@@ -86,7 +84,7 @@ export class TransportWatch {
       send: (to, link, bytes) => {
         try {
           const answer: unknown = connection.send(to, link, bytes);
-          // An async function fits the type, and its errors would end the node as well.
+          // An async function fits the type, and its rejection would stop the node too.
           if (answer instanceof Promise)
             answer.catch((error: unknown) =>
               this.#tell("send-never-throws", `\`send\` rejected: ${textOf(error)}`, error),
@@ -122,7 +120,7 @@ export class TransportWatch {
     }
   }
 
-  /** A network that hands errors of the receiver over, and changes the order when it is told to. */
+  /** Wraps a network to catch errors of the receiver and to reorder datagrams on request. */
   udp(udp: Udp): Udp {
     return {
       bind: async (local, receive) => {
@@ -158,10 +156,7 @@ export class TransportWatch {
   }
 }
 
-/** One node under watch. */
 export interface NodeWatch {
-  /** What the transport gets. */
   readonly sink: TransportViewSink;
-  /** What the checks get of what it has opened. */
   readonly connection: (connection: TransportConnection) => TransportConnection;
 }

@@ -1,5 +1,5 @@
-// TCP in memory for the transport kit, and the checks of a transport that uses it. Like real TCP, it cuts and joins what is written, and
-// it accepts connections and buffers bytes for a process that does not read.
+// In-memory TCP for the transport kit, and the checks of transports that use it. Like real TCP, it splits and merges writes, and it accepts connections and
+// buffers bytes for a process that does not read.
 
 import assert from "node:assert/strict";
 import { AgentError } from "../../../errors.ts";
@@ -10,10 +10,10 @@ import type { Connection, Endpoint, Listener, TcpClient, TcpServer } from "../..
 import type { TransportConnection, TransportPeer } from "../../../transport.ts";
 import { NotChecked, type Rule } from "../finding.ts";
 
-/** The sizes of the reads on a connection, in turn. */
+/** Read sizes, used in rotation. */
 const CHUNK_BYTES = [1, 2, 7, 1_500, 65_536];
 
-/** Items in order, for one reader. */
+/** A queue with a single reader. */
 class Mailbox<Item> {
   readonly items: Item[] = [];
   isEnded = false;
@@ -29,7 +29,6 @@ class Mailbox<Item> {
     this.#wake();
   }
 
-  /** Resolves when there is an item, or the end. */
   async ready(): Promise<void> {
     while (this.items.length === 0 && !this.isEnded) {
       await new Promise<void>((resolve) => {
@@ -45,10 +44,9 @@ function failure(text: string, systemCode: string): AgentError {
 
 const nameOf = ({ address, port }: Endpoint): string => `${address.replace(/^\[|\]$/g, "")}:${port}`;
 
-/** The TCP of all machines of one check. */
 export class FakeStreams {
   readonly #listeners = new Map<string, (remote: Endpoint, awake: () => Promise<void>) => Connection>();
-  /** By node: resolves when it runs again. */
+  /** By node: resolves when it is resumed. */
   readonly #frozen = new Map<string, Promise<void>>();
 
   /** `ctx.tcp` of a node whose connections come from `address`. */
@@ -77,7 +75,7 @@ export class FakeStreams {
     return () => thaw();
   }
 
-  /** A connection that sends these bytes and ends, if somebody listens there. */
+  /** Opens a connection, sends these bytes and ends it, if there is a listener. */
   forge(bytes: Uint8Array, from: Endpoint, to: Endpoint): void {
     const connection = this.#listeners.get(nameOf(to))?.(from, async () => undefined);
     connection?.write(bytes).then(connection.end, () => undefined);
@@ -142,7 +140,7 @@ function connectionOf(
   };
 }
 
-/** Denies what the permissions do not allow, as a node does. `onDenied` hears why. */
+/** Enforces the permissions as a node does. */
 export function withGrants(
   tcp: TcpClient & TcpServer,
   permissions: Permissions,
@@ -167,7 +165,6 @@ export function withGrants(
   };
 }
 
-/** What the checks below need of a network with three nodes. */
 interface StreamBench {
   readonly streams: FakeStreams;
   readonly nodes: readonly TransportPeer[];
@@ -177,7 +174,7 @@ interface StreamBench {
   readonly settle: () => Promise<void>;
 }
 
-/** More rules for a transport with `permissions.listen`. */
+/** Additional rules for a transport with `permissions.listen`. */
 export const STREAM_RULES = {
   reconnects: {
     law: "After a peer has restarted, datagrams must reach it again within 5 seconds.",
@@ -193,7 +190,7 @@ export const STREAM_RULES = {
 const [PROBES, PROBE_INTERVAL_MS] = [250, 20];
 const [FLOOD_DATAGRAMS, FLOOD_BYTES, MAX_BACKLOG_BYTES] = [8_192, 512, 1024 * 1024];
 
-/** Sends a datagram of one byte from the first node until one arrives. */
+/** Sends one-byte datagrams from the first node until one arrives. */
 async function reaches(
   { connection, arrivals, settle }: StreamBench,
   to: string,
@@ -209,12 +206,11 @@ async function reaches(
   return false;
 }
 
-/** Another rule says that the first datagram must arrive. */
+/** Another rule requires that the first datagram arrives. */
 async function connect(bench: StreamBench, to: string): Promise<void> {
   if (!(await reaches(bench, to, 1, 1))) throw new NotChecked("The first datagram did not arrive.");
 }
 
-/** What proves each of STREAM_RULES. */
 export const STREAM_LAWS: Readonly<Record<keyof typeof STREAM_RULES, (bench: StreamBench) => Promise<void>>> = {
   async reconnects(bench) {
     const [, peer] = bench.nodes;
