@@ -5,8 +5,7 @@ import type { RunningNode } from "./main.ts";
 import { isDelegated } from "./node/diagnostics/own-unit.ts";
 import { EXIT, errorText } from "./os/errors.ts";
 import { forgetLastWords, leaveLastWords } from "./os/exit-reason.ts";
-import { compiledAhead, tendMemory } from "./os/memory.ts";
-import { endProcess } from "./os/native.ts";
+import { endProcess, releaseFreeMemory } from "./os/native.ts";
 import { adoptOrphans } from "./os/orphans.ts";
 import { endByForce } from "./os/processes/forced-end.ts";
 import { claimNode } from "./os/processes/marks.ts";
@@ -15,6 +14,7 @@ import { prepareControlGroups } from "./plugin-host/sandbox/cgroup.ts";
 
 /** Time for files and sockets to close before the exit. */
 const CLOSE_TIMEOUT_MS = 2_000;
+const RELEASE_MEMORY_INTERVAL_MS = 15_000;
 
 /** Exit codes after a forced stop: 128 plus the signal number, as in shells. */
 const SIGNALS = { SIGTERM: 143, SIGINT: 130 } as const;
@@ -30,7 +30,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   takePrecedence();
   // Whatever the reason for the exit, the network thread may be inside a native library.
   process.on("exit", endProcess);
-  const { startNode } = await compiledAhead(() => import("./main.ts"));
+  const { startNode } = await import("./main.ts");
   const { loadConfig } = await import("./node/config/config.ts");
   const config = loadConfig(configFile);
   claimNode(config.stateDirectory);
@@ -40,7 +40,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   forgetLastWords(config.socket);
   handleSignals(node);
   handleBugs(node);
-  tendMemory();
+  setInterval(releaseFreeMemory, RELEASE_MEMORY_INTERVAL_MS).unref();
   const { code, text, withServices } = await node.ended;
   node.log.write(code === EXIT.ok ? "info" : "error", text, { code: "ended", exit: code });
   if (code === EXIT.config) leaveLastWords(config.socket, text);
