@@ -3,7 +3,7 @@
 
 import { BugError } from "../kernel/assert.ts";
 import type { Element } from "../kernel/cib/element.ts";
-import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
+import type { NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, LogSnapshot, Standing } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { epochMs, runClock, SuspendDetector } from "../os/clock.ts";
@@ -15,8 +15,7 @@ import { Waiters } from "../os/waiters.ts";
 import { resourcesOf, usedPlugins } from "../plugin-host/catalogue/used.ts";
 import { outcomeOf } from "../plugin-host/outcome.ts";
 import type { PluginHost } from "../plugin-host/types.ts";
-import type { Rejection } from "../protocol/codec.ts";
-import { createMessageCodec, isHostMessage } from "../protocol/codec-message.ts";
+import { createMessageCodec } from "../protocol/codec-message.ts";
 import type { ArbiterStatus } from "../services/arbiter/arbiter-watch.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { FenceRecord } from "../services/fencer/fencer.ts";
@@ -38,6 +37,7 @@ import { powerReader } from "./fencing/power-check.ts";
 import { type PowerWatch, powerWatchOf } from "./fencing/power-monitor.ts";
 import { sendReset } from "./fencing/sbd-disk.ts";
 import { UnfencingDevices } from "./fencing/unfencing-devices.ts";
+import { Inbox } from "./network/inbox.ts";
 import { PulseWatch } from "./network/main-thread-keepalive.ts";
 import { Outbox, type OutboxOptions } from "./network/outbox.ts";
 import { tellPulse } from "./network/worker-effects.ts";
@@ -77,7 +77,7 @@ export class NodeHost {
   readonly statistics = new Statistics();
   readonly #parts: NodeParts;
   readonly #driver: NodeDriver;
-  readonly #codec = createMessageCodec();
+  readonly #inbox: Inbox;
   readonly #outbox: Outbox;
   readonly rpc: PeerRpc;
   readonly fetchBundle: ReturnType<typeof bundleFetcher>;
@@ -90,7 +90,6 @@ export class NodeHost {
   readonly #changes = new Waiters<ChangeOutcome>();
   readonly #requests = new Waiters<RequestOutcome>();
   readonly agents = new AgentLink((input) => this.#driver.input(input), this.#requests);
-  readonly #unreadable = new Map<NodeId, number>();
   readonly #suspends = new SuspendDetector();
   #stopping = false;
   #leaving = false;
@@ -107,13 +106,16 @@ export class NodeHost {
     const onBug = (error: unknown) => this.bug(error);
     this.#told = new NodeEvents(parts, this.events);
     const submit: OutboxOptions["submit"] = (messages) => pulse.submit(messages);
-    this.#outbox = new Outbox({ codec: this.#codec, submit, timers: realTimers, machine });
+    const codec = createMessageCodec();
+    this.#outbox = new Outbox({ codec, submit, timers: realTimers, machine });
     this.rpc = new PeerRpc({
       self,
       send: (to, message) => this.#outbox.send(to, message),
       members: () => this.standing?.view.members ?? [],
       onError: (request, error) => logFailedRequest(parts.log, request, error),
     });
+    const input = (received: NodeInput) => this.#driver.input(received);
+    this.#inbox = new Inbox({ codec, rpc: this.rpc, events: this.#told, input, onBug });
     this.fetchBundle = bundleFetcher(this.rpc);
     const readPowers = powerReader(parts, () => this.cib);
     serveAll(this.rpc, {
@@ -376,7 +378,7 @@ export class NodeHost {
         this.#driver.input({ type: "view", view: message.view, detectedAfterMs: message.detectedAfterMs });
         break;
       case "deliver":
-        this.#deliver(message.from, message.incarnation, message.bytes);
+        this.#inbox.deliver(message.from, message.incarnation, message.bytes);
         break;
       case "roster":
       case "watched":
@@ -403,24 +405,6 @@ export class NodeHost {
         this.#end(this.#last ?? { code: EXIT.ok, text: "This node has left the cluster.", withServices: false });
         break;
     }
-  }
-
-  #deliver(from: NodeId, incarnation: Incarnation, bytes: Uint8Array): void {
-    for (const decoded of this.#codec.decodeAll(bytes)) {
-      if (!("value" in decoded)) this.#countUnreadable(from, decoded.rejection);
-      else if (isHostMessage(decoded.value))
-        this.rpc.receive(from, decoded.value).catch((error: unknown) => this.bug(error));
-      else this.#driver.input({ type: "message", from, incarnation, message: decoded.value });
-    }
-  }
-
-  /** Reports the 1st, 10th, 100th, ... message. */
-  #countUnreadable(from: NodeId, rejection: Rejection): void {
-    const count = (this.#unreadable.get(from) ?? 0) + 1;
-    this.#unreadable.set(from, count);
-    if (!Number.isInteger(Math.log10(count))) return;
-    const text = `A message of ${this.#told.nameOf(from)} was dropped: ${rejection.text}; ${count} such so far. It runs a release that is too different, or has a bug.`;
-    this.#told.note(`message-${rejection.code}`, text, from);
   }
 
   #gap(gapMs: number): void {

@@ -7,16 +7,9 @@
 
 import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";
-import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
-import {
-  type ClusterStatus,
-  ClusterStatusSchema,
-  DropInSchema,
-  MoveSchema,
-  type PluginsStatus,
-} from "../../model/status/schema.ts";
+import { SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
+import { type ClusterStatus, ClusterStatusSchema, DropInSchema } from "../../model/status/schema.ts";
 import { MAX_SHADOW_MS } from "../../plugin-host/package/limits.ts";
-import type { CallInFlight } from "../../plugin-host/types.ts";
 import { agentQuestionSchema } from "../peer/agent-requests.ts";
 import { sha512 } from "../peer/bundle.ts";
 import { eventQuestionSchema } from "../peer/events.ts";
@@ -28,17 +21,15 @@ import {
   count,
   elementSchema,
   id,
-  incarnation,
   logSnapshotSchema,
-  nodeId,
   pastChangeSchema,
   standingSchema,
   text,
   versionSchema,
 } from "../peer/kernel.ts";
 import { accountFiles } from "../peer/node-report.ts";
-import { eventSchema, fenceRecordSchema, requestOutcomeSchema, serviceRequestSchema } from "../peer/services.ts";
-import type { Immutable, Proven, Same } from "../peer/type-equality.ts";
+import { eventSchema, requestOutcomeSchema, serviceRequestSchema } from "../peer/services.ts";
+import type { Immutable } from "../peer/type-equality.ts";
 import { sentSchema } from "./alert-test.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
 import { MEMBER_METHODS } from "./members.ts";
@@ -51,6 +42,7 @@ import {
   signature,
   verificationSchema,
 } from "./plugins.ts";
+import { statusSchema } from "./status.ts";
 import { seenCallSchema } from "./traced-calls.ts";
 
 /** Incremented when a client of the previous version would misread a response. */
@@ -79,153 +71,7 @@ export const API_LIMITS = {
 } as const;
 
 const closed = { additionalProperties: false } as const;
-const milliseconds = Type.Number({ minimum: 0 });
-
-/** Traffic statistics of one peer since this node started. */
-const peerSchema = Type.Object(
-  {
-    id: nodeId,
-    name: Type.String(),
-    /** `silenceMs` is absent until a valid datagram arrives on that link. */
-    links: Type.Array(Type.Object({ address: Type.String(), silenceMs: Type.Optional(milliseconds) }, closed)),
-    sent: count,
-    received: count,
-    /** Dropped datagrams by reason: wrong-key, foreign-cluster, too-new, replayed, malformed, … */
-    dropped: Type.Record(Type.String(), count),
-    /** Explanation of the last drop, with advice. */
-    lastDrop: Type.Optional(Type.String()),
-  },
-  closed,
-);
-
-/** A pending plugin call. */
-const inFlightSchema = Type.Object(
-  {
-    kind: Type.Enum(SANDBOXED_KINDS.map((kind) => KINDS[kind].call)),
-    id: count,
-    /** Id of the resource, device or alert recipient. */
-    subject: Type.String(),
-    /** class:provider:type, or the device's type. */
-    plugin: Type.String(),
-    verb: Type.String(),
-    ageMs: milliseconds,
-    timeoutMs: milliseconds,
-    /** Past its deadline: the plugin hangs. */
-    overdue: Type.Boolean(),
-  },
-  closed,
-);
-
 const texts = Type.Array(Type.String());
-
-/** Sandbox and state of a node's plugins; see runtime/model/status/schema.ts. */
-const pluginsStatusSchema = Type.Object(
-  {
-    confinement: Type.Union([Type.Literal("sandboxed"), Type.Literal("not sandboxed"), Type.Literal("refused")]),
-    held: Type.String(),
-    fullTrust: Type.Optional(texts),
-    dropIns: Type.Optional(Type.Array(DropInSchema)),
-    used: Type.Array(
-      Type.Object(
-        {
-          plugin: Type.String(),
-          state: Type.Union([Type.Literal("running"), Type.Literal("starting"), Type.Literal("refused")]),
-          problem: Type.Optional(Type.String()),
-          cloneMeta: Type.Optional(Type.Record(Type.String(), Type.String())),
-        },
-        closed,
-      ),
-    ),
-  },
-  closed,
-);
-
-/** The arbiter as this node sees it (services/arbiter). */
-const arbiterStatusSchema = Type.Object(
-  {
-    votes: Type.Boolean(),
-    reachable: Type.Optional(Type.Boolean()),
-    given: Type.Optional(Type.Object({ members: Type.Array(count), primaryNumber: count }, closed)),
-    text: Type.String(),
-  },
-  closed,
-);
-
-const moves = Type.Optional(Type.Array(MoveSchema));
-
-/** A node's raw status, from which `runtime/model/status` derives `systole status`. */
-export const statusSchema = Type.Object(
-  {
-    cluster: Type.String(),
-    node: Type.Object(
-      {
-        id: nodeId,
-        name: Type.String(),
-        incarnation,
-        pid: count,
-        startedEpochMs: count,
-        version: Type.String(),
-        featureLevel: count,
-      },
-      closed,
-    ),
-    epochMs: count,
-    /** Configured nodes, sorted by id. */
-    nodes: Type.Array(Type.Object({ id: nodeId, name: Type.String(), votes: count }, closed)),
-    /** Absent until the first view. */
-    standing: Type.Optional(standingSchema),
-    cib: elementSchema,
-    transport: Type.Object(
-      {
-        name: Type.String(),
-        /** Listen addresses, one for each link. */
-        links: Type.Array(Type.String()),
-        /** Links that are not bound, because this machine lacks their address. Absent if there are none. */
-        downLinks: Type.Optional(texts),
-        peers: Type.Array(peerSchema),
-      },
-      closed,
-    ),
-    /** Pending plugin calls on this node. */
-    inFlight: Type.Array(inFlightSchema),
-    plugins: pluginsStatusSchema,
-    /** Descriptions and ages of what this node is doing, or waiting for as the coordinator. */
-    operations: Type.Array(Type.Object({ what: Type.String(), sinceMs: milliseconds }, closed)),
-    /** The running transition; on the coordinator only. */
-    transition: Type.Optional(
-      Type.Object({ number: count, actions: count, confirmed: count, reason: Type.String(), moves }, closed),
-    ),
-    /** Fence operations known to this node, oldest first. */
-    fencingHistory: Type.Array(fenceRecordSchema),
-    /** When each forgotten setting (model/status/left-behind.ts) was last changed, by element id. */
-    changedAt: Type.Optional(Type.Record(Type.String(), milliseconds)),
-    /** The operator has accepted that acknowledged changes may be lost. */
-    acceptsLoss: Type.Boolean(),
-    /** Alert recipients that this node cannot reach. */
-    alertProblems: Type.Optional(texts),
-    /** Fence devices that do not work from this node. */
-    fencingProblems: Type.Optional(texts),
-    /** Absent without an arbiter. */
-    arbiter: Type.Optional(arbiterStatusSchema),
-    /** Why this node lacks scheduling priority. Absent if it has it. */
-    precedenceProblem: Type.Optional(Type.String()),
-    /** Suggests a shorter detection timeout. */
-    advice: Type.Optional(Type.String()),
-    /** Set while the node holds all actions, because its clock jumped (suspend, SIGSTOP) and the view is not confirmed yet. */
-    heldSinceMs: Type.Optional(milliseconds),
-    /** The longest event loop lag of the main thread in the last 30 to 60 seconds. */
-    longestLagMs: milliseconds,
-    stateDirectory: Type.String(),
-    stopping: Type.Boolean(),
-  },
-  closed,
-);
-
-/** Compile-time proof that the schemas match the types. */
-export type ApiProofs = [
-  Proven<Same<Static<typeof inFlightSchema>, CallInFlight>>,
-  Proven<Same<Static<typeof pluginsStatusSchema>, PluginsStatus>>,
-];
 
 const problemSchema = Type.Object(
   {
