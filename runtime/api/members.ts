@@ -14,6 +14,7 @@ import { listOf } from "../node/config/node-file.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { nowMs } from "../os/clock.ts";
 import { SystoleError } from "../os/errors.ts";
+import { poll } from "../os/poll.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import type { SettingsStep } from "../protocol/peer/settings.ts";
 import { committedVoters } from "../services/controller/voters.ts";
@@ -68,12 +69,7 @@ export async function commit(parts: MembersParts, who: string, command: RosterCo
 
 /** Whether the condition became true in time. */
 async function becomes(condition: () => boolean): Promise<boolean> {
-  const untilMs = nowMs() + STAGE_TIMEOUT_MS;
-  while (!condition()) {
-    if (nowMs() > untilMs) return false;
-    await sleep(POLL_INTERVAL_MS);
-  }
-  return true;
+  return (await poll(condition, { intervalMs: POLL_INTERVAL_MS, timeoutMs: STAGE_TIMEOUT_MS })) === true;
 }
 
 function nameOf({ config }: MembersParts, id: NodeId): string {

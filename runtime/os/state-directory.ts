@@ -1,19 +1,9 @@
 // Creates and locks a node's state directory, and issues incarnation numbers. Refuses the directory of another cluster manager.
 
-import {
-  closeSync,
-  fsyncSync,
-  linkSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeSync,
-} from "node:fs";
+import { linkSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Incarnation } from "../kernel/membership/view.ts";
+import { writeFileAtomic } from "./atomic-file.ts";
 import { type ErrorCode, errorText, SystoleError, systemCode } from "./errors.ts";
 import { bootId, lives, processFacts } from "./processes/find.ts";
 
@@ -104,7 +94,7 @@ function takeLock(path: string): string {
   const own = `${process.pid} ${processFacts(process.pid)?.startTicks ?? 0} ${bootId() ?? "unknown"}\n`;
   const mine = `${file}.${process.pid}`;
   try {
-    writeDurably(mine, own);
+    writeFileSync(mine, own, { mode: 0o600, flush: true });
     for (let tries = 0; tries < LOCK_TRIES; tries += 1) {
       if (tryLink(mine, file)) return own;
       const found = readOr(file, "");
@@ -176,25 +166,8 @@ function nextIncarnation(path: string, nowEpochMs: number): Incarnation {
   const file = join(path, INCARNATION_FILE);
   const before = Number(readOr(file, "0").trim());
   const incarnation = Math.max(nowEpochMs, Number.isSafeInteger(before) ? before + 1 : 0);
-  writeDurably(`${file}.new`, `${incarnation}\n`);
-  renameSync(`${file}.new`, file);
-  const folder = openSync(path, "r");
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
-  }
+  writeFileAtomic(file, `${incarnation}\n`, { mode: 0o600, durable: true });
   return incarnation;
-}
-
-function writeDurably(file: string, text: string): void {
-  const descriptor = openSync(file, "w", 0o600);
-  try {
-    writeSync(descriptor, text);
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }
 
 function readOr(file: string, fallback: string): string {

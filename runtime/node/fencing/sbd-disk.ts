@@ -8,6 +8,7 @@
 
 import { constants, statSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { SlotOrder } from "../../kernel/watchdog/terms.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 
@@ -109,7 +110,7 @@ export class SlotDisk {
       if (free === this.#slots) throw new Error(`All ${free} slots of the shared disk ${this.#path} are taken.`);
       await this.#write(2 + 2 * free, SLOT_MESSAGE.clear, node);
       await this.#write(1 + 2 * free, 1, node);
-      await new Promise((resolve) => setTimeout(resolve, CLAIM_MS));
+      await sleep(CLAIM_MS);
     }
   }
 

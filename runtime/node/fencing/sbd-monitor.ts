@@ -1,5 +1,6 @@
 // Polls this node's SBD slot every second while the watchdog is armed.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { SlotReading } from "../../kernel/watchdog/terms.ts";
 import { nowMs } from "../../os/clock.ts";
@@ -72,7 +73,7 @@ export class SlotWatch {
   }
 
   #pause(): Promise<void> {
-    return new Promise((resolve) => setTimeout(resolve, this.#options.intervalMs ?? LOOK_MS));
+    return sleep(this.#options.intervalMs ?? LOOK_MS);
   }
 
   #tell(problem: string): void {

@@ -5,7 +5,7 @@
 // A restore needs a stopped node. model/restore.ts defines what it takes from the backup.
 
 import { createHash } from "node:crypto";
-import { constants, promises as fs } from "node:fs";
+import { promises as fs } from "node:fs";
 import { dirname, join } from "node:path";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
@@ -13,6 +13,7 @@ import { snapshotOf } from "../../kernel/cib/log.ts";
 import type { LogSnapshot } from "../../kernel/messages.ts";
 import type { NodeList } from "../../model/node-list.ts";
 import { restoredSnapshot } from "../../model/restore.ts";
+import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { readFileBounded } from "../../os/bounded-read.ts";
 import { epochMs } from "../../os/clock.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
@@ -67,20 +68,10 @@ function checksum(text: string): string {
 export async function writeBackup(file: string, backup: Backup, overwrite: boolean): Promise<void> {
   const body = JSON.stringify(backup);
   const head = JSON.stringify({ format: FORMAT, version: BACKUP_VERSION, sha256: checksum(body) });
-  const made = `${file}.${process.pid}.new`;
   try {
     if (!overwrite) await refuseExisting(file);
-    const handle = await fs.open(made, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, ONLY_OWNER);
-    try {
-      await handle.writeFile(`${head}\n${body}\n`);
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
-    await fs.rename(made, file);
-    await realFiles.syncDirectory(dirname(file));
+    writeFileAtomic(file, `${head}\n${body}\n`, { mode: ONLY_OWNER, durable: true, concurrent: true });
   } catch (error) {
-    await fs.rm(made, { force: true });
     if (error instanceof SystoleError) throw error;
     const text = `No backup was made: ${file} cannot be written (${systemCode(error) || errorText(error)}). Name a place with room that this user may write to.`;
     throw new SystoleError("backup-unwritable", text);
