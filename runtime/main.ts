@@ -162,9 +162,9 @@ function openConfiguredAudit({ audit: file }: NodeConfig, log: Log, closers: Clo
 
 /** The groups that may use the control socket. Without native calls the caller cannot be identified, so only the owner may. */
 async function openAccess({ access }: NodeConfig, log: Log): Promise<Access> {
-  const [look, change] = await findGroups([access.look, access.change]);
-  const problem = look === undefined && change === undefined ? undefined : nativeProblem();
-  if (problem === undefined) return given({ look, change });
+  const [readOnly, change] = await findGroups([access.readOnly, access.change]);
+  const problem = readOnly === undefined && change === undefined ? undefined : nativeProblem();
+  if (problem === undefined) return given({ readOnly, change });
   log.write("warn", `Only the user of this node can use it, and no group: ${problem}.`, { code: "access" });
   return {};
 }

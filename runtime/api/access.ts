@@ -10,28 +10,28 @@ import { findUserName, type Group } from "../os/system-names.ts";
 import type { ApiMethod } from "../protocol/control/schema.ts";
 
 /** `readOnly` may read everything but secrets. `change` may do everything. */
-export type Role = "look" | "change";
+export type Role = "readOnly" | "change";
 
 /** The role that each method requires. Responses to read-only callers are redacted (redactor.ts). */
 export const ROLES: Readonly<Record<ApiMethod, Role>> = {
-  status: "look",
-  overview: "look",
-  "cib-query": "look",
-  "cib-history": "look",
-  "cib-document": "look",
-  "cib-check": "look",
-  "plugin-list": "look",
-  "plugin-describe": "look",
-  "plugin-verify": "look",
-  "plugin-drop-ins": "look",
-  why: "look",
-  events: "look",
-  fencing: "look",
-  checkup: "look",
-  accounts: "look",
-  "look-only": "look",
-  subscribe: "look",
-  "member-list": "look",
+  status: "readOnly",
+  overview: "readOnly",
+  "cib-query": "readOnly",
+  "cib-history": "readOnly",
+  "cib-document": "readOnly",
+  "cib-check": "readOnly",
+  "plugin-list": "readOnly",
+  "plugin-describe": "readOnly",
+  "plugin-verify": "readOnly",
+  "plugin-drop-ins": "readOnly",
+  why: "readOnly",
+  events: "readOnly",
+  fencing: "readOnly",
+  checkup: "readOnly",
+  accounts: "readOnly",
+  "look-only": "readOnly",
+  subscribe: "readOnly",
+  "member-list": "readOnly",
   /** A joining node receives the cluster key. */
   invite: "change",
   "member-add": "change",
@@ -67,7 +67,7 @@ export interface Caller {
 export const OWNER: Caller = { role: "change", uid: process.getuid?.() ?? 0, user: thisUser() };
 
 export function isOnlyForOwner(access: Access): boolean {
-  return access.look === undefined && access.change === undefined;
+  return access.readOnly === undefined && access.change === undefined;
 }
 
 /** Identifies the caller. Undefined if the user has no role or cannot be identified. */
@@ -87,10 +87,10 @@ export function peerOn(socket: Socket): Peer | undefined {
   return typeof descriptor === "number" && descriptor >= 0 ? peerOf(descriptor) : undefined;
 }
 
-function roleOf({ uid, groups }: Peer, { look, change }: Access): Role | undefined {
+function roleOf({ uid, groups }: Peer, { readOnly, change }: Access): Role | undefined {
   const isIn = (group: Group | undefined): boolean => group !== undefined && groups.includes(group.id);
   if (uid === 0 || isIn(change)) return "change";
-  return isIn(look) ? "look" : undefined;
+  return isIn(readOnly) ? "readOnly" : undefined;
 }
 
 /** User names rarely change, and a monitoring client connects every second. */
@@ -110,7 +110,7 @@ function nameOf(uid: number): Promise<string> {
 
 /** @throws SystoleError `not-allowed` */
 export function refuseUnlessAllowed({ role, user }: Caller, method: ApiMethod, { change }: Access): void {
-  if (role === "change" || ROLES[method] === "look") return;
+  if (role === "change" || ROLES[method] === "readOnly") return;
   const [name = ""] = user.split("@");
   const what = method === "backup" ? "would show its secrets" : "changes something";
   const next =

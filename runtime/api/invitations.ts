@@ -8,7 +8,7 @@ import { Compile } from "typebox/schema";
 import { keyStateOf } from "../model/records/roster.ts";
 import { type ConfiguredNode, readConfigText } from "../node/config/config.ts";
 import { readKeyFile } from "../node/config/key.ts";
-import { withNode, withNodes } from "../node/config/node-file.ts";
+import { withNode, withNodes, withReleasedKeys } from "../node/config/node-file.ts";
 import { epochMs } from "../os/clock.ts";
 import { errorText, SystoleError } from "../os/errors.ts";
 import type { Log } from "../os/log.ts";
@@ -140,7 +140,7 @@ export class Invitations {
       throw new SystoleError("members-refused", text);
     }
     await addMember(this.#parts, { who: invitation.who, node: { name: node, links: given } }, invitation.id);
-    const text = withNodes(readConfigText(config.file), clusterNodes(this.#parts));
+    const text = withNodes(withReleasedKeys(readConfigText(config.file), config.file), clusterNodes(this.#parts));
     const key = Buffer.from(readKeyFile(config.keyFile)).toString("hex");
     return { cluster: config.cluster, key, config: withNode(text, node) };
   }

@@ -85,7 +85,7 @@ export async function openApiServer(options: ApiServerOptions): Promise<ApiServe
     if (caller === undefined) client.refuse("not-allowed", NOT_KNOWN);
     else client.greet();
   });
-  const groups = [access.look, access.change].filter((group) => group !== undefined);
+  const groups = [access.readOnly, access.change].filter((group) => group !== undefined);
   await listenFor(groups, { server, path, warn });
   return {
     async close() {
@@ -315,13 +315,13 @@ class Client implements EventListener, CrowdMember {
   }
 
   #lookOnly(caller: Caller): ApiResult<"look-only"> {
-    this.#caller = { ...caller, role: "look" };
+    this.#caller = { ...caller, role: "readOnly" };
     return { accepted: true };
   }
 
   async #subscribe({ recent }: ApiParams<"subscribe">, { role }: Caller): Promise<ApiResult<"subscribe">> {
     this.#stopListening();
-    this.#shownEvent = role === "look" ? this.#options.shownEvent : undefined;
+    this.#shownEvent = role === "readOnly" ? this.#options.shownEvent : undefined;
     if (!this.#ended) this.#stopListening = this.#options.events.listen(this);
     this.#listens = true;
     const events = this.#options.events.recent(recent);

@@ -61,10 +61,26 @@ export const configSchema = Type.Object(
       ),
     ),
     audit: Type.Optional(path),
-    access: Type.Optional(Type.Object({ look: Type.Optional(name), change: Type.Optional(name) }, closed)),
+    access: Type.Optional(
+      Type.Object(
+        {
+          readOnly: Type.Optional(name),
+          /** @deprecated Use `readOnly`, which wins if both are given. */
+          look: Type.Optional(name),
+          change: Type.Optional(name),
+        },
+        closed,
+      ),
+    ),
     sandbox: Type.Optional(
       Type.Object(
-        { requireSandbox: flag, wall: flag, uid: Type.Optional(Type.Integer({ minimum: 1, maximum: 4_294_967_294 })) },
+        {
+          requireSandbox: flag,
+          bubblewrap: flag,
+          /** @deprecated Use `bubblewrap`, which wins if both are given. */
+          wall: flag,
+          uid: Type.Optional(Type.Integer({ minimum: 1, maximum: 4_294_967_294 })),
+        },
         closed,
       ),
     ),

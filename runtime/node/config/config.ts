@@ -74,7 +74,7 @@ export interface NodeConfig {
   /** File that records every use of a permission by a plugin, and every control API request. Default: none. */
   readonly audit?: string;
   /** The Unix group of each role. */
-  readonly access: { readonly look: string; readonly change: string };
+  readonly access: { readonly readOnly: string; readonly change: string };
   readonly sandbox: {
     /** Refuses to run plugins if Deno is missing. */
     readonly requireSandbox: boolean;
@@ -283,7 +283,7 @@ function complete(config: ConfigFile, text: string, file: string): NodeConfig {
   const self = nodes.find((node) => node.name === config.node);
   if (self === undefined) throw invalid(file, `"node"`, `is not in "nodes"`);
   const stateDirectory = absolute(config.stateDirectory);
-  const log = config.log ?? {};
+  const { log = {}, access = {}, sandbox = {} } = config;
   return {
     cluster: config.cluster,
     self,
@@ -304,8 +304,11 @@ function complete(config: ConfigFile, text: string, file: string): NodeConfig {
     agentFolders: config.agentFolders?.map(absolute) ?? AGENT_FOLDERS,
     watchdog: { ...config.watchdog, device: absolute(config.watchdog?.device ?? DEFAULT_WATCHDOG) },
     ...(config.audit === undefined ? {} : { audit: absolute(config.audit) }),
-    access: { look: config.access?.look ?? "systole", change: config.access?.change ?? "systole-admin" },
-    sandbox: { ...config.sandbox, requireSandbox: config.sandbox?.requireSandbox ?? false },
+    access: { readOnly: access.readOnly ?? access.look ?? "systole", change: access.change ?? "systole-admin" },
+    sandbox: {
+      requireSandbox: sandbox.requireSandbox ?? false,
+      ...given({ wall: sandbox.bubblewrap ?? sandbox.wall, uid: sandbox.uid }),
+    },
     ...given({ metrics: config.metrics }),
     pluginSignatures: signatureRules(config, absolute, file),
     file: resolve(file),

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { parse } from "@humanwhocodes/momoa";
 import { assert } from "../../kernel/assert.ts";
 import type { NodeList } from "../../model/node-list.ts";
-import type { ConfiguredNode } from "./config.ts";
+import { type ConfiguredNode, parseConfigFile } from "./config.ts";
 
 /** JSON on one line, with spaces as in a hand-written file. */
 function onOneLine(value: unknown): string {
@@ -34,6 +34,19 @@ export function withNodes(text: string, nodes: NodeList): string {
 /** Replaces the name of the local node. */
 export function withNode(text: string, name: string): string {
   return replaced(text, "node", () => JSON.stringify(name));
+}
+
+/** Spells `access.readOnly` and `sandbox.bubblewrap` the old way, for a joining node whose release may not know them. */
+export function withReleasedKeys(text: string, file: string): string {
+  const config = parseConfigFile(text, file);
+  const { readOnly, ...access } = config.access ?? {};
+  const { bubblewrap, ...sandbox } = config.sandbox ?? {};
+  if (readOnly === undefined && bubblewrap === undefined) return text;
+  return nodeFileText({
+    ...config,
+    ...(readOnly !== undefined && { access: { ...access, look: readOnly } }),
+    ...(bubblewrap !== undefined && { sandbox: { ...sandbox, wall: bubblewrap } }),
+  });
 }
 
 function replaced(text: string, key: "node" | "nodes", valueText: (indent: string) => string): string {
