@@ -34,7 +34,7 @@ export function backupCommands(io: CliIo): Command[] {
       .argument("<file>", "where to write it; it has secrets, so only its owner may read it")
       .option("--overwrite", "also when there is such a file already")
       .action(async (file: string, options: SessionOptions & { overwrite?: true }) =>
-        (await work()).backup(io, options, file),
+        (await work()).runBackup(io, options, file),
       ),
     verb("restore", "restore a backup to a stopped node, for a new cluster", [
       "systole restore cluster.backup /etc/systole/node1.json",
@@ -44,7 +44,7 @@ export function backupCommands(io: CliIo): Command[] {
       .option("--overwrite", "also when the node has data already; the old data is moved aside")
       .option("--other-cluster", "also when the backup is of a cluster of another name")
       .action(async (file: string, config: string, options: RestoreFlags) =>
-        (await work()).restore(io, options, file, config),
+        (await work()).runRestore(io, options, file, config),
       ),
   ];
 }

@@ -17,8 +17,8 @@ export function statusCommand(io: CliIo): Command {
     .option("--full", "show all node attributes, and all details of a missing quorum")
     .option("--check", "one line for monitoring systems; ends with 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN")
     .action(async (options: SessionOptions & { watch?: true; check?: true; full?: true }) => {
-      if (options.check) return (await import("./check.ts")).checkStatus(io, options);
-      const { showStatus, watchStatus } = await import("./view.ts");
-      await (options.watch ? watchStatus(io, options) : showStatus(io, options));
+      if (options.check) return (await import("./check.ts")).printCheck(io, options);
+      const { showStatus, followStatus } = await import("./view.ts");
+      await (options.watch ? followStatus(io, options) : showStatus(io, options));
     });
 }

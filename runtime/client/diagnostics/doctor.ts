@@ -1,0 +1,144 @@
+// Cluster health check: collects each member's findings, compares clocks and releases, and adds the problems in the status.
+
+import { statusOfReport } from "../status-of-report.ts";
+import { element } from "../../kernel/cib/element.ts";
+import { degradations, degradationText } from "../../model/status/reports.ts";
+import { nodeRisks } from "../../model/status/risks.ts";
+import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
+import { loadConfig } from "../../node/config/config.ts";
+import { readKeyFile } from "../../node/config/key.ts";
+import { examine } from "../../node/diagnostics/health-check.ts";
+import { SystoleError } from "../../os/errors.ts";
+import type { ApiClient } from "../connection.ts";
+import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
+import type { Finding } from "../../protocol/peer/health-check.ts";
+
+/** Nodes respond within 15 s, or not at all. */
+const TIMEOUT_MS = 30_000;
+/** A smaller offset keeps logs in order and does not affect date rules. */
+const CLOCK_TOLERANCE_MS = 500;
+const MAX_NAMED = 10;
+
+type HealthReports = ApiResult<"checkup">["nodes"];
+
+/** A finding, with the node on which to run its command. */
+export interface NodeFinding extends Finding {
+  readonly node: string;
+}
+
+export async function checkHealth(client: ApiClient): Promise<readonly NodeFinding[]> {
+  const [status, { nodes }] = await Promise.all([
+    client.call("status", {}, { timeoutMs: TIMEOUT_MS }),
+    client.call("checkup", {}, { timeoutMs: TIMEOUT_MS }),
+  ]);
+  return healthFindings(status, nodes);
+}
+
+export function healthFindings(status: StatusReport, reports: HealthReports): readonly NodeFinding[] {
+  const cluster = statusOfReport(status);
+  const reported = reports.flatMap((report) => nodeFindings(report, status.node));
+  const risks = nodeRisks(cluster.nodes, cluster.fencing.devices > 0);
+  // A node's own finding about its disk is more detailed than the status.
+  const located = risks
+    .filter((risk) => !reported.some(({ node, topic }) => node === risk.node && topic === risk.topic))
+    .map(
+      ({ node, topic, text }): NodeFinding =>
+        topic === "space"
+          ? { node, topic, text, command: "df -h" }
+          : { node, topic: "cluster", text, command: "systole fencing" },
+    );
+  const others = [
+    ...missingFenceDevices(cluster),
+    ...cluster.problems.filter((text) => risks.every((risk) => risk.text !== text)),
+  ];
+  const general = others.map(
+    (text): NodeFinding => ({ node: status.node.name, topic: "cluster", text, command: "systole status" }),
+  );
+  return [
+    ...absentNodes(status),
+    ...uncleanServices(cluster),
+    ...degradedServices(cluster),
+    ...reported,
+    ...located,
+    ...general,
+  ];
+}
+
+function missingFenceDevices({ fencing, nodes }: ClusterStatus): string[] {
+  const names = nodes.filter(({ unfenceable }) => unfenceable !== undefined).map(({ name }) => name);
+  if (fencing.devices > 0 || names.length === 0) return [];
+  return [
+    `No device can fence ${names.join(", ")}: fencing is enabled, but there is no fence device. Add one with "systole fence-device create".`,
+  ];
+}
+
+function uncleanServices({ nodes, resources }: ClusterStatus): NodeFinding[] {
+  const idsOn = (node: string, { id, activities, members }: ResourceStatus): string[] => [
+    ...(activities.some((activity) => activity.unclean && !activity.leftRunning && activity.node === node) ? [id] : []),
+    ...members.flatMap((member) => idsOn(node, member)),
+  ];
+  return nodes.flatMap(({ name: node }): NodeFinding[] => {
+    const ids = resources.flatMap((resource) => idsOn(node, resource));
+    const named =
+      ids.length > MAX_NAMED
+        ? `${ids.slice(0, MAX_NAMED).join(", ")} and ${ids.length - MAX_NAMED} more`
+        : ids.join(", ");
+    const text = `These services are UNCLEAN, and are not recovered until ${node} is fenced: ${named}.`;
+    return ids.length === 0 ? [] : [{ node, topic: "cluster", text, command: "systole status" }];
+  });
+}
+
+function degradedServices({ resources }: ClusterStatus): NodeFinding[] {
+  return degradations(resources).map((one) => ({
+    node: one.node,
+    topic: "cluster",
+    text: degradationText(one),
+    command: "systole status",
+  }));
+}
+
+function absentNodes({ nodes, standing, transport }: StatusReport): NodeFinding[] {
+  const members = standing?.view.members.map(({ id }) => id) ?? [];
+  return nodes
+    .filter(({ id }) => !members.includes(id))
+    .map(({ id, name: node }) => {
+      const address = transport.peers.find((peer) => peer.id === id)?.links[0]?.address;
+      const port = /:(\d+)$/.exec(address ?? "")?.[1] ?? "7405";
+      const text = `This node is not in the cluster. Start Systole there. If it runs, open UDP port ${port} between the nodes.`;
+      return { node, topic: "cluster", text, command: "systemctl start systole" };
+    });
+}
+
+function nodeFindings({ node, answer }: HealthReports[number], local: StatusReport["node"]): NodeFinding[] {
+  if (answer === undefined) {
+    const text = "The node did not answer. It is busy, or its release does not know this command. Ask there.";
+    return [{ node, topic: "version", text, command: "systole --version" }];
+  }
+  const { version, clockAheadMs, findings } = answer;
+  const found: NodeFinding[] = findings.map(({ topic, text, command }) => ({ node, topic, text, command }));
+  if (version !== local.version) {
+    const text = `This node runs release ${version}, and ${local.name} runs ${local.version}. Install the newer one on both, and restart the node.`;
+    found.push({ node, topic: "version", text, command: "systemctl restart systole" });
+  }
+  if (Math.abs(clockAheadMs) > CLOCK_TOLERANCE_MS) {
+    const seconds = (Math.abs(clockAheadMs) / 1_000).toFixed(1);
+    const text = `The clock is ${seconds} s ${clockAheadMs > 0 ? "ahead of" : "behind"} that of ${local.name}. Let both follow a time server.`;
+    found.push({ node, topic: "clock", text, command: "timedatectl set-ntp true" });
+  }
+  return found;
+}
+
+/** Checks the configuration `file` and this machine while no node runs. `cause` is the error from connecting. */
+export async function checkHealthOffline(cause: Error, file: string): Promise<readonly NodeFinding[]> {
+  const here = (text: string, command: string): NodeFinding => ({ node: "this machine", topic: "cluster", text, command });
+  try {
+    const config = loadConfig(file);
+    readKeyFile(config.keyFile);
+    const findings = await examine(config, element("cib"));
+    const node = config.self.name;
+    return [{ ...here(cause.message, "systemctl start systole"), node }, ...findings.map((one) => ({ node, ...one }))];
+  } catch (problem) {
+    if (!(problem instanceof SystoleError)) throw problem;
+    return [here(problem.message, `systole node --check ${file}`)];
+  }
+}

@@ -1,0 +1,37 @@
+// Queries the event history. The connected node collects it from all members.
+
+import { given } from "../../kernel/objects.ts";
+import { findAnyNode, findResource } from "../../model/edits/plan.ts";
+import { orThrow } from "../../os/errors.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import { MAX_EVENTS } from "../../protocol/peer/events.ts";
+import { primitiveIds } from "../../services/scheduler/explain/remedies/goal.ts";
+import type { ApiClient } from "../connection.ts";
+
+/** The node waits at most half of this for its peers. */
+const TIMEOUT_MS = 15_000;
+
+export interface EventQuery {
+  /** Includes the members of a group or clone. */
+  readonly resource?: string | undefined;
+  readonly node?: string | undefined;
+  readonly text?: string | undefined;
+  readonly sinceEpochMs?: number;
+  readonly untilEpochMs?: number;
+  /** Keeps the newest events. */
+  readonly limit?: number;
+}
+
+/** Oldest first. `silent` lists the nodes that did not respond. */
+export async function queryEvents(client: ApiClient, query: EventQuery = {}): Promise<ApiResult<"events">> {
+  const { resource, text, sinceEpochMs = 0, untilEpochMs = Date.now(), limit = MAX_EVENTS } = query;
+  const { cib } = await queryCib(client);
+  const place = resource === undefined ? undefined : findResource(cib, resource);
+  const resources = place && "element" in place ? primitiveIds(place.element) : resource === undefined ? undefined : [resource];
+  const node = query.node === undefined ? undefined : orThrow(findAnyNode(cib, query.node)).name;
+  const filter = { sinceEpochMs, untilEpochMs, ...given({ resources, node, text }), limit: Math.min(limit, MAX_EVENTS) };
+  const found = await client.call("events", filter, { timeoutMs: TIMEOUT_MS });
+  // A deleted resource may still have events, so an unknown name is an error only without any.
+  if (place !== undefined && found.events.length === 0) orThrow(place);
+  return found;
+}
