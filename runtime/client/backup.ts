@@ -8,7 +8,7 @@ import { loadConfig } from "../node/config/config.ts";
 import { listOf } from "../node/config/node-file.ts";
 import { type Backup, readBackup, restoreBackup, writeBackup } from "../node/store/backup.ts";
 import { refused } from "../os/errors.ts";
-import type { ApiClient } from "./connection.ts";
+import type { Connection } from "./connection.ts";
 
 /** The response holds a whole CIB and its history. */
 const BACKUP_TIMEOUT_MS = 60_000;
@@ -25,12 +25,12 @@ export interface BackupSummary {
 
 /** If `primary` is false, the node had no quorum and newer changes may exist elsewhere. */
 export async function backup(
-  client: ApiClient,
+  connection: Connection,
   file: string,
   { overwrite = false }: { readonly overwrite?: boolean } = {},
 ): Promise<BackupSummary & { readonly primary: boolean }> {
-  const { cluster, primary, snapshot } = await client.call("backup", {}, { timeoutMs: BACKUP_TIMEOUT_MS });
-  const { node, version: release } = client.hello;
+  const { cluster, primary, snapshot } = await connection.call("backup", {}, { timeoutMs: BACKUP_TIMEOUT_MS });
+  const { node, version: release } = connection.hello;
   if (!snapshot.position.intact)
     throw refused("nothing-stored", `${node} has stored no configuration yet, so there is nothing to back up.`);
   const taken = { cluster, node, release, takenEpochMs: Date.now(), snapshot };

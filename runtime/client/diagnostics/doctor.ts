@@ -1,6 +1,5 @@
 // Cluster health check: collects each member's findings, compares clocks and releases, and adds the problems in the status.
 
-import { statusOfReport } from "../status-of-report.ts";
 import { element } from "../../kernel/cib/element.ts";
 import { degradations, degradationText } from "../../model/status/reports.ts";
 import { nodeRisks } from "../../model/status/risks.ts";
@@ -9,9 +8,10 @@ import { loadConfig } from "../../node/config/config.ts";
 import { readKeyFile } from "../../node/config/key.ts";
 import { examine } from "../../node/diagnostics/health-check.ts";
 import { SystoleError } from "../../os/errors.ts";
-import type { ApiClient } from "../connection.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { Connection } from "../connection.ts";
+import { statusOfReport } from "../status-of-report.ts";
 
 /** Nodes respond within 15 s, or not at all. */
 const TIMEOUT_MS = 30_000;
@@ -26,10 +26,10 @@ export interface NodeFinding extends Finding {
   readonly node: string;
 }
 
-export async function checkHealth(client: ApiClient): Promise<readonly NodeFinding[]> {
+export async function checkHealth(connection: Connection): Promise<readonly NodeFinding[]> {
   const [status, { nodes }] = await Promise.all([
-    client.call("status", {}, { timeoutMs: TIMEOUT_MS }),
-    client.call("checkup", {}, { timeoutMs: TIMEOUT_MS }),
+    connection.call("status", {}, { timeoutMs: TIMEOUT_MS }),
+    connection.call("checkup", {}, { timeoutMs: TIMEOUT_MS }),
   ]);
   return healthFindings(status, nodes);
 }
@@ -130,7 +130,12 @@ function nodeFindings({ node, answer }: HealthReports[number], local: StatusRepo
 
 /** Checks the configuration `file` and this machine while no node runs. `cause` is the error from connecting. */
 export async function checkHealthOffline(cause: Error, file: string): Promise<readonly NodeFinding[]> {
-  const here = (text: string, command: string): NodeFinding => ({ node: "this machine", topic: "cluster", text, command });
+  const here = (text: string, command: string): NodeFinding => ({
+    node: "this machine",
+    topic: "cluster",
+    text,
+    command,
+  });
   try {
     const config = loadConfig(file);
     readKeyFile(config.keyFile);

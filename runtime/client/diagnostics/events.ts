@@ -6,7 +6,8 @@ import { orThrow } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { primitiveIds } from "../../services/scheduler/explain/remedies/goal.ts";
-import type { ApiClient } from "../connection.ts";
+import type { Connection } from "../connection.ts";
+import { queryCib } from "../session.ts";
 
 /** The node waits at most half of this for its peers. */
 const TIMEOUT_MS = 15_000;
@@ -23,14 +24,20 @@ export interface EventQuery {
 }
 
 /** Oldest first. `silent` lists the nodes that did not respond. */
-export async function queryEvents(client: ApiClient, query: EventQuery = {}): Promise<ApiResult<"events">> {
+export async function queryEvents(connection: Connection, query: EventQuery = {}): Promise<ApiResult<"events">> {
   const { resource, text, sinceEpochMs = 0, untilEpochMs = Date.now(), limit = MAX_EVENTS } = query;
-  const { cib } = await queryCib(client);
+  const { cib } = await queryCib(connection);
   const place = resource === undefined ? undefined : findResource(cib, resource);
-  const resources = place && "element" in place ? primitiveIds(place.element) : resource === undefined ? undefined : [resource];
+  const resources =
+    place && "element" in place ? primitiveIds(place.element) : resource === undefined ? undefined : [resource];
   const node = query.node === undefined ? undefined : orThrow(findAnyNode(cib, query.node)).name;
-  const filter = { sinceEpochMs, untilEpochMs, ...given({ resources, node, text }), limit: Math.min(limit, MAX_EVENTS) };
-  const found = await client.call("events", filter, { timeoutMs: TIMEOUT_MS });
+  const filter = {
+    sinceEpochMs,
+    untilEpochMs,
+    ...given({ resources, node, text }),
+    limit: Math.min(limit, MAX_EVENTS),
+  };
+  const found = await connection.call("events", filter, { timeoutMs: TIMEOUT_MS });
   // A deleted resource may still have events, so an unknown name is an error only without any.
   if (place !== undefined && found.events.length === 0) orThrow(place);
   return found;

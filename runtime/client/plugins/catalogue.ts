@@ -5,11 +5,9 @@ import { isPluginKind, referenceOf } from "../../model/plugin-kinds.ts";
 import type { DropIn } from "../../model/status/schema.ts";
 import { refused } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
-import type { ApiClient } from "../connection.ts";
+import type { Connection } from "../connection.ts";
+import { DESCRIBE_TIMEOUT_MS } from "../timeouts.ts";
 import { findDropIn, listDropIns, nameOfDropIn } from "./drop-ins.ts";
-
-/** The node starts each plugin that it has not described yet, which takes seconds on a slow machine. */
-const DESCRIBE_TIMEOUT_MS = 300_000;
 
 /** Names of third-party OCF and fence agents. */
 const INSTALLED = /^(ocf:(?!systole:)[^:]+:[^:]+|(stonith:)?fence_[\w-]+)$/;
@@ -17,14 +15,14 @@ const INSTALLED = /^(ocf:(?!systole:)[^:]+:[^:]+|(stonith:)?fence_[\w-]+)$/;
 export type Plugin = ApiResult<"plugin-list">["plugins"][number];
 
 /** A plugin that failed to load has no name or kind, so it is matched by its file name. */
-export async function findPlugin(client: ApiClient, name: string, kind?: string): Promise<Plugin> {
+export async function findPlugin(connection: Connection, name: string, kind?: string): Promise<Plugin> {
   if (INSTALLED.test(name)) {
-    const [agent] = (await client.call("plugin-describe", { name }, { timeoutMs: DESCRIBE_TIMEOUT_MS })).plugins;
+    const [agent] = (await connection.call("plugin-describe", { name }, { timeoutMs: DESCRIBE_TIMEOUT_MS })).plugins;
     // A refused fence agent is returned: its description gives the reason.
     if (agent !== undefined && agent.problem?.code !== "not-installed") return agent;
     throw refused("not-found", agent?.problem?.text ?? `There is no agent "${name}".`);
   }
-  const { plugins } = await client.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
+  const { plugins } = await connection.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
   const bare = name.replace(/^(ocf|stonith):systole:|^systole:/, "");
   const usable = plugins.filter(
     (plugin) =>
@@ -38,7 +36,7 @@ export async function findPlugin(client: ApiClient, name: string, kind?: string)
   const same = usable.length > 0 ? usable : unknown;
   const [first] = same;
   if (first === undefined) {
-    const dropIn = await findDropIn(client, bare, kind);
+    const dropIn = await findDropIn(connection, bare, kind);
     if (dropIn !== undefined) throw refused("plugin-approval", dropIn.text);
     const hint = didYouMean(name, [...new Set(plugins.map((plugin) => plugin.name))]);
     const of = kind === undefined ? "" : ` of kind "${kind}"`;
@@ -60,9 +58,9 @@ function isFileOf(plugin: Plugin, name: string): boolean {
 export type ListedPlugin = Omit<Plugin, "origin"> & { readonly origin: Plugin["origin"] | "drop-in" };
 
 /** The node's plugins, followed by its unapproved drop-ins. */
-export async function listPlugins(client: ApiClient): Promise<readonly ListedPlugin[]> {
-  const { plugins } = await client.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
-  const dropIns = (await listDropIns(client)).filter(({ state }) => state !== "approved");
+export async function listPlugins(connection: Connection): Promise<readonly ListedPlugin[]> {
+  const { plugins } = await connection.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
+  const dropIns = (await listDropIns(connection)).filter(({ state }) => state !== "approved");
   return [...plugins, ...dropIns.map(listedDropIn)];
 }
 

@@ -4,7 +4,7 @@ import { given } from "../../kernel/objects.ts";
 import type { DropIn } from "../../model/status/schema.ts";
 import { refused } from "../../os/errors.ts";
 import { digestOf } from "../../plugin-host/package/bundler.ts";
-import type { ApiClient } from "../connection.ts";
+import type { Connection } from "../connection.ts";
 import type { SignedBundle } from "./bundle.ts";
 
 /** The first feature level with drop-ins. */
@@ -12,18 +12,18 @@ const LEVEL_OF_DROP_INS = 5;
 /** The node bundles new drop-ins before it responds. */
 const LIST_TIMEOUT_MS = 300_000;
 
-export async function listDropIns(client: ApiClient): Promise<readonly DropIn[]> {
-  if ((client.hello.featureLevel ?? 1) < LEVEL_OF_DROP_INS) return [];
-  return (await client.call("plugin-drop-ins", {}, { timeoutMs: LIST_TIMEOUT_MS })).dropIns;
+export async function listDropIns(connection: Connection): Promise<readonly DropIn[]> {
+  if ((connection.hello.featureLevel ?? 1) < LEVEL_OF_DROP_INS) return [];
+  return (await connection.call("plugin-drop-ins", {}, { timeoutMs: LIST_TIMEOUT_MS })).dropIns;
 }
 
 /** A refused drop-in has no plugin name, so it is matched by its file name. */
 export async function findDropIn(
-  client: ApiClient,
+  connection: Connection,
   name: string,
   kind: string | undefined,
 ): Promise<DropIn | undefined> {
-  const all = await listDropIns(client);
+  const all = await listDropIns(connection);
   const named = all.filter((one) => one.name === name && (kind === undefined || one.kind === kind));
   if (new Set(named.map((one) => one.kind)).size > 1)
     throw refused("ambiguous", `There are several drop-ins "${name}". Say which with --kind.`);
@@ -36,9 +36,9 @@ export function nameOfDropIn({ name, file }: DropIn): string {
 }
 
 /** Downloads the bundle that the node built from the drop-in, with its signatures. */
-export async function fetchDropIn(client: ApiClient, { file, state, text }: DropIn): Promise<SignedBundle> {
+export async function fetchDropIn(connection: Connection, { file, state, text }: DropIn): Promise<SignedBundle> {
   if (state === "refused") throw refused("plugin-invalid", text);
-  const { source, version, signatures, ...found } = await client.call(
+  const { source, version, signatures, ...found } = await connection.call(
     "plugin-drop-in",
     { file },
     { timeoutMs: LIST_TIMEOUT_MS },

@@ -6,7 +6,11 @@ import { formatInstant } from "../../../model/values/iso8601.ts";
 import type { CliIo } from "../../io.ts";
 import { type SessionOptions, tell, withClient } from "../../session.ts";
 
-export async function runBackup(io: CliIo, options: SessionOptions & { readonly overwrite?: true }, file: string): Promise<void> {
+export async function runBackup(
+  io: CliIo,
+  options: SessionOptions & { readonly overwrite?: true },
+  file: string,
+): Promise<void> {
   const result = await withClient(io, options, (client) => backup(client, file, options));
   const { node, cluster, version, changes, primary } = result;
   const warning = `${node} is in no primary view: newer changes may exist elsewhere. Take another backup where "systole status" shows quorum.`;

@@ -23,7 +23,7 @@ function stopVerb(io: CliIo): Command {
     .option("--keep-nodes", "stop only the services; the nodes run on")
     .option("--start-again", "the services start by themselves when all nodes are back")
     .option("--force", "also when a service is not managed, and so runs on")
-    .action(async (options: StopFlags) => (await import("./handlers.ts")).stopCluster(io, options));
+    .action(async (options: StopFlags) => (await import("./handlers.ts")).runStop(io, options));
 }
 
 function startVerb(io: CliIo): Command {
@@ -33,5 +33,5 @@ function startVerb(io: CliIo): Command {
   ])
     .option("--without <node,...>", "do not wait for these nodes: their services start elsewhere")
     .option("--no-wait", "return at once instead of when all services run")
-    .action(async (options: StartFlags) => (await import("./handlers.ts")).startCluster(io, options));
+    .action(async (options: StartFlags) => (await import("./handlers.ts")).runStart(io, options));
 }

@@ -36,7 +36,7 @@ export function setupVerbs(io: CliIo): readonly Command[] {
         .option("--arbiter-token-file <file>", "the file with the arbiter's token")
         .option("--arbiter-fingerprint <sha256>", "the fingerprint of the arbiter's certificate")
         .option("--detection-timeout <duration>", "a node that is silent for this long has failed; 1s by default"),
-    ).action(async (cluster: string, options: InitFlags) => (await work()).initCluster(io, options, cluster)),
+    ).action(async (cluster: string, options: InitFlags) => (await work()).runInit(io, options, cluster)),
     machineOptions(
       verb("join", "add this machine to a cluster: it gets the key and the configuration, and starts", [
         "systole cluster join TOKEN",
@@ -44,9 +44,9 @@ export function setupVerbs(io: CliIo): readonly Command[] {
       ])
         .argument("[token]", `what "systole cluster init" or "systole cluster invite" showed; "-" reads it from stdin`)
         .option("--token-file <file>", "read the token from this file, so that it is not in the list of processes"),
-    ).action(async (token: string | undefined, options: JoinFlags) => (await work()).joinCluster(io, options, token)),
+    ).action(async (token: string | undefined, options: JoinFlags) => (await work()).runJoin(io, options, token)),
     nodeVerb("invite", "make a token with which further machines can join", ["systole cluster invite --for 10min"])
       .option("--for <duration>", "how long it counts", TOKEN_TIME)
-      .action(async (options: SessionOptions & { for: string }) => (await work()).invite(io, options)),
+      .action(async (options: SessionOptions & { for: string }) => (await work()).runInvite(io, options)),
   ];
 }

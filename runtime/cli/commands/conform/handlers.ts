@@ -8,12 +8,12 @@ import { pathToFileURL } from "node:url";
 import Type, { type Static } from "typebox";
 import { Value } from "typebox/value";
 import { type Finding, textOf } from "../../../../sdk/testing/conformance/finding.ts";
+import { orPluginFailure } from "../../../client/plugins/bundle.ts";
 import { EXIT, SystoleError } from "../../../os/errors.ts";
 import { releaseFile } from "../../../plugin-host/package/release-file.ts";
 import { openPackage } from "../../../plugin-host/package/source.ts";
-import { CliFailure } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
-import { orPluginFailure, type TrustFlags } from "../plugin/file.ts";
+import type { TrustFlags } from "../plugin/file.ts";
 
 const Rule = { rule: Type.String() };
 const Verdict = Type.Union([
@@ -53,7 +53,7 @@ export async function conform(
   const path = await entryOf(resolve(file));
   if (!fullTrust && (await orPluginFailure(openPackage(path, "/"))).asksFullTrust === true) {
     const text = `Plugin ${file} asks for full trust, so the kit cannot keep it from running real commands. It was not checked. With --full-trust it runs here with your rights.`;
-    throw new CliFailure("plugin-trust", EXIT.data, text);
+    throw new SystoleError("plugin-trust", text);
   }
   const answer = await ask(path);
   if ("problem" in answer) throw new SystoleError("plugin-invalid", answer.problem);

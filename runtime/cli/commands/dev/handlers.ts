@@ -1,9 +1,15 @@
-// What `systole dev` does: at each change of a file it bundles anew, has the node look at the bytes, and has the cluster agree on
-// them. The new process takes over from the present one, so resources go on. A mistake is told and changes nothing.
+// `systole dev`: rebundles a plugin on each file change and updates it in the cluster. The new plugin process takes over
+// from the old one, so resources keep running. A version with an error is reported and changes nothing.
 
 import { existsSync, readFileSync, statSync, watch } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
-import type { ApiClient } from "../../../client/connection.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { bundlePlugin } from "../../../client/plugins/bundle.ts";
+import { checkOlderNodes } from "../../../client/plugins/compatibility.ts";
+import { commit, type PluginOptions } from "../../../client/plugins/install.ts";
+import { OFFER_TIMEOUT_MS, offerBundle, refuseTakenName, versionOf } from "../../../client/plugins/offer.ts";
+import { requireApproval } from "../../../client/plugins/review.ts";
+import { queryCib, type Session } from "../../../client/session.ts";
 import { addPluginEdits, findLocked, updatePluginEdits } from "../../../model/edits/plugin.ts";
 import { permissionChanges } from "../../../model/records/plugin-lock.ts";
 import { errorText } from "../../../os/errors.ts";
@@ -11,60 +17,60 @@ import { codeFrame } from "../../../plugin-host/package/code-frame.ts";
 import { openPackage } from "../../../plugin-host/package/source.ts";
 import type { Push } from "../../../protocol/control/schema.ts";
 import { reportOf } from "../../failure.ts";
-import { type CliIo, renderOptions } from "../../io.ts";
-import { authorOf, type ChangeOptions, change, queryCib, withClient } from "../../session.ts";
-import { approve, OFFER_TIMEOUT_MS, offer, prepare, refuseTakenName, versionOf } from "../plugin/offer.ts";
-import { olderNodesLines } from "../plugin/older-nodes.ts";
-import { addedText } from "../plugin/trust-text.ts";
+import type { CliIo } from "../../io.ts";
+import { applyOptions } from "../../run-change.ts";
+import type { ChangeOptions } from "../../session.ts";
+import { withApproval } from "../plugin/install.ts";
 import { showCalls } from "./calls.ts";
 
-/** Editors write a file in several steps: what comes within this time is one change. */
-const QUIET_MS = 30;
-/** A version that has not taken over by then will be told of when it does, or does not. */
-const TAKEOVER_MS = 5_000;
+/** Editors write a file in several steps; writes within this time count as one change. */
+const DEBOUNCE_MS = 30;
+/** After this, the command stops waiting; the result is still printed when it arrives. */
+const TAKEOVER_WAIT_MS = 5_000;
 
 const UNCHANGED = "The plugin has not changed.";
 
-/** Options of the command. */
 export interface DevFlags extends ChangeOptions {
-  readonly yes?: true;
   readonly fullTrust?: true;
   readonly allowOlderNodes?: true;
 }
 
-/** Runs until the person wants out. */
+/** Runs until Ctrl-C. */
 export async function develop(io: CliIo, options: DevFlags, spec: string): Promise<void> {
-  const folder = await folderOf(spec);
+  const directory = await directoryOf(spec);
   const stop = io.interrupted();
-  await withClient(io, options, async (client) => {
-    const news = new News(io);
-    await client.subscribe(0, (push) => news.hear(push));
-    // What is nowhere cannot be watched; this says so in words.
-    if (!existsSync(folder)) await prepare(spec, false);
-    // Before anything is read or said: whoever changes a file from now on is not overlooked.
-    const changes = watchFolder(folder, stop);
+  const run = async (session: Session, { approve }: PluginOptions): Promise<void> => {
+    const events = new VersionEvents(io);
+    await session.subscribe(0, (push) => events.receive(push));
+    // A missing path cannot be watched; bundling reports it properly.
+    if (!existsSync(directory)) await bundlePlugin(spec);
+    // Watch before the first read, so that no change is missed.
+    const changes = watchDirectory(directory, stop);
     try {
-      const { kind, name } = await (options.fullTrust ? reload(io, client, spec) : begin(io, options, client, spec));
-      news.about = name;
-      const where = options.fullTrust ? `${client.hello.node} alone` : `all nodes of cluster ${client.hello.cluster}`;
-      io.out(`Watching ${folder}. Each change goes to ${where}; Ctrl-C ends it, and ${name} stays as it is then.\n`);
-      void showCalls(io, client, { kind, name });
-      const ended = client.closed.then((cause) => {
+      const { kind, name } = await (options.fullTrust
+        ? reload(io, session, spec)
+        : install(io, options, session, spec, approve));
+      events.plugin = name;
+      const where = options.fullTrust ? `${session.hello.node} alone` : `all nodes of cluster ${session.hello.cluster}`;
+      io.out(`Watching ${directory}. Each change goes to ${where}; Ctrl-C ends it, and ${name} stays as it is then.\n`);
+      void showCalls(io, session, { kind, name });
+      const ended = session.closed.then((cause) => {
         throw new Error(cause);
       });
       for (;;) {
         const changed = await Promise.race([changes.next(), ended]);
         if (!changed) return;
-        await takeOver(io, options, client, spec, news);
+        await redeploy(io, options, session, spec, events);
       }
     } finally {
       changes.close();
     }
-  });
+  };
+  await withApproval(io, options, run, ({ name }) => `May ${name} do this, and what you write into it from now on?`);
 }
 
-/** The package's folder; what is wrong with it is told when it is bundled. */
-async function folderOf(spec: string): Promise<string> {
+/** Errors in the package are reported later, when it is bundled. */
+async function directoryOf(spec: string): Promise<string> {
   try {
     const source = await openPackage(spec, process.cwd());
     source.dispose();
@@ -76,64 +82,74 @@ async function folderOf(spec: string): Promise<string> {
 
 type Plugin = Parameters<typeof showCalls>[2];
 
-/** The first version, with the approval that goes for those to come. */
-async function begin(io: CliIo, options: DevFlags, client: ApiClient, spec: string): Promise<Plugin> {
-  const prepared = await prepare(spec, false);
-  const offered = await offer(client, prepared, []);
-  await refuseTakenName(client, offered);
-  const { kind, name } = offered.plugin;
-  await approve(
-    io,
-    options,
-    addedText(offered, prepared, renderOptions(io)),
-    `May ${name} do this, and what you write into it from now on?`,
-  );
-  io.out(`${await agree(io, options, client, spec)}\n`);
+/** Installs the first version. Its approval covers all later ones. */
+async function install(
+  io: CliIo,
+  options: DevFlags,
+  session: Session,
+  spec: string,
+  approve: PluginOptions["approve"],
+): Promise<Plugin> {
+  const bundle = await bundlePlugin(spec);
+  const offer = await offerBundle(session, { bundle, signatures: [] });
+  await refuseTakenName(session, offer);
+  const { kind, name, permissions } = offer.plugin;
+  await requireApproval(approve, { name, candidate: { offer, bundle }, grants: permissions, warnings: [] });
+  io.out(`${await deploy(io, options, session, spec)}\n`);
   return { kind, name };
 }
 
 /** A plugin with full trust is not in the CIB. The node reads the files itself, if its configuration names them. */
-async function reload(io: CliIo, client: ApiClient, spec: string): Promise<Plugin> {
-  const plugin = await client.call("plugin-reload", { path: resolve(spec) }, { timeoutMs: OFFER_TIMEOUT_MS });
-  io.out(`${client.hello.node} runs ${plugin.name} as it is now.\n`);
+async function reload(io: CliIo, session: Session, spec: string): Promise<Plugin> {
+  const plugin = await session.call("plugin-reload", { path: resolve(spec) }, { timeoutMs: OFFER_TIMEOUT_MS });
+  io.out(`${session.hello.node} runs ${plugin.name} as it is now.\n`);
   return plugin;
 }
 
-/** Has the cluster agree on the present bytes; what came of it in a sentence. */
-async function agree(io: CliIo, options: DevFlags, client: ApiClient, spec: string): Promise<string> {
-  const prepared = await prepare(spec, false);
-  const offered = await offer(client, prepared, []);
-  const { kind, name, permissions } = offered.plugin;
-  for (const line of await olderNodesLines(client, offered.plugin, prepared.bytes, options)) io.err(`${line}\n`);
-  const known = findLocked((await queryCib(client)).cib, name, kind);
-  const version = { ...versionOf(prepared, offered, []), unproven: true as const, grants: permissions };
-  const changed = await change(client, authorOf(io, options), (cib) => {
+/** Commits the current code to the plugin lock, and returns a summary. */
+async function deploy(io: CliIo, options: DevFlags, session: Session, spec: string): Promise<string> {
+  const signed = { bundle: await bundlePlugin(spec), signatures: [] };
+  const offer = await offerBundle(session, signed);
+  const { kind, name, permissions } = offer.plugin;
+  const note = await checkOlderNodes(session, offer.plugin, signed.bundle.bytes, options);
+  if (note !== undefined) io.err(`\n${note}\n`);
+  const known = findLocked((await queryCib(session)).cib, name, kind);
+  const version = { ...versionOf(signed, offer), unproven: true as const, grants: permissions };
+  const changed = await commit(session, applyOptions(io, options), (cib) => {
     const now = findLocked(cib, name, kind);
     if ("refused" in now) return addPluginEdits(cib, kind, name, version);
     return updatePluginEdits(cib, kind, name, version);
   });
   if (!changed.changed) return UNCHANGED;
   const before = "refused" in known ? permissions : known.current.permissions;
-  const news = permissionChanges(before, permissions).filter(({ change: what }) => what !== "kept");
-  const list = news.map(({ kind: what, pattern, change: how }) => `${how === "added" ? "+" : "-"} ${what} ${pattern}`);
+  const differences = permissionChanges(before, permissions).filter(({ change: what }) => what !== "kept");
+  const list = differences.map(
+    ({ kind: what, pattern, change: how }) => `${how === "added" ? "+" : "-"} ${what} ${pattern}`,
+  );
   return [`The cluster uses ${name} as it is now.`, ...list].join("\n");
 }
 
-/** A change of the files, until the new bytes run here or it is clear that they do not. */
-async function takeOver(io: CliIo, options: DevFlags, client: ApiClient, spec: string, news: News): Promise<void> {
+/** Deploys a file change, and waits until the new version runs on this node or has failed. */
+async function redeploy(
+  io: CliIo,
+  options: DevFlags,
+  session: Session,
+  spec: string,
+  events: VersionEvents,
+): Promise<void> {
   const startMs = performance.now();
-  news.hold();
+  events.hold();
   try {
     if (options.fullTrust) {
-      await reload(io, client, spec);
+      await reload(io, session, spec);
       return;
     }
-    const said = await agree(io, options, client, spec);
-    io.out(`${said}\n`);
-    if (said === UNCHANGED) return;
-    const heard = news.next(startMs);
-    news.release();
-    if (await Promise.race([heard.then(() => true), late()])) return;
+    const summary = await deploy(io, options, session, spec);
+    io.out(`${summary}\n`);
+    if (summary === UNCHANGED) return;
+    const nextEvent = events.next(startMs);
+    events.release();
+    if (await Promise.race([nextEvent.then(() => true), sleep(TAKEOVER_WAIT_MS, false, { ref: false })])) return;
     const tookMs = Math.round(performance.now() - startMs);
     io.out(
       `Not running here after ${tookMs} ms. You will be told when it starts. "systole plugin verify" shows what is missing.\n`,
@@ -141,55 +157,48 @@ async function takeOver(io: CliIo, options: DevFlags, client: ApiClient, spec: s
   } catch (error) {
     const message = reportOf(error)?.message ?? errorText(error);
     io.err(
-      `${basename(spec)}: ${message} The version before keeps running.\n${frameOf(message, await folderOf(spec))}`,
+      `${basename(spec)}: ${message} The version before keeps running.\n${frameOf(message, await directoryOf(spec))}`,
     );
   } finally {
-    news.release();
+    events.release();
   }
 }
 
-/** The code at the position that an error of the compiler or of loading names; empty if it names none. */
-function frameOf(message: string, folder: string): string {
+/** The source lines at the position in an error message; empty if it has none. */
+function frameOf(message: string, directory: string): string {
   const [, file = "", line, column] = /\bat ([^\s:]+):(\d+):(\d+)/.exec(message) ?? [];
-  const path = resolve(folder, file);
+  const path = resolve(directory, file);
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return "";
   return codeFrame(readFileSync(path, "utf8"), Number(line), Number(column))
     .map((text) => `  ${text}\n`)
     .join("");
 }
 
-function late(): Promise<false> {
-  return new Promise((done) => {
-    setTimeout(() => done(false), TAKEOVER_MS).unref();
-  });
-}
+/** Plugin events that are not about a version. */
+const IGNORED_CODES = new Set(["plugin-signature", "plugin-ended", "plugin-hangs", "plugin-excess"]);
 
-/** What happens to processes is no word about a version. */
-const OTHER_NEWS = new Set(["plugin-signature", "plugin-ended", "plugin-hangs", "plugin-excess"]);
-
-/** Says what becomes of the versions of one plugin, whenever it comes to that. */
-class News {
-  /** The plugin's name. */
-  about = "";
+/** Prints the events about one plugin's versions. */
+class VersionEvents {
+  plugin = "";
   readonly #io: CliIo;
   #held: string[] | undefined;
-  /** When the last version was begun. */
+  /** When the last deployment started. */
   #startMs = 0;
-  #tell: () => void = () => undefined;
+  #onPrinted: () => void = () => undefined;
 
   constructor(io: CliIo) {
     this.#io = io;
   }
 
-  hear(push: Push): void {
-    if (push.push !== "event" || push.event.kind !== "plugin" || OTHER_NEWS.has(push.event.code)) return;
+  receive(push: Push): void {
+    if (push.push !== "event" || push.event.kind !== "plugin" || IGNORED_CODES.has(push.event.code)) return;
     const { text } = push.event;
-    if (this.about === "" || !text.includes(this.about)) return;
-    if (this.#held === undefined) this.#say(text);
+    if (this.plugin === "" || !text.includes(this.plugin)) return;
+    if (this.#held === undefined) this.#print(text);
     else this.#held.push(text);
   }
 
-  /** Keeps what is heard to itself while something else is said. */
+  /** Buffers events while other output is printed. */
   hold(): void {
     this.#held = [];
   }
@@ -197,28 +206,28 @@ class News {
   release(): void {
     const held = this.#held ?? [];
     this.#held = undefined;
-    for (const text of held) this.#say(text);
+    for (const text of held) this.#print(text);
   }
 
-  /** Resolves with the next word, which is about the version that was begun then. */
+  /** Resolves with the next event, which concerns the deployment that started at `startMs`. */
   next(startMs: number): Promise<void> {
     this.#startMs = startMs;
     return new Promise((done) => {
-      this.#tell = done;
+      this.#onPrinted = done;
     });
   }
 
-  #say(text: string): void {
+  #print(text: string): void {
     this.#io.out(`${text} (${Math.round(performance.now() - this.#startMs)} ms)\n`);
-    this.#tell();
+    this.#onPrinted();
   }
 }
 
-/** Changes below a folder, several at once as one. `next` answers false when it is over. */
-function watchFolder(folder: string, stop: AbortSignal): { next(): Promise<boolean>; close(): void } {
+/** Debounced changes below a directory. `next` resolves to false after `stop`. */
+function watchDirectory(directory: string, stop: AbortSignal): { next(): Promise<boolean>; close(): void } {
   let changed = false;
   let wake: () => void = () => {};
-  const watcher = watch(folder, { recursive: true, signal: stop });
+  const watcher = watch(directory, { recursive: true, signal: stop });
   watcher.on("change", (_type, file) => {
     if (/(^|\/)(node_modules|\.git)(\/|$)|~$|\.sw.$/.test(String(file))) return;
     changed = true;
@@ -234,7 +243,7 @@ function watchFolder(folder: string, stop: AbortSignal): { next(): Promise<boole
         });
       }
       if (stop.aborted) return false;
-      await new Promise((resolve) => setTimeout(resolve, QUIET_MS));
+      await sleep(DEBOUNCE_MS);
       changed = false;
       return true;
     },

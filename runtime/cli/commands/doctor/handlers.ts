@@ -30,4 +30,9 @@ export function isDown(error: unknown): error is Error {
 }
 
 import { CliFailure } from "../../failure.ts";
-export { checkHealthOffline as findingsWithoutNode, healthFindings as findingsOf, type NodeFinding as Located } from "../../../client/diagnostics/doctor.ts";
+
+export {
+  checkHealthOffline as findingsWithoutNode,
+  healthFindings as findingsOf,
+  type NodeFinding as Located,
+} from "../../../client/diagnostics/doctor.ts";

@@ -2,12 +2,11 @@
 
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
+import { bundlePlugin } from "../../../client/plugins/bundle.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import type { SandboxedKind } from "../../../model/plugin-kinds.ts";
-import { EXIT, errorText, SystoleError } from "../../../os/errors.ts";
+import { errorText, SystoleError } from "../../../os/errors.ts";
 import { bundledFiles } from "../../../plugin-host/catalogue/bundled.ts";
-import { CliFailure } from "../../failure.ts";
-import { prepare } from "../plugin/offer.ts";
 
 /** Options of every export. */
 export interface ExportFlags {
@@ -27,9 +26,9 @@ export async function bundleOf(kind: SandboxedKind, wanted: string): Promise<Uin
   const file = ofRelease ?? wanted;
   if (!existsSync(file)) {
     const text = `There is no ${CALLED[kind] ?? kind} ${wanted}, and no such file. The release has ${[...all.keys()].join(", ")}.`;
-    throw new CliFailure("plugin-not-found", EXIT.data, text + didYouMean(name, [...all.keys()]));
+    throw new SystoleError("plugin-not-found", text + didYouMean(name, [...all.keys()]));
   }
-  return (await prepare(resolve(file), false)).bytes;
+  return (await bundlePlugin(resolve(file))).bytes;
 }
 
 /** Writes a program that Node.js starts; the path of the file. */

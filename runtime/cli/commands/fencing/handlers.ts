@@ -1,51 +1,70 @@
-// What `systole fencing` does: one node asks all, and each reads the power of the others. Nothing is switched.
+// Prompts and output of `systole fence`, `fence confirm` and `fencing`.
 
-import { LOOK_TIMEOUT_MS } from "../../../node/fencing/power-check.ts";
-import { EXIT } from "../../../os/errors.ts";
-import type { ApiResult } from "../../../protocol/control/schema.ts";
-import { CliFailure } from "../../failure.ts";
+import {
+  confirmFenced,
+  type DeviceStatus,
+  type FencingStatus,
+  fence,
+  fencingStatus,
+  readsOff,
+} from "../../../client/fencing.ts";
+import { refused } from "../../../os/errors.ts";
+import { askForName } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
 import { printable } from "../../render/text.ts";
-import { type SessionOptions, withClient } from "../../session.ts";
+import { applyOptions } from "../../run-change.ts";
+import { type SessionOptions, tell, withClient } from "../../session.ts";
 
-/** The node waits for the others a little longer than a look takes. */
-const TIMEOUT_MS = LOOK_TIMEOUT_MS + 15_000;
-/** Devices that have their power from the server that they switch. */
-const OF_THE_SERVER = /^(systole:(ipmi|redfish)|fence_(ipmilan\w*|idrac|drac5?|ilo\w*|imm|redfish|amt\w*))$/;
+/** BMCs, which lose power together with their server. */
+const BMC_TYPES = /^(systole:(ipmi|redfish)|fence_(ipmilan\w*|idrac|drac5?|ilo\w*|imm|redfish|amt\w*))$/;
 
 const MACHINES = {
   same: "switches the right machine, as its UUID or host name shows",
   other: "would switch ANOTHER MACHINE: its UUID is not that of this node. Correct pcmk_host_map, or the address",
 } as const;
 
-type FencingBoard = ApiResult<"fencing">;
-type Device = FencingBoard["nodes"][number]["devices"][number];
+export interface FenceFlags extends SessionOptions {
+  readonly action: "off" | "reboot" | "on";
+  readonly yes?: true;
+}
 
-/** Prints the board. Fails when a node cannot be fenced from everywhere. */
+export async function runFence(io: CliIo, options: FenceFlags, name: string): Promise<void> {
+  const { action, yes } = options;
+  const effect = action === "on" ? "is switched on" : "loses power at once, with everything that runs there";
+  const confirmNode = async (node: string): Promise<void> => {
+    if (!yes) await askForName(io, "the node's name", node, `${node} ${effect}.`, `${node} was not fenced`);
+  };
+  const summary = await withClient(io, options, (session) =>
+    fence(session, name, Object.assign(applyOptions(io, options), { action, confirmNode })),
+  );
+  tell(io, options, { summary }, summary);
+}
+
+export async function runConfirm(io: CliIo, options: FenceFlags, name: string): Promise<void> {
+  const confirmNode = async (node: string): Promise<void> => {
+    const warning = `If ${node} still has power, its resources will run twice and data is lost.`;
+    if (!options.yes) await askForName(io, "the node's name", node, warning, "nothing was confirmed");
+  };
+  const summary = await withClient(io, options, (session) =>
+    confirmFenced(session, name, Object.assign(applyOptions(io, options), { confirmNode })),
+  );
+  tell(io, options, { summary }, summary);
+}
+
 export async function showFencing(io: CliIo, options: SessionOptions): Promise<void> {
-  const board = await withClient(io, options, (client) => client.call("fencing", {}, { timeoutMs: TIMEOUT_MS }));
-  if (options.json) io.out(`${JSON.stringify(board)}\n`);
-  else io.out(`${textOf(board).map(printable).join("\n")}\n`);
-  if (isReady(board)) return;
-  const said = "Not every node can be fenced from every other node. Correct what the list above names.";
-  throw new CliFailure("not-ready", EXIT.failed, options.json ? "" : said);
+  const { ready, ...status } = await withClient(io, options, fencingStatus);
+  io.out(`${options.json ? JSON.stringify(status) : statusLines(status).map(printable).join("\n")}\n`);
+  const text = "Not every node can be fenced from every other node. Correct what the list above names.";
+  if (!ready) throw refused("not-ready", options.json ? "" : text);
 }
 
-/** A cluster of one node has nobody who could fence it, and nobody who needs to. */
-function isReady({ nodes, silent, readers }: FencingBoard): boolean {
-  if (nodes.length === 1) return true;
-  if (nodes.some(({ name, devices }) => readers.includes(name) && devices.some(isWrong))) return false;
-  const isRead = ({ readings, machine }: Device): boolean =>
-    machine !== "other" && readings.every(({ power }) => power === "on" || power === "off");
-  return silent.length === 0 && nodes.every(({ devices }) => devices.length > 0 && devices.every(isRead));
-}
-
-function textOf({ nodes, readers, silent }: FencingBoard): string[] {
+function statusLines({ nodes, readers, silent }: FencingStatus): string[] {
   const lines = nodes.flatMap(({ name, devices }) => [
     name,
-    ...devicesText(devices, { isRead: readers.some((reader) => reader !== name), isHere: readers.includes(name) }).map(
-      (line) => `  ${line}`,
-    ),
+    ...nodeLines(devices, {
+      hasReader: readers.some((reader) => reader !== name),
+      isOnline: readers.includes(name),
+    }).map((line) => `  ${line}`),
   ]);
   const missing =
     silent.length === 0 ? [] : [`No answer from ${silent.join(", ")}: what can be fenced from there is not known.`];
@@ -59,34 +78,29 @@ function textOf({ nodes, readers, silent }: FencingBoard): string[] {
   ];
 }
 
-/** It says "off" of a node that has just answered. */
-function isWrong({ readings }: Device): boolean {
-  return readings.some(({ power }) => power === "off");
-}
-
-function devicesText(
-  devices: readonly Device[],
-  { isRead, isHere }: { readonly isRead: boolean; readonly isHere: boolean },
+function nodeLines(
+  devices: readonly DeviceStatus[],
+  { hasReader, isOnline }: { readonly hasReader: boolean; readonly isOnline: boolean },
 ): string[] {
-  if (!isRead) return ["No other node is here that could fence it."];
+  if (!hasReader) return ["No other node is here that could fence it."];
   if (devices.length === 0)
     return ["No fence device can switch it. Add one, or correct its pcmk_host_map or pcmk_host_list."];
-  const own = devices.every(({ type }) => OF_THE_SERVER.test(type))
+  const bmcOnly = devices.every(({ type }) => BMC_TYPES.test(type))
     ? ["When this server loses all power, nothing can read that it is off. A device of another kind closes this gap."]
     : [];
   const wrong = devices
-    .filter((device) => isHere && isWrong(device))
+    .filter((device) => isOnline && readsOff(device))
     .map(
       ({ id }) =>
         `${id} reads "off", but this node is on. If the node runs on another supply, as after a fence that failed halfway, switch this one on. Otherwise ${id} is WRONG: check its machine or outlet for the node (pcmk_host_map).`,
     );
-  return [...devices.flatMap(deviceText), ...wrong, ...own];
+  return [...devices.flatMap(deviceLines), ...wrong, ...bmcOnly];
 }
 
-/** Who has read the same stands in one line; each problem has its own. */
-function deviceText({ id, type, machine, readings }: Device): string[] {
+/** Nodes with the same reading share a line; each failure has its own. */
+function deviceLines({ id, type, machine, readings }: DeviceStatus): string[] {
   const start = `${id} (${type})`;
-  const whose = machine === undefined ? [] : [`${start} ${MACHINES[machine]}`];
+  const identity = machine === undefined ? [] : [`${start} ${MACHINES[machine]}`];
   const powers = [...new Set(readings.flatMap(({ power }) => power ?? []))];
   const read = powers.map((power) => {
     const same = readings.filter((reading) => reading.power === power);
@@ -96,5 +110,5 @@ function deviceText({ id, type, machine, readings }: Device): string[] {
   const failed = readings.flatMap(({ from, problem }) =>
     problem === undefined ? [] : [`${start} fails from ${from}: ${problem}`],
   );
-  return [...whose, ...read, ...failed];
+  return [...identity, ...read, ...failed];
 }

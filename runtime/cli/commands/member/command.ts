@@ -12,7 +12,7 @@ export function memberCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
   return family("member", "the nodes of the cluster: list, add and remove them while services run", [
     nodeVerb("list", "show all nodes with their addresses and votes", ["systole member list"]).action(
-      async (options: SessionOptions) => (await work()).listMembers(io, options),
+      async (options: SessionOptions) => (await work()).runList(io, options),
     ),
     nodeVerb("add", "add a node: all nodes take it into their configuration files and listen to it at once", [
       "systole member add n4 --address 192.0.2.4",
@@ -25,9 +25,9 @@ export function memberCommand(io: CliIo): Command {
         collect,
       )
       .option("--votes <number>", "its votes; 1 if you do not say it")
-      .action(async (node: string, options: AddFlags) => (await work()).addMember(io, options, node)),
+      .action(async (node: string, options: AddFlags) => (await work()).runAdd(io, options, node)),
     nodeVerb("remove", "remove a node that has stopped: no node listens to it any more", ["systole member remove n4"])
       .argument("<node>", "its name")
-      .action(async (node: string, options: SessionOptions) => (await work()).removeMember(io, options, node)),
+      .action(async (node: string, options: SessionOptions) => (await work()).runRemove(io, options, node)),
   ]);
 }

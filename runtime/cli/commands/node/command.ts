@@ -6,8 +6,8 @@ import type { CliIo } from "../../io.ts";
 import { family, forceSwitchover, nodeVerb, planVerb, waitVerb } from "../../options.ts";
 import type { SessionOptions } from "../../session.ts";
 import { levelCommand } from "../fence-device/command.ts";
-
-import type { StopNodeFlags } from "./handlers.ts";
+import type { FenceFlags } from "../fencing/handlers.ts";
+import type { AttributeFlags, StopNodeFlags } from "./handlers.ts";
 
 const work = () => import("./handlers.ts");
 
@@ -16,10 +16,12 @@ export function nodeCommands(io: CliIo): Command[] {
   return [
     waitVerb("standby", "move everything off a node and keep it empty", ["systole standby node2"])
       .argument("[node]", "name of the node; by default the one that answers")
-      .action(async (node: string | undefined, options: SessionOptions) => (await work()).standby(io, options, node)),
+      .action(async (node: string | undefined, options: SessionOptions) =>
+        (await work()).runStandby(io, options, node),
+      ),
     waitVerb("online", "let a node run resources again", ["systole online node2"])
       .argument("[node]", "name of the node; by default the one that answers")
-      .action(async (node: string | undefined, options: SessionOptions) => (await work()).online(io, options, node)),
+      .action(async (node: string | undefined, options: SessionOptions) => (await work()).runOnline(io, options, node)),
     waitVerb("maintenance", "neither start, stop nor monitor resources, on a node or everywhere", [
       "systole maintenance on",
       "systole maintenance off --node node2",
@@ -27,7 +29,7 @@ export function nodeCommands(io: CliIo): Command[] {
       .argument("<on|off>", "what shall hold")
       .option("--node <node>", "only this node; without it, the whole cluster")
       .action(async (state: string, options: SessionOptions & { node?: string }) =>
-        (await work()).maintenance(io, options, state),
+        (await work()).runMaintenance(io, options, state),
       ),
     nodeVerb("stop", "stop the node that answers: its resources move away, then its process ends", [
       "systole stop",
@@ -43,14 +45,8 @@ export function nodeCommands(io: CliIo): Command[] {
         ).implies({ forceSwitchover: true }),
       )
       .setOptionValue("forceFlag", "--force")
-      .action(async (options: StopNodeFlags) => (await work()).stopNode(io, options)),
+      .action(async (options: StopNodeFlags) => (await work()).runStop(io, options)),
   ];
-}
-
-interface AttributeFlags extends SessionOptions {
-  readonly utilization?: true;
-  readonly transient?: true;
-  readonly dampening?: string;
 }
 
 /** attribute get, set, delete. */
@@ -72,7 +68,7 @@ export function attributeCommand(io: CliIo): Command {
       .argument("[name]", "only this one; its value alone is printed")
       .addOption(utilization())
       .action(async (node: string, name: string | undefined, options: AttributeFlags) =>
-        (await work()).getAttributes(io, options, node, name),
+        (await work()).runGetAttribute(io, options, node, name),
       ),
     planVerb("set", "set an attribute of a node", [
       "systole attribute set node1 rack r7",
@@ -85,7 +81,7 @@ export function attributeCommand(io: CliIo): Command {
       .addOption(dampening())
       .addOption(utilization())
       .action(async (node: string, name: string, value: string, options: AttributeFlags) =>
-        (await work()).setAttribute(io, options, node, name, value),
+        (await work()).runSetAttribute(io, options, node, name, value),
       ),
     planVerb("delete", "delete an attribute of a node", ["systole attribute delete node1 rack"])
       .argument("<node>", "its name")
@@ -94,7 +90,7 @@ export function attributeCommand(io: CliIo): Command {
       .addOption(dampening())
       .addOption(utilization())
       .action(async (node: string, name: string, options: AttributeFlags) =>
-        (await work()).setAttribute(io, options, node, name, undefined),
+        (await work()).runSetAttribute(io, options, node, name, undefined),
       ),
   ]);
 }
@@ -107,7 +103,7 @@ export function fenceCommand(io: CliIo): Command {
     .argument("<node>", "its name")
     .option("--yes", "do not ask")
     .action(async (node: string, _options: object, command: Command) =>
-      (await work()).confirmFence(io, command.optsWithGlobals<SessionOptions & { yes?: true }>(), node),
+      (await import("../fencing/handlers.ts")).runConfirm(io, command.optsWithGlobals<FenceFlags>(), node),
     );
   return nodeVerb("fence", "fence a node: switch its power off through its fence devices", [
     "systole fence node3",
@@ -116,8 +112,8 @@ export function fenceCommand(io: CliIo): Command {
     .argument("<node>", "its name")
     .addOption(new Option("--action <action>", "what to do").choices(["off", "reboot", "on"]).default("off"))
     .option("--yes", "do not ask")
-    .action(async (node: string, options: SessionOptions & { action: "off" | "reboot" | "on"; yes?: true }) =>
-      (await work()).fence(io, options, node),
+    .action(async (node: string, options: FenceFlags) =>
+      (await import("../fencing/handlers.ts")).runFence(io, options, node),
     )
     .addCommand(confirm)
     .addCommand(levelCommand(io));

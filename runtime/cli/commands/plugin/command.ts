@@ -4,17 +4,17 @@ import type { Command } from "commander";
 import { PLUGIN_KINDS } from "../../../model/plugin-kinds.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { changeVerb, family, nodeVerb, verb } from "../../options.ts";
-import type { ChangeOptions, SessionOptions } from "../../session.ts";
+import { collect } from "../../pairs.ts";
+import type { SessionOptions } from "../../session.ts";
+import type { SignFlags } from "./authoring.ts";
+import type { PluginFlags } from "./install.ts";
 import { permissionsCommand } from "./permissions.ts";
-import type { AddFlags, ApproveFlags, RollbackFlags, SignFlags, UpdateFlags } from "./trust.ts";
 
 const PACKAGE = "a file, a folder, a tarball (.tgz) or the name of an npm package";
 const NAME = "as the list has it";
 const KIND = `where several plugins have the name: ${PLUGIN_KINDS.join(", ")}`;
 const OLDER_NODES = "also when it may use what nodes of an older release lack; they may be fenced for it";
 const BUNDLED = "the package is a bundle already (systole plugin bundle): take its bytes as they are";
-
-const list = (value: string, before: readonly string[] = []): readonly string[] => [...before, value];
 
 /** The commands. */
 export function pluginCommand(io: CliIo): Command {
@@ -23,7 +23,7 @@ export function pluginCommand(io: CliIo): Command {
     describeCommand(io),
     ...changingCommands(io),
     approveCommand(io),
-    ...reviewingCommands(io),
+    verifyCommand(io),
     permissionsCommand(io),
     ...authorCommands(io),
   ]);
@@ -70,12 +70,12 @@ function describeCommand(io: CliIo): Command {
 
 /** Those that change what the cluster agrees on. */
 function changingCommands(io: CliIo): Command[] {
-  const work = () => import("./trust.ts");
+  const work = () => import("./install.ts");
   const withPackage = (command: Command): Command =>
     command
       .argument("<package>", PACKAGE)
       .option("--yes", "approve all permissions that it asks for")
-      .option("--signature <file>", "a detached signature (systole plugin sign); may be given several times", list)
+      .option("--signature <file>", "a detached signature (systole plugin sign); may be given several times", collect)
       .option("--bundled", BUNDLED)
       .option("--allow-older-nodes", OLDER_NODES);
   return [
@@ -86,7 +86,7 @@ function changingCommands(io: CliIo): Command[] {
       ]),
     )
       .option("--pending", "add it without approval; it runs when somebody has approved of it")
-      .action(async (spec: string, options: AddFlags) => (await work()).addPlugin(io, options, spec)),
+      .action(async (spec: string, options: PluginFlags) => (await work()).runAdd(io, options, spec)),
     withPackage(
       changeVerb("update", "update a plugin; no resource is stopped for it", [
         "systole plugin update ./my-agent",
@@ -96,18 +96,16 @@ function changingCommands(io: CliIo): Command[] {
       .option("--force", "also when the new version fails the test; a node whose stop then fails is fenced")
       .option("--canary", "first run the new version beside the present one on this node, and compare")
       .option("--for <duration>", "how long to watch", "30s")
-      .action(async (spec: string, options: UpdateFlags) => (await work()).updatePlugin(io, options, spec)),
+      .action(async (spec: string, options: PluginFlags) => (await work()).runUpdate(io, options, spec)),
     changeVerb("rollback", "go back to the version before the last update", ["systole plugin rollback my-agent"])
       .argument("<name>", NAME)
       .option("--kind <kind>", KIND)
       .option("--force", "without testing that it accepts the parameters; a node whose stop then fails is fenced")
-      .action(async (name: string, options: RollbackFlags) => (await work()).rollbackPlugin(io, options, name)),
+      .action(async (name: string, options: PluginFlags) => (await work()).runRollback(io, options, name)),
     changeVerb("remove", "remove a plugin from the cluster", ["systole plugin remove my-agent"])
       .argument("<name>", NAME)
       .option("--kind <kind>", KIND)
-      .action(async (name: string, options: ChangeOptions & { kind?: string }) =>
-        (await work()).removePlugin(io, options, name),
-      ),
+      .action(async (name: string, options: PluginFlags) => (await work()).runRemove(io, options, name)),
   ];
 }
 
@@ -120,33 +118,27 @@ function approveCommand(io: CliIo): Command {
   ])
     .argument("<name>", NAME)
     .option("--kind <kind>", KIND)
-    .option("--without <permission>", "all of a kind (net), or one pattern (KIND:PATTERN); several times", list)
+    .option("--without <permission>", "all of a kind (net), or one pattern (KIND:PATTERN); several times", collect)
     .option("--update", "take this node's drop-in, also when the cluster has another version")
     .option("--allow-older-nodes", OLDER_NODES)
     .option("--yes", "without being asked")
-    .action(async (name: string, options: ApproveFlags) =>
-      (await import("./trust.ts")).approvePlugin(io, options, name),
-    );
+    .action(async (name: string, options: PluginFlags) => (await import("./install.ts")).runApprove(io, options, name));
 }
 
-/** Those that look. */
-function reviewingCommands(io: CliIo): Command[] {
-  const work = () => import("./trust.ts");
-  return [
-    nodeVerb("verify", "check content, manifest, approval and signatures of the cluster's plugins", [
-      "systole plugin verify",
-      "systole plugin verify my-agent",
-    ])
-      .argument("[name]", "only this one")
-      .action(async (name: string | undefined, options: SessionOptions) =>
-        (await work()).verifyPlugins(io, options, name),
-      ),
-  ];
+function verifyCommand(io: CliIo): Command {
+  return nodeVerb("verify", "check content, manifest, approval and signatures of the cluster's plugins", [
+    "systole plugin verify",
+    "systole plugin verify my-agent",
+  ])
+    .argument("[name]", "only this one")
+    .action(async (name: string | undefined, options: SessionOptions) =>
+      (await import("./install.ts")).runVerify(io, options, name),
+    );
 }
 
 /** Those for authors, who need no running node. */
 function authorCommands(io: CliIo): Command[] {
-  const work = () => import("./trust.ts");
+  const work = () => import("./authoring.ts");
   return [
     verb("bundle", "write the bundle of a package to a file, to look at it or to carry it to another machine", [
       "systole plugin bundle ./my-agent my-agent.mjs",

@@ -4,20 +4,20 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import type { PluginKind } from "../../../../sdk/mod.ts";
+import { bundlePlugin, orPluginFailure } from "../../../client/plugins/bundle.ts";
 import { given } from "../../../kernel/objects.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { KINDS } from "../../../model/plugin-kinds.ts";
-import { EXIT, SystoleError } from "../../../os/errors.ts";
+import { SystoleError } from "../../../os/errors.ts";
 import { bundledFiles } from "../../../plugin-host/catalogue/bundled.ts";
 import { describePlugin } from "../../../plugin-host/catalogue/describe.ts";
 import type { PluginDescription } from "../../../plugin-host/catalogue/description.ts";
 import { type PluginSource, trustOf } from "../../../plugin-host/catalogue/loader.ts";
 import { openPackage } from "../../../plugin-host/package/source.ts";
 import { trustedSource } from "../../../plugin-host/package/trusted.ts";
-import { PluginError } from "../../../plugin-host/plugin-error.ts";
 import { describeInSandbox } from "../../../plugin-host/sandbox/describe.ts";
-import { CliFailure } from "../../failure.ts";
-import { prepare } from "./offer.ts";
+
+export { orPluginFailure };
 
 /** The module of a plugin, and a name for it before it was looked at. */
 export interface PluginModule {
@@ -33,7 +33,7 @@ export interface TrustFlags {
 
 /** The module of a file or folder. Nothing is fetched from anywhere. */
 async function sourceOfFile(file: string, flags: TrustFlags): Promise<PluginModule> {
-  return (await trustedModule(file, flags)) ?? moduleOf(file, (await prepare(resolve(file), false)).bytes);
+  return (await trustedModule(file, flags)) ?? moduleOf(file, (await bundlePlugin(resolve(file))).bytes);
 }
 
 /** Undefined for a plugin that does not ask for full trust. */
@@ -43,7 +43,7 @@ async function trustedModule(file: string, { fullTrust }: TrustFlags): Promise<P
     if (opened.asksFullTrust !== true) return undefined;
     if (!fullTrust) {
       const text = `Plugin ${file} asks for full trust: it runs outside the sandbox, so it was not loaded. With --full-trust it runs here with your rights.`;
-      throw new CliFailure("plugin-trust", EXIT.data, text);
+      throw new SystoleError("plugin-trust", text);
     }
     const folder = mkdtempSync(join(tmpdir(), "systole-trusted-"));
     process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
@@ -64,7 +64,7 @@ export async function sourceForDebugger(file: string, flags: TrustFlags = {}): P
   const trusted = await trustedModule(file, flags);
   // Its module has a source map already.
   if (trusted !== undefined) return { ...trusted, source: { ...trusted.source, debugComments: "\ndebugger;" } };
-  const { bytes, debugComments } = await prepare(resolve(file), false, true);
+  const { bytes, debugComments } = await bundlePlugin(resolve(file), { forDebugger: true });
   const { name, source } = moduleOf(file, bytes);
   return { name, source: { ...source, ...given({ debugComments }) } };
 }
@@ -88,7 +88,7 @@ export async function sourceOfPlugin(kind: PluginKind, spec: string, flags: Trus
   const released = own.get(name);
   if (released === undefined) {
     const text = `There is no file or folder ${spec}, and no ${kind} of the release with this name.`;
-    throw new CliFailure("plugin-not-found", EXIT.data, text + didYouMean(name, [...own.keys()]));
+    throw new SystoleError("plugin-not-found", text + didYouMean(name, [...own.keys()]));
   }
   // They are bundles already, unless Systole runs from its source.
   return released.endsWith(".mjs") ? moduleOf(released, readFileSync(released)) : await sourceOfFile(released, {});
@@ -97,16 +97,6 @@ export async function sourceOfPlugin(kind: PluginKind, spec: string, flags: Trus
 /** Whether somebody means a file or folder of this machine rather than the name of a plugin. */
 export function isPluginPath(spec: string): boolean {
   return (spec.includes("/") || /\.[cm]?[jt]s$/.test(spec)) && existsSync(spec);
-}
-
-/** What is wrong with a plugin is an expected failure. */
-export async function orPluginFailure<Result>(work: Promise<Result>): Promise<Result> {
-  try {
-    return await work;
-  } catch (error) {
-    if (error instanceof PluginError) throw new CliFailure(error.code, EXIT.data, error.message);
-    throw error;
-  }
 }
 
 /** What lies in a file or folder, in the form in which a node describes its plugins. */

@@ -29,7 +29,13 @@ export async function printCheck(io: CliIo, options: SessionOptions): Promise<vo
 }
 
 /** A vertical bar starts the performance data, so the text must not contain one. */
-function printResult(io: CliIo, options: SessionOptions, level: Level, texts: readonly string[], performanceData = ""): void {
+function printResult(
+  io: CliIo,
+  options: SessionOptions,
+  level: Level,
+  texts: readonly string[],
+  performanceData = "",
+): void {
   const state = LEVELS[level];
   const more = texts.length > MAX_FINDINGS_SHOWN ? [`and ${texts.length - MAX_FINDINGS_SHOWN} more`] : [];
   const summary = [...texts.slice(0, MAX_FINDINGS_SHOWN), ...more].map((text) => text.replace(/\.$/, "")).join("; ");

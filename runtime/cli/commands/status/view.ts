@@ -19,18 +19,20 @@ interface StatusOptions extends SessionOptions {
 
 export async function showStatus(io: CliIo, options: StatusOptions): Promise<void> {
   const status = await withClient(io, options, statusWithEvents);
-  io.out(`${options.json ? JSON.stringify(status) : renderStatus(status, renderOptions(io), options.full).join("\n")}\n`);
+  io.out(
+    `${options.json ? JSON.stringify(status) : renderStatus(status, renderOptions(io), options.full).join("\n")}\n`,
+  );
 }
 
 /** Redraws the status on a terminal, prints it as one line per change with --json, and otherwise prints only events. */
 export async function followStatus(io: CliIo, options: StatusOptions): Promise<void> {
   const onEvent = ({ epochMs, severity, text }: StatusEvent): void =>
     io.out(`${clockTime(epochMs)} ${severity === "info" ? "" : `${severity}: `}${printable(text)}\n`);
-  const onStatus = (status: ClusterStatus): void => {
-    if (options.json) return io.out(`${JSON.stringify(status)}\n`);
+  const printJson = (status: ClusterStatus): void => io.out(`${JSON.stringify(status)}\n`);
+  const redraw = (status: ClusterStatus): void => {
     const lines = renderStatus(status, renderOptions(io), options.full).slice(0, Math.max(1, io.rows - 1));
     io.out(`${HOME}${lines.map((line) => `${line}${CLEAR_LINE}\n`).join("")}${CLEAR_BELOW}`);
   };
-  const listeners = io.outIsTerminal || options.json ? { onStatus } : { onEvent };
+  const listeners = io.outIsTerminal || options.json ? { onStatus: options.json ? printJson : redraw } : { onEvent };
   await withClient(io, options, (client) => watchStatus(client, { signal: io.interrupted(), ...listeners }));
 }

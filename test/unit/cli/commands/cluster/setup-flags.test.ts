@@ -3,15 +3,13 @@ import { test } from "node:test";
 import fc from "fast-check";
 import {
   clusterSettings,
-  inherit,
   mergeSettings,
-  readMachineSettings,
   readSettings,
-  withSettings,
-} from "../../../../../runtime/cli/commands/cluster/setup-settings.ts";
-import { CliFailure } from "../../../../../runtime/cli/failure.ts";
+} from "../../../../../runtime/cli/commands/cluster/setup-flags.ts";
+import { inherit, refuseClusterWide, withSettings } from "../../../../../runtime/client/cluster/settings.ts";
 import { parseConfigFile } from "../../../../../runtime/node/config/config.ts";
 import { nodeFileText } from "../../../../../runtime/node/config/node-file.ts";
+import { hasCode } from "../../../../../runtime/os/errors.ts";
 import type { ConfigFile } from "../../../../../runtime/protocol/config-schema.ts";
 
 const PLACES = { keyFile: "cluster.key", stateDirectory: "/var/lib/systole" };
@@ -29,7 +27,7 @@ const INVITED: ConfigFile = {
 };
 
 function joined(inviter: Partial<ConfigFile>, ...pairs: string[]) {
-  const { content, omitted } = inherit({ ...INVITED, ...inviter }, PLACES, readMachineSettings(pairs));
+  const { content, omitted } = inherit({ ...INVITED, ...inviter }, PLACES, readSettings(pairs));
   return { file: parseConfigFile(nodeFileText(content), "node.json"), omitted };
 }
 
@@ -83,7 +81,7 @@ test("wrong settings are usage errors", () => {
   for (const pair of ["persistTimeout=1000", "persistTimeoutMs=5s", "persistTimeoutMs=1", "node=x", "log", "audit.x=1"])
     assert.throws(() => readSettings([pair]), usage, pair);
   for (const pair of ["quorum.twoNode=true", "detectionTimeoutMs=5000"])
-    assert.throws(() => readMachineSettings([pair]), usage, pair);
+    assert.throws(() => refuseClusterWide(readSettings([pair])), usage, pair);
   for (const detectionTimeout of ["5", "1.5s", "10ms", "soon"])
     assert.throws(() => clusterSettings({ detectionTimeout }, undefined), usage, detectionTimeout);
   assert.throws(() => clusterSettings({ twoNode: true, arbiter: "https://192.0.2.9/r" }, undefined), usage);
@@ -96,7 +94,7 @@ test("any text after --set is a setting or a usage error", () => {
     try {
       nodeFileText(withSettings(INVITED, readSettings([`${path.join(".")}=${value}`])));
     } catch (error) {
-      assert.ok(error instanceof CliFailure, String(error));
+      assert.ok(hasCode(error, "usage"), String(error));
     }
   });
   fc.assert(property, { seed: 31, numRuns: 200 });

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mayRebalance } from "../../../../../runtime/cli/commands/cluster/stickiness.ts";
-import { parseXml } from "../../../../../runtime/compat/xml.ts";
+import { mayRebalance } from "../../../../runtime/client/cluster/stickiness.ts";
+import { parseXml } from "../../../../runtime/compat/xml.ts";
 
 const STICKY = `<meta_attributes id="m"><nvpair id="p" name="resource-stickiness" value="1"/></meta_attributes>`;
 const primitive = (inside = "") => `<primitive id="a" class="systole" type="dummy">${inside}</primitive>`;

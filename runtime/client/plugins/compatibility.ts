@@ -1,15 +1,15 @@
-// Keeps a plugin that needs this release out of a cluster that still has nodes of an older one. Such a node loads the plugin and gives it
-// a `ctx` without the newer members. A stop that uses one of them fails there, and the node is fenced.
+// Detects plugins that need this release while older nodes are members. Such a node gives the plugin a `ctx` without the newer members,
+// so a stop that uses one fails there, and the node is fenced.
 
-import type { ApiClient } from "../../../client/connection.ts";
-import type { PluginDescription } from "../../../plugin-host/catalogue/description.ts";
-import { isTree, parseModule, type Tree } from "../../../plugin-host/package/parse-module.ts";
-import { membersBelow, refuseOlderNodes } from "../../older-nodes.ts";
+import type { PluginDescription } from "../../plugin-host/catalogue/description.ts";
+import { isTree, parseModule, type Tree } from "../../plugin-host/package/parse-module.ts";
+import type { Connection } from "../connection.ts";
+import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 
 /** The first feature level with all of today's `ctx`. */
 const LEVEL_OF_STREAMS = 5;
 
-/** What level 4 has. A record of what was released: nothing is ever added. */
+/** The released feature level 4: never extend these lists. */
 const OLD_PERMISSIONS: ReadonlySet<string> = new Set(
   "run daemon env user net read write attributes processes promotionScore cluster corosync".split(" "),
 );
@@ -17,7 +17,7 @@ const OLD_MODULES: ReadonlySet<string> = new Set(
   "assert assert/strict buffer crypto events path path/posix querystring string_decoder url util".split(" "),
 );
 
-/** Members and options that came later, by the permission that gives them. Level 4 lacks the members and ignores the options. */
+/** Newer members and options, by the permission that provides them. Level 4 lacks the members and ignores the options. */
 const NEW_NAMES: Readonly<Record<string, readonly string[]>> = {
   run: ["spawn", "$"],
   read: ["readBytes", "list", "stat"],
@@ -35,50 +35,50 @@ const NEW_NAMES: Readonly<Record<string, readonly string[]>> = {
   net: ["http", "startTls", "end", "local", "remote", "cert", "serverName", "alpn", "verify", "systemCode"],
 };
 
-/** Of a monitor's report, which level 4 does not know. */
-const OF_REPORTS = ["degraded", "figures"];
+/** Members of a monitor's report that level 4 ignores. */
+const REPORT_MEMBERS = ["degraded", "figures"];
 
-type Asking = Pick<PluginDescription, "name" | "permissions">;
+type Manifest = Pick<PluginDescription, "name" | "permissions">;
 
 /**
- * What to show before the approval while older nodes are members; nothing otherwise.
+ * Returns a note for the approval if older nodes are members.
  * @throws SystoleError `node-too-old` if the plugin seems to need this release, unless the operator allows it.
  */
-export async function olderNodesLines(
-  client: ApiClient,
-  plugin: Asking,
+export async function checkOlderNodes(
+  connection: Connection,
+  plugin: Manifest,
   bytes: Uint8Array,
-  { allowOlderNodes }: { readonly allowOlderNodes?: true },
-): Promise<string[]> {
-  const older = await membersBelow(client, LEVEL_OF_STREAMS);
-  if (older.length === 0) return [];
+  { allowOlderNodes }: { readonly allowOlderNodes?: boolean },
+): Promise<string | undefined> {
+  const older = await membersBelow(connection, LEVEL_OF_STREAMS);
+  if (older.length === 0) return undefined;
   const needs = newerFeatures(plugin, bytes).join(", ");
   const nodes = older.join(", ");
   if (needs === "")
-    return ["", `Note: an older release runs on ${nodes}. No use of a newer feature was found in ${plugin.name}.`];
+    return `Note: an older release runs on ${nodes}. No use of a newer feature was found in ${plugin.name}.`;
   if (allowOlderNodes)
-    return ["", `Warning: the older release on ${nodes} lacks ${needs}. A stop that fails there gets the node fenced.`];
+    return `Warning: the older release on ${nodes} lacks ${needs}. A stop that fails there gets the node fenced.`;
   const remedy = `A stop that fails there would get the node fenced. Finish the upgrade first. If ${plugin.name} does not need this there, add --allow-older-nodes.`;
   refuseOlderNodes(older, `give ${plugin.name} what it seems to use (${needs})`, remedy);
-  return [];
+  return undefined;
 }
 
-/** What a bundle uses that level 4 lacks. It goes by names, so it also finds a `stat` of another object, and misses a computed name. */
-export function newerFeatures({ permissions }: Pick<Asking, "permissions">, bytes: Uint8Array): string[] {
+/** Lists features in a bundle that level 4 lacks. Matches by name: it also reports `stat` of another object, and misses computed names. */
+export function newerFeatures({ permissions }: Pick<Manifest, "permissions">, bytes: Uint8Array): string[] {
   const kinds = Object.keys(permissions);
-  const suspect = new Set([...kinds.flatMap((kind) => NEW_NAMES[kind] ?? []), ...OF_REPORTS]);
+  const suspect = new Set([...kinds.flatMap((kind) => NEW_NAMES[kind] ?? []), ...REPORT_MEMBERS]);
   const found = new Set(kinds.filter((kind) => !OLD_PERMISSIONS.has(kind)).map((kind) => `permissions.${kind}`));
-  const open: Tree[] = [parseModule(Buffer.from(bytes).toString("utf8")).program];
-  for (let node = open.pop(); node !== undefined; node = open.pop()) {
+  const pending: Tree[] = [parseModule(Buffer.from(bytes).toString("utf8")).program];
+  for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
     const module = node.type === "ImportDeclaration" ? textOf(node["source"]) : undefined;
     if (module !== undefined && !OLD_MODULES.has(module.replace(/^node:/, ""))) found.add(module);
     for (const name of namesUsedBy(node)) if (suspect.has(name)) found.add(`.${name}`);
-    for (const child of Object.values(node).flat()) if (isTree(child)) open.push(child);
+    for (const child of Object.values(node).flat()) if (isTree(child)) pending.push(child);
   }
   return [...found].sort();
 }
 
-/** Members that a node reads, and options that it writes into the arguments of a call. */
+/** Members that a syntax node reads, and options that it passes. */
 function namesUsedBy(node: Tree): string[] {
   if (node.type === "MemberExpression") return nameOf(node, "property");
   if (node.type === "ObjectPattern") return keysOf(node);
@@ -86,7 +86,7 @@ function namesUsedBy(node: Tree): string[] {
   return node.type === "ObjectExpression" && !keysOf(node).includes("summary") ? keysOf(node).filter(isOption) : [];
 }
 
-/** Those of NEW_NAMES that are written, not read. A plugin's definition, which has a `summary`, has an `exclusive` of its own. */
+/** The NEW_NAMES that are passed as options. A plugin's definition, which has a `summary`, has an `exclusive` of its own. */
 const OPTIONS: ReadonlySet<string> = new Set([
   "mode",
   "append",
@@ -96,7 +96,7 @@ const OPTIONS: ReadonlySet<string> = new Set([
   "serverName",
   "alpn",
   "verify",
-  ...OF_REPORTS,
+  ...REPORT_MEMBERS,
 ]);
 
 function keysOf({ properties }: Tree): string[] {

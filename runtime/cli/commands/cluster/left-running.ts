@@ -1,3 +1,0 @@
-// Moved.
-
-export * from "../../../client/cluster/left-running.ts";

@@ -1,0 +1,111 @@
+// Parses the flags of `systole cluster init` and `join` into settings of the node's configuration file.
+
+import type { TSchema } from "typebox";
+import * as Type from "typebox";
+import { Compile } from "typebox/schema";
+import { type Setting, usage, withSettings } from "../../../client/cluster/settings.ts";
+import { isRecord } from "../../../kernel/objects.ts";
+import { didYouMean } from "../../../model/nearest.ts";
+import { parseMilliseconds } from "../../../model/values/duration.ts";
+import { type ConfigFile, configSchema } from "../../../protocol/config-schema.ts";
+
+/** The flags of `cluster init` that apply to the whole cluster. */
+export interface ClusterFlags {
+  readonly twoNode?: true;
+  readonly detectionTimeout?: string;
+  readonly arbiter?: string;
+  readonly arbiterTokenFile?: string;
+  readonly arbiterFingerprint?: string;
+}
+
+/** The commands write these themselves. */
+const RESERVED: readonly (keyof ConfigFile)[] = ["cluster", "node", "nodes", "keyFile"];
+
+function schemaAt(path: readonly string[]): TSchema {
+  let schema: TSchema = configSchema;
+  for (const key of path) {
+    const known: Readonly<Record<string, TSchema>> = Type.IsObject(schema) ? schema.properties : {};
+    const inner: TSchema | undefined = Type.IsRecord(schema)
+      ? Type.RecordValue(schema)
+      : new Map(Object.entries(known)).get(key);
+    if (inner === undefined) {
+      const hint = didYouMean(key, Object.keys(known)) || ` "configuration" in the manual lists the keys.`;
+      throw usage(`Unknown setting "${path.join(".")}".${hint}`);
+    }
+    schema = inner;
+  }
+  return schema;
+}
+
+function checked(key: string, value: unknown, source: string): Setting {
+  const path = key.split(".");
+  const [isValid, [first]] = Compile(schemaAt(path)).Errors(value);
+  if (!isValid) throw usage(`${source} is invalid: ${key} ${first?.message ?? "has another type"}.`);
+  return { path, value };
+}
+
+function jsonOrText(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+/** Reads `--set KEY=VALUE`. A string key takes the value literally; all others take JSON. */
+export function readSettings(pairs: readonly string[] = []): Setting[] {
+  return pairs.map((pair) => {
+    const [, key, text] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
+    if (key === undefined || text === undefined)
+      throw usage(`"${pair}" is not KEY=VALUE. Example: --set persistTimeoutMs=10000.`);
+    const path = key.split(".");
+    if (RESERVED.some((reserved) => reserved === path[0]))
+      throw usage(`"${key}" cannot be given with --set: the command writes it.`);
+    return checked(key, Type.IsString(schemaAt(path)) ? text : jsonOrText(text), `--set ${key}`);
+  });
+}
+
+function detectionSetting(text: string): Setting {
+  // parseMilliseconds drops fractions, and a bare number could mean seconds or milliseconds.
+  const timeoutMs = /^\d+[a-z]+$/.test(text) ? parseMilliseconds(text) : undefined;
+  if (timeoutMs === undefined)
+    throw usage(`--detection-timeout needs a whole number with a unit, such as 5s or 1500ms, not "${text}".`);
+  return checked("detectionTimeoutMs", timeoutMs, `--detection-timeout ${text}`);
+}
+
+function arbiterSettings(flags: ClusterFlags, token: string | undefined): Setting[] {
+  const { arbiter: url, arbiterFingerprint: pinSha256 } = flags;
+  if (url === undefined) {
+    if (token === undefined && pinSha256 === undefined) return [];
+    throw usage("--arbiter-token-file and --arbiter-fingerprint need --arbiter.");
+  }
+  if (flags.twoNode) throw usage("An arbiter replaces two-node mode. Give either --two-node or --arbiter.");
+  return [
+    { path: ["quorum", "arbiter", "plugin"], value: "http-register" },
+    ...Object.entries({ url, token, pinSha256 })
+      .filter(([, value]) => value !== undefined)
+      .map(([name, value]) => ({ path: ["quorum", "arbiter", "parameters", name], value })),
+  ];
+}
+
+export function clusterSettings(flags: ClusterFlags, arbiterToken: string | undefined): Setting[] {
+  return [
+    ...(flags.detectionTimeout === undefined ? [] : [detectionSetting(flags.detectionTimeout)]),
+    ...(flags.twoNode ? [{ path: ["quorum", "twoNode"], value: true }] : []),
+    ...arbiterSettings(flags, arbiterToken),
+  ];
+}
+
+/**
+ * Combines flags and `--set`. Flags come last, so that an object from `--set` does not replace them.
+ * @throws SystoleError when they give a key different values.
+ */
+export function mergeSettings(ofFlags: readonly Setting[], ofSet: readonly Setting[]): Setting[] {
+  const content = withSettings({}, ofSet);
+  for (const { path, value } of ofFlags) {
+    const other = path.reduce<unknown>((inner, key) => (isRecord(inner) ? inner[key] : undefined), content);
+    if (other !== undefined && other !== value)
+      throw usage(`--set and another flag give "${path.join(".")}" different values. Give only one of them.`);
+  }
+  return [...ofSet, ...ofFlags];
+}

@@ -1,0 +1,58 @@
+// `systole plugin bundle` and `plugin sign`: tools for plugin authors, which need no running node.
+
+import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { bundlePlugin } from "../../../client/plugins/bundle.ts";
+import { given } from "../../../kernel/objects.ts";
+import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.ts";
+import { errorText, SystoleError } from "../../../os/errors.ts";
+import { fingerprintOf, signDigest } from "../../../plugin-host/trust/signature.ts";
+import type { CliIo } from "../../io.ts";
+import { tell } from "../../session.ts";
+
+export interface SignFlags {
+  readonly key: string;
+  readonly out?: string;
+  readonly bundled?: true;
+  readonly json?: true;
+}
+
+export async function writeBundle(
+  io: CliIo,
+  options: { readonly json?: true },
+  spec: string,
+  file: string,
+): Promise<void> {
+  const { bytes, sha512, version } = await bundlePlugin(spec);
+  try {
+    writeFileSync(file, bytes);
+  } catch (error) {
+    throw new SystoleError("directory-unwritable", `The bundle cannot be written to ${file}: ${errorText(error)}.`);
+  }
+  const text = `${file} has the bundle, ${bytes.length} bytes, ${sha512}.`;
+  tell(io, options, { file, sha512, bytes: bytes.length, ...given({ version }) }, text);
+}
+
+export async function signPlugin(io: CliIo, options: SignFlags, spec: string): Promise<void> {
+  const { sha512 } = await bundlePlugin(spec, options);
+  const { privateKey, fingerprint } = readPrivateKey(options.key);
+  const signature = signDigest(sha512, privateKey);
+  if (options.out !== undefined) writeFileSync(options.out, `${signature}\n`);
+  const text =
+    options.out === undefined ? signature : `${options.out} has the signature of ${sha512} by ${fingerprint}.`;
+  tell(io, options, { sha512, signature, key: fingerprint }, text);
+}
+
+function readPrivateKey(file: string): { readonly privateKey: KeyObject; readonly fingerprint: string } {
+  try {
+    const privateKey = createPrivateKey(readFileBounded(file, MAX_CREDENTIAL_BYTES));
+    if (privateKey.asymmetricKeyType !== "ed25519")
+      throw new Error(`it is of type ${privateKey.asymmetricKeyType ?? "unknown"}`);
+    return { privateKey, fingerprint: fingerprintOf(createPublicKey(privateKey)) };
+  } catch (error) {
+    throw new SystoleError(
+      "key-invalid",
+      `${file} is not an Ed25519 private key in PEM form (${errorText(error)}). Make one with "openssl genpkey -algorithm ed25519 -out ${file}".`,
+    );
+  }
+}

@@ -1,0 +1,207 @@
+// Formats a plugin review: origin, permissions and their changes, trial results. Also formats `plugin verify`.
+
+import { canRunAnything } from "../../../../sdk/grants/interpreters.ts";
+import type { PluginBundle } from "../../../client/plugins/bundle.ts";
+import type { Offer } from "../../../client/plugins/offer.ts";
+import type { Review } from "../../../client/plugins/review.ts";
+import type { Trial } from "../../../client/plugins/trial.ts";
+import {
+  isWidened,
+  type LockedPlugin,
+  type PermissionChange,
+  type PermissionPatterns,
+  patternsOf,
+  permissionChanges,
+} from "../../../model/records/plugin-lock.ts";
+import { isFlag } from "../../../plugin-host/capabilities/grants.ts";
+import type { ApiResult } from "../../../protocol/control/schema.ts";
+import { columns, line, type RenderOptions, type Span, span, wrap } from "../../render/text.ts";
+
+/** Explains each kind of permission to operators. */
+export const PERMISSION_MEANINGS: Readonly<Record<string, string>> = {
+  run: "run programs",
+  daemon: "start services",
+  env: "set variables that decide which code programs run",
+  user: "run programs as this user",
+  net: "talk over the network to",
+  listen: "accept network connections at",
+  unix: "connect to this Unix socket",
+  read: "read files",
+  write: "write and remove files",
+  attributes: "read and set node attributes",
+  processes: "see and kill processes with",
+  shell: "run shell scripts: it can run anything",
+  promotionScore: "say how well this node is suited for promotion",
+  cluster: "see the nodes, and where the service runs",
+  record: "keep a record in the cluster's configuration",
+  schedule: "ask for an earlier monitor",
+  corosync: "use the corosync daemon of this machine",
+};
+
+/** --json has the whole digest. */
+const DIGEST_CHARACTERS = "sha512-".length + 16;
+
+function shortDigest(sha512: string): string {
+  return `${sha512.slice(0, DIGEST_CHARACTERS)}...`;
+}
+
+export function reviewLines(
+  { candidate, installed, grants, olderNodes, trial, warnings }: Review,
+  { without, canaryMs }: { readonly without: readonly string[]; readonly canaryMs: number },
+  options: RenderOptions,
+): string[] {
+  if (candidate === undefined) return [...(installed ? grantLines(installed, grants, options) : []), ...warnings];
+  const { offer, bundle } = candidate;
+  return [
+    ...heading(offer, bundle, options),
+    ...facts(offer, bundle, installed, options),
+    "",
+    ...(installed
+      ? permissionDiffLines(installed, offer, grants, options)
+      : requestLines(offer.plugin.permissions, options)),
+    ...(without.length === 0 ? [] : [`Not granted: ${without.join(", ")}.`]),
+    ...(olderNodes === undefined ? [] : ["", olderNodes]),
+    ...(trial === undefined ? [] : ["", ...trialLines(trial, canaryMs, options)]),
+    ...warnings,
+  ];
+}
+
+function heading({ plugin }: Offer, { version }: PluginBundle, options: RenderOptions): string[] {
+  const named = version === undefined ? "" : ` ${version}`;
+  return [
+    line([span(`${plugin.name}${named}`, "bold"), span(`  ${plugin.kind}`, "dim")], options),
+    ...wrap(plugin.summary, "", options),
+    "",
+  ];
+}
+
+function facts(
+  offer: Offer,
+  { source, bytes }: PluginBundle,
+  before: LockedPlugin | undefined,
+  options: RenderOptions,
+): string[] {
+  const { plugin, signature, sha512 } = offer;
+  const rows = [
+    [span("in the CIB"), span(plugin.reference)],
+    [span("from"), span(source)],
+    [span("bytes"), span(`${bytes.length}, ${shortDigest(sha512)}`)],
+    ...(before === undefined
+      ? []
+      : [
+          [
+            span("until now"),
+            span(`${before.current.version ?? before.current.source}, ${shortDigest(before.current.sha512)}`),
+          ],
+        ]),
+    [span("signature"), span(signature.text, signature.problem === undefined ? "plain" : "warn")],
+    [span("plugin API"), span(`${plugin.api ?? "?"}`)],
+  ];
+  return columns(rows, "  ", options);
+}
+
+function permissionRow(kind: string, pattern: string, mark: Span): Span[] {
+  const meaning = (Object.hasOwn(PERMISSION_MEANINGS, kind) ? PERMISSION_MEANINGS[kind] : undefined) ?? "";
+  const remark = canRunAnything(kind, pattern) ? span("can run anything", "warn") : span(meaning, "dim");
+  return [mark, span(kind), span(isFlag(kind) ? "" : pattern), remark];
+}
+
+function permissionLines(permissions: PermissionPatterns, options: RenderOptions): string[] {
+  const rows = permissionChanges({}, permissions).map(({ kind, pattern }) => permissionRow(kind, pattern, span(" ")));
+  return rows.length === 0 ? ["It asks for nothing: it can only compute."] : columns(rows, "  ", options);
+}
+
+function requestLines(permissions: PermissionPatterns, options: RenderOptions): string[] {
+  const lines = permissionLines(permissions, options);
+  if (Object.keys(permissions).length === 0) return lines;
+  const isUnlimited = permissionChanges({}, permissions).some(({ kind, pattern }) => canRunAnything(kind, pattern));
+  const limit = isUnlimited ? "Since it can run anything, this list does not limit it." : "and nothing else.";
+  return ["It asks to be allowed:", ...lines, `${limit} {name} stands for a parameter of the resource.`];
+}
+
+function permissionDiffLines(
+  before: LockedPlugin,
+  offer: Offer,
+  grants: PermissionPatterns,
+  options: RenderOptions,
+): string[] {
+  const changes = permissionChanges(before.current.permissions, offer.plugin.permissions);
+  const marks = { added: span("+", "warn"), removed: span("-", "good"), kept: span(" ") };
+  const remark = ({ kind, pattern, change }: PermissionChange): Span => {
+    if (change === "removed") return span("no longer", "dim");
+    if (!patternsOf(grants, kind).includes(pattern)) return span("withheld: not granted", "good");
+    return change === "added" ? span("WIDER: it could not do this before", "warn") : span("", "dim");
+  };
+  const rows = changes.map((one) => [...permissionRow(one.kind, one.pattern, marks[one.change]), remark(one)]);
+  const widened = isWidened(before.current.permissions, offer.plugin.permissions);
+  const same = changes.every(({ change }) => change === "kept");
+  return [
+    same
+      ? "It asks for what it asked for before:"
+      : widened
+        ? "It asks for MORE than before:"
+        : "It asks for less than before:",
+    ...(rows.length === 0 ? ["nothing: it can only compute."] : columns(rows, "  ", options)),
+  ];
+}
+
+function grantLines(
+  { kind, name, current }: LockedPlugin,
+  grants: PermissionPatterns,
+  options: RenderOptions,
+): string[] {
+  const withheld = permissionChanges(current.permissions, grants).filter(({ change }) => change === "removed");
+  const rows = withheld.map(({ kind: what, pattern }) => permissionRow(what, pattern, span("-", "good")));
+  return [
+    line(
+      [span(`${name}${current.version === undefined ? "" : ` ${current.version}`}`, "bold"), span(`  ${kind}`, "dim")],
+      options,
+    ),
+    ...columns(
+      [
+        [span("bytes"), span(shortDigest(current.sha512))],
+        [span("from"), span(current.source)],
+      ],
+      "  ",
+      options,
+    ),
+    "",
+    ...(Object.keys(grants).length === 0 && rows.length > 0
+      ? ["It would be allowed nothing"]
+      : ["It would be allowed:", ...permissionLines(grants, options)]),
+    ...(rows.length === 0 ? [] : ["and is refused what it asks for besides:", ...columns(rows, "  ", options)]),
+  ];
+}
+
+function trialLines(trial: Trial, canaryMs: number, options: RenderOptions): string[] {
+  const how =
+    canaryMs === 0 ? "Started beside the present one" : `Watched beside the present one for ${canaryMs / 1000} s`;
+  const rows = trial.comparisons.map(({ subject, verb, present, candidate, agree, reason }) => [
+    span(agree ? " " : "!", agree ? "plain" : "bad"),
+    span(`${verb} of ${subject}`),
+    span(
+      agree && present === candidate
+        ? `both say ${present}`
+        : `${present} before, ${candidate} with the new one${reason === undefined ? "" : `: ${reason}`}`,
+      agree ? "plain" : "bad",
+    ),
+  ]);
+  const here = wrap(`${how}: ${trial.text}`, "", options, trial.good ? "plain" : "bad");
+  const elsewhere = trial.nodes.flatMap(({ node, state, text }) =>
+    wrap(`On ${node}: ${text}`, "", options, state === "proven" || state === "absent" ? "plain" : "bad"),
+  );
+  return [...here, ...columns(rows, "  ", options), ...elsewhere];
+}
+
+export function verificationLines(plugins: ApiResult<"plugin-verify">["plugins"], options: RenderOptions): string[] {
+  if (plugins.length === 0) return ["The cluster has no plugins of its own."];
+  return plugins.flatMap(({ kind, name, sha512, findings }, index) => [
+    ...(index === 0 ? [] : [""]),
+    line([span(name, "bold"), span(`  ${kind}  ${shortDigest(sha512)}`, "dim")], options),
+    ...findings.flatMap(({ what, good, text }) => {
+      const head = `  ${good ? "ok " : "BAD"} ${what.padEnd(10)}`;
+      const [first = "", ...more] = wrap(text, " ".repeat(head.length), options, good ? "plain" : "bad");
+      return [head + first.slice(head.length), ...more];
+    }),
+  ]);
+}

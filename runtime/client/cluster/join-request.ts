@@ -1,0 +1,72 @@
+// Sends a join request to a cluster node, over TLS with the token as the pre-shared key.
+
+import { connect } from "node:tls";
+import { Compile } from "typebox/schema";
+import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
+import {
+  JOIN_IDENTITY,
+  JOIN_TLS,
+  type JoinAnswer,
+  type JoinWish,
+  joinAnswerSchema,
+  MAX_JOIN_CHARACTERS,
+  type Token,
+} from "../../protocol/joining.ts";
+
+/** All nodes rewrite their configuration files before the response is sent. */
+const TIMEOUT_MS = 90_000;
+
+const responseValidator = Compile(joinAnswerSchema);
+
+/**
+ * Returns the cluster's name, key and configuration.
+ * @throws SystoleError when the node cannot be reached, does not know the token, or refuses.
+ */
+export async function requestJoin(token: Token, request: JoinWish): Promise<Exclude<JoinAnswer, { refused: string }>> {
+  const { address, port } = token;
+  const text = await exchange(token, `${JSON.stringify(request)}\n`).catch((error: unknown) => {
+    throw new SystoleError("no-answer", formatFailure(error, `${address} port ${port}`));
+  });
+  const answer: unknown = text === "" ? undefined : JSON.parse(text);
+  if (!responseValidator.Check(answer)) {
+    const how = "Install the release of the other nodes on this machine, and try again.";
+    throw new SystoleError("reply-invalid", `The answer of ${address} cannot be understood. ${how}`);
+  }
+  if ("refused" in answer) throw new SystoleError("members-refused", answer.refused);
+  return answer;
+}
+
+/** A wrong secret fails in the TLS handshake. */
+function formatFailure(error: unknown, where: string): string {
+  const code = systemCode(error);
+  if (code.startsWith("ERR_SSL"))
+    return `The node at ${where} does not know this token. Copy the whole word, or make a new one there: systole cluster invite`;
+  if (code === "ECONNREFUSED")
+    return `Nobody waits for new machines at ${where}: the token has expired, or a newer invitation or a new key has ended it. Make a new one: systole cluster invite`;
+  return `The node at ${where} cannot be reached over TCP (${errorText(error)}). Check the network and the firewall.`;
+}
+
+function exchange({ address, port, secret }: Token, request: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    let response = "";
+    const socket = connect({
+      ...JOIN_TLS,
+      host: address,
+      port,
+      timeout: TIMEOUT_MS,
+      // The pre-shared key authenticates both sides; there are no certificates.
+      checkServerIdentity: () => undefined,
+      pskCallback: () => ({ psk: secret, identity: JOIN_IDENTITY }),
+    });
+    socket.setEncoding("utf8");
+    socket.once("secureConnect", () => socket.write(request));
+    socket.on("data", (part: string) => {
+      response += part;
+      if (response.length > MAX_JOIN_CHARACTERS) socket.destroy(new Error("the answer does not end"));
+    });
+    socket.once("timeout", () => socket.destroy(new Error("no answer in time")));
+    socket.once("error", reject);
+    socket.once("end", () => resolve(response));
+    socket.once("close", () => resolve(response));
+  });
+}

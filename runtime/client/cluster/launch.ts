@@ -1,0 +1,108 @@
+// Starts this machine's node: through systemd if the unit applies, otherwise as a detached process.
+
+import { spawn, spawnSync } from "node:child_process";
+import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { NodeConfig } from "../../node/config/config.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { DEFAULT_FOLDER } from "../../os/paths.ts";
+import { poll } from "../../os/poll.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import { thisUser } from "../caller.ts";
+import { connectApi } from "../connection.ts";
+import { invite } from "../members.ts";
+import { createSession, type Session } from "../session.ts";
+import { watch } from "../watch.ts";
+import { setInitialStickiness } from "./stickiness.ts";
+
+/** A node starts within seconds. On timeout it is left running. */
+const START_TIMEOUT_MS = 60_000;
+/** A joining node needs a new view with its peers first. */
+const QUORUM_TIMEOUT_MS = 60_000;
+const FIRST_TOKEN_MS = 60 * 60_000;
+const POLL_INTERVAL_MS = 100;
+const LOG_LINES = 5;
+
+export interface LaunchOptions {
+  /** How to run the `systole` program if systemd does not start the node. */
+  readonly command?: Command;
+  /** The author for the history. */
+  readonly who?: string;
+}
+
+type Command = readonly [program: string, ...args: string[]];
+
+export interface LaunchedNode {
+  readonly members: number;
+  /** Absent if the node runs as the systemd unit. */
+  readonly logFile: string | undefined;
+}
+
+/** Starts the node that `initCluster` has set up, applies the defaults of a new cluster, and creates a join token. */
+export function launchFirstNode(
+  config: NodeConfig,
+  options: LaunchOptions = {},
+): Promise<LaunchedNode & ApiResult<"invite">> {
+  return launch(config, options, async (session) => {
+    await setInitialStickiness(session);
+    return invite(session, FIRST_TOKEN_MS);
+  });
+}
+
+/** Starts the node that `joinCluster` has set up. */
+export function launchNode(config: NodeConfig, options: LaunchOptions = {}): Promise<LaunchedNode> {
+  return launch(config, options, async () => ({}));
+}
+
+async function launch<Result>(
+  config: NodeConfig,
+  { command = ["systole"], who = thisUser() }: LaunchOptions,
+  whenReady: (session: Session) => Promise<Result>,
+): Promise<LaunchedNode & Result> {
+  const { session, logFile } = await startProcess(config, command, who);
+  try {
+    return { logFile, members: await awaitQuorum(session), ...(await whenReady(session)) };
+  } finally {
+    session.close();
+  }
+}
+
+/** Resolves with the number of members. */
+async function awaitQuorum(session: Session): Promise<number> {
+  for await (const _ of watch(session, { timeoutMs: QUORUM_TIMEOUT_MS, throttleMs: POLL_INTERVAL_MS })) {
+    const { standing } = await session.call("status", {});
+    if (standing?.established === true && standing.primary) return standing.view.members.length;
+  }
+  const text = `The node runs, but is not in a cluster with quorum yet. "systole status" says what it waits for.`;
+  throw new SystoleError("no-quorum", text, { category: "unavailable" });
+}
+
+async function startProcess(config: NodeConfig, command: Command, who: string) {
+  const logFile = join(config.baseDirectory, "node.log");
+  const hasUnit = config.file === join(DEFAULT_FOLDER, "node.json") && existsSync("/run/systemd/system");
+  const byUnit = hasUnit && spawnSync("systemctl", ["enable", "--now", "systole"], { stdio: "ignore" }).status === 0;
+  const exited = byUnit ? undefined : spawnDetached([...command, "node", config.file], logFile);
+  const connection = await poll(() => connectApi(config.socket).catch(() => undefined), {
+    intervalMs: POLL_INTERVAL_MS,
+    timeoutMs: START_TIMEOUT_MS,
+    signal: exited,
+  });
+  if (connection !== undefined)
+    return { session: createSession(connection, who), logFile: byUnit ? undefined : logFile };
+  const details =
+    byUnit || !existsSync(logFile) ? [] : readFileSync(logFile, "utf8").trimEnd().split("\n").slice(-LOG_LINES);
+  const text = `The files are written, but the node does not start. Its log says why: ${byUnit ? "journalctl -u systole" : logFile}`;
+  throw new SystoleError("not-running", text, { details });
+}
+
+/** The returned signal aborts when the process exits. */
+function spawnDetached([program, ...args]: Command, logFile: string): AbortSignal {
+  const output = openSync(logFile, "a", 0o600);
+  const child = spawn(program, args, { detached: true, stdio: ["ignore", output, output] });
+  closeSync(output);
+  child.unref();
+  const exited = new AbortController();
+  const abort = (): void => exited.abort();
+  child.once("exit", abort).once("error", abort);
+  return exited.signal;
+}

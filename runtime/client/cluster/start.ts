@@ -1,0 +1,88 @@
+// Starts all services where they ran before a cluster stop, once the nodes are back.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import { findNode } from "../../model/edits/plan.ts";
+import { releaseEdits } from "../../model/edits/standstill.ts";
+import { attributesSetBy } from "../../model/pending-attributes.ts";
+import { holdOf, nodesBefore, ranBefore } from "../../model/records/cluster-stop.ts";
+import type { ResourceStatus } from "../../model/status/schema.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { refused, SystoleError } from "../../os/errors.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { byPrimitive } from "../../services/scheduler/explain/remedies/goal.ts";
+import { Change } from "../change/change.ts";
+import { scheduleNow } from "../change/plan.ts";
+import type { WaitOptions } from "../change/types.ts";
+import { readStatus } from "../read-status.ts";
+import { queryCib, type Session } from "../session.ts";
+import { watch } from "../watch.ts";
+
+const THROTTLE_MS = 500;
+
+/** `apply` first waits for all nodes except those in `without`, whose services start elsewhere. */
+export async function startCluster(
+  session: Session,
+  { without = [] }: { readonly without?: readonly string[] } = {},
+): Promise<Change> {
+  const { cib } = await queryCib(session);
+  const skipped = without.map((name) => {
+    const node = findNode(cib, name);
+    if ("refused" in node) throw refused("not-found", `${node.refused} Nothing was started.`);
+    return node.id;
+  });
+  return new Change(session, {
+    prepare: async (options) => {
+      if (holdOf(cib) !== undefined) await awaitNodes(session, skipped, options);
+    },
+    edit: (now) => releaseEdits(now, [...new Set(skipped)]),
+    check: async (_before, after) => pendingAttributeWarnings(after),
+    goal: (before) => ({ kind: "running", resources: servicesToStart(before) }),
+  });
+}
+
+/** Leaves out what was deleted or disabled since the stop. */
+export function servicesToStart(cib: Element): string[] {
+  const ran = ranBefore(cib);
+  return clusterStatus(cib).resources.flatMap((one) => (ran.includes(one.id) ? enabledParts(one) : []));
+}
+
+/** A plan ends where a rule needs a node attribute that a resource has yet to set. */
+function pendingAttributeWarnings(cib: Element): string[] {
+  const starting = [...byPrimitive(scheduleNow(cib))].flatMap(([id, { actions }]) =>
+    actions.some(({ operation }) => operation === "start") ? [id] : [],
+  );
+  return attributesSetBy(cib, momentAt(Date.now(), localZone), starting).map(
+    ({ name, source }) =>
+      `Resources with a rule on ${name} wait for the first result of ${source}. What starts or moves then is not in this plan.`,
+  );
+}
+
+/** The resource itself, or its members before the first disabled one: in a group, the later ones depend on that. */
+function enabledParts({ id, disabled, members }: ResourceStatus): string[] {
+  if (disabled) return [];
+  const parts = members.map(enabledParts);
+  const end = parts.findIndex((ids, at) => ids[0] !== members[at]?.id);
+  return end < 0 ? [id] : parts.slice(0, end + 1).flat();
+}
+
+async function awaitNodes(session: Session, skipped: readonly string[], options: WaitOptions): Promise<void> {
+  const { signal, onProgress, timeoutMs = Number.POSITIVE_INFINITY } = options;
+  let names: string[] = [];
+  let reported = "";
+  for await (const _ of watch(session, { timeoutMs, signal, throttleMs: THROTTLE_MS })) {
+    const { nodes } = await readStatus(session);
+    const wanted = nodesBefore((await queryCib(session)).cib).filter((id) => !skipped.includes(id));
+    const missing = nodes.filter(({ id, state }) => wanted.includes(id) && state !== "online");
+    if (missing.length === 0) return;
+    names = missing.map(({ name }) => name);
+    const all = [...nodes.filter(({ id }) => skipped.includes(id)), ...missing].map(({ name }) => name).join(",");
+    const text = `Waiting for ${names.join(", ")}. Start ${names.length === 1 ? "this node" : "these nodes"}, or go on without: systole cluster start --without ${all}`;
+    if (text !== reported) onProgress?.({ kind: "waiting", text });
+    reported = text;
+  }
+  throw new SystoleError(
+    "nodes-missing",
+    `Nothing was started: ${names.join(", ")} ${names.length === 1 ? "is" : "are"} not here.`,
+  );
+}

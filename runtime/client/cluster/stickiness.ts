@@ -1,0 +1,24 @@
+// Default resource stickiness. Without it, the scheduler rebalances healthy services whenever a node returns or a resource moves.
+
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { defaultEdits, defaultsThatAreSet } from "../../model/edits/meta.ts";
+import { Change } from "../change/change.ts";
+import type { Session } from "../session.ts";
+
+export const STICKINESS = "resource-stickiness";
+
+/** Gives a new cluster the smallest stickiness: it beats load balancing, and loses to any location preference above 1 for each resource. */
+export async function setInitialStickiness(session: Session): Promise<void> {
+  await new Change(session, { edit: (cib) => defaultEdits(cib, "resources", STICKINESS, "1") }).apply();
+}
+
+/** Clones are sticky by default. A resource's own stickiness, even 0, is the operator's choice. */
+export function mayRebalance(cib: Element): boolean {
+  const resources = childNamed(childNamed(cib, "configuration"), "resources")?.children ?? [];
+  const movable = resources.filter(({ name }) => name === "primitive" || name === "group");
+  return !movable.every(isSticky) && defaultsThatAreSet(cib, "resources")[STICKINESS] === undefined;
+}
+
+function isSticky({ attributes, children }: Element): boolean {
+  return attributes["name"] === STICKINESS || children.some(isSticky);
+}

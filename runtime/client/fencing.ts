@@ -1,0 +1,65 @@
+// Fences nodes on an operator's request, and checks that every node could be fenced.
+
+import { findNode } from "../model/edits/plan.ts";
+import { orThrow } from "../os/errors.ts";
+import type { ApiResult } from "../protocol/control/schema.ts";
+import { POWER_CHECK_TIMEOUT_MS } from "../protocol/peer/power-status.ts";
+import type { Connection } from "./connection.ts";
+import { queryReport, type Session, sendRequest } from "./session.ts";
+
+/** The node waits for its peers a little longer than a power check takes. */
+const STATUS_TIMEOUT_MS = POWER_CHECK_TIMEOUT_MS + 15_000;
+
+export interface FenceOptions {
+  /** Called with the node's exact name before anything happens. Throw to cancel. */
+  readonly confirmNode?: (node: string) => Promise<void>;
+  readonly signal?: AbortSignal;
+}
+
+/** Resolves with a summary once the device has carried out the action. */
+export async function fence(
+  session: Session,
+  name: string,
+  options: FenceOptions & { readonly action?: "off" | "reboot" | "on" } = {},
+): Promise<string> {
+  const node = await confirmedNode(session, name, options);
+  return sendRequest(session, { request: "fence", node, action: options.action ?? "off" }, options.signal);
+}
+
+/** Declares that the node is powered off. If it is not, its resources will run twice. */
+export async function confirmFenced(session: Session, name: string, options: FenceOptions = {}): Promise<string> {
+  const node = await confirmedNode(session, name, options);
+  return sendRequest(session, { request: "fence-confirm", node }, options.signal);
+}
+
+async function confirmedNode(connection: Connection, name: string, { confirmNode }: FenceOptions): Promise<string> {
+  // The CIB of a new cluster lists no nodes until it has had quorum; the configuration file does.
+  const { cib, nodes } = await queryReport(connection);
+  const found = findNode(cib, name);
+  const node = "refused" in found && nodes.some((one) => one.name === name) ? name : orThrow(found).name;
+  await confirmNode?.(node);
+  return node;
+}
+
+export type FencingStatus = ApiResult<"fencing">;
+export type DeviceStatus = FencingStatus["nodes"][number]["devices"][number];
+
+/** Has each node read the power state of all others. Switches nothing. */
+export async function fencingStatus(connection: Connection): Promise<FencingStatus & { readonly ready: boolean }> {
+  const status = await connection.call("fencing", {}, { timeoutMs: STATUS_TIMEOUT_MS });
+  return { ...status, ready: isReady(status) };
+}
+
+/** Every node can be fenced from every other. A single node needs no fencing. */
+function isReady({ nodes, silent, readers }: FencingStatus): boolean {
+  if (nodes.length === 1) return true;
+  // A node that has just responded is not off.
+  if (nodes.some(({ name, devices }) => readers.includes(name) && devices.some(readsOff))) return false;
+  const isUsable = ({ readings, machine }: DeviceStatus): boolean =>
+    machine !== "other" && readings.every(({ power }) => power === "on" || power === "off");
+  return silent.length === 0 && nodes.every(({ devices }) => devices.length > 0 && devices.every(isUsable));
+}
+
+export function readsOff({ readings }: DeviceStatus): boolean {
+  return readings.some(({ power }) => power === "off");
+}

@@ -1,0 +1,34 @@
+// Changes the member list and the cluster key while services keep running.
+
+import { given } from "../kernel/objects.ts";
+import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
+import type { Connection } from "./connection.ts";
+import type { Session } from "./session.ts";
+
+/** Every node rewrites its configuration file, and may be busy. */
+const CHANGE_TIMEOUT_MS = 60_000;
+
+export async function listMembers(connection: Connection): Promise<ApiResult<"member-list">["nodes"]> {
+  return (await connection.call("member-list", {})).nodes;
+}
+
+/** `absent` lists the offline members, which update their files when they return. */
+export function addMember(session: Session, node: ApiParams<"member-add">["node"]): Promise<ApiResult<"member-add">> {
+  return session.call("member-add", { who: session.who, node }, { timeoutMs: CHANGE_TIMEOUT_MS });
+}
+
+/** The node must be stopped. */
+export function removeMember(session: Session, node: string): Promise<ApiResult<"member-remove">> {
+  return session.call("member-remove", { who: session.who, node }, { timeoutMs: CHANGE_TIMEOUT_MS });
+}
+
+/** Creates a token with which new machines can join. */
+export function invite(session: Session, validForMs: number): Promise<ApiResult<"invite">> {
+  return session.call("invite", { who: session.who, forMs: validForMs });
+}
+
+/** With `fingerprint`, each node uses the key in its KEYFILE.next instead of receiving a generated one. */
+export function rotateKey(session: Session, fingerprint?: string): Promise<ApiResult<"key-change">> {
+  const request = { who: session.who, ...given({ fingerprint }) };
+  return session.call("key-change", request, { timeoutMs: 3 * CHANGE_TIMEOUT_MS });
+}

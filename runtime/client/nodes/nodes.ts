@@ -1,0 +1,70 @@
+// Standby, maintenance and attributes of nodes.
+
+import {
+  maintenanceEdits,
+  nodeAttributeEdits,
+  nodePairs,
+  onlineEdits,
+  standbyEdits,
+} from "../../model/edits/cluster.ts";
+import { findAnyNode, findNode } from "../../model/edits/plan.ts";
+import { didYouMean } from "../../model/nearest.ts";
+import type { NodeStatus } from "../../model/status/schema.ts";
+import { orThrow, refused } from "../../os/errors.ts";
+import { Change } from "../change/change.ts";
+import type { Connection } from "../connection.ts";
+import { readStatus } from "../read-status.ts";
+import { queryCib, type Session, sendRequest } from "../session.ts";
+
+/** Moves all resources off the node, by default the connected one. */
+export function standby(session: Session, node = session.hello.node): Change {
+  return new Change(session, {
+    edit: (cib) => standbyEdits(cib, node),
+    goal: (cib) => ({ kind: "vacated", node: orThrow(findAnyNode(cib, node)).name }),
+  });
+}
+
+export function online(session: Session, node = session.hello.node): Change {
+  return new Change(session, { edit: (cib) => onlineEdits(cib, node) });
+}
+
+/** Without `node`, applies to the whole cluster. */
+export function setMaintenance(session: Session, enabled: boolean, node?: string): Change {
+  return new Change(session, { edit: (cib) => maintenanceEdits(cib, enabled, node) });
+}
+
+/** The status of one node, with its permanent and transient attributes. */
+export async function getNode(connection: Connection, nameOrId: string): Promise<NodeStatus> {
+  const { nodes } = await readStatus(connection);
+  const node = nodes.find(({ name, id }) => name.toLowerCase() === nameOrId.toLowerCase() || id === nameOrId);
+  if (node !== undefined) return node;
+  const names = nodes.map(({ name }) => name);
+  const hint = didYouMean(nameOrId, names) || ` The nodes are ${names.join(", ")}.`;
+  throw refused("not-found", `There is no node "${nameOrId}".${hint}`);
+}
+
+export async function getUtilization(connection: Connection, node: string): Promise<Readonly<Record<string, string>>> {
+  return nodePairs(orThrow(findNode((await queryCib(connection)).cib, node)), "capacity");
+}
+
+/** An undefined value deletes the attribute. */
+export function setAttribute(session: Session, node: string, name: string, value: string | undefined): Change {
+  return new Change(session, { edit: (cib) => nodeAttributeEdits(cib, node, name, value, "attribute") });
+}
+
+/** An undefined value deletes the capacity. */
+export function setUtilization(session: Session, node: string, name: string, value: string | undefined): Change {
+  return new Change(session, { edit: (cib) => nodeAttributeEdits(cib, node, name, value, "capacity") });
+}
+
+/** A transient attribute is deleted when its node leaves. Resolves with a summary. */
+export async function setTransientAttribute(
+  session: Session,
+  nodeName: string,
+  name: string,
+  value: string | undefined,
+  { dampeningMs = 0, signal }: { readonly dampeningMs?: number; readonly signal?: AbortSignal } = {},
+): Promise<string> {
+  const node = orThrow(findNode((await queryCib(session)).cib, nodeName)).name;
+  return sendRequest(session, { request: "attribute", node, name, value: value ?? null, dampeningMs }, signal);
+}

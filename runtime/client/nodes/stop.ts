@@ -1,0 +1,84 @@
+// Stops the connected node. Every check is best effort: a node that cannot report its state must still be stoppable.
+
+import { randomUUID } from "node:crypto";
+import { editNodeState, withTransientAttribute } from "../../compat/simulate/status-edit.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { foundingCib } from "../../kernel/cib/version.ts";
+import { refused } from "../../os/errors.ts";
+import type { PreviewOptions, WaitOptions } from "../change/types.ts";
+import { checkVetoes } from "../change/veto.ts";
+import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
+import { leftRunning } from "../left-running.ts";
+import { firstReleaseMembers, refuseOlderNodes } from "../older-nodes.ts";
+import { queryCib, type Session } from "../session.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
+import { checkQuorumLoss } from "./quorum-loss.ts";
+
+export interface StopNodeOptions extends PreviewOptions {
+  /** The node's services keep running, unmanaged, until it is back. */
+  readonly keepServices?: boolean | undefined;
+  /** With `keepServices`: stop even if the other nodes lose quorum. */
+  readonly force?: boolean | undefined;
+}
+
+export interface StoppingNode {
+  readonly node: string;
+  /** The unmanaged resources that keep running. */
+  readonly leftRunning: readonly string[];
+  /** Waits until the node's process has exited, and returns a sentence that says so. */
+  settled(options?: WaitOptions): Promise<string>;
+}
+
+/** Resolves once the node has accepted the request. */
+export async function stopNode(session: Session, options: StopNodeOptions = {}): Promise<StoppingNode> {
+  const { node } = session.hello;
+  if (options.keepServices) await unmanageServices(session, options);
+  const cib = await cibIfAvailable(session);
+  if (cib !== undefined && !options.keepServices) await checkVetoes(session, cib, withShutdown(cib, node), options);
+  const kept = (cib && leftRunning(cib))?.find((left) => left.node === node)?.resources ?? [];
+  await session.call("shutdown", { who: session.who }, { timeoutMs: QUERY_TIMEOUT_MS });
+  return {
+    node,
+    leftRunning: kept,
+    async settled(waitOptions) {
+      // The scheduler is large.
+      const { awaitGoal } = await import("../wait/await-goal.ts");
+      const before = cib ?? foundingCib();
+      const goal = { kind: "shut-down", node, otherwise: `The request to stop ${node} stays in force.` } as const;
+      return awaitGoal(session, { before, after: before }, goal, waitOptions);
+    },
+  };
+}
+
+async function cibIfAvailable(session: Session): Promise<Element | undefined> {
+  return (await queryCib(session).catch(() => undefined))?.cib;
+}
+
+/** Sets maintenance as a transient attribute, so that it ends when the node returns. */
+async function unmanageServices(session: Session, { force = false, onProgress }: StopNodeOptions): Promise<void> {
+  const { node } = session.hello;
+  const older = (await firstReleaseMembers(session)).filter((name) => name === node);
+  refuseOlderNodes(
+    older,
+    "end while its services run on",
+    'Use "systole stop": the services then move to other nodes first.',
+  );
+  const warn = (text: string): void => onProgress?.({ kind: "warning", text: `Warning: ${text}` });
+  const quorumWarning = await checkQuorumLoss(session, force);
+  if (quorumWarning !== undefined) warn(quorumWarning);
+  const cib = await cibIfAvailable(session);
+  if (cib !== undefined && mayRebalance(cib))
+    warn(
+      `No default stickiness is set, so services may be rebalanced when this node returns. To prevent that: systole defaults set ${STICKINESS} 1`,
+    );
+  const body = { request: "attribute", node, name: "maintenance", value: "true", dampeningMs: 0 } as const;
+  const outcome = await session.call("request", { request: { ...body, id: randomUUID(), who: session.who } });
+  if (outcome.outcome === "refused")
+    throw refused({ relayed: outcome.code }, `The node runs on as before: ${outcome.reason}`);
+}
+
+/** The CIB as it will be once the node has requested its shutdown. */
+function withShutdown(cib: Element, node: string): Element {
+  const since = `${Math.floor(Date.now() / 1000)}`;
+  return editNodeState(cib, node, (state) => withTransientAttribute(state, "shutdown", since));
+}

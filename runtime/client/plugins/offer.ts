@@ -1,0 +1,58 @@
+// Uploads a bundle to the connected node for inspection, and derives its entry for the plugin lock.
+
+import { given } from "../../kernel/objects.ts";
+import { isLockable, type PluginVersion } from "../../model/records/plugin-lock.ts";
+import { refused } from "../../os/errors.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import type { Connection } from "../connection.ts";
+import type { SignedBundle } from "./bundle.ts";
+
+/** Evaluating a plugin may take seconds on a busy machine. */
+export const OFFER_TIMEOUT_MS = 30_000;
+
+/** The node's description of a bundle. */
+export type Offer = ApiResult<"plugin-offer">;
+
+export async function offerBundle(connection: Connection, { bundle, signatures }: SignedBundle): Promise<Offer> {
+  const bytes = Buffer.from(bundle.bytes).toString("base64");
+  const offered = await connection.call("plugin-offer", { bytes, signatures }, { timeoutMs: OFFER_TIMEOUT_MS });
+  const { kind, name } = offered.plugin;
+  if (!isLockable(kind)) {
+    throw refused(
+      "plugin-kind",
+      `${name} is a ${kind}, and those run inside the pulse of a node, not in a sandbox. Name it under "plugins" in the configuration of each node if you trust it.`,
+    );
+  }
+  if (offered.signature.policy === "require" && offered.signature.problem !== undefined) {
+    throw refused("plugin-signature", `Refused, nothing was changed: ${offered.signature.problem}`);
+  }
+  return offered;
+}
+
+/** Refuses the name of a built-in plugin, or of one with full trust on the connected node. */
+export async function refuseTakenName(connection: Connection, { plugin }: Offer): Promise<void> {
+  const { plugins } = await connection.call("plugin-list", {}, { timeoutMs: OFFER_TIMEOUT_MS });
+  const sameName = plugins.filter((one) => one.kind === plugin.kind && one.name === plugin.name);
+  const isTrusted = sameName.some(({ trust }) => trust === "full trust");
+  if (!isTrusted && !sameName.some(({ origin }) => origin === "bundled")) return;
+  const owner = isTrusted ? `${connection.hello.node} has, with full trust,` : "The release itself has";
+  throw refused(
+    "plugin-duplicate",
+    `${owner} a ${plugin.kind} ${plugin.name}, so nothing was changed. Give this one another name.`,
+  );
+}
+
+export function versionOf(
+  { bundle, signatures }: SignedBundle,
+  { plugin, sha512 }: Offer,
+): Omit<PluginVersion, "grants"> {
+  const { source, version } = bundle;
+  return {
+    sha512,
+    api: plugin.api ?? 0,
+    source,
+    permissions: plugin.permissions,
+    ...given({ version }),
+    ...(signatures.length === 0 ? {} : { signatures }),
+  };
+}

@@ -1,0 +1,67 @@
+// Runs a plugin version beside the installed one on all nodes before the cluster switches to it.
+
+import type { LockedPlugin, PluginVersion } from "../../model/records/plugin-lock.ts";
+import { refused } from "../../os/errors.ts";
+import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
+import { LEVEL_OF_PURPOSES } from "../../protocol/peer/bundle.ts";
+import type { Connection } from "../connection.ts";
+import { queryReport } from "../session.ts";
+
+/** In addition to the canary period. */
+export const TRIAL_TIMEOUT_MS = 120_000;
+
+export type Trial = ApiResult<"plugin-prove">;
+type PluginName = Pick<LockedPlugin, "kind" | "name">;
+
+export function runTrial(
+  connection: Connection,
+  { kind, name }: PluginName,
+  { sha512, signatures = [] }: PluginVersion,
+  mode: Pick<ApiParams<"plugin-prove">, "shadowMs" | "purpose">,
+): Promise<Trial> {
+  const request = { kind, name, sha512, signatures: [...signatures], ...mode };
+  return connection.call("plugin-prove", request, { timeoutMs: mode.shadowMs + TRIAL_TIMEOUT_MS });
+}
+
+export function refuseFailed(trial: Trial): void {
+  if (!trial.good) throw refused("plugin-unproven", formatFailure(trial));
+}
+
+export function formatFailure({ text, nodes }: Trial): string {
+  const against = nodes.filter(({ state }) => state === "refused" || state === "silent");
+  return `Nothing was changed: ${against.length === 0 ? text : against.map((one) => `On ${one.node}: ${one.text}`).join(" ")}`;
+}
+
+/** A new plugin may replace one of the same name in a node's configuration file. A silent node runs the same test before it switches. */
+export async function checkAddition(connection: Connection, plugin: PluginName, version: PluginVersion): Promise<void> {
+  if (!knowsPurposes(connection)) return;
+  const trial = await runTrial(connection, plugin, version, { shadowMs: 0, purpose: "add" });
+  const nodes = trial.nodes.filter(({ state }) => state === "refused");
+  // `good` covers all nodes, so with a silent one it does not reveal the connected node's result.
+  if (nodes.length > 0 || !trial.nodes.some(({ state }) => state === "silent")) refuseFailed({ ...trial, nodes });
+}
+
+export async function checkRollback(connection: Connection, plugin: LockedPlugin): Promise<void> {
+  if (plugin.previous === undefined || !knowsPurposes(connection)) return;
+  refuseFailed(await runTrial(connection, plugin, plugin.previous, { shadowMs: 0, purpose: "rollback" }));
+}
+
+function knowsPurposes({ hello }: Connection): boolean {
+  return (hello.featureLevel ?? 1) >= LEVEL_OF_PURPOSES;
+}
+
+/** Whether a node that missed the trial is a member now. */
+export async function hasNewMembers(connection: Connection, { nodes }: Trial): Promise<boolean> {
+  const absent = nodes.filter(({ state }) => state === "absent").map(({ node }) => node);
+  if (absent.length === 0) return false;
+  const report = await queryReport(connection);
+  const members = report.standing?.view.members.map(({ id }) => id) ?? [];
+  return report.nodes.some(({ id, name }) => members.includes(id) && absent.includes(name));
+}
+
+export function forceWarning(kind: string): string {
+  if (kind === "fence-device")
+    return 'Warning: --force overrides the test. With a wrong driver, a failed node is not fenced, or counts as off while it runs. Check it with "systole fencing".';
+  if (kind !== "resource-agent") return "Warning: --force overrides the test. Calls of this version may fail.";
+  return "Warning: --force overrides the test. This version has to stop what runs now, with the parameters of its start, and a node whose stop fails is fenced.";
+}
