@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { type Access, OWNER } from "./api/access.ts";
 import { Invitations } from "./api/invitations.ts";
 import { openMetricsServer } from "./api/metrics-server.ts";
-import { type NodeApiParts, nodeApi } from "./api/node-api.ts";
+import { type NodeApiDeps, nodeApi } from "./api/node-api.ts";
 import { Placements } from "./api/placement-reasons.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { foundingCib } from "./kernel/cib/version.ts";
@@ -22,14 +22,14 @@ import type { NodeConfig } from "./node/config/config.ts";
 import { KeyFiles } from "./node/config/key-files.ts";
 import { NodeSettings } from "./node/config/node-settings.ts";
 import { freeMiB, watchDiskSpace } from "./node/diagnostics/disk-space.ts";
-import { watchRivals } from "./node/diagnostics/foreign-cluster-manager.ts";
+import { watchForeignManagers } from "./node/diagnostics/foreign-cluster-manager.ts";
 import { examine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
 import { accountOf } from "./node/diagnostics/node-report.ts";
 import { Redactor } from "./node/diagnostics/redactor.ts";
 import { EventHistory } from "./node/events/event-history.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
-import { type PulseLink, startPulse } from "./node/network/worker-link.ts";
+import { type NetworkLink, startNetworkThread } from "./node/network/worker-link.ts";
 import { pulseStart } from "./node/network/worker-settings.ts";
 import { type NodeEnd, NodeHost } from "./node/node-host.ts";
 import { sha256Hex } from "./node/planner/digests.ts";
@@ -37,8 +37,8 @@ import { Planner } from "./node/planner/planner.ts";
 import { timedSchedule } from "./node/planner/plans.ts";
 import { STORE_FOLDER } from "./node/store/backup.ts";
 import { openStore, type StoreInitial } from "./node/store/store.ts";
-import { ServiceReport } from "./node/systemd-status.ts";
-import { bootOfThisMachine } from "./os/boot-id.ts";
+import { SystemdStatus } from "./node/systemd-status.ts";
+import { machineBootId } from "./os/boot-id.ts";
 import { epochMs } from "./os/clock.ts";
 import { type Log, logFailedRequest, openLog } from "./os/log.ts";
 import { md5Hex } from "./os/md5.ts";
@@ -68,14 +68,14 @@ export interface RunningNode {
 /** Run in reverse order. */
 type Closers = (() => Promise<void> | void)[];
 
-interface Life {
+interface NodeStart {
   readonly incarnation: Incarnation;
   readonly startedEpochMs: number;
 }
 
 const POWER_DOMAIN = "SYSTOLE_POWER_DOMAIN";
 
-function ending() {
+function exitPromise() {
   let onEnd: (end: NodeEnd) => void = () => {};
   const ended = new Promise<NodeEnd>((resolve) => {
     onEnd = resolve;
@@ -89,11 +89,11 @@ function childEnvironment(): Readonly<Record<string, string>> {
   return domain === undefined ? {} : { [POWER_DOMAIN]: domain };
 }
 
-function createMachine(config: NodeConfig, life: Life, initial: StoreInitial, planner: Planner): NodeMachine {
+function createMachine(config: NodeConfig, start: NodeStart, initial: StoreInitial, planner: Planner): NodeMachine {
   return createNode(
     {
       self: config.self.id,
-      incarnation: life.incarnation,
+      incarnation: start.incarnation,
       nodes: config.nodes,
       voters: wantedVoters(config.quorum, config.arbiter && { cluster: config.cluster }),
       kernel: {
@@ -104,14 +104,14 @@ function createMachine(config: NodeConfig, life: Life, initial: StoreInitial, pl
         mainSilenceMs: config.mainSilenceMs,
       },
       schedule: timedSchedule,
-      plansAside: (cib) => planner.takes(cib),
+      plansAside: (cib) => planner.usesThread(cib),
       md5Hex,
       cluster: config.cluster,
       random: Math.random,
       detectionTimeoutMs: config.detectionTimeoutMs,
       runId: randomUUID(),
-      epochMs: life.startedEpochMs,
-      boot: bootOfThisMachine(),
+      epochMs: start.startedEpochMs,
+      boot: machineBootId(),
       version: SYSTOLE_VERSION,
       timeZoneOffsetMinutes: localZone,
       gatherMonitors: config.gatherMonitors,
@@ -145,8 +145,8 @@ export async function startNode(config: NodeConfig): Promise<RunningNode> {
   };
   try {
     refuseBeforeReset(config.stateDirectory);
-    const life = { incarnation: directory.incarnation, startedEpochMs };
-    return { log, close, ...(await assemble(config, keys, life, { log, secrets }, closers)) };
+    const start = { incarnation: directory.incarnation, startedEpochMs };
+    return { log, close, ...(await assemble(config, keys, start, { log, secrets }, closers)) };
   } catch (error) {
     await close();
     throw error;
@@ -191,38 +191,38 @@ function pluginSettings(config: NodeConfig) {
 }
 
 /** Reports to systemd, if it started the node with a notification socket. */
-function reportToSystemd(config: NodeConfig, host: NodeHost, pulse: PulseLink): ServiceReport | undefined {
+function reportToSystemd(config: NodeConfig, host: NodeHost, network: NetworkLink): SystemdStatus | undefined {
   const manager = takeServiceManager(process.env);
   return (
     manager &&
-    new ServiceReport({
+    new SystemdStatus({
       manager,
       host,
       configuredNodes: config.nodes,
-      pulseAnswers: () => pulse.answers(),
+      isNetworkResponsive: () => network.isResponsive(),
       givenUpMs: config.mainSilenceMs + config.detectionTimeoutMs,
     })
   );
 }
 
-interface AnswerParts extends Omit<NodeApiParts, "invitations" | "placements"> {
+interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "placements"> {
   readonly log: Log;
   readonly audit: Audit | undefined;
 }
 
 /** Opens the control socket, the join server and the metrics server. Returns a function that closes them. */
-async function answerOthers(parts: AnswerParts, hello: ApiServerOptions["hello"]): Promise<() => Promise<void>> {
-  const { host, config, discretion, log, audit } = parts;
-  const invitations = new Invitations(parts);
+async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): Promise<() => Promise<void>> {
+  const { host, config, redactor, log, audit } = deps;
+  const invitations = new Invitations(deps);
   const placements = new Placements((text) => log.write("warn", text, { code: "planner" }));
-  const handlers = nodeApi({ ...parts, placements, invitations });
+  const handlers = nodeApi({ ...deps, placements, invitations });
   const api = await openApiServer({
     path: config.socket,
     hello,
     handlers,
     events: host.events,
     onError: (error, method) => logFailedRequest(log, method, error),
-    shownEvent: async (event) => ({ ...event, text: (await discretion.cleaner(host.cib))(event.text) }),
+    redactEvent: async (event) => ({ ...event, text: (await redactor.textRedactor(host.cib))(event.text) }),
     access: await openAccess(config, log),
     onCall: ({ role: _, ...call }) => audit?.write({ time: new Date().toISOString(), node: config.self.name, ...call }),
     warn: (text) => log.write("warn", text, { code: "access" }),
@@ -241,7 +241,7 @@ async function answerOthers(parts: AnswerParts, hello: ApiServerOptions["hello"]
 async function assemble(
   config: NodeConfig,
   keys: KeyFiles,
-  life: Life,
+  start: NodeStart,
   { log, secrets }: { readonly log: Log; readonly secrets: KnownSecrets },
   closers: Closers,
 ): Promise<Pick<RunningNode, "shutdown" | "ended" | "reopenFiles">> {
@@ -250,13 +250,16 @@ async function assemble(
   closers.push(() => store.close());
   for (const { code, text } of store.initial.notes) log.write("warn", text, { code });
   const planner = new Planner((text) => log.write("warn", text, { code: "planner" }));
-  closers.push(() => void planner.rest());
-  const machine = createMachine(config, life, store.initial, planner);
+  closers.push(() => void planner.stopThread());
+  const machine = createMachine(config, start, store.initial, planner);
   secrets.follow(machine);
-  const tellOfRival = (level: "warn" | "error", text: string) => log.write(level, text, { code: "other-cluster" });
-  closers.push(watchRivals(() => machine.cib, tellOfRival));
-  const pulse = await startPulse(pulseStart(config, keys.read(), life.incarnation, FEATURE_LEVEL, machine.chain));
-  closers.push(() => pulse.close());
+  const logForeignManager = (level: "warn" | "error", text: string) =>
+    log.write(level, text, { code: "other-cluster" });
+  closers.push(watchForeignManagers(() => machine.cib, logForeignManager));
+  const network = await startNetworkThread(
+    pulseStart(config, keys.read(), start.incarnation, FEATURE_LEVEL, machine.chain),
+  );
+  closers.push(() => network.close());
   const audit = openConfiguredAudit(config, log, closers);
   const losses = new NodeLosses();
   const plugins = createPluginHost({
@@ -264,7 +267,7 @@ async function assemble(
     ...given({ audit }),
     fetchBundle: (sha512) => host.fetchBundle(sha512),
     log: ({ level, text, plugin, resource }) => log.write(level, text, { plugin, resource }),
-    onEvent: (event) => host.tell(event),
+    onEvent: (event) => host.emit(event),
     onAttribute: (name, value, dampeningMs) => host.attribute(name, value, dampeningMs),
     onRecheck: (resource, afterMs) => host.agents.recheck(resource, afterMs),
     replaceRecord: (resource, expected, value) => host.agents.replaceRecord(resource, expected, value),
@@ -272,14 +275,14 @@ async function assemble(
   });
   closers.push(() => plugins.close());
   plugins.trust.lockChanged(machine.cib);
-  const discretion = new Redactor(plugins, secrets);
-  const { ended, onEnd } = ending();
+  const redactor = new Redactor(plugins, secrets);
+  const { ended, onEnd } = exitPromise();
   const history = new EventHistory(stateDirectory);
   closers.push(() => history.close());
-  const settings = new NodeSettings({ config, keys, pulse });
+  const settings = new NodeSettings({ config, keys, network });
   const host: NodeHost = new NodeHost({
     machine,
-    pulse,
+    network,
     store,
     plugins,
     log,
@@ -292,14 +295,15 @@ async function assemble(
     version: SYSTOLE_VERSION,
     redact: (text) => secrets.redact(text),
     checkHealth: (cib) => examine(config, cib),
-    nodeReport: (cib, plans) => accountOf({ config, plugins, discretion, cib, plans, version: SYSTOLE_VERSION }),
+    nodeReport: (cib, plans) =>
+      accountOf({ config, plugins, discretion: redactor, cib, plans, version: SYSTOLE_VERSION }),
     settings,
   });
-  const { startedEpochMs, incarnation } = life;
+  const { startedEpochMs, incarnation } = start;
   const here = { pid: process.pid, startedEpochMs, version: SYSTOLE_VERSION };
   const identity = { id: self.id, name: self.name, incarnation, featureLevel: FEATURE_LEVEL, ...here };
   const hello = { cluster: config.cluster, node: self.name, ...here };
-  closers.push(await answerOthers({ host, plugins, discretion, pulse, config, identity, log, audit }, hello));
+  closers.push(await openServers({ host, plugins, redactor, network, config, identity, log, audit }, hello));
   closers.push(host.events.listen({ event: (event) => losses.note(event), changed: () => {} }));
   host.start();
   closers.push(watchDiskSpace({ self: self.id, host, freeMiB: () => freeMiB(stateDirectory) }));
@@ -308,7 +312,7 @@ async function assemble(
     code: "started",
     ...here,
   });
-  const service = reportToSystemd(config, host, pulse);
+  const service = reportToSystemd(config, host, network);
   closers.push(() => service?.close());
   const reopenFiles = (): void => {
     log.reopen();

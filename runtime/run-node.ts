@@ -4,12 +4,12 @@ import { resolve } from "node:path";
 import type { RunningNode } from "./main.ts";
 import { isDelegated } from "./node/diagnostics/own-unit.ts";
 import { EXIT, errorText } from "./os/errors.ts";
-import { forgetLastWords, leaveLastWords } from "./os/exit-reason.ts";
-import { endProcess, releaseFreeMemory } from "./os/native.ts";
+import { clearExitReason, leaveLastWords } from "./os/exit-reason.ts";
+import { exitImmediately, releaseFreeMemory } from "./os/native.ts";
 import { adoptOrphans } from "./os/orphans.ts";
-import { endByForce } from "./os/processes/forced-end.ts";
+import { killNodeProcesses } from "./os/processes/forced-end.ts";
 import { claimNode } from "./os/processes/marks.ts";
-import { takePrecedence } from "./os/scheduling-priority.ts";
+import { raisePriority } from "./os/scheduling-priority.ts";
 import { prepareControlGroups } from "./plugin-host/sandbox/cgroup.ts";
 
 /** Time for files and sockets to close before the exit. */
@@ -27,9 +27,9 @@ const SIGNALS = { SIGTERM: 143, SIGINT: 130 } as const;
  */
 export async function runNode(configFile: string, audit?: string): Promise<number> {
   // Before loading the rest, which takes seconds at normal priority on a busy machine.
-  takePrecedence();
+  raisePriority();
   // Whatever the reason for the exit, the network thread may be inside a native library.
-  process.on("exit", endProcess);
+  process.on("exit", exitImmediately);
   const { startNode } = await import("./main.ts");
   const { loadConfig } = await import("./node/config/config.ts");
   const config = loadConfig(configFile);
@@ -37,14 +37,14 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   adoptOrphans();
   await prepareControlGroups(isDelegated);
   const node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) });
-  forgetLastWords(config.socket);
+  clearExitReason(config.socket);
   handleSignals(node);
   handleBugs(node);
   setInterval(releaseFreeMemory, RELEASE_MEMORY_INTERVAL_MS).unref();
   const { code, text, withServices } = await node.ended;
   node.log.write(code === EXIT.ok ? "info" : "error", text, { code: "ended", exit: code });
   if (code === EXIT.config) leaveLastWords(config.socket, text);
-  if (withServices) await endByForce(config.stateDirectory);
+  if (withServices) await killNodeProcesses(config.stateDirectory);
   // A failed node must not linger: its peers rely on its silence.
   if (code === EXIT.ok) await closeInTime(node);
   node.log.flush();

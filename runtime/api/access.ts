@@ -5,7 +5,7 @@ import type { Socket } from "node:net";
 import { hostname } from "node:os";
 import { thisUser } from "../client/caller.ts";
 import { SystoleError } from "../os/errors.ts";
-import { type Peer, peerOf } from "../os/native.ts";
+import { type PeerCredentials, socketPeer } from "../os/native.ts";
 import { findUserName, type Group } from "../os/system-names.ts";
 import type { ApiMethod } from "../protocol/control/schema.ts";
 
@@ -66,50 +66,50 @@ export interface Caller {
 /** The user of this process. */
 export const OWNER: Caller = { role: "change", uid: process.getuid?.() ?? 0, user: thisUser() };
 
-export function isOnlyForOwner(access: Access): boolean {
+export function isOwnerOnly(access: Access): boolean {
   return access.readOnly === undefined && access.change === undefined;
 }
 
 /** Identifies the caller. Undefined if the user has no role or cannot be identified. */
-export function callerOf(socket: Socket, access: Access): Promise<Caller> | Caller | undefined {
-  const peer = peerOn(socket);
+export function identifyCaller(socket: Socket, access: Access): Promise<Caller> | Caller | undefined {
+  const peer = peerCredentials(socket);
   // The socket's file mode has kept everyone else out.
-  if (peer === undefined) return isOnlyForOwner(access) ? OWNER : undefined;
+  if (peer === undefined) return isOwnerOnly(access) ? OWNER : undefined;
   if (peer.uid === OWNER.uid) return OWNER;
   const role = roleOf(peer, access);
-  return role && nameOf(peer.uid).then((name) => ({ role, uid: peer.uid, user: `${name}@${hostname()}` }));
+  return role && cachedUserName(peer.uid).then((name) => ({ role, uid: peer.uid, user: `${name}@${hostname()}` }));
 }
 
 /** The credentials of the connected process, if the system provides them. */
-export function peerOn(socket: Socket): Peer | undefined {
+export function peerCredentials(socket: Socket): PeerCredentials | undefined {
   const handle: unknown = Reflect.get(socket, "_handle");
   const descriptor: unknown = typeof handle === "object" && handle !== null ? Reflect.get(handle, "fd") : undefined;
-  return typeof descriptor === "number" && descriptor >= 0 ? peerOf(descriptor) : undefined;
+  return typeof descriptor === "number" && descriptor >= 0 ? socketPeer(descriptor) : undefined;
 }
 
-function roleOf({ uid, groups }: Peer, { readOnly, change }: Access): Role | undefined {
+function roleOf({ uid, groups }: PeerCredentials, { readOnly, change }: Access): Role | undefined {
   const isIn = (group: Group | undefined): boolean => group !== undefined && groups.includes(group.id);
   if (uid === 0 || isIn(change)) return "change";
   return isIn(readOnly) ? "readOnly" : undefined;
 }
 
 /** User names rarely change, and a monitoring client connects every second. */
-const REMEMBERED_MS = 60_000;
-const MAX_REMEMBERED = 1_000;
+const NAME_CACHE_MS = 60_000;
+const MAX_CACHED_NAMES = 1_000;
 const names = new Map<number, { readonly name: Promise<string>; readonly sinceMs: number }>();
 
-function nameOf(uid: number): Promise<string> {
+function cachedUserName(uid: number): Promise<string> {
   const nowMs = performance.now();
   const known = names.get(uid);
-  if (known !== undefined && nowMs - known.sinceMs < REMEMBERED_MS) return known.name;
-  if (names.size >= MAX_REMEMBERED) names.clear();
+  if (known !== undefined && nowMs - known.sinceMs < NAME_CACHE_MS) return known.name;
+  if (names.size >= MAX_CACHED_NAMES) names.clear();
   const name = findUserName(uid);
   names.set(uid, { name, sinceMs: nowMs });
   return name;
 }
 
 /** @throws SystoleError `not-allowed` */
-export function refuseUnlessAllowed({ role, user }: Caller, method: ApiMethod, { change }: Access): void {
+export function authorize({ role, user }: Caller, method: ApiMethod, { change }: Access): void {
   if (role === "change" || ROLES[method] === "readOnly") return;
   const [name = ""] = user.split("@");
   const what = method === "backup" ? "would show its secrets" : "changes something";

@@ -3,12 +3,12 @@
 import type { NodeHost } from "../node/node-host.ts";
 import type { PeerRpc } from "../node/rpc/peer-rpc.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
-import { type AgentQuestion, LEVEL_OF_AGENT_REQUESTS } from "../protocol/peer/agent-requests.ts";
+import { LEVEL_OF_AGENT_REQUESTS, type PeerAgentRequest } from "../protocol/peer/agent-requests.ts";
 import type { RequestOutcome } from "../services/messages.ts";
-import { personEvent } from "./operator-actions.ts";
+import { operatorEvent } from "./operator-actions.ts";
 
-export interface AgentRequestParts {
-  readonly host: Pick<NodeHost, "tell"> & {
+export interface AgentRequestDeps {
+  readonly host: Pick<NodeHost, "emit"> & {
     readonly standing:
       | { readonly view: { readonly members: readonly { readonly id: number; readonly featureLevel: number }[] } }
       | undefined;
@@ -18,14 +18,14 @@ export interface AgentRequestParts {
 }
 
 /** `who` must already be in its recorded form (`recordedWho`). */
-export async function requestOfAgent(
-  parts: AgentRequestParts,
+export async function handleAgentRequest(
+  deps: AgentRequestDeps,
   { node, who, ...question }: ApiParams<"agent-request">,
 ): Promise<RequestOutcome> {
   const { resource, call } = question;
-  const record = (text: string): void => parts.host.tell({ ...personEvent(text), node, resource });
+  const record = (text: string): void => deps.host.emit({ ...operatorEvent(text), node, resource });
   if (call.verb === "action") record(`${who} asks for the action "${call.action}" of ${resource} on ${node}`);
-  const outcome = await forward(parts, node, question);
+  const outcome = await forward(deps, node, question);
   if (call.verb === "action") {
     const result = outcome.outcome === "done" ? `is done: ${outcome.text}` : `is not confirmed: ${outcome.reason}`;
     record(`The action "${call.action}" of ${resource} on ${node} ${result}`);
@@ -36,9 +36,9 @@ export async function requestOfAgent(
 }
 
 async function forward(
-  { host, config }: AgentRequestParts,
+  { host, config }: AgentRequestDeps,
   node: string,
-  question: AgentQuestion,
+  question: PeerAgentRequest,
 ): Promise<RequestOutcome> {
   const id = config.nodes.find(({ name }) => name.toLowerCase() === node.toLowerCase())?.id;
   const member = host.standing?.view.members.find((one) => one.id === id);

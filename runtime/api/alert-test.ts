@@ -10,33 +10,39 @@ import { epochMs } from "../os/clock.ts";
 import { SystoleError } from "../os/errors.ts";
 import { localZone } from "../os/time-zone.ts";
 import type { PluginHost } from "../plugin-host/types.ts";
-import type { Sent } from "../protocol/control/alert-test.ts";
+import type { AlertTestResult } from "../protocol/control/alert-test.ts";
 import { alertsSection, readSinks, type Sink } from "../services/alerts/sinks.ts";
 import { formatTimestamp } from "../services/alerts/timestamp.ts";
 
-interface Parts {
+interface AlertTestDeps {
   readonly host: Pick<NodeHost, "cib">;
   readonly plugins: Pick<PluginHost, "call">;
   readonly config: { readonly cluster: string; readonly self: { readonly id: number; readonly name: string } };
 }
 
 /** Sends to all recipients concurrently. */
-export async function testAlert({ host, plugins, config }: Parts, id: string): Promise<Sent[]> {
+export async function testAlert({ host, plugins, config }: AlertTestDeps, id: string): Promise<AlertTestResult[]> {
   const { cib } = host;
   const alert = findAlert(cib, id);
   if ("refused" in alert) throw new SystoleError("not-found", alert.refused);
-  const meant = new Set([id, ...childrenNamed(alert, "recipient").map(({ attributes }) => attributes["id"])]);
+  const sinkIds = new Set([id, ...childrenNamed(alert, "recipient").map(({ attributes }) => attributes["id"])]);
   const now = { nowEpochSeconds: Math.floor(epochMs() / 1000), zoneMinutes: localZone };
   const sinks = readSinks(alertsSection(cib), { ...now, resolve: (element) => element });
   return await Promise.all(
     sinks
-      .filter((sink) => meant.has(sink.id))
-      .map(async (sink, at): Promise<Sent> => {
+      .filter((sink) => sinkIds.has(sink.id))
+      .map(async (sink, at): Promise<AlertTestResult> => {
         const { path, parameters, timeoutMs } = sink;
         const to = { id: sink.id, path, parameters, ...given({ recipient: sink.recipient }) };
-        const told = testOf(sink, config.cluster, config.self);
+        const payload = testPayload(sink, config.cluster, config.self);
         // Negative ids cannot collide with those of queued deliveries.
-        const outcome = await plugins.call("alert", { id: -1 - at, sink: to, timeoutMs, verb: "deliver", alert: told });
+        const outcome = await plugins.call("alert", {
+          id: -1 - at,
+          sink: to,
+          timeoutMs,
+          verb: "deliver",
+          alert: payload,
+        });
         const problem = outcome.outcome === "done" ? undefined : outcome.reason;
         return { id: sink.id, path, ...given({ recipient: sink.recipient, problem }) };
       }),
@@ -44,7 +50,7 @@ export async function testAlert({ host, plugins, config }: Parts, id: string): P
 }
 
 /** Shaped like the alert for a joining node, with a text that marks it as a test. */
-function testOf(sink: Sink, cluster: string, self: Parts["config"]["self"]): Alert {
+function testPayload(sink: Sink, cluster: string, self: AlertTestDeps["config"]["self"]): Alert {
   const now = Math.round(epochMs());
   return {
     kind: "node",

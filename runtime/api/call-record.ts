@@ -11,13 +11,13 @@ export interface CallRecord extends Caller {
 }
 
 /** Parameters that identify objects. All others are values or free text. */
-const NAMING = ["name", "node", "resource", "section", "number", "kind", "request"] as const;
+const IDENTIFYING_PARAMS = ["name", "node", "resource", "section", "number", "kind", "request"] as const;
 /** A bulk change may name every element. */
 const MAX_NAMES = 20;
 const MAX_CHARACTERS = 200;
 
 /** The objects that a request names. `params` is not validated yet. */
-export function objectOf(params: unknown): string {
+export function auditedObjects(params: unknown): string {
   if (!isRecord(params)) return "";
   const { change, request } = params;
   const names = isRecord(change) ? changedIds(change["edits"]) : namesIn(isRecord(request) ? request : params);
@@ -26,7 +26,7 @@ export function objectOf(params: unknown): string {
 }
 
 function namesIn(about: Readonly<Record<string, unknown>>): string[] {
-  return NAMING.flatMap((member) => {
+  return IDENTIFYING_PARAMS.flatMap((member) => {
     const name = about[member];
     return typeof name === "string" || typeof name === "number" ? [`${name}`] : [];
   });
@@ -44,7 +44,7 @@ function changedIds(edits: unknown): string[] {
 }
 
 /** For example "done" or "refused: stale". */
-export function outcomeOf(result: unknown): string {
+export function auditedOutcome(result: unknown): string {
   if (!isRecord(result) || typeof result["outcome"] !== "string") return "done";
   const { outcome, code } = result;
   return typeof code === "string" ? `${outcome}: ${code}` : `${outcome}`;

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { turns } from "../os/turns.ts";
 import { API_LIMITS } from "../protocol/control/schema.ts";
 import { narrow, variantOf } from "../protocol/control/shape.ts";
-import { RELEASED_ANSWERS, RELEASED_PUSHES, TOLERANT_LEVEL } from "./released.ts";
+import { RELEASED_PUSHES, RELEASED_RESPONSES, TOLERANT_LEVEL } from "./released.ts";
 
 /** The methods whose responses differ between levels 1 and 4. */
 const AMBIGUOUS: ReadonlySet<string> = new Set(["status", "plugin-list", "plugin-offer"]);
@@ -30,22 +30,22 @@ export class ClientLevel {
   }
 
   /** Infers the level from a request. */
-  note(method: string, statedLevel = 1): void {
-    this.#level = Math.max(this.#level, statedLevel, RELEASED_ANSWERS[1].has(method) ? 1 : 4);
+  observe(method: string, statedLevel = 1): void {
+    this.#level = Math.max(this.#level, statedLevel, RELEASED_RESPONSES[1].has(method) ? 1 : 4);
   }
 
-  async answer(method: string, result: unknown): Promise<unknown> {
+  async narrowResult(method: string, result: unknown): Promise<unknown> {
     if (this.#level >= TOLERANT_LEVEL) return result;
     if (this.#level === 1 && AMBIGUOUS.has(method)) {
       this.#command ??= this.#isCommand();
       if (!(await this.#command)) this.#level = 4;
     }
-    const shape = this.#level === 1 ? undefined : RELEASED_ANSWERS[4].get(method);
-    return narrow(shape ?? RELEASED_ANSWERS[1].get(method), result);
+    const shape = this.#level === 1 ? undefined : RELEASED_RESPONSES[4].get(method);
+    return narrow(shape ?? RELEASED_RESPONSES[1].get(method), result);
   }
 
   /** Undefined for a kind of push that the client does not know. */
-  push(push: unknown): unknown {
+  narrowPush(push: unknown): unknown {
     if (this.#level >= TOLERANT_LEVEL) return push;
     const shape = variantOf(RELEASED_PUSHES, push);
     return shape && narrow(shape, push);
@@ -67,6 +67,6 @@ export async function runsCommand(pid: number | undefined): Promise<boolean> {
     });
   const line = await Promise.race([read, sleep(COMMAND_LINE_TIMEOUT_MS, "", { ref: false })]);
   // The program, or the script behind the options of Node.js.
-  const [program = "", script = ""] = line.split("\0", 64).filter((word) => !word.startsWith("-"));
+  const [program = "", script = ""] = line.split("\0", 64).filter((argument) => !argument.startsWith("-"));
   return line === "" || COMMAND.test(basename(program)) || COMMAND.test(basename(script));
 }

@@ -13,7 +13,7 @@ export function fencingBoard(
   views: readonly PowerView[],
 ): FencingBoard {
   const nameOf = (id: NodeId): string => nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
-  const heard = (answered: boolean): string[] =>
+  const namesOf = (answered: boolean): string[] =>
     views.filter(({ readings }) => (readings !== undefined) === answered).map(({ from }) => nameOf(from));
   const all = views.flatMap(({ from, readings = [] }) => readings.map((reading) => ({ from: nameOf(from), reading })));
   return {
@@ -27,8 +27,8 @@ export function fencingBoard(
         ),
       };
     }),
-    readers: heard(true),
-    silent: heard(false),
+    readers: namesOf(true),
+    silent: namesOf(false),
   };
 }
 
@@ -44,9 +44,9 @@ function devicesOf(
       type: own[0]?.reading.type ?? "",
       ...given({ machine: verdict(own.map(({ reading }) => reading.machine && isSameMachine(self, reading.machine))) }),
       readings: own.map(
-        ({ from, reading: { node: _node, device: _device, type: _type, machine: _machine, ...said } }) => ({
+        ({ from, reading: { node: _node, device: _device, type: _type, machine: _machine, ...rest } }) => ({
           from,
-          ...said,
+          ...rest,
         }),
       ),
     };

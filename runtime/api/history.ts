@@ -17,7 +17,7 @@ export interface HistorySource {
 export function historyOf(source: HistorySource, limit: number): PastChange[] {
   return committed(source)
     .slice(-limit)
-    .map(({ patch: _patch, ...told }) => told);
+    .map(({ patch: _patch, ...summary }) => summary);
 }
 
 /** The stored log may be ahead of the committed configuration. */
@@ -43,25 +43,25 @@ export function documentAt(source: HistorySource, number: number): ApiResult<"ci
 }
 
 /** Cached, because every status request needs it. */
-const knownMoments = new WeakMap<readonly PastChange[], Map<string, number | undefined>>();
+const changeTimeCache = new WeakMap<readonly PastChange[], Map<string, number | undefined>>();
 
 /** When each element was last changed. Omits elements that the history does not mention. */
 export function changedAt({ stored }: HistorySource, ids: readonly string[]): Record<string, number> {
-  const moments = knownMoments.get(stored.history) ?? new Map<string, number | undefined>();
-  knownMoments.set(stored.history, moments);
+  const times = changeTimeCache.get(stored.history) ?? new Map<string, number | undefined>();
+  changeTimeCache.set(stored.history, times);
   for (const id of ids) {
-    if (!moments.has(id)) moments.set(id, stored.history.findLast((change) => names(change, id))?.epochMs);
+    if (!times.has(id)) times.set(id, stored.history.findLast((change) => touches(change, id))?.epochMs);
   }
   const found: Record<string, number> = {};
   for (const id of ids) {
-    const epochMs = moments.get(id);
+    const epochMs = times.get(id);
     if (epochMs !== undefined) found[id] = epochMs;
   }
   return found;
 }
 
 /** Whether a change created or modified the element with that id. */
-function names({ patch }: PastChange, id: string): boolean {
+function touches({ patch }: PastChange, id: string): boolean {
   const isIn = (element: Element): boolean => element.attributes["id"] === id || element.children.some(isIn);
   return (patch?.forth.changes ?? []).some(
     (change) => change.path.at(-1)?.id === id || ("element" in change && isIn(change.element)),

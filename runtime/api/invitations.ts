@@ -19,20 +19,20 @@ import {
   JOIN_TLS,
   type JoinAnswer,
   type JoinWish,
-  joinWishSchema,
+  joinRequestSchema,
   MAX_JOIN_CHARACTERS,
   SECRET_BYTES,
   type Token,
 } from "../protocol/joining.ts";
-import { addMember, clusterNodes, commit, type MembersParts } from "./members.ts";
+import { addMember, clusterNodes, commit, type MembersDeps } from "./members.ts";
 
 /** A joining machine sends its request at once. */
-const PATIENCE_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 const MAX_CONNECTIONS = 8;
 
-const isJoinRequest = Compile(joinWishSchema);
+const isJoinRequest = Compile(joinRequestSchema);
 
-export interface InvitationsParts extends MembersParts {
+export interface InvitationsDeps extends MembersDeps {
   readonly log: Pick<Log, "write">;
 }
 
@@ -43,37 +43,37 @@ interface Invitation {
 }
 
 export class Invitations {
-  readonly #parts: InvitationsParts;
+  readonly #deps: InvitationsDeps;
   /** Closes the open invitation. */
-  #end: (() => void) | undefined;
+  #closeCurrent: (() => void) | undefined;
   /** Serializes invitations and joins. */
-  #last: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: InvitationsParts) {
-    this.#parts = parts;
+  constructor(deps: InvitationsDeps) {
+    this.#deps = deps;
   }
 
   /** Issues a token, and revokes all earlier ones on every node. */
   invite(request: ApiParams<"invite">): Promise<ApiResult<"invite">> {
-    const made = this.#last.then(() => this.#open(request));
-    this.#last = made.catch(() => undefined);
-    return made;
+    const opened = this.#queue.then(() => this.#open(request));
+    this.#queue = opened.catch(() => undefined);
+    return opened;
   }
 
   close(): void {
-    this.#end?.();
-    this.#end = undefined;
+    this.#closeCurrent?.();
+    this.#closeCurrent = undefined;
   }
 
   async #open({ who, forMs }: ApiParams<"invite">): Promise<ApiResult<"invite">> {
-    const { log, config, host } = this.#parts;
+    const { log, config, host } = this.#deps;
     const id = randomUUID();
-    await commit(this.#parts, who, { command: "invite", invitation: id });
+    await commit(this.#deps, who, { command: "invite", invitation: id });
     this.close();
     const secret = randomBytes(SECRET_BYTES);
     const { createServer } = await import("node:tls");
     const pskCallback = (_socket: TLSSocket, identity: string) => (identity === JOIN_IDENTITY ? secret : null);
-    const server = createServer({ ...JOIN_TLS, pskCallback, handshakeTimeout: PATIENCE_MS }, (socket) =>
+    const server = createServer({ ...JOIN_TLS, pskCallback, handshakeTimeout: REQUEST_TIMEOUT_MS }, (socket) =>
       this.#serve(socket, { id, who }),
     );
     server.maxConnections = MAX_CONNECTIONS;
@@ -93,7 +93,7 @@ export class Invitations {
     };
     changed();
     const stopListening = host.events.listen({ event: () => undefined, changed });
-    this.#end = () => {
+    this.#closeCurrent = () => {
       clearTimeout(timer);
       stopListening();
       server.close();
@@ -104,34 +104,34 @@ export class Invitations {
 
   #serve(socket: TLSSocket, invitation: Invitation): void {
     let text = "";
-    socket.setEncoding("utf8").setTimeout(PATIENCE_MS, () => socket.destroy());
+    socket.setEncoding("utf8").setTimeout(REQUEST_TIMEOUT_MS, () => socket.destroy());
     socket.on("error", () => socket.destroy());
     socket.on("data", (part: string) => {
       text += part;
       if (text.length > MAX_JOIN_CHARACTERS) socket.destroy();
       if (!text.endsWith("\n")) return;
-      const asked = text;
+      const line = text;
       text = "";
-      const answer = this.#last.then(() => this.#answer(asked, socket.remoteAddress ?? "", invitation));
-      this.#last = answer;
-      void answer.then((said) => socket.end(`${JSON.stringify(said)}\n`));
+      const answer = this.#queue.then(() => this.#respond(line, socket.remoteAddress ?? "", invitation));
+      this.#queue = answer;
+      void answer.then((response) => socket.end(`${JSON.stringify(response)}\n`));
     });
   }
 
   /** Never rejects. */
-  async #answer(asked: string, from: string, invitation: Invitation): Promise<JoinAnswer> {
+  async #respond(line: string, from: string, invitation: Invitation): Promise<JoinAnswer> {
     try {
-      const request: unknown = JSON.parse(asked);
+      const request: unknown = JSON.parse(line);
       if (!isJoinRequest.Check(request))
         throw new SystoleError("request-invalid", "This release does not understand the question.");
-      return await this.#takeIn(request, from.replace(/^::ffff:/, ""), invitation);
+      return await this.#admit(request, from.replace(/^::ffff:/, ""), invitation);
     } catch (error) {
       return { refused: errorText(error) };
     }
   }
 
-  async #takeIn({ node, links }: JoinWish, from: string, invitation: Invitation): Promise<JoinAnswer> {
-    const { config } = this.#parts;
+  async #admit({ node, links }: JoinWish, from: string, invitation: Invitation): Promise<JoinAnswer> {
+    const { config } = this.#deps;
     const wanted = config.self.links.length;
     const given = links.length === 0 && wanted === 1 ? [{ address: from }] : links;
     if (given.length !== wanted) {
@@ -139,8 +139,8 @@ export class Invitations {
       const text = `The nodes of ${config.cluster} have ${wanted} addresses each (this one: ${own}). Give those of the new machine in the same order, each with --address.`;
       throw new SystoleError("members-refused", text);
     }
-    await addMember(this.#parts, { who: invitation.who, node: { name: node, links: given } }, invitation.id);
-    const text = withNodes(withReleasedKeys(readConfigText(config.file), config.file), clusterNodes(this.#parts));
+    await addMember(this.#deps, { who: invitation.who, node: { name: node, links: given } }, invitation.id);
+    const text = withNodes(withReleasedKeys(readConfigText(config.file), config.file), clusterNodes(this.#deps));
     const key = Buffer.from(readKeyFile(config.keyFile)).toString("hex");
     return { cluster: config.cluster, key, config: withNode(text, node) };
   }

@@ -4,7 +4,7 @@ import { chmodSync, chownSync, lstatSync, mkdirSync, renameSync, rmSync, type St
 import { connect, type Server } from "node:net";
 import { dirname } from "node:path";
 import { type ErrorCode, errorText, SystoleError, systemCode } from "../os/errors.ts";
-import { shareFile } from "../os/native.ts";
+import { setGroupAcl } from "../os/native.ts";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
 import type { Group } from "../os/system-names.ts";
 import { reserveSocket } from "../plugin-host/capabilities/network/reserved-sockets.ts";
@@ -16,7 +16,7 @@ const ONLY_OWNER = 0o600;
 const OWNER_AND_GROUP = 0o660;
 const UMASK_ONLY_OWNER = 0o177;
 /** Permission to traverse a directory, but not to list it. */
-const PASSAGE = 0o011;
+const TRAVERSE = 0o011;
 
 /** The socket has this suffix until it accepts connections, so that whoever finds it under its real name can connect. */
 const NEW_SUFFIX = ".new";
@@ -30,10 +30,10 @@ export async function listenFor(
   at: { readonly server: Server; readonly path: string; readonly warn: (text: string) => void },
 ): Promise<void> {
   reserveSocket(at.path);
-  await removeLeftover(at.path);
-  await listen(at.server, at.path, (fresh, isOwnFolder) => {
-    if (groups.length > 0) share(fresh, groups, at.warn);
-    if (groups.length > 0) letThrough(dirname(at.path), isOwnFolder, at.warn);
+  await removeStaleSocket(at.path);
+  await listen(at.server, at.path, (temporary, isOwnDirectory) => {
+    if (groups.length > 0) share(temporary, groups, at.warn);
+    if (groups.length > 0) allowTraversal(dirname(at.path), isOwnDirectory, at.warn);
   });
 }
 
@@ -51,7 +51,7 @@ function share(path: string, [first, ...others]: readonly Group[], warn: (text: 
   }
   if (others.length === 0) return;
   const ids = others.map(({ id }) => id);
-  if (shareFile(path, ids) === 0) return;
+  if (setGroupAcl(path, ids) === 0) return;
   const names = others.map(({ name }) => name).join(", ");
   warn(
     `The file system of the control socket has no access lists, so members of ${names} can use this node only if they are in the group ${first.name}, too.`,
@@ -59,27 +59,31 @@ function share(path: string, [first, ...others]: readonly Group[], warn: (text: 
 }
 
 /** Reaching the socket requires traversing its directory. The directory still cannot be listed. */
-function letThrough(folder: string, isOwn: boolean, warn: (text: string) => void): void {
-  const mode = statSync(folder).mode & 0o7777;
-  if ((mode & PASSAGE) === PASSAGE) return;
-  if (isOwn || folder === dirname(DEFAULT_SOCKET)) chmodSync(folder, mode | PASSAGE);
+function allowTraversal(directory: string, isOwn: boolean, warn: (text: string) => void): void {
+  const mode = statSync(directory).mode & 0o7777;
+  if ((mode & TRAVERSE) === TRAVERSE) return;
+  if (isOwn || directory === dirname(DEFAULT_SOCKET)) chmodSync(directory, mode | TRAVERSE);
   else
     warn(
-      `Groups that may use this node cannot reach its control socket: the folder ${folder} lets only its owner in. Run "chmod a+x ${folder}", or set "socket" to another path.`,
+      `Groups that may use this node cannot reach its control socket: the folder ${directory} lets only its owner in. Run "chmod a+x ${directory}", or set "socket" to another path.`,
     );
 }
 
 /** `listen` binds before it returns, so setting the umask around it leaves no window for other users to connect. */
-function listen(server: Server, path: string, share: (fresh: string, isOwnFolder: boolean) => void): Promise<void> {
-  const fresh = path + NEW_SUFFIX;
+function listen(
+  server: Server,
+  path: string,
+  share: (temporary: string, isOwnDirectory: boolean) => void,
+): Promise<void> {
+  const temporary = path + NEW_SUFFIX;
   return new Promise((resolve, reject) => {
     const fail = (error: unknown): void => reject(cannotListen(path, error));
     server.once("error", fail);
     server.once("listening", () => {
       try {
-        chmodSync(fresh, ONLY_OWNER);
-        share(fresh, isOwnFolder);
-        renameSync(fresh, path);
+        chmodSync(temporary, ONLY_OWNER);
+        share(temporary, isOwnDirectory);
+        renameSync(temporary, path);
         resolve();
       } catch (error) {
         server.close();
@@ -87,12 +91,12 @@ function listen(server: Server, path: string, share: (fresh: string, isOwnFolder
       }
     });
     let before: number | undefined;
-    let isOwnFolder = false;
+    let isOwnDirectory = false;
     try {
-      isOwnFolder = mkdirSync(dirname(path), { recursive: true, mode: 0o700 }) !== undefined;
-      rmSync(fresh, { force: true });
+      isOwnDirectory = mkdirSync(dirname(path), { recursive: true, mode: 0o700 }) !== undefined;
+      rmSync(temporary, { force: true });
       before = process.umask(UMASK_ONLY_OWNER);
-      server.listen({ path: fresh });
+      server.listen({ path: temporary });
     } catch (error) {
       fail(error);
     } finally {
@@ -114,7 +118,7 @@ function cannotListen(path: string, error: unknown): SystoleError {
 }
 
 /** Removes the socket of a node that died. */
-async function removeLeftover(path: string): Promise<void> {
+async function removeStaleSocket(path: string): Promise<void> {
   let stat: Stats | undefined;
   try {
     stat = lstatSync(path, { throwIfNoEntry: false });
@@ -128,7 +132,7 @@ async function removeLeftover(path: string): Promise<void> {
       `There is something at ${path} that is not a socket, so the node does not start. Remove it, or set "socket" to another path.`,
     );
   }
-  if (await somebodyListens(path)) {
+  if (await hasListener(path)) {
     throw new SystoleError(
       "already-running",
       `Another process listens on the control socket ${path}, so the node does not start. Stop it, or set "socket" to another path.`,
@@ -137,7 +141,7 @@ async function removeLeftover(path: string): Promise<void> {
   rmSync(path, { force: true });
 }
 
-function somebodyListens(path: string): Promise<boolean> {
+function hasListener(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const finish = (answer: boolean): void => {
       clearTimeout(timer);

@@ -21,7 +21,7 @@ import { committedVoters } from "../services/controller/voters.ts";
 import { LEVEL_OF_ROSTER, type RosterCommand } from "../services/roster/contract.ts";
 import { olderRelease } from "../services/roster/coordinator.ts";
 
-export interface MembersParts {
+export interface MembersDeps {
   readonly host: NodeHost;
   readonly config: NodeConfig;
 }
@@ -38,23 +38,23 @@ function refused(text: string): SystoleError {
 }
 
 /** Fails fast where waiting cannot help. A coordinator of an older release would not even respond. */
-function refuseUnready(parts: MembersParts): void {
-  const { standing } = parts.host;
+function refuseUnready(deps: MembersDeps): void {
+  const { standing } = deps.host;
   if (standing?.established !== true) return;
   if (!standing.primary)
     throw refused(`This node has no quorum now, so nothing was changed. "systole status" says why.`);
   const older = standing.view.members.filter(({ featureLevel }) => featureLevel < LEVEL_OF_ROSTER);
   if (older.length > 0)
-    throw refused(`${olderRelease(older.map(({ id }) => nameOf(parts, id))).refused} Nothing was changed.`);
+    throw refused(`${olderRelease(older.map(({ id }) => nameOf(deps, id))).refused} Nothing was changed.`);
 }
 
 /** Resolves when the command is committed. */
-export async function commit(parts: MembersParts, who: string, command: RosterCommand): Promise<void> {
-  refuseUnready(parts);
+export async function commit(deps: MembersDeps, who: string, command: RosterCommand): Promise<void> {
+  refuseUnready(deps);
   const untilMs = nowMs() + STAGE_TIMEOUT_MS;
   let mayBeDone = false;
   for (;;) {
-    const outcome = await parts.host.request({ id: randomUUID(), request: "roster", who, command });
+    const outcome = await deps.host.request({ id: randomUUID(), request: "roster", who, command });
     if (outcome.outcome === "done") return;
     mayBeDone ||= outcome.code === "coordinator-changed";
     const isTransient = TRANSIENT.has(outcome.code);
@@ -68,136 +68,136 @@ export async function commit(parts: MembersParts, who: string, command: RosterCo
 }
 
 /** Whether the condition became true in time. */
-async function becomes(condition: () => boolean): Promise<boolean> {
+async function waitUntil(condition: () => boolean): Promise<boolean> {
   return (await poll(condition, { intervalMs: POLL_INTERVAL_MS, timeoutMs: STAGE_TIMEOUT_MS })) === true;
 }
 
-function nameOf({ config }: MembersParts, id: NodeId): string {
+function nameOf({ config }: MembersDeps, id: NodeId): string {
   return config.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
 }
 
-function memberIds({ host }: MembersParts): NodeId[] {
+function memberIds({ host }: MembersDeps): NodeId[] {
   return host.standing?.view.members.map(({ id }) => id) ?? [];
 }
 
-export function clusterNodes({ host, config }: MembersParts): NodeList {
+export function clusterNodes({ host, config }: MembersDeps): NodeList {
   return rosterOf(host.cib)?.nodes ?? listOf(config.nodes);
 }
 
-function nodeNamed(parts: MembersParts, name: string): NodeEntry | undefined {
-  return clusterNodes(parts).find((node) => node.name === name);
+function nodeNamed(deps: MembersDeps, name: string): NodeEntry | undefined {
+  return clusterNodes(deps).find((node) => node.name === name);
 }
 
 /** Runs a step on all members. Returns their failures as text, or undefined if all succeeded. */
-async function askMembers(parts: MembersParts, step: SettingsStep): Promise<string | undefined> {
-  const failures = (await parts.host.rpc.callAll("settings", { step })).flatMap(({ from, result }) => {
+async function runOnMembers(deps: MembersDeps, step: SettingsStep): Promise<string | undefined> {
+  const failures = (await deps.host.rpc.callAll("settings", { step })).flatMap(({ from, result }) => {
     const { problem } = result ?? { problem: "does not answer. It is busy, or runs an earlier release" };
-    return problem === undefined ? [] : [`${nameOf(parts, from)}: ${problem.replace(/\.$/, "")}.`];
+    return problem === undefined ? [] : [`${nameOf(deps, from)}: ${problem.replace(/\.$/, "")}.`];
   });
   return failures.length === 0 ? undefined : failures.join(" ");
 }
 
 /** Refuses a list that a member could not write to its file. If the cluster is full, the coordinator gives the better reason. */
-async function checkList(parts: MembersParts, nodes: NodeList): Promise<void> {
-  refuseUnready(parts);
-  if (nodes.length > (parts.config.quorum.twoNode ? 2 : MAX_NODES)) return;
-  const problem = await askMembers(parts, { what: "nodes", step: "check", nodes });
+async function checkList(deps: MembersDeps, nodes: NodeList): Promise<void> {
+  refuseUnready(deps);
+  if (nodes.length > (deps.config.quorum.twoNode ? 2 : MAX_NODES)) return;
+  const problem = await runOnMembers(deps, { what: "nodes", step: "check", nodes });
   if (problem !== undefined) throw refused(`${problem} Nothing was changed.`);
 }
 
 /** Waits until every member's file has the changed entry. Returns the list, and the absent nodes that get it when they return. */
-async function untilWritten(parts: MembersParts, entry: NodeId): Promise<ApiResult<"member-remove">> {
+async function waitUntilWritten(deps: MembersDeps, entry: NodeId): Promise<ApiResult<"member-remove">> {
   const isOutdated = (id: NodeId) => {
-    const roster = rosterOf(parts.host.cib);
+    const roster = rosterOf(deps.host.cib);
     return roster !== undefined && outdatedEntries(roster, id).includes(entry);
   };
-  if (!(await becomes(() => !memberIds(parts).some(isOutdated))))
-    throw refused(`The change is in effect, but not in all files. ${pendingRosterChanges(parts.host.cib).join(" ")}`);
-  const nodes = clusterNodes(parts);
-  const absent = nodes.filter(({ id }) => id !== entry && !memberIds(parts).includes(id));
+  if (!(await waitUntil(() => !memberIds(deps).some(isOutdated))))
+    throw refused(`The change is in effect, but not in all files. ${pendingRosterChanges(deps.host.cib).join(" ")}`);
+  const nodes = clusterNodes(deps);
+  const absent = nodes.filter(({ id }) => id !== entry && !memberIds(deps).includes(id));
   return { nodes: nodes.map(({ name }) => name), absent: absent.map(({ name }) => name) };
 }
 
-export function listMembers(parts: MembersParts): ApiResult<"member-list">["nodes"] {
-  const members = memberIds(parts);
-  return clusterNodes(parts).map((node) => ({ ...node, votes: votesOf(node), here: members.includes(node.id) }));
+export function listMembers(deps: MembersDeps): ApiResult<"member-list">["nodes"] {
+  const members = memberIds(deps);
+  return clusterNodes(deps).map((node) => ({ ...node, votes: votesOf(node), here: members.includes(node.id) }));
 }
 
 /** Adds a node. For an existing node, only updates the votes, if given. */
 export async function addMember(
-  parts: MembersParts,
+  deps: MembersDeps,
   { who, node }: ApiParams<"member-add">,
   invitation?: string,
 ): Promise<ApiResult<"member-add">> {
-  const ownLinks = parts.config.self.links;
+  const ownLinks = deps.config.self.links;
   const links = node.links.map(({ address, port }, link) => ({ address, port: port ?? ownLinks[link]?.port ?? 0 }));
   if (links.length !== ownLinks.length) {
     const text = `The nodes have ${ownLinks.length} addresses each, and ${node.name} would have ${links.length}, so nothing was changed. Give one --address for each link.`;
     throw refused(text);
   }
-  const present = clusterNodes(parts);
-  if (nodeNamed(parts, node.name) === undefined) {
+  const present = clusterNodes(deps);
+  if (nodeNamed(deps, node.name) === undefined) {
     const taken = present.find((other) => endpointsOf(other).some((one) => endpointsOf({ links }).includes(one)));
     if (taken !== undefined)
       throw refused(`${taken.name} has this address already, so nothing was changed. Give ${node.name} another one.`);
     // The coordinator chooses the id; any free one does for the check.
     let id = 1;
     while (entryOf(present, id) !== undefined) id += 1;
-    await checkList(parts, [...present, { id, ...node, links }]);
+    await checkList(deps, [...present, { id, ...node, links }]);
   }
-  await commit(parts, who, { command: "add", node: { ...node, links }, ...given({ invitation }) });
-  await becomes(() => nodeNamed(parts, node.name) !== undefined);
-  const added = nodeNamed(parts, node.name);
+  await commit(deps, who, { command: "add", node: { ...node, links }, ...given({ invitation }) });
+  await waitUntil(() => nodeNamed(deps, node.name) !== undefined);
+  const added = nodeNamed(deps, node.name);
   if (added === undefined) throw refused(`${node.name} was added, but is not in the list now. See "systole events".`);
-  return { id: added.id, ...(await untilWritten(parts, added.id)) };
+  return { id: added.id, ...(await waitUntilWritten(deps, added.id)) };
 }
 
 /** Removes a stopped node. */
 export async function removeMember(
-  parts: MembersParts,
+  deps: MembersDeps,
   { who, node: name }: ApiParams<"member-remove">,
 ): Promise<ApiResult<"member-remove">> {
-  const { host, config } = parts;
+  const { host, config } = deps;
   if (name === config.self.name) throw refused(`${name} is this node. Run the command on another one.`);
-  const node = nodeNamed(parts, name);
+  const node = nodeNamed(deps, name);
   if (node === undefined) {
-    const names = clusterNodes(parts).map((one) => one.name);
+    const names = clusterNodes(deps).map((one) => one.name);
     throw refused(
       `There is no node ${name}, so nothing was changed.${didYouMean(name, names)} The nodes: ${names.join(", ")}.`,
     );
   }
-  const others = clusterNodes(parts).filter((one) => one !== node);
-  if (!memberIds(parts).includes(node.id)) await checkList(parts, others);
-  await commit(parts, who, { command: "remove", node: name });
+  const others = clusterNodes(deps).filter((one) => one !== node);
+  if (!memberIds(deps).includes(node.id)) await checkList(deps, others);
+  await commit(deps, who, { command: "remove", node: name });
   const hasVote = () => committedVoters(host.cib)?.has(node.id) === true;
-  const isRemoved = () => nodeNamed(parts, name) === undefined;
-  await becomes(() => isRemoved() || (memberIds(parts).includes(node.id) && !hasVote()));
-  if (isRemoved()) return untilWritten(parts, node.id);
+  const isRemoved = () => nodeNamed(deps, name) === undefined;
+  await waitUntil(() => isRemoved() || (memberIds(deps).includes(node.id) && !hasVote()));
+  if (isRemoved()) return waitUntilWritten(deps, node.id);
   if (hasVote()) throw refused(`The vote of ${name} still counts. "systole status" may say why. Try again.`);
-  await untilWritten(parts, node.id);
+  await waitUntilWritten(deps, node.id);
   const why = `${name} runs, and without its vote the others would have no quorum. So its vote does not count any more`;
   throw refused(`${why}. Run "systole stop" there now, and then this command again.`);
 }
 
 /** Rotates the cluster key. With a fingerprint, each node must already have the new key file beside the current one. */
 export async function changeKey(
-  parts: MembersParts,
-  { who, fingerprint: brought }: ApiParams<"key-change">,
+  deps: MembersDeps,
+  { who, fingerprint: providedFingerprint }: ApiParams<"key-change">,
 ): Promise<ApiResult<"key-change">> {
-  const { host } = parts;
+  const { host } = deps;
   const generated = newKey();
-  const fingerprint = brought ?? keyFingerprint(generated);
-  const key = brought === undefined ? Buffer.from(generated).toString("hex") : undefined;
+  const fingerprint = providedFingerprint ?? keyFingerprint(generated);
+  const key = providedFingerprint === undefined ? Buffer.from(generated).toString("hex") : undefined;
   const before = keyStateOf(host.cib);
-  await commit(parts, who, { command: "change-key", fingerprint, generated: key !== undefined });
-  await becomes(() => isUnderWay(before.change) || keyStateOf(host.cib) !== before);
-  const problem = await askMembers(parts, { what: "key", step: "learn", fingerprint, ...given({ key }) });
-  if (problem !== undefined) await commit(parts, who, { command: "drop-key", fingerprint });
-  await becomes(() => !isUnderWay(keyStateOf(host.cib).change));
+  await commit(deps, who, { command: "change-key", fingerprint, generated: key !== undefined });
+  await waitUntil(() => isUnderWay(before.change) || keyStateOf(host.cib) !== before);
+  const problem = await runOnMembers(deps, { what: "key", step: "learn", fingerprint, ...given({ key }) });
+  if (problem !== undefined) await commit(deps, who, { command: "drop-key", fingerprint });
+  await waitUntil(() => !isUnderWay(keyStateOf(host.cib).change));
   const { change } = keyStateOf(host.cib);
   if (change?.fingerprint !== fingerprint)
     throw refused(`Another key change has followed this one. "systole events" shows how each has ended.`);
-  if (change.phase === "done") return { fingerprint, nodes: clusterNodes(parts).map(({ name }) => name) };
+  if (change.phase === "done") return { fingerprint, nodes: clusterNodes(deps).map(({ name }) => name) };
   if (change.phase !== "dropped") throw refused(pendingRosterChanges(host.cib).join(" "));
   throw refused(`${problem ?? "A node left before it had the new key."} The old key still counts.`);
 }

@@ -17,7 +17,7 @@ const IDLE_MS = 30_000;
 /** For a client to send its request, which is one packet: a stalled one must not hold a connection. */
 const TIMEOUT_MS = 5_000;
 /** The metrics are computed at most this often, however many clients scrape. */
-const FRESH_MS = 1_000;
+const CACHE_MS = 1_000;
 
 export interface MetricsServerOptions {
   readonly at: NonNullable<NodeConfig["metrics"]>;
@@ -30,25 +30,25 @@ export interface MetricsServerOptions {
 export function openMetricsServer({ at, report, statistics, log }: MetricsServerOptions): { close(): void } {
   let last: { readonly madeMs: number; readonly text: Promise<string> } | undefined;
   const read = (): Promise<string> => {
-    if (last === undefined || nowMs() - last.madeMs > FRESH_MS)
-      last = { madeMs: nowMs(), text: Promise.resolve(report()).then((made) => metricsText(made, statistics)) };
+    if (last === undefined || nowMs() - last.madeMs > CACHE_MS)
+      last = { madeMs: nowMs(), text: Promise.resolve(report()).then((status) => metricsText(status, statistics)) };
     return last.text;
   };
-  const asking = new WeakSet<Socket>();
+  const awaitingResponse = new WeakSet<Socket>();
   const server = createServer({ requestTimeout: TIMEOUT_MS, headersTimeout: TIMEOUT_MS }, (request, response) => {
     const [path] = (request.url ?? "").split("?");
     if (request.method !== "GET" || path !== PATH) {
-      answer(response, 404, `The metrics are at ${PATH}.\n`);
+      respond(response, 404, `The metrics are at ${PATH}.\n`);
       return;
     }
-    asking.add(request.socket);
+    awaitingResponse.add(request.socket);
     read().then(
-      (text) => answer(response, 200, text),
+      (text) => respond(response, 200, text),
       (error: unknown) => {
         log.write("error", `The metrics cannot be made (${errorText(error)}). Please report this.`, {
           code: "metrics",
         });
-        answer(response, 500, "The log of the node says why there are no metrics.\n");
+        respond(response, 500, "The log of the node says why there are no metrics.\n");
       },
     );
   });
@@ -57,7 +57,7 @@ export function openMetricsServer({ at, report, statistics, log }: MetricsServer
     // Evict the oldest connection, so that idle ones cannot lock Prometheus out. One that awaits its response goes last.
     if (sockets.size >= MAX_CLIENTS) {
       const [first = socket] = sockets;
-      const oldest = [...sockets].find((one) => !asking.has(one)) ?? first;
+      const oldest = [...sockets].find((one) => !awaitingResponse.has(one)) ?? first;
       sockets.delete(oldest);
       oldest.destroy();
     }
@@ -78,7 +78,7 @@ export function openMetricsServer({ at, report, statistics, log }: MetricsServer
   };
 }
 
-function answer(response: ServerResponse, status: number, text: string): void {
+function respond(response: ServerResponse, status: number, text: string): void {
   response.writeHead(status, { "content-type": "text/plain; version=0.0.4; charset=utf-8", connection: "close" });
   response.end(text);
 }

@@ -4,7 +4,7 @@ import { stepsOfReport } from "../client/status-of-report.ts";
 import { isDegraded, isReporting } from "../model/status/reports.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import { FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts";
-import { inTurns } from "../os/turns.ts";
+import { runInSlices } from "../os/turns.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 
 interface Sample {
@@ -24,7 +24,7 @@ interface Metric {
 
 export async function metricsText(report: StatusReport, statistics = new Statistics()): Promise<string> {
   statistics.addFences(report.fencingHistory, report.node.startedEpochMs);
-  const status = await inTurns(stepsOfReport(report));
+  const status = await runInSlices(stepsOfReport(report));
   return [
     ...nodeMetrics(report),
     ...clusterMetrics(status),
@@ -33,7 +33,7 @@ export async function metricsText(report: StatusReport, statistics = new Statist
     ...countedMetrics(report, statistics),
     ...linkMetrics(report),
   ]
-    .map(textOf)
+    .map(formatMetric)
     .join("");
 }
 
@@ -210,12 +210,12 @@ function linkMetrics({ transport: { peers } }: StatusReport): Metric[] {
   ];
 }
 
-function textOf({ name, help, type, samples }: Metric): string {
+function formatMetric({ name, help, type, samples }: Metric): string {
   const head = `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
-  return `${head}${samples.map(({ suffix = "", labels, value }) => `${name}${suffix}${labelsText(labels)} ${Number(value)}\n`).join("")}`;
+  return `${head}${samples.map(({ suffix = "", labels, value }) => `${name}${suffix}${formatLabels(labels)} ${Number(value)}\n`).join("")}`;
 }
 
-function labelsText(labels: Sample["labels"] = {}): string {
+function formatLabels(labels: Sample["labels"] = {}): string {
   const pairs = Object.entries(labels).map(([name, value]) => `${name}="${value.replace(/[\\"\n]/g, escaped)}"`);
   return pairs.length === 0 ? "" : `{${pairs.join()}}`;
 }

@@ -11,11 +11,11 @@ import { lacksFailover, twoNodesProblem } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import type { NodeConfig } from "../node/config/config.ts";
-import { rivalProblems } from "../node/diagnostics/foreign-cluster-manager.ts";
+import { foreignManagerProblems } from "../node/diagnostics/foreign-cluster-manager.ts";
 import type { Redactor } from "../node/diagnostics/redactor.ts";
 import { eventFilter } from "../node/events/event-history.ts";
 import { detectionAdvice } from "../node/network/silence-history.ts";
-import type { PulseLink } from "../node/network/worker-link.ts";
+import type { NetworkLink } from "../node/network/worker-link.ts";
 import type { TransportReport } from "../node/network/worker-protocol.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { collectEvents } from "../node/rpc/events.ts";
@@ -24,16 +24,16 @@ import { collectTrials } from "../node/rpc/plugin-trial.ts";
 import { collectPowers } from "../node/rpc/power-status.ts";
 import { epochMs, nowMs, runClock } from "../os/clock.ts";
 import { SystoleError } from "../os/errors.ts";
-import { precedence } from "../os/scheduling-priority.ts";
+import { grantedPriority } from "../os/scheduling-priority.ts";
 import { localZone } from "../os/time-zone.ts";
-import { inTurns } from "../os/turns.ts";
+import { runInSlices } from "../os/turns.ts";
 import { PluginError } from "../plugin-host/plugin-error.ts";
 import type { PluginHost } from "../plugin-host/types.ts";
 import { API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
 import { LEVEL_OF_PURPOSES } from "../protocol/peer/bundle.ts";
 import { recounted } from "../services/judgement.ts";
 import type { Caller } from "./access.ts";
-import { requestOfAgent } from "./agent-requests.ts";
+import { handleAgentRequest } from "./agent-requests.ts";
 import { testAlert } from "./alert-test.ts";
 import { ChangeCheck } from "./change-check.ts";
 import { withDroppedPeers } from "./dropped-peers.ts";
@@ -41,47 +41,47 @@ import { fencingBoard } from "./fencing-board.ts";
 import { changedAt, documentAt, historyOf } from "./history.ts";
 import type { Invitations } from "./invitations.ts";
 import { memberHandlers } from "./member-handlers.ts";
-import { whatPeopleDo } from "./operator-actions.ts";
+import { operatorHandlers } from "./operator-actions.ts";
 import type { Placements } from "./placement-reasons.ts";
 import { redactedFile, withRedactedTexts } from "./redacted.ts";
 import type { ApiHandlers } from "./server.ts";
-import { answerAgent } from "./tool-answers.ts";
+import { runClusterTool } from "./tool-answers.ts";
 
-export interface NodeApiParts {
+export interface NodeApiDeps {
   readonly host: NodeHost;
   readonly plugins: PluginHost;
-  readonly discretion: Redactor;
-  readonly pulse: PulseLink;
+  readonly redactor: Redactor;
+  readonly network: NetworkLink;
   readonly config: NodeConfig;
   readonly identity: StatusReport["node"];
   readonly invitations: Invitations;
   readonly placements: Placements;
 }
 
-export function nodeApi(parts: NodeApiParts): ApiHandlers {
-  const { host, plugins } = parts;
-  const open = (): void => {
+export function nodeApi(deps: NodeApiDeps): ApiHandlers {
+  const { host, plugins } = deps;
+  const refuseWhenStopping = (): void => {
     if (host.stopping)
       throw new SystoleError("stopping", "This node is stopping and takes nothing new. Ask another node.");
   };
-  const check = new ChangeCheck({ host, findProblems: (configuration) => findProblems(parts, configuration) });
+  const check = new ChangeCheck({ host, findProblems: (configuration) => findProblems(deps, configuration) });
   return {
-    ...whatIsSeen(parts),
-    ...whatPeopleDo(host, parts.config.self.name, check, open),
+    ...readHandlers(deps),
+    ...operatorHandlers(host, deps.config.self.name, check, refuseWhenStopping),
     "agent-request": (request, { user }) => {
-      if (request.call.verb === "action") open();
-      return requestOfAgent(parts, { ...request, who: recordedWho(request.who, user) });
+      if (request.call.verb === "action") refuseWhenStopping();
+      return handleAgentRequest(deps, { ...request, who: recordedWho(request.who, user) });
     },
     backup: () => ({
-      cluster: parts.config.cluster,
+      cluster: deps.config.cluster,
       primary: host.standing?.primary === true,
       snapshot: host.stored,
     }),
     "cib-check": async ({ configuration }) => ({
-      problems: [...(await findProblems(parts, configuration)), ...quorumProblems(parts)],
+      problems: [...(await findProblems(deps, configuration)), ...quorumProblems(deps)],
     }),
     // Allowed while the node stops, because agents call these tools in their stop operation.
-    "cluster-tool": (question) => answerAgent(question, parts),
+    "cluster-tool": (query) => runClusterTool(query, deps),
     "plugin-list": async () => ({ plugins: await plugins.list() }),
     "plugin-describe": async ({ name }) => {
       const found = await plugins.describe(name);
@@ -90,88 +90,88 @@ export function nodeApi(parts: NodeApiParts): ApiHandlers {
     },
     "plugin-drop-ins": async () => ({ dropIns: await plugins.dropIns.list() }),
     "plugin-drop-in": ({ file }) => dropInBundle(plugins, file),
-    "plugin-reload": ({ path }) => asRefusal(plugins.reloadTrusted(path)),
+    "plugin-reload": ({ path }) => withPluginErrors(plugins.reloadTrusted(path)),
     "plugin-offer": async ({ bytes, signatures }) => {
-      open();
-      return asRefusal(plugins.trust.offer(Uint8Array.from(Buffer.from(bytes, "base64")), signatures));
+      refuseWhenStopping();
+      return withPluginErrors(plugins.trust.offer(Uint8Array.from(Buffer.from(bytes, "base64")), signatures));
     },
-    "plugin-verify": async () => ({ plugins: await asRefusal(plugins.trust.verify()) }),
-    "plugin-prove": async (wish) => {
-      open();
-      return asRefusal(proveEverywhere(parts, wish));
+    "plugin-verify": async () => ({ plugins: await withPluginErrors(plugins.trust.verify()) }),
+    "plugin-prove": async (trial) => {
+      refuseWhenStopping();
+      return withPluginErrors(trialOnAllMembers(deps, trial));
     },
     "plugin-calls": async ({ kind, name, after }) => {
       const { calls, last } = await plugins.callsAfter(kind, name, after);
       return { calls: [...calls], last };
     },
-    "alert-test": async ({ id }) => ({ sent: await testAlert(parts, id) }),
-    ...memberHandlers(parts, parts.invitations),
+    "alert-test": async ({ id }) => ({ sent: await testAlert(deps, id) }),
+    ...memberHandlers(deps, deps.invitations),
   };
 }
 
 /** Handlers whose responses are redacted for read-only callers. */
-function whatIsSeen(parts: NodeApiParts) {
-  const { host, config, discretion } = parts;
-  const shown = async (cib: Element, { role }: Caller): Promise<Element> =>
-    role === "change" ? cib : await discretion.shown(cib);
-  const redacted = async <Answer extends object>(answer: Answer, { role }: Caller): Promise<Answer> =>
-    role === "change" ? answer : withRedactedTexts(answer, await discretion.cleaner(host.cib));
-  const facts = async (caller: Caller): Promise<StatusReport> => {
-    const report = statusOf(parts, await parts.pulse.report());
-    return await redacted({ ...report, cib: await shown(report.cib, caller) }, caller);
+function readHandlers(deps: NodeApiDeps) {
+  const { host, config, redactor } = deps;
+  const visibleCib = async (cib: Element, { role }: Caller): Promise<Element> =>
+    role === "change" ? cib : await redactor.shown(cib);
+  const redacted = async <Result extends object>(response: Result, { role }: Caller): Promise<Result> =>
+    role === "change" ? response : withRedactedTexts(response, await redactor.textRedactor(host.cib));
+  const statusReport = async (caller: Caller): Promise<StatusReport> => {
+    const report = statusOf(deps, await deps.network.report());
+    return await redacted({ ...report, cib: await visibleCib(report.cib, caller) }, caller);
   };
   return {
-    status: (_, caller) => facts(caller),
-    overview: async (_, caller) => await inTurns(stepsOfReport(await facts(caller))),
-    "cib-query": async ({ section }, caller) => queryCib(await shown(host.cib, caller), section),
+    status: (_, caller) => statusReport(caller),
+    overview: async (_, caller) => await runInSlices(stepsOfReport(await statusReport(caller))),
+    "cib-query": async ({ section }, caller) => queryCib(await visibleCib(host.cib, caller), section),
     "cib-history": async ({ limit }, { role }) => {
-      const answer = { changes: historyOf(host, limit) };
-      return role === "change" ? answer : withRedactedTexts(answer, await discretion.pastCleaner(host.cib));
+      const response = { changes: historyOf(host, limit) };
+      return role === "change" ? response : withRedactedTexts(response, await redactor.pastCleaner(host.cib));
     },
     "cib-document": async ({ number }, caller) => {
       const { version, element } = documentAt(host, number);
-      return { version, element: await shown(element, caller) };
+      return { version, element: await visibleCib(element, caller) };
     },
     why: async ({ resource }, caller) => ({
-      placements: await parts.placements.of(resource, await shown(host.cib, caller)),
+      placements: await deps.placements.of(resource, await visibleCib(host.cib, caller)),
       ...given({ standing: host.standing }),
     }),
-    events: async (question, { role }) => {
-      const clean = role === "change" ? undefined : await discretion.pastCleaner(host.cib);
-      const found = await collectEvents(host.rpc, question);
+    events: async (query, { role }) => {
+      const redact = role === "change" ? undefined : await redactor.pastCleaner(host.cib);
+      const found = await collectEvents(host.rpc, query);
       // An older node searches its unredacted texts, so filter again after redaction.
-      const { events } = clean === undefined ? found : withRedactedTexts(found, clean);
-      return { events: events.filter(eventFilter(question)), silent: found.silent.map((id) => nameOf(config, id)) };
+      const { events } = redact === undefined ? found : withRedactedTexts(found, redact);
+      return { events: events.filter(eventFilter(query)), silent: found.silent.map((id) => nameOf(config, id)) };
     },
     accounts: async () => {
-      const [all, clean] = await Promise.all([host.rpc.callAll("account", {}), discretion.pastCleaner(host.cib)]);
+      const [all, redact] = await Promise.all([host.rpc.callAll("account", {}), redactor.pastCleaner(host.cib)]);
       const nodes = [];
       for (const { from, result } of all) {
         await nextTurn();
         nodes.push({
           node: nameOf(config, from),
-          ...given({ files: result?.files.map((file) => redactedFile(file, clean)) }),
+          ...given({ files: result?.files.map((file) => redactedFile(file, redact)) }),
         });
       }
       return { nodes };
     },
     fencing: async (_, caller) =>
-      await redacted(fencingBoard(parts.config.nodes, await collectPowers(host.rpc)), caller),
-    checkup: async (_, caller) => await redacted({ nodes: await checkups(parts) }, caller),
+      await redacted(fencingBoard(deps.config.nodes, await collectPowers(host.rpc)), caller),
+    checkup: async (_, caller) => await redacted({ nodes: await healthChecks(deps) }, caller),
   } satisfies Partial<ApiHandlers>;
 }
 
 /** @throws SystoleError `request-too-large` */
-async function findProblems(parts: NodeApiParts, configuration: Element): Promise<Problem[]> {
+async function findProblems(deps: NodeApiDeps, configuration: Element): Promise<Problem[]> {
   if (expandedSize(configuration) > API_LIMITS.checkedElements) {
     const text = `With its templates and id-refs expanded, the configuration has more than ${API_LIMITS.checkedElements} elements, so it was not checked. Check what generated it.`;
     throw new SystoleError("request-too-large", text);
   }
   await nextTurn();
-  return [...rivalProblems(configuration), ...(await parts.plugins.check(configuration))];
+  return [...foreignManagerProblems(configuration), ...(await deps.plugins.check(configuration))];
 }
 
-function quorumProblems({ host, config }: NodeApiParts): Problem[] {
+function quorumProblems({ host, config }: NodeApiDeps): Problem[] {
   return lacksFailover(config, host.standing?.view.backendVotes) ? [twoNodesProblem(config.quorum)] : [];
 }
 
@@ -188,7 +188,7 @@ function dropInBundle(plugins: PluginHost, file: string): ApiResult<"plugin-drop
 }
 
 /** A faulty plugin is an expected failure, not a bug of the node. */
-async function asRefusal<Result>(work: Promise<Result>): Promise<Result> {
+async function withPluginErrors<Result>(work: Promise<Result>): Promise<Result> {
   try {
     return await work;
   } catch (error) {
@@ -196,40 +196,43 @@ async function asRefusal<Result>(work: Promise<Result>): Promise<Result> {
   }
 }
 
-async function checkups(parts: NodeApiParts): Promise<ApiResult<"checkup">["nodes"]> {
-  const { host, config } = parts;
-  const ofQuorum = quorumProblems(parts).map(({ text }) => ({
+async function healthChecks(deps: NodeApiDeps): Promise<ApiResult<"checkup">["nodes"]> {
+  const { host, config } = deps;
+  const ofQuorum = quorumProblems(deps).map(({ text }) => ({
     topic: "cluster" as const,
     text,
     command: `vi ${config.file}`,
   }));
   const all = await collectHealthChecks(host.rpc);
-  return all.map(({ from, answer }) => ({
+  return all.map(({ from, answer: response }) => ({
     node: nameOf(config, from),
     ...given({
-      answer: answer && { ...answer, findings: [...answer.findings, ...(from === config.self.id ? ofQuorum : [])] },
+      answer: response && {
+        ...response,
+        findings: [...response.findings, ...(from === config.self.id ? ofQuorum : [])],
+      },
     }),
   }));
 }
 
 /** Runs the trial on all members concurrently. An absent node runs its own when it joins. */
-async function proveEverywhere(
-  { host, plugins, config }: NodeApiParts,
-  wish: ApiParams<"plugin-prove">,
+async function trialOnAllMembers(
+  { host, plugins, config }: NodeApiDeps,
+  trial: ApiParams<"plugin-prove">,
 ): Promise<ApiResult<"plugin-prove">> {
-  const members = wish.purpose === undefined ? [] : (host.standing?.view.members ?? []);
+  const members = trial.purpose === undefined ? [] : (host.standing?.view.members ?? []);
   const older = members.filter(({ featureLevel }) => featureLevel < LEVEL_OF_PURPOSES).map(({ id }) => id);
-  const others = collectTrials(host.rpc, wish, older);
-  const own = await plugins.trust.prove(wish);
-  const answered = await others;
+  const others = collectTrials(host.rpc, trial, older);
+  const own = await plugins.trust.prove(trial);
+  const results = await others;
   const nodes = config.nodes
     .filter(({ id }) => id !== config.self.id)
     .map(({ id, name }) => {
       const text = older.includes(id)
         ? "it runs an older release, and was not asked."
         : "it is not in the cluster now. When it joins, it tests the new version before it uses it.";
-      const { state = "absent" as const, text: said = text } = answered.find((one) => one.id === id) ?? {};
-      return { node: name, state, text: said };
+      const { state = "absent" as const, text: result = text } = results.find((one) => one.id === id) ?? {};
+      return { node: name, state, text: result };
     });
   const good = own.good && nodes.every(({ state }) => state === "proven" || state === "absent");
   return { ...own, good, nodes };
@@ -250,17 +253,17 @@ function queryCib(cib: Element, section: "configuration" | "status" | undefined)
   return { version: versionOf(cib), element };
 }
 
-function statusOf(parts: NodeApiParts, report: TransportReport): StatusReport {
-  const { host, plugins, config, identity } = parts;
+function statusOf(deps: NodeApiDeps, report: TransportReport): StatusReport {
+  const { host, plugins, config, identity } = deps;
   const { standing, transition, heldSinceMs } = host;
   const atMs = nowMs();
   const runMs = runClock.nowMs();
   const silences = report.peers.map((peer) => peer.longestSilenceMs);
   // A backend with its own membership has its own timeouts.
-  const advice = parts.pulse.takesPeers ? detectionAdvice(silences, config.detectionTimeoutMs) : undefined;
+  const advice = deps.network.takesPeers ? detectionAdvice(silences, config.detectionTimeoutMs) : undefined;
   const links = config.self.links.map(({ address, port }) => `${address} port ${port}`);
   const downLinks = links.filter((_, link) => report.downLinks?.includes(link));
-  const precedenceProblem = precedence()?.problem;
+  const precedenceProblem = grantedPriority()?.problem;
   return {
     cluster: config.cluster,
     node: identity,

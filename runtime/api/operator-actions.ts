@@ -8,7 +8,7 @@ import type { ChangeCheck } from "./change-check.ts";
 import type { ApiHandlers } from "./server.ts";
 
 /** `node` is this node's name. */
-export function whatPeopleDo(host: NodeHost, node: string, check: ChangeCheck, refuseWhenStopping: () => void) {
+export function operatorHandlers(host: NodeHost, node: string, check: ChangeCheck, refuseWhenStopping: () => void) {
   return {
     "cib-change": async ({ change, force }, { user }) => {
       refuseWhenStopping();
@@ -19,13 +19,13 @@ export function whatPeopleDo(host: NodeHost, node: string, check: ChangeCheck, r
       refuseWhenStopping();
       const who = recordedWho(change.who, user);
       const outcome = await host.change({ ...change, who });
-      if (outcome.outcome === "done") host.tell(personEvent(`${who} has changed the configuration: ${change.why}`));
+      if (outcome.outcome === "done") host.emit(operatorEvent(`${who} has changed the configuration: ${change.why}`));
       return outcome;
     },
     request: async ({ request }, { user }) => {
       refuseWhenStopping();
       const who = recordedWho(request.who, user);
-      host.tell(personEvent(`${who} asks for ${requestText(request)}`));
+      host.emit(operatorEvent(`${who} asks for ${formatRequest(request)}`));
       return await host.request({ ...request, who });
     },
     "start-override": ({ who }, { user }) => {
@@ -33,7 +33,7 @@ export function whatPeopleDo(host: NodeHost, node: string, check: ChangeCheck, r
       return { accepted: true };
     },
     shutdown: ({ who }, { user }) => {
-      host.tell(personEvent(`${recordedWho(who, user)} stops ${node}`));
+      host.emit(operatorEvent(`${recordedWho(who, user)} stops ${node}`));
       // A node with nothing to stop exits at once, so send the response first.
       setImmediate(() => host.shutdown());
       return { accepted: true };
@@ -42,11 +42,11 @@ export function whatPeopleDo(host: NodeHost, node: string, check: ChangeCheck, r
 }
 
 /** The event that records an operator's action. */
-export function personEvent(text: string): Omit<ClusterEvent, "epochMs"> {
+export function operatorEvent(text: string): Omit<ClusterEvent, "epochMs"> {
   return { kind: "person", code: "person", text, severity: "info" };
 }
 
-function requestText(request: ApiParams<"request">["request"]): string {
+function formatRequest(request: ApiParams<"request">["request"]): string {
   switch (request.request) {
     case "fence":
       return `fencing of ${request.node} (${request.action})`;

@@ -43,7 +43,7 @@ export class Placements {
   }
 
   close(): void {
-    void this.#planner.rest();
+    void this.#planner.stopThread();
   }
 }
 

@@ -15,7 +15,7 @@ const MAX_HELD = API_LIMITS.clients * (API_LIMITS.requestsInFlight + 1);
 const SHORT_STEP_MS = 5;
 const LONGEST_PAUSE_MS = 1_000;
 
-export class Readers {
+export class ReadThrottle {
   readonly #steps = turns(1);
   readonly #methods = new Map<ApiMethod, ReturnType<typeof turns>>();
   #heldBytes = 0;
@@ -67,7 +67,7 @@ const MAX_NAMES = 10_000;
  * Parsing cannot be interrupted, and its time and memory follow the number of values and names, not the number of bytes.
  * @throws SystoleError `request-too-large`
  */
-export function refuseManyValues(line: string): void {
+export function checkValueLimit(line: string): void {
   if (line.length <= MAX_NAMES) return;
   const names = new Set<string>();
   let values = 0;

@@ -176,7 +176,7 @@ const SINCE_LEVEL_4: Readonly<Record<string, Shape>> = {
 const placement = closed("resource node role activeOn", { causes: closed("code text") });
 
 /** By level and method. */
-export const RELEASED_ANSWERS: Readonly<Record<StrictLevel, ReadonlyMap<string, Shape>>> = {
+export const RELEASED_RESPONSES: Readonly<Record<StrictLevel, ReadonlyMap<string, Shape>>> = {
   1: new Map(Object.entries({ ...common(1), why: closed("", { placements: placement, standing: standing(1) }) })),
   4: new Map(Object.entries({ ...common(4), ...SINCE_LEVEL_4 })),
 };

@@ -9,7 +9,7 @@ import type { EventListener, EventLog } from "../node/events/event-log.ts";
 import { type ErrorCode, SystoleError } from "../os/errors.ts";
 import { turns } from "../os/turns.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
-import { checked, isMethod, parseRequest, type RequestLine } from "../protocol/control/request-line.ts";
+import { isMethod, parseRequest, type RequestLine, validateParams } from "../protocol/control/request-line.ts";
 import {
   API,
   API_LIMITS,
@@ -22,12 +22,12 @@ import {
   REFUSAL_ID,
 } from "../protocol/control/schema.ts";
 import type { ClusterEvent } from "../services/messages.ts";
-import { type Access, type Caller, callerOf, OWNER, peerOn, ROLES, refuseUnlessAllowed } from "./access.ts";
-import { type CallRecord, objectOf, outcomeOf } from "./call-record.ts";
+import { type Access, authorize, type Caller, identifyCaller, OWNER, peerCredentials, ROLES } from "./access.ts";
+import { auditedObjects, auditedOutcome, type CallRecord } from "./call-record.ts";
 import { ClientLevel, runsCommand } from "./client-level.ts";
-import { Crowd, type CrowdMember } from "./client-slots.ts";
+import { ClientSlots, type SlotHolder } from "./client-slots.ts";
 import { listenFor } from "./listen.ts";
-import { Readers, refuseManyValues } from "./read-throttle.ts";
+import { checkValueLimit, ReadThrottle } from "./read-throttle.ts";
 
 /** These concern the connection, so the server handles them itself. */
 type OwnMethod = "subscribe" | "look-only";
@@ -46,7 +46,7 @@ export interface ApiServerOptions {
   readonly handlers: ApiHandlers;
   readonly events: EventLog;
   /** Redacts an event for read-only subscribers. Default: no redaction. */
-  readonly shownEvent?: (event: ClusterEvent) => Promise<ClusterEvent>;
+  readonly redactEvent?: (event: ClusterEvent) => Promise<ClusterEvent>;
   /** A request failed unexpectedly. The node keeps running: an error in a state machine never arrives here, because the driver exits the node. */
   readonly onError: (error: unknown, method: string) => void;
   /** Groups that may use the socket besides its owner. Default: none. */
@@ -62,36 +62,35 @@ export interface ApiServer {
   close(): Promise<void>;
 }
 
-const NOT_KNOWN =
-  "This user has no role on this node. Run the command as root, or as a member of a group that may look.";
+const NO_ROLE = "This user has no role on this node. Run the command as root, or as a member of a group that may look.";
 
 /** Time for a refused client to read the reason. */
 const REFUSAL_GRACE_MS = 1_000;
 /** A client with fewer unread bytes does not count as slow. */
-const MUCH_UNREAD_BYTES = 4 * API_LIMITS.pushBacklogBytes;
+const SLOW_CLIENT_BYTES = 4 * API_LIMITS.pushBacklogBytes;
 
 /**
  * Opens the control socket.
  * @throws SystoleError `already-running` (another process listens there), `socket-path`, `directory-permission`, `disk-full`.
  */
 export async function openApiServer(options: ApiServerOptions): Promise<ApiServer> {
-  const crowd = new Crowd<Client>(API_LIMITS.clients);
-  const readers = new Readers();
+  const slots = new ClientSlots<Client>(API_LIMITS.clients);
+  const throttle = new ReadThrottle();
   const { path, access = {}, warn = () => {} } = options;
   const server = createServer((socket) => {
-    const caller = callerOf(socket, access);
-    const client = new Client(socket, options, { crowd, readers }, caller ?? OWNER);
-    crowd.enter(client);
-    if (caller === undefined) client.refuse("not-allowed", NOT_KNOWN);
-    else client.greet();
+    const caller = identifyCaller(socket, access);
+    const client = new Client(socket, options, { slots, throttle }, caller ?? OWNER);
+    slots.add(client);
+    if (caller === undefined) client.refuse("not-allowed", NO_ROLE);
+    else client.sendHello();
   });
   const groups = [access.readOnly, access.change].filter((group) => group !== undefined);
   await listenFor(groups, { server, path, warn });
   return {
     async close() {
       rmSync(options.path, { force: true });
-      crowd.close();
-      for (const client of [...crowd.members]) client.end();
+      slots.close();
+      for (const client of [...slots.members]) client.end();
       await new Promise<void>((resolve) => {
         server.close(() => resolve());
       });
@@ -100,17 +99,17 @@ export async function openApiServer(options: ApiServerOptions): Promise<ApiServe
 }
 
 interface Shared {
-  readonly crowd: Crowd<Client>;
-  readonly readers: Readers;
+  readonly slots: ClientSlots<Client>;
+  readonly throttle: ReadThrottle;
 }
 
-class Client implements EventListener, CrowdMember {
-  lastHeard: number;
+class Client implements EventListener, SlotHolder {
+  lastActive: number;
   readonly #socket: Socket;
   readonly #options: ApiServerOptions;
   readonly #reader = new LineReader(API_LIMITS.requestBytes);
-  readonly #crowd: Crowd<Client>;
-  readonly #readers: Readers;
+  readonly #slots: ClientSlots<Client>;
+  readonly #throttle: ReadThrottle;
   readonly #level: ClientLevel;
   readonly #receiving = turns(1);
   readonly #sending = turns(1);
@@ -118,28 +117,33 @@ class Client implements EventListener, CrowdMember {
   #inFlight = 0;
   #dropped = 0;
   #ended = false;
-  #hasAsked = false;
-  #listens = false;
+  #hasRequested = false;
+  #isSubscribed = false;
   #changedTimer: NodeJS.Timeout | undefined;
   #stopListening: () => void = () => {};
-  #shownEvent: ApiServerOptions["shownEvent"];
+  #redactEvent: ApiServerOptions["redactEvent"];
   #caller: Caller | Promise<Caller>;
 
-  constructor(socket: Socket, options: ApiServerOptions, { crowd, readers }: Shared, caller: Caller | Promise<Caller>) {
+  constructor(
+    socket: Socket,
+    options: ApiServerOptions,
+    { slots, throttle }: Shared,
+    caller: Caller | Promise<Caller>,
+  ) {
     this.#socket = socket;
     this.#caller = caller;
     this.#options = options;
-    this.#crowd = crowd;
-    this.#readers = readers;
-    this.#level = new ClientLevel(() => runsCommand(peerOn(socket)?.pid));
-    this.lastHeard = crowd.hear();
+    this.#slots = slots;
+    this.#throttle = throttle;
+    this.#level = new ClientLevel(() => runsCommand(peerCredentials(socket)?.pid));
+    this.lastActive = slots.tick();
     socket.on("data", (bytes) => this.#receive(bytes));
     socket.on("error", () => this.end());
     socket.on("close", () => this.end());
     socket.on("drain", () => this.#drained());
   }
 
-  greet(): void {
+  sendHello(): void {
     this.#send({
       push: "hello",
       api: API_VERSION,
@@ -151,8 +155,8 @@ class Client implements EventListener, CrowdMember {
 
   get importance(): number {
     if (this.#inFlight > 0) return 3;
-    if (this.#listens) return 2;
-    return this.#hasAsked ? 1 : 0;
+    if (this.#isSubscribed) return 2;
+    return this.#hasRequested ? 1 : 0;
   }
 
   get unfinishedBytes(): number {
@@ -161,17 +165,17 @@ class Client implements EventListener, CrowdMember {
 
   get unreadBytes(): number {
     const { writableLength } = this.#socket;
-    return writableLength > MUCH_UNREAD_BYTES ? writableLength : 0;
+    return writableLength > SLOW_CLIENT_BYTES ? writableLength : 0;
   }
 
-  displace(why: string): void {
+  evict(why: string): void {
     this.refuse("too-many-clients", why);
   }
 
   /** Sends the reason and disconnects, whether or not the client reads it. */
   refuse(code: ErrorCode, message: string): void {
     if (this.#ended) return;
-    this.#leave();
+    this.#release();
     this.#socket.end(`${JSON.stringify({ id: REFUSAL_ID, error: { code, message } })}\n`);
     this.#socket.removeAllListeners("data");
     this.#socket.resume();
@@ -180,24 +184,24 @@ class Client implements EventListener, CrowdMember {
   }
 
   end(): void {
-    this.#leave();
+    this.#release();
     this.#socket.destroy();
   }
 
-  #leave(): void {
+  #release(): void {
     if (this.#ended) return;
     this.#ended = true;
     this.#stopListening();
     clearTimeout(this.#changedTimer);
     this.#reader.clear();
     this.#onDrain();
-    this.#crowd.leave(this);
+    this.#slots.remove(this);
   }
 
   event(event: ClusterEvent): void {
     const push = (shown: ClusterEvent): void => this.#push({ push: "event", event: shown });
-    if (this.#shownEvent === undefined) push(event);
-    else this.#shownEvent(event).then(push, (error: unknown) => this.#options.onError(error, "subscribe"));
+    if (this.#redactEvent === undefined) push(event);
+    else this.#redactEvent(event).then(push, (error: unknown) => this.#options.onError(error, "subscribe"));
   }
 
   changed(): void {
@@ -208,7 +212,7 @@ class Client implements EventListener, CrowdMember {
   }
 
   #receive(bytes: Buffer): void {
-    this.lastHeard = this.#crowd.hear();
+    this.lastActive = this.#slots.tick();
     const lines = this.#reader.push(bytes);
     if (lines === undefined) {
       this.refuse(
@@ -217,31 +221,31 @@ class Client implements EventListener, CrowdMember {
       );
       return;
     }
-    if (this.#reader.unfinishedBytes > 0) this.#crowd.grown(this);
-    if (lines.length > 0) void this.#receiving(() => this.#take(lines));
+    if (this.#reader.unfinishedBytes > 0) this.#slots.enforceMemoryLimit(this);
+    if (lines.length > 0) void this.#receiving(() => this.#dispatch(lines));
   }
 
   /** Starts the requests in order. A read-only caller's socket is paused meanwhile. */
-  async #take(lines: readonly string[]): Promise<void> {
+  async #dispatch(lines: readonly string[]): Promise<void> {
     for (const line of lines) {
       const caller = await this.#caller;
       if (this.#ended) return;
       try {
         if (caller.role === "change") void this.#request(parseRequest(line), caller);
-        else await this.#takeFromReader(line, caller);
+        else await this.#dispatchThrottled(line, caller);
       } catch (error) {
-        const { code, message } = this.#expected(error, "");
+        const { code, message } = this.#toSystoleError(error, "");
         this.refuse(code, message);
       }
     }
     if (this.#socket.isPaused()) this.#socket.resume();
   }
 
-  async #takeFromReader(line: string, caller: Caller): Promise<void> {
+  async #dispatchThrottled(line: string, caller: Caller): Promise<void> {
     this.#socket.pause();
-    const release = this.#readers.hold(line);
-    const parsed = this.#readers.step(() => {
-      refuseManyValues(line);
+    const release = this.#throttle.hold(line);
+    const parsed = this.#throttle.step(() => {
+      checkValueLimit(line);
       return parseRequest(line);
     });
     parsed.then((request) => this.#request(request, caller).finally(release), release);
@@ -254,25 +258,25 @@ class Client implements EventListener, CrowdMember {
       const text = `${API_LIMITS.requestsInFlight} requests of this client wait already. Wait for an answer first.`;
       return this.#fail(id, new SystoleError("too-many-requests", text));
     }
-    this.#hasAsked = true;
+    this.#hasRequested = true;
     this.#inFlight += 1;
-    this.#level.note(method, featureLevel);
+    this.#level.observe(method, featureLevel);
     let outcome: string;
     try {
       const result = await this.#call(method, params ?? {}, caller);
-      outcome = outcomeOf(result);
-      await this.#reply({ id, result: await this.#level.answer(method, result) }, caller);
+      outcome = auditedOutcome(result);
+      await this.#reply({ id, result: await this.#level.narrowResult(method, result) }, caller);
     } catch (error) {
-      const failure = this.#expected(error, method);
+      const failure = this.#toSystoleError(error, method);
       outcome = failure.code;
       this.#fail(id, failure);
     }
     this.#inFlight -= 1;
-    this.#options.onCall?.({ ...caller, call: method, object: objectOf(params), outcome });
+    this.#options.onCall?.({ ...caller, call: method, object: auditedObjects(params), outcome });
   }
 
   /** An unexpected error is reported, and fails only its request. Its text stays in the log, where it is redacted. */
-  #expected(error: unknown, method: string): SystoleError {
+  #toSystoleError(error: unknown, method: string): SystoleError {
     if (error instanceof SystoleError) return error;
     this.#options.onError(error, method);
     const mayHaveChanged = isMethod(method) && ROLES[method] === "change";
@@ -290,7 +294,7 @@ class Client implements EventListener, CrowdMember {
           this.#onDrain = resolve;
         });
       }
-      await this.#readers.step(() => this.#send(line));
+      await this.#throttle.step(() => this.#send(line));
     });
   }
 
@@ -301,31 +305,31 @@ class Client implements EventListener, CrowdMember {
         `There is no request "${method}".${didYouMean(method, Object.keys(API))}`,
       );
     }
-    refuseUnlessAllowed(caller, method, this.#options.access ?? {});
+    authorize(caller, method, this.#options.access ?? {});
     const start = (): unknown => {
-      if (method === "subscribe") return this.#subscribe(checked(method, params), caller);
-      if (method === "look-only") return this.#lookOnly(caller);
+      if (method === "subscribe") return this.#subscribe(validateParams(method, params), caller);
+      if (method === "look-only") return this.#dropToReadOnly(caller);
       return this.#handle(method, params, caller);
     };
-    return caller.role === "change" ? start() : this.#readers.run(method, () => (this.#ended ? undefined : start()));
+    return caller.role === "change" ? start() : this.#throttle.run(method, () => (this.#ended ? undefined : start()));
   }
 
   #handle<Method extends Exclude<ApiMethod, OwnMethod>>(method: Method, params: unknown, caller: Caller): unknown {
-    return this.#options.handlers[method](checked(method, params), caller);
+    return this.#options.handlers[method](validateParams(method, params), caller);
   }
 
-  #lookOnly(caller: Caller): ApiResult<"look-only"> {
+  #dropToReadOnly(caller: Caller): ApiResult<"look-only"> {
     this.#caller = { ...caller, role: "readOnly" };
     return { accepted: true };
   }
 
   async #subscribe({ recent }: ApiParams<"subscribe">, { role }: Caller): Promise<ApiResult<"subscribe">> {
     this.#stopListening();
-    this.#shownEvent = role === "readOnly" ? this.#options.shownEvent : undefined;
+    this.#redactEvent = role === "readOnly" ? this.#options.redactEvent : undefined;
     if (!this.#ended) this.#stopListening = this.#options.events.listen(this);
-    this.#listens = true;
+    this.#isSubscribed = true;
     const events = this.#options.events.recent(recent);
-    return { events: await Promise.all(events.map((event) => this.#shownEvent?.(event) ?? event)) };
+    return { events: await Promise.all(events.map((event) => this.#redactEvent?.(event) ?? event)) };
   }
 
   #fail(id: number, { code, message }: SystoleError): void {
@@ -333,7 +337,7 @@ class Client implements EventListener, CrowdMember {
   }
 
   #push(push: Push): void {
-    const known = this.#level.push(push);
+    const known = this.#level.narrowPush(push);
     if (known === undefined) return;
     if (this.#socket.writableLength > API_LIMITS.pushBacklogBytes) this.#dropped += 1;
     else this.#send(known);

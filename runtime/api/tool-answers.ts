@@ -10,21 +10,25 @@ import { epochMs } from "../os/clock.ts";
 import { localZone } from "../os/time-zone.ts";
 import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 
-interface ToolParts {
+interface ToolDeps {
   readonly host: NodeHost;
   readonly config: NodeConfig;
 }
 
-const textOf = (hexadecimal: string): string => Buffer.from(hexadecimal, "hex").toString("utf8");
-const hexadecimalOf = (text = ""): string => Buffer.from(text, "utf8").toString("hex");
+const fromHex = (hexadecimal: string): string => Buffer.from(hexadecimal, "hex").toString("utf8");
+const toHex = (text = ""): string => Buffer.from(text, "utf8").toString("hex");
 
-export async function answerAgent(
+export async function runClusterTool(
   { name, words, resource }: ApiParams<"cluster-tool">,
-  parts: ToolParts,
+  deps: ToolDeps,
 ): Promise<ApiResult<"cluster-tool">> {
-  const { host, config } = parts;
+  const { host, config } = deps;
   const { standing } = host;
-  const question = { name, words: words.map(textOf), resource: resource === undefined ? undefined : textOf(resource) };
+  const question = {
+    name,
+    words: words.map(fromHex),
+    resource: resource === undefined ? undefined : fromHex(resource),
+  };
   const members = new Set(standing?.view.members.map(({ id }) => id));
   const { code, out, err, wish } = answerTool(question, {
     cib: host.cib,
@@ -35,16 +39,20 @@ export async function answerAgent(
     zoneMinutes: localZone,
     pending: (attribute) => host.pendingAttribute(attribute),
   });
-  const refusal = wish === undefined ? undefined : await fulfil(wish, question.resource ?? name, parts);
-  if (refusal !== undefined) return { code: EXIT.error, out: "", err: hexadecimalOf(`${name}: ${refusal}\n`) };
-  return { code, out: hexadecimalOf(out), err: hexadecimalOf(err) };
+  const refusal = wish === undefined ? undefined : await applyToolRequest(wish, question.resource ?? name, deps);
+  if (refusal !== undefined) return { code: EXIT.error, out: "", err: toHex(`${name}: ${refusal}\n`) };
+  return { code, out: toHex(out), err: toHex(err) };
 }
 
 /** Returns the reason for a failure, or undefined. */
-async function fulfil(wish: ToolWish, agent: string, { host, config }: ToolParts): Promise<string | undefined> {
-  const asked = { id: randomUUID(), who: recordedWho(`the agent of ${agent} on ${config.self.name}`) };
+async function applyToolRequest(
+  wish: ToolWish,
+  agent: string,
+  { host, config }: ToolDeps,
+): Promise<string | undefined> {
+  const author = { id: randomUUID(), who: recordedWho(`the agent of ${agent} on ${config.self.name}`) };
   if (wish.wish === "change") {
-    const outcome = await host.change({ ...asked, edits: wish.edits, why: wish.why });
+    const outcome = await host.change({ ...author, edits: wish.edits, why: wish.why });
     return outcome.outcome === "done" ? undefined : outcome.reason;
   }
   const { node, name, value, dampeningMs } = wish;
@@ -53,6 +61,6 @@ async function fulfil(wish: ToolWish, agent: string, { host, config }: ToolParts
     host.attribute(name, value, dampeningMs);
     return undefined;
   }
-  const outcome = await host.request({ ...asked, request: "attribute", node, name, value, dampeningMs });
+  const outcome = await host.request({ ...author, request: "attribute", node, name, value, dampeningMs });
   return outcome.outcome === "done" ? undefined : outcome.reason;
 }

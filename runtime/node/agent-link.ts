@@ -7,24 +7,24 @@ import { RECORD_DIFFERS } from "../services/shared-records.ts";
 
 export class AgentLink {
   readonly #input: (input: NodeInput) => void;
-  readonly #answers: Waiters<RequestOutcome>;
+  readonly #outcomes: Waiters<RequestOutcome>;
 
-  constructor(input: (input: NodeInput) => void, answers: Waiters<RequestOutcome>) {
+  constructor(input: (input: NodeInput) => void, outcomes: Waiters<RequestOutcome>) {
     this.#input = input;
-    this.#answers = answers;
+    this.#outcomes = outcomes;
   }
 
   /** Runs an operator action or a veto. */
-  ask(request: AgentRequest): Promise<RequestOutcome> {
-    return this.#answerTo(request.id, { type: "agent-request", request });
+  request(request: AgentRequest): Promise<RequestOutcome> {
+    return this.#submit(request.id, { type: "agent-request", request });
   }
 
   /** Compare-and-swap of a resource's shared record. Rejects without quorum, and when the outcome is unknown. */
   async replaceRecord(resource: string, expected: string | undefined, value: string): Promise<boolean> {
     const id = randomUUID();
-    const answer = await this.#answerTo(id, { type: "record-replace", id, resource, expected, value });
-    if (answer.outcome === "refused" && answer.code !== RECORD_DIFFERS) throw new Error(answer.reason);
-    return answer.outcome === "done";
+    const outcome = await this.#submit(id, { type: "record-replace", id, resource, expected, value });
+    if (outcome.outcome === "refused" && outcome.code !== RECORD_DIFFERS) throw new Error(outcome.reason);
+    return outcome.outcome === "done";
   }
 
   /** Brings the next recurring monitor forward. */
@@ -32,9 +32,9 @@ export class AgentLink {
     this.#input({ type: "recheck", resource, afterMs });
   }
 
-  #answerTo(id: string, input: NodeInput): Promise<RequestOutcome> {
-    const answer = this.#answers.wait(id);
+  #submit(id: string, input: NodeInput): Promise<RequestOutcome> {
+    const outcome = this.#outcomes.wait(id);
     this.#input(input);
-    return answer;
+    return outcome;
   }
 }

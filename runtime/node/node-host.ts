@@ -32,16 +32,16 @@ import { NodeDriver } from "../services/node-driver.ts";
 import { AgentLink } from "./agent-link.ts";
 import type { NodeSettings } from "./config/node-settings.ts";
 import { EventLog } from "./events/event-log.ts";
-import { NodeEvents, type NodeEventsParts } from "./events/node-events.ts";
+import { NodeEvents, type NodeEventsDeps } from "./events/node-events.ts";
 import { powerReader } from "./fencing/power-check.ts";
-import { type PowerWatch, powerWatchOf } from "./fencing/power-monitor.ts";
+import { createPowerMonitor, type PowerMonitor } from "./fencing/power-monitor.ts";
 import { sendReset } from "./fencing/sbd-disk.ts";
 import { UnfencingDevices } from "./fencing/unfencing-devices.ts";
 import { Inbox } from "./network/inbox.ts";
-import { PulseWatch } from "./network/main-thread-keepalive.ts";
+import { MainThreadKeepalive } from "./network/main-thread-keepalive.ts";
 import { Outbox, type OutboxOptions } from "./network/outbox.ts";
-import { tellPulse } from "./network/worker-effects.ts";
-import type { PulseLink, PulseMessage } from "./network/worker-link.ts";
+import { forwardToNetwork } from "./network/worker-effects.ts";
+import type { NetworkLink, NetworkMessage } from "./network/worker-link.ts";
 import { PlanCauses } from "./planner/causes.ts";
 import type { Planner } from "./planner/planner.ts";
 import { Readiness } from "./planner/readiness.ts";
@@ -51,14 +51,14 @@ import { type RpcServiceDeps, serveAll } from "./rpc/services.ts";
 import { Statistics } from "./statistics.ts";
 import type { Store } from "./store/store.ts";
 
-export interface NodeParts extends NodeEventsParts, Pick<RpcServiceDeps, "nodeReport" | "checkHealth"> {
+export interface NodeHostDeps extends NodeEventsDeps, Pick<RpcServiceDeps, "nodeReport" | "checkHealth"> {
   readonly machine: NodeMachine;
-  readonly pulse: PulseLink;
+  readonly network: NetworkLink;
   readonly store: Store;
   readonly plugins: PluginHost;
   readonly planner: Planner;
   readonly version: string;
-  readonly settings: Pick<NodeSettings, "start" | "perform" | "take">;
+  readonly settings: Pick<NodeSettings, "start" | "perform" | "runStep">;
   readonly self: NodeId;
   readonly mainSilenceMs: number;
   /** Called once everything here has stopped. The process must exit with this code. */
@@ -75,18 +75,18 @@ export interface NodeEnd {
 export class NodeHost {
   readonly events = new EventLog();
   readonly statistics = new Statistics();
-  readonly #parts: NodeParts;
+  readonly #deps: NodeHostDeps;
   readonly #driver: NodeDriver;
   readonly #inbox: Inbox;
   readonly #outbox: Outbox;
   readonly rpc: PeerRpc;
   readonly fetchBundle: ReturnType<typeof bundleFetcher>;
-  readonly #powerWatch: PowerWatch;
+  readonly #powerMonitor: PowerMonitor;
   readonly #unfencing: UnfencingDevices;
   readonly #causes: PlanCauses;
   readonly #readiness: Readiness;
-  readonly #told: NodeEvents;
-  readonly #watch: PulseWatch;
+  readonly #recorder: NodeEvents;
+  readonly #keepalive: MainThreadKeepalive;
   readonly #changes = new Waiters<ChangeOutcome>();
   readonly #requests = new Waiters<RequestOutcome>();
   readonly agents = new AgentLink((input) => this.#driver.input(input), this.#requests);
@@ -100,39 +100,39 @@ export class NodeHost {
   /** The exit code to use after a disk failure. */
   #diskExit: number | undefined;
 
-  constructor(parts: NodeParts) {
-    this.#parts = parts;
-    const { machine, pulse, planner, self } = parts;
+  constructor(deps: NodeHostDeps) {
+    this.#deps = deps;
+    const { machine, network, planner, self } = deps;
     const onBug = (error: unknown) => this.bug(error);
-    this.#told = new NodeEvents(parts, this.events);
-    const submit: OutboxOptions["submit"] = (messages) => pulse.submit(messages);
+    this.#recorder = new NodeEvents(deps, this.events);
+    const submit: OutboxOptions["submit"] = (messages) => network.submit(messages);
     const codec = createMessageCodec();
     this.#outbox = new Outbox({ codec, submit, timers: realTimers, machine });
     this.rpc = new PeerRpc({
       self,
       send: (to, message) => this.#outbox.send(to, message),
       members: () => this.standing?.view.members ?? [],
-      onError: (request, error) => logFailedRequest(parts.log, request, error),
+      onError: (request, error) => logFailedRequest(deps.log, request, error),
     });
     const input = (received: NodeInput) => this.#driver.input(received);
-    this.#inbox = new Inbox({ codec, rpc: this.rpc, events: this.#told, input, onBug });
+    this.#inbox = new Inbox({ codec, rpc: this.rpc, events: this.#recorder, input, onBug });
     this.fetchBundle = bundleFetcher(this.rpc);
-    const readPowers = powerReader(parts, () => this.cib);
+    const readPowers = powerReader(deps, () => this.cib);
     serveAll(this.rpc, {
-      ...parts,
+      ...deps,
       readPowers,
       cib: () => this.cib,
       recentPlans: () => this.#causes.latest,
-      requestAgent: (request) => this.agents.ask(request),
+      requestAgent: (request) => this.agents.request(request),
     });
-    this.#powerWatch = powerWatchOf(self, machine, this.#told, readPowers);
+    this.#powerMonitor = createPowerMonitor(self, machine, this.#recorder, readPowers);
     this.#unfencing = new UnfencingDevices({
-      plugins: parts.plugins,
+      plugins: deps.plugins,
       cib: () => this.cib,
-      isMine: () => this.standing?.primary === true && this.standing.coordinator === parts.self,
+      isCoordinator: () => this.standing?.primary === true && this.standing.coordinator === deps.self,
       change: (request) => this.change(request),
     });
-    this.#causes = new PlanCauses({ planner, tell: (event) => this.#told.add(event), onBug });
+    this.#causes = new PlanCauses({ planner, emit: (event) => this.#recorder.add(event), onBug });
     this.#readiness = new Readiness({ self, machine, planner, timers: realTimers, onBug });
     this.#driver = new NodeDriver({
       machine,
@@ -140,61 +140,61 @@ export class NodeHost {
       onBug,
       timers: realTimers,
       clock: runClock,
-      mainSilenceMs: parts.mainSilenceMs,
-      confirm: (id) => pulse.confirm(id),
-      onGap: (gapMs) => this.#gap(gapMs),
+      mainSilenceMs: deps.mainSilenceMs,
+      confirm: (id) => network.confirm(id),
+      onGap: (gapMs) => this.#logStall(gapMs),
     });
-    this.#watch = new PulseWatch(pulse, this.#driver, () => this.#turn());
+    this.#keepalive = new MainThreadKeepalive(network, this.#driver, () => this.#tick());
   }
 
   start(): void {
     this.#keepPluginsReady();
     this.#driver.start();
-    this.#parts.settings.start((input) => this.#driver.input(input));
-    this.#parts.pulse.listen({
-      message: (message) => this.#hear(message),
+    this.#deps.settings.start((input) => this.#driver.input(input));
+    this.#deps.network.listen({
+      message: (message) => this.#receive(message),
       died: (text) => this.bug(new BugError(`Bug in Systole: the pulse died: ${text}`)),
     });
-    this.#watch.start();
-    this.#powerWatch.start();
+    this.#keepalive.start();
+    this.#powerMonitor.start();
   }
 
   get cib(): Element {
-    return this.#parts.machine.cib;
+    return this.#deps.machine.cib;
   }
 
   get standing(): Standing | undefined {
-    return this.#parts.machine.standing;
+    return this.#deps.machine.standing;
   }
 
   get stored(): LogSnapshot {
-    return this.#parts.machine.stored;
+    return this.#deps.machine.stored;
   }
 
   /** The running transition, on the coordinator. */
   get transition(): NodeMachine["transition"] {
-    return this.#parts.machine.transition;
+    return this.#deps.machine.transition;
   }
 
   get operations(): readonly OperationInFlight[] {
-    return this.#parts.machine.inFlight;
+    return this.#deps.machine.inFlight;
   }
 
   get arbiter(): ArbiterStatus | undefined {
-    return this.#parts.machine.arbiter;
+    return this.#deps.machine.arbiter;
   }
 
   get alertProblems(): readonly string[] {
-    return this.#parts.machine.alertProblems;
+    return this.#deps.machine.alertProblems;
   }
 
   /** Fence device problems, as seen from this node. */
   get fencingProblems(): readonly string[] {
-    return [...this.#parts.machine.fencingProblems, ...this.#powerWatch.problems];
+    return [...this.#deps.machine.fencingProblems, ...this.#powerMonitor.problems];
   }
 
   get fencingHistory(): readonly FenceRecord[] {
-    return this.#parts.machine.fencingHistory;
+    return this.#deps.machine.fencingHistory;
   }
 
   get stopping(): boolean {
@@ -207,21 +207,21 @@ export class NodeHost {
   }
 
   get longestLagMs(): number {
-    return this.#watch.longestLagMs;
+    return this.#keepalive.longestLagMs;
   }
 
   /** Resolves when the cluster has decided. Retrying with the same id is safe. */
   change(request: ChangeRequest): Promise<ChangeOutcome> {
-    const answer = this.#changes.wait(request.id);
+    const outcome = this.#changes.wait(request.id);
     this.#driver.input({ type: "change", request });
-    return answer;
+    return outcome;
   }
 
   /** Resolves with the coordinator's response. */
   request(request: CoordinatorRequest): Promise<RequestOutcome> {
-    const answer = this.#requests.wait(request.id);
+    const outcome = this.#requests.wait(request.id);
     this.#driver.input({ type: "request", request });
-    return answer;
+    return outcome;
   }
 
   /** Sets an attribute of this node. */
@@ -231,12 +231,12 @@ export class NodeHost {
 
   /** A value that is not in the CIB yet; null for a pending removal. */
   pendingAttribute(name: string): string | null | undefined {
-    return this.#parts.machine.pendingAttribute(name);
+    return this.#deps.machine.pendingAttribute(name);
   }
 
   /** The operator accepts that acknowledged changes may be lost, so the cluster may start with the stores that are present. */
   startOverride(who: string): void {
-    this.#told.note(
+    this.#recorder.note(
       "start-override",
       `${who} has told this node to start without a majority of intact stores; acknowledged changes may be missing.`,
     );
@@ -252,13 +252,13 @@ export class NodeHost {
   }
 
   /** Records an event of a plugin or an operator. */
-  tell(event: Omit<ClusterEvent, "epochMs">): void {
-    this.#told.add({ ...event, epochMs: epochMs() });
+  emit(event: Omit<ClusterEvent, "epochMs">): void {
+    this.#recorder.add({ ...event, epochMs: epochMs() });
   }
 
   #perform(effect: NodeEffect): void {
-    const { pulse, plugins } = this.#parts;
-    if (tellPulse(pulse, effect)) return;
+    const { network, plugins } = this.#deps;
+    if (forwardToNetwork(network, effect)) return;
     switch (effect.type) {
       case "send":
         this.#outbox.send(effect.to, effect.message);
@@ -267,21 +267,21 @@ export class NodeHost {
         this.#persist(effect);
         break;
       case "slot-write":
-        void sendReset(effect, this.#told.nameOf(this.#parts.self)).then((problem) =>
+        void sendReset(effect, this.#recorder.nameOf(this.#deps.self)).then((problem) =>
           this.#driver.input({ type: "slot-written", callId: effect.callId, ...given({ problem }) }),
         );
         break;
       case "plugin-call":
-        this.#report(this.#call(effect));
+        this.#inputWhenDone(this.#call(effect));
         break;
       case "operation-result":
         this.statistics.addResult(effect.result);
         break;
       case "plan":
-        this.#report(this.#planned(effect));
+        this.#inputWhenDone(this.#planned(effect));
         break;
       case "roster":
-        this.#parts.settings.perform(effect);
+        this.#deps.settings.perform(effect);
         break;
       case "devices-in-use":
         plugins.devicesInUse(effect.uses);
@@ -290,10 +290,10 @@ export class NodeHost {
         plugins.abort(effect.kind, effect.id, effect.why);
         break;
       case "change-answer":
-        this.#changes.answer(effect.requestId, effect.outcome);
+        this.#changes.resolve(effect.requestId, effect.outcome);
         break;
       case "request-answer":
-        this.#requests.answer(effect.requestId, effect.outcome);
+        this.#requests.resolve(effect.requestId, effect.outcome);
         break;
       case "cib":
         this.#keepPluginsReady();
@@ -302,23 +302,23 @@ export class NodeHost {
         this.events.changed();
         break;
       case "standing":
-        this.#unfencing.look();
+        this.#unfencing.check();
         this.events.changed();
         break;
       case "event":
-        this.#told.add(effect.event);
+        this.#recorder.add(effect.event);
         break;
       case "disturbing-plan":
         this.#causes.add(effect);
         break;
       case "panic":
-        this.#parts.log.write("error", effect.text, { code: "panic" });
+        this.#deps.log.write("error", effect.text, { code: "panic" });
         rebootNow();
         break;
       case "leave":
         this.#leaving = true;
         this.#outbox.flush();
-        pulse.leave();
+        network.leave();
         break;
       case "exit":
         this.#outbox.flush();
@@ -331,13 +331,13 @@ export class NodeHost {
     const resources = resourcesOf(this.cib);
     if (resources === undefined || resources === this.#resources) return;
     this.#resources = resources;
-    this.#parts.plugins.keepReady(usedPlugins(resources));
-    this.#unfencing.look();
+    this.#deps.plugins.keepReady(usedPlugins(resources));
+    this.#unfencing.check();
   }
 
   #persist({ id, records }: Extract<NodeEffect, { type: "persist" }>): void {
-    const done = this.#watch.attend();
-    this.#parts.store.persist(records).then(
+    const done = this.#keepalive.tickFaster();
+    this.#deps.store.persist(records).then(
       () => {
         done();
         this.#driver.input({ type: "persisted", id });
@@ -351,28 +351,28 @@ export class NodeHost {
     );
   }
 
-  async #call(asked: PluginCall): Promise<NodeInput> {
+  async #call(request: PluginCall): Promise<NodeInput> {
     const startedMs = runClock.nowMs();
-    const answer = await outcomeOf(this.#parts.plugins, asked, this.#parts.redact);
-    if (asked.kind === "fence-device") this.#powerWatch.called(asked.call.device.id, answer.outcome.outcome);
-    if (asked.kind === "resource-agent" && asked.call.intervalMs > 0)
-      this.statistics.add(asked.call.resource, "monitor", runClock.nowMs() - startedMs);
-    return answer;
+    const outcome = await outcomeOf(this.#deps.plugins, request, this.#deps.redact);
+    if (request.kind === "fence-device") this.#powerMonitor.called(request.call.device.id, outcome.outcome.outcome);
+    if (request.kind === "resource-agent" && request.call.intervalMs > 0)
+      this.statistics.add(request.call.resource, "monitor", runClock.nowMs() - startedMs);
+    return outcome;
   }
 
   async #planned({ id, cib, nowEpochSeconds }: PlanWish): Promise<NodeInput> {
-    return { type: "planned", id, plan: await this.#parts.planner.plan(cib, nowEpochSeconds) };
+    return { type: "planned", id, plan: await this.#deps.planner.plan(cib, nowEpochSeconds) };
   }
 
   /** A rejection is a bug: the plugin host and the planner always resolve. */
-  #report(call: Promise<NodeInput>): void {
+  #inputWhenDone(call: Promise<NodeInput>): void {
     call.then(
       (outcome) => this.#driver.input(outcome),
       (error: unknown) => this.bug(error),
     );
   }
 
-  #hear(message: PulseMessage): void {
+  #receive(message: NetworkMessage): void {
     switch (message.type) {
       case "view":
         this.#driver.input({ type: "view", view: message.view, detectedAfterMs: message.detectedAfterMs });
@@ -390,16 +390,16 @@ export class NodeHost {
         this.#driver.confirmed(message.id);
         break;
       case "note":
-        this.#told.note(message.code, message.text, message.node);
+        this.#recorder.note(message.code, message.text, message.node);
         break;
       case "hung":
-        this.#told.note(
+        this.#recorder.note(
           "main-hung",
           `The main thread was blocked for ${Math.round(message.silenceMs)} ms, so this node stopped answering the others.`,
         );
         break;
       case "log":
-        this.#parts.log.write(message.line.level, message.line.text, { plugin: message.line.plugin });
+        this.#deps.log.write(message.line.level, message.line.text, { plugin: message.line.plugin });
         break;
       case "gone":
         this.#end(this.#last ?? { code: EXIT.ok, text: "This node has left the cluster.", withServices: false });
@@ -407,8 +407,8 @@ export class NodeHost {
     }
   }
 
-  #gap(gapMs: number): void {
-    this.#parts.log.write(
+  #logStall(gapMs: number): void {
+    this.#deps.log.write(
       "warn",
       `The main thread was blocked for ${Math.round(gapMs)} ms. This node does nothing until it knows that it is still a member.`,
       { code: "gap" },
@@ -416,7 +416,7 @@ export class NodeHost {
   }
 
   /** Runs periodically, and first after a stall. */
-  #turn(): void {
+  #tick(): void {
     const sleptMs = this.#suspends.sleptMs();
     if (sleptMs > 0) {
       const text = `This machine was suspended for ${Math.round(sleptMs)} ms, so the other nodes have replaced it. This node ends before it does anything with old data. Start it again.`;
@@ -429,15 +429,15 @@ export class NodeHost {
   /** An invariant is broken: the process exits, and the peers fence this node. */
   bug(error: unknown): void {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    const said = `${text} The node ends now, and its peers fence it. Please report this with the log.`;
-    this.#end({ code: EXIT.bug, text: said, withServices: false });
+    const message = `${text} The node ends now, and its peers fence it. Please report this with the log.`;
+    this.#end({ code: EXIT.bug, text: message, withServices: false });
   }
 
   /** Gives the peers time to receive a leave message. Without it they would wait for the detection timeout, and fence this node. */
   #exit({ code, text, withServices = false, lingerMs = 0 }: Extract<NodeEffect, { type: "exit" }>): void {
     const end = { code: code === EXIT.ok ? EXIT.ok : (this.#diskExit ?? code), text, withServices };
     this.#last = end;
-    const waitMs = this.#leaving ? FAREWELL_TIMEOUT_MS : lingerMs;
+    const waitMs = this.#leaving ? LEAVE_TIMEOUT_MS : lingerMs;
     if (waitMs > 0) setTimeout(() => this.#end(end), waitMs);
     else this.#end(end);
   }
@@ -446,13 +446,13 @@ export class NodeHost {
     if (this.#ended) return;
     this.#ended = true;
     this.#driver.stop();
-    this.#watch.stop();
-    this.#powerWatch.stop();
+    this.#keepalive.stop();
+    this.#powerMonitor.stop();
     this.#causes.stop();
     this.#readiness.stop();
-    this.#parts.onEnd(end);
+    this.#deps.onEnd(end);
   }
 }
 
 /** The network thread stops waiting for acknowledgements of its leave message long before. */
-const FAREWELL_TIMEOUT_MS = 5_000;
+const LEAVE_TIMEOUT_MS = 5_000;

@@ -5,10 +5,10 @@ import type { ServiceManager } from "../os/sd-notify.ts";
 import type { EventLog } from "./events/event-log.ts";
 
 /** A failed notification is retried at this interval. */
-const TURN_MS = 5_000;
+const RETRY_INTERVAL_MS = 5_000;
 
 /** Keepalives for each watchdog period. */
-const SIGNS_IN_LIMIT = 4;
+const KEEPALIVES_PER_PERIOD = 4;
 
 export interface ReportedNode {
   readonly standing: Standing | undefined;
@@ -16,34 +16,37 @@ export interface ReportedNode {
   readonly events: Pick<EventLog, "listen">;
 }
 
-export interface ServiceReportOptions {
+export interface SystemdStatusOptions {
   readonly manager: ServiceManager;
   readonly host: ReportedNode;
   readonly configuredNodes: readonly unknown[];
   /** Whether the network thread responds. */
-  readonly pulseAnswers: () => Promise<boolean>;
+  readonly isNetworkResponsive: () => Promise<boolean>;
   /** The peers have replaced a node that hangs for this long. */
   readonly givenUpMs: number;
 }
 
 /** Reports from construction until `close`. */
-export class ServiceReport {
-  readonly #options: ServiceReportOptions;
+export class SystemdStatus {
+  readonly #options: SystemdStatusOptions;
   readonly #timer: NodeJS.Timeout;
   readonly #stopListening: () => void;
   readonly #watchdogMs: number | undefined;
   /** The last state that systemd has received. */
-  #arrived = "";
-  #last: Promise<unknown> = Promise.resolve();
+  #sent = "";
+  #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(options: ServiceReportOptions) {
+  constructor(options: SystemdStatusOptions) {
     this.#options = options;
     const { manager, host, givenUpMs } = options;
     // A kill before the peers have replaced this node would only get its earlier incarnation fenced.
     this.#watchdogMs = manager.watchdogMs && Math.max(manager.watchdogMs, 2 * givenUpMs);
-    const turnMs = Math.min(TURN_MS, (this.#watchdogMs ?? Number.POSITIVE_INFINITY) / SIGNS_IN_LIMIT);
-    this.#timer = setInterval(() => void this.#turn(), turnMs);
-    this.#stopListening = host.events.listen({ event: () => {}, changed: () => this.#enqueue(() => this.#look()) });
+    const tickMs = Math.min(RETRY_INTERVAL_MS, (this.#watchdogMs ?? Number.POSITIVE_INFINITY) / KEEPALIVES_PER_PERIOD);
+    this.#timer = setInterval(() => void this.#tick(), tickMs);
+    this.#stopListening = host.events.listen({
+      event: () => {},
+      changed: () => this.#enqueue(() => this.#notifyState()),
+    });
     this.#enqueue(() => this.#begin());
   }
 
@@ -51,10 +54,10 @@ export class ServiceReport {
   reloaded(): void {
     const monotonicMicroseconds = process.hrtime.bigint() / 1000n;
     this.#enqueue(async () => {
-      await this.#options.manager.tell(["RELOADING=1", `MONOTONIC_USEC=${monotonicMicroseconds}`]);
+      await this.#options.manager.notify(["RELOADING=1", `MONOTONIC_USEC=${monotonicMicroseconds}`]);
       // READY=1 completes the reload.
-      this.#arrived = "";
-      await this.#look();
+      this.#sent = "";
+      await this.#notifyState();
     });
   }
 
@@ -67,25 +70,26 @@ export class ServiceReport {
     const { manager } = this.#options;
     const limit = this.#watchdogMs;
     if (limit !== undefined && limit !== manager.watchdogMs)
-      await manager.tell([`WATCHDOG_USEC=${Math.round(limit * 1000)}`]);
-    await this.#look();
+      await manager.notify([`WATCHDOG_USEC=${Math.round(limit * 1000)}`]);
+    await this.#notifyState();
   }
 
-  async #turn(): Promise<void> {
-    this.#enqueue(() => this.#look());
-    const { manager, pulseAnswers } = this.#options;
-    if (this.#watchdogMs !== undefined && (await pulseAnswers())) this.#enqueue(() => manager.tell(["WATCHDOG=1"]));
+  async #tick(): Promise<void> {
+    this.#enqueue(() => this.#notifyState());
+    const { manager, isNetworkResponsive } = this.#options;
+    if (this.#watchdogMs !== undefined && (await isNetworkResponsive()))
+      this.#enqueue(() => manager.notify(["WATCHDOG=1"]));
   }
 
   /** Serialized, so that the newest state arrives last. */
   #enqueue(work: () => Promise<unknown>): void {
-    this.#last = this.#last.then(work);
+    this.#queue = this.#queue.then(work);
   }
 
-  async #look(): Promise<void> {
+  async #notifyState(): Promise<void> {
     const lines = this.#state();
     const text = lines.join("\n");
-    if (text !== this.#arrived && (await this.#options.manager.tell(lines))) this.#arrived = text;
+    if (text !== this.#sent && (await this.#options.manager.notify(lines))) this.#sent = text;
   }
 
   #state(): readonly string[] {

@@ -4,19 +4,19 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 
 /** A container can restart, even on another machine, while its machine keeps running. */
-const SIGNS_OF_A_CONTAINER = ["/.dockerenv", "/run/.containerenv", "/run/systemd/container"];
+const CONTAINER_MARKERS = ["/.dockerenv", "/run/.containerenv", "/run/systemd/container"];
 
 /** MACHINE.BOOT; undefined where that is not reliable: in a container, and outside Linux. */
-export function bootOfThisMachine(root = ""): string | undefined {
-  if (SIGNS_OF_A_CONTAINER.some((path) => existsSync(`${root}${path}`))) return undefined;
-  const machine = textOf(`${root}/etc/machine-id`);
-  const boot = textOf(`${root}/proc/sys/kernel/random/boot_id`);
+export function machineBootId(root = ""): string | undefined {
+  if (CONTAINER_MARKERS.some((path) => existsSync(`${root}${path}`))) return undefined;
+  const machine = readOrEmpty(`${root}/etc/machine-id`);
+  const boot = readOrEmpty(`${root}/proc/sys/kernel/random/boot_id`);
   if (!/^[0-9a-f]{32}$/.test(machine) || boot === "") return undefined;
   // machine-id(5) asks not to expose the raw id.
   return `${createHash("sha256").update(`systole ${machine}`).digest("hex").slice(0, 16)}.${boot}`;
 }
 
-function textOf(path: string): string {
+function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, "utf8").trim();
   } catch {

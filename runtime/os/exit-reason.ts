@@ -17,7 +17,7 @@ export function leaveLastWords(socket: string, text: string): void {
   }
 }
 
-export function forgetLastWords(socket: string): void {
+export function clearExitReason(socket: string): void {
   rmSync(fileBeside(socket), { force: true });
 }
 

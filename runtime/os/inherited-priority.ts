@@ -8,11 +8,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { realTimePriority } from "./native.ts";
 
 /** A program that takes longer continues at normal priority. */
-const FIRST_MS = 10_000;
+const MAX_PRIORITY_MS = 10_000;
 
-const LOOK_INTERVAL_MS = 250;
+const SCAN_INTERVAL_MS = 250;
 
-export class Leftovers {
+export class LeftoverDemoter {
   readonly #priority: { readonly program: number; readonly node: number };
   readonly #makeOrdinary: (pid: number) => void;
   /** Pids of the prioritized programs, each a session leader. */
@@ -25,19 +25,19 @@ export class Leftovers {
   }
 
   /** Tracks a program that has just started as a session leader. */
-  follow(program: ChildProcess): void {
+  track(program: ChildProcess): void {
     const { pid } = program;
     if (pid === undefined) return;
     this.#running.add(pid);
-    const end = setTimeout(() => this.#running.delete(pid), FIRST_MS).unref();
+    const end = setTimeout(() => this.#running.delete(pid), MAX_PRIORITY_MS).unref();
     program.once("exit", () => {
       clearTimeout(end);
       this.#running.delete(pid);
     });
-    this.#timer ??= setInterval(() => this.#look(), LOOK_INTERVAL_MS).unref();
+    this.#timer ??= setInterval(() => this.#scan(), SCAN_INTERVAL_MS).unref();
   }
 
-  #look(): void {
+  #scan(): void {
     // Decided before the scan: a program that exited since the last one may have left something behind.
     const last = this.#running.size === 0;
     for (const entry of readdirSync("/proc")) {
@@ -52,15 +52,15 @@ export class Leftovers {
 
   /** Whether it belongs to a running program, of this node or of another on this machine. */
   #belongs(pid: number): boolean {
-    const { session } = family(pid);
+    const { session } = parentAndSession(pid);
     if (this.#running.has(session)) return true;
-    const { parent } = family(session);
+    const { parent } = parentAndSession(session);
     return parent > 0 && parent !== process.pid && realTimePriority(parent) === this.#priority.node;
   }
 }
 
 /** Both are 0 if the process is gone. */
-function family(pid: number): { readonly parent: number; readonly session: number } {
+function parentAndSession(pid: number): { readonly parent: number; readonly session: number } {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
     // The name in parentheses may contain anything, parentheses too.

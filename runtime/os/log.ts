@@ -8,7 +8,7 @@ import { constants, openSync } from "node:fs";
 import pino from "pino";
 import { nowMs } from "./clock.ts";
 import { errorText, SystoleError, systemCode } from "./errors.ts";
-import { neverWait } from "./native.ts";
+import { setNonBlocking } from "./native.ts";
 
 /** How long the final flush waits for a reader. */
 const FLUSH_TIMEOUT_MS = 500;
@@ -63,7 +63,7 @@ export function openLog(options: LogOptions): Log {
     flush() {
       if (silent) return;
       // A child that shares stderr may have made it blocking again.
-      if (stderr === STDERR) neverWait(STDERR);
+      if (stderr === STDERR) setNonBlocking(STDERR);
       flushUntilMs = nowMs() + FLUSH_TIMEOUT_MS;
       try {
         destination.flushSync();
@@ -92,7 +92,7 @@ function openStderr(): number {
     return openSync(`/proc/self/fd/${STDERR}`, constants.O_WRONLY | constants.O_APPEND | constants.O_NONBLOCK);
   } catch {
     // A socket, such as that of systemd's journal, cannot be reopened.
-    neverWait(STDERR);
+    setNonBlocking(STDERR);
     return STDERR;
   }
 }
@@ -115,14 +115,14 @@ function openDestination(options: LogOptions, stderr: number | undefined, retryE
   }
 }
 
-const LEVEL_WORDS: Readonly<Record<number, string>> = { 20: "debug", 30: "info", 40: "WARN", 50: "ERROR" };
+const LEVEL_NAMES: Readonly<Record<number, string>> = { 20: "debug", 30: "info", 40: "WARN", 50: "ERROR" };
 
 /** `12:34:56.789 n1 WARN view: …` */
 function humanLine(json: string): string {
   const line: Readonly<Record<string, unknown>> = JSON.parse(json);
   const { time, node, level, msg, code } = line;
   const clock = typeof time === "string" ? time.slice(11, 23) : "";
-  const word = typeof level === "number" ? (LEVEL_WORDS[level] ?? "") : "";
+  const levelName = typeof level === "number" ? (LEVEL_NAMES[level] ?? "") : "";
   const from = typeof code === "string" ? `${code}: ` : "";
-  return `${clock} ${String(node)} ${word} ${from}${String(msg)}\n`;
+  return `${clock} ${String(node)} ${levelName} ${from}${String(msg)}\n`;
 }

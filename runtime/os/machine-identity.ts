@@ -31,11 +31,11 @@ function firmwareUuid(): string | undefined {
 }
 
 /** Undefined if nothing can be compared. Equal host names prove a match, but different ones prove nothing: a device may have an outdated name. */
-export function isSameMachine(own: MachineIdentity, told: MachineIdentity): boolean | undefined {
-  const [one, other] = [bytesOf(own.uuid), bytesOf(told.uuid)];
+export function isSameMachine(own: MachineIdentity, reported: MachineIdentity): boolean | undefined {
+  const [one, other] = [bytesOf(own.uuid), bytesOf(reported.uuid)];
   if (one !== undefined && other !== undefined) return ORDERS.some((order) => sameBytes(one, order(other)));
-  const [name, toldName] = [own.hostName, told.hostName].map((text) => text?.toLowerCase().split(".")[0]);
-  return name !== undefined && name !== "" && name === toldName ? true : undefined;
+  const [name, reportedName] = [own.hostName, reported.hostName].map((text) => text?.toLowerCase().split(".")[0]);
+  return name !== undefined && name !== "" && name === reportedName ? true : undefined;
 }
 
 /** Undefined for an invalid UUID, or a placeholder such as all zeros or all ones. */

@@ -123,7 +123,7 @@ function load(): CLibrary | { readonly problem: string } {
       ),
       close: c.func("int close(int descriptor)"),
       end: c.func("void _exit(int code)"),
-      trim: ifThere(() => c.func("int malloc_trim(size_t keptBytes)")),
+      trim: optional(() => c.func("int malloc_trim(size_t keptBytes)")),
       errno: () => koffi.errno(),
     };
   } catch (error) {
@@ -131,7 +131,7 @@ function load(): CLibrary | { readonly problem: string } {
   }
 }
 
-function ifThere<Found>(find: () => Found): Found | undefined {
+function optional<Found>(find: () => Found): Found | undefined {
   try {
     return find();
   } catch {
@@ -180,7 +180,7 @@ export function setResourceLimit(pid: number, resource: number, soft: bigint): b
  * _exit(2). `process.exit` first stops the other threads: it waits for one that is in a native call, and aborts if a native library was about to call back
  * into that thread. Returns only if native calls are unavailable.
  */
-export function endProcess(code: number): void {
+export function exitImmediately(code: number): void {
   library()?.end(code);
 }
 
@@ -193,7 +193,7 @@ export function reapChild(pid: number): boolean {
 }
 
 /** Sets O_NONBLOCK. Returns false on failure. */
-export function neverWait(descriptor: number): boolean {
+export function setNonBlocking(descriptor: number): boolean {
   const c = library();
   const flags = c?.control(descriptor, F_GETFL, 0) ?? -1;
   return flags !== -1 && c?.control(descriptor, F_SETFL, flags | fsConstants.O_NONBLOCK) === 0;
@@ -225,7 +225,7 @@ export function sendDatagram(path: string, text: string): number {
 }
 
 /** Credentials of a Unix socket's peer at the time it connected. */
-export interface Peer {
+export interface PeerCredentials {
   readonly pid: number;
   readonly uid: number;
   /** Primary and supplementary. */
@@ -233,7 +233,7 @@ export interface Peer {
 }
 
 /** Undefined if the system does not provide them. */
-export function peerOf(socket: number): Peer | undefined {
+export function socketPeer(socket: number): PeerCredentials | undefined {
   const c = library();
   const [pid, uid, gid] = option(c, socket, SO_PEERCRED, 3) ?? [];
   if (pid === undefined || uid === undefined || gid === undefined) return undefined;
@@ -259,7 +259,7 @@ const NO_ID = 0xffff_ffff;
  * Sets an ACL that lets only the owner, the owning group and these groups read and write.
  * Returns 0 or an errno: EOPNOTSUPP if the file system has no ACLs.
  */
-export function shareFile(path: string, groups: readonly number[]): number {
+export function setGroupAcl(path: string, groups: readonly number[]): number {
   const c = library();
   if (c === undefined) return constants.errno.ENOSYS;
   const entries = [

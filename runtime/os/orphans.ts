@@ -6,7 +6,7 @@
 import { reapChild } from "./native.ts";
 import { processFacts, procText } from "./processes/proc.ts";
 
-const LOOK_INTERVAL_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 /** Reaps the zombies that the previous poll saw too, and returns the remaining ones. */
 export function reapOrphans(
@@ -28,8 +28,8 @@ function zombiesHere(): number[] {
 export function adoptOrphans(): void {
   if (process.pid !== 1) return;
   let seen: ReadonlySet<number> = new Set();
-  const look = (): void => {
+  const reap = (): void => {
     seen = reapOrphans(seen, zombiesHere(), reapChild);
   };
-  setInterval(look, LOOK_INTERVAL_MS).unref();
+  setInterval(reap, POLL_INTERVAL_MS).unref();
 }

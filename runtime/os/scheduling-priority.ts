@@ -7,7 +7,7 @@
 import type { ChildProcess } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
-import { Leftovers } from "./inherited-priority.ts";
+import { LeftoverDemoter } from "./inherited-priority.ts";
 import { NO_LIMIT, nativeProblem, RESOURCE, type Scheduling, setResourceLimit, setScheduling } from "./native.ts";
 import { markLeftover } from "./processes/marks.ts";
 
@@ -15,9 +15,9 @@ import { markLeftover } from "./processes/marks.ts";
 export type ProcessRole = "plugin" | "program" | "service";
 
 /** The priority that the system has granted. */
-export interface Precedence {
+export interface GrantedPriority {
   /** `nice`: a larger CPU share than other processes. `ordinary`: the same share. */
-  readonly processor: "real-time" | "nice" | "ordinary";
+  readonly cpu: "real-time" | "nice" | "ordinary";
   /** Whether the OOM killer takes other processes first. */
   readonly memory: boolean;
   /** What is missing, why, and what to do; undefined if everything was granted. */
@@ -54,43 +54,43 @@ function realTime(priority: number, inherited: boolean): Scheduling {
 }
 
 /** Module state, because scheduling is process-wide. */
-let taken: { readonly precedence: Precedence; readonly nice: number; readonly oomScore: string } | undefined;
+let taken: { readonly granted: GrantedPriority; readonly nice: number; readonly oomScore: string } | undefined;
 
-const leftovers = new Leftovers(PRIORITY, (pid) => {
-  makeOrdinary(pid);
+const leftovers = new LeftoverDemoter(PRIORITY, (pid) => {
+  resetPriority(pid);
   markLeftover(pid);
 });
 
 /** Raises this process's priority as far as the system allows. Call first thing in a node. */
-export function takePrecedence(): Precedence {
-  if (taken !== undefined) return taken.precedence;
+export function raisePriority(): GrantedPriority {
+  if (taken !== undefined) return taken.granted;
   const oomScore = readOomScore();
   const refusal = setScheduling(0, realTime(PRIORITY.node, false));
   const nice = refusal === 0 ? 0 : takeNice();
   const memory = writeOomScore("self", `${Math.min(NODE_OOM_SCORE, Number(oomScore))}`);
-  const processor = refusal === 0 ? "real-time" : nice < 0 ? "nice" : "ordinary";
+  const cpu = refusal === 0 ? "real-time" : nice < 0 ? "nice" : "ordinary";
   if (refusal === 0) setResourceLimit(0, RESOURCE.realTime, RUNAWAY_MICROSECONDS);
-  taken = { precedence: { processor, memory, problem: problemOf(refusal, processor, memory) }, nice, oomScore };
-  keepPrecedence();
-  return taken.precedence;
+  taken = { granted: { cpu, memory, problem: problemOf(refusal, cpu, memory) }, nice, oomScore };
+  maintainPriority();
+  return taken.granted;
 }
 
 /** Undefined in a process that is not a node. */
-export function precedence(): Precedence | undefined {
-  return taken?.precedence;
+export function grantedPriority(): GrantedPriority | undefined {
+  return taken?.granted;
 }
 
-function problemOf(refusal: number, processor: Precedence["processor"], memory: boolean): string | undefined {
-  const problems = [processorProblem(refusal, processor), memory ? undefined : MEMORY_PROBLEM].filter(
+function problemOf(refusal: number, cpu: GrantedPriority["cpu"], memory: boolean): string | undefined {
+  const problems = [cpuProblem(refusal, cpu), memory ? undefined : MEMORY_PROBLEM].filter(
     (problem) => problem !== undefined,
   );
   return problems.length === 0 ? undefined : problems.join(" ");
 }
 
-function processorProblem(refusal: number, processor: Precedence["processor"]): string | undefined {
+function cpuProblem(refusal: number, cpu: GrantedPriority["cpu"]): string | undefined {
   if (refusal === 0) return undefined;
   const effect =
-    processor === "nice"
+    cpu === "nice"
       ? "This node gets a larger share of the processor than others, but does not come first"
       : "This node gets no more of the processor than any other program, so a busy machine makes it slow";
   if (refusal === constants.errno.ENOSYS)
@@ -114,14 +114,14 @@ function takeNice(): number {
 let threads = "";
 
 /** Call on every tick: new threads appear now and then, some at normal priority. */
-export function keepPrecedence(): void {
-  if (taken === undefined || taken.precedence.processor === "ordinary") return;
+export function maintainPriority(): void {
+  if (taken === undefined || taken.granted.cpu === "ordinary") return;
   const found = listTasks("self");
   const before = threads;
   threads = found.join();
   if (threads === before) return;
   for (const thread of found) {
-    if (taken.precedence.processor === "real-time") setScheduling(thread, realTime(PRIORITY.node, false));
+    if (taken.granted.cpu === "real-time") setScheduling(thread, realTime(PRIORITY.node, false));
     else trySetPriority(thread, taken.nice);
   }
 }
@@ -133,7 +133,7 @@ export function nameThread(name: string): void {
 
 /** Starts a worker thread with the node's priority: at normal priority, loading its modules takes seconds on a busy machine. */
 export function startThread<Thread>(start: () => Thread): Thread {
-  if (taken?.precedence.processor !== "real-time") return start();
+  if (taken?.granted.cpu !== "real-time") return start();
   setScheduling(0, realTime(PRIORITY.node, true));
   try {
     return start();
@@ -146,7 +146,7 @@ const NEVER = new Int32Array(new SharedArrayBuffer(4));
 const PAUSE_MS = 0.02;
 
 /** Blocks briefly, which resets the kernel's runaway limit for a busy thread. */
-export function pause(): void {
+export function yieldCpu(): void {
   Atomics.wait(NEVER, 0, 0, PAUSE_MS);
 }
 
@@ -155,10 +155,10 @@ export function pause(): void {
  * Programs must have their own session (`detached`), which identifies their processes.
  */
 export function startAs<Child extends ChildProcess>(role: ProcessRole, start: () => Child): Child {
-  if (taken?.precedence.processor !== "real-time") {
+  if (taken?.granted.cpu !== "real-time") {
     const child = start();
     // Leftovers could not be recognized here, so programs get normal priority from the start.
-    if (child.pid !== undefined && role !== "plugin") makeOrdinary(child.pid);
+    if (child.pid !== undefined && role !== "plugin") resetPriority(child.pid);
     return child;
   }
   const priority = role === "plugin" ? PRIORITY.plugin : PRIORITY.program;
@@ -166,8 +166,8 @@ export function startAs<Child extends ChildProcess>(role: ProcessRole, start: ()
   try {
     const child = start();
     if (child.pid === undefined) return child;
-    if (role === "service") makeOrdinary(child.pid);
-    if (role === "program") leftovers.follow(child);
+    if (role === "service") resetPriority(child.pid);
+    if (role === "program") leftovers.track(child);
     if (role === "plugin") setResourceLimit(child.pid, RESOURCE.realTime, RUNAWAY_PLUGIN_MICROSECONDS);
     return child;
   } finally {
@@ -176,14 +176,14 @@ export function startAs<Child extends ChildProcess>(role: ProcessRole, start: ()
 }
 
 /** Resets a process and all its threads to normal priority. Its existing children are not affected. */
-export function makeOrdinary(pid: number): void {
+export function resetPriority(pid: number): void {
   if (taken === undefined) return;
   for (const thread of listTasks(`${pid}`)) {
-    if (taken.precedence.processor === "real-time") setScheduling(thread, ORDINARY);
+    if (taken.granted.cpu === "real-time") setScheduling(thread, ORDINARY);
     else if (taken.nice !== 0) trySetPriority(thread, 0);
   }
-  if (taken.precedence.processor === "real-time") setResourceLimit(pid, RESOURCE.realTime, NO_LIMIT);
-  if (taken.precedence.memory) writeOomScore(`${pid}`, taken.oomScore);
+  if (taken.granted.cpu === "real-time") setResourceLimit(pid, RESOURCE.realTime, NO_LIMIT);
+  if (taken.granted.memory) writeOomScore(`${pid}`, taken.oomScore);
 }
 
 function listTasks(process: string): number[] {

@@ -12,7 +12,7 @@ export interface ServiceManager {
   /** systemd kills this process if no WATCHDOG=1 arrives for this long; undefined if it has no watchdog. */
   readonly watchdogMs: number | undefined;
   /** Sends lines such as READY=1. Resolves with false if they did not arrive and should be retried. Never rejects. */
-  tell(lines: readonly string[]): Promise<boolean>;
+  notify(lines: readonly string[]): Promise<boolean>;
 }
 
 /** Undefined unless systemd expects notifications. Removes its variables from the environment, so that no child uses them. */
@@ -22,16 +22,16 @@ export function takeServiceManager(env: NodeJS.ProcessEnv): ServiceManager | und
   if (path === undefined || !/^[/@]./.test(path)) return undefined;
   const isOurs = watched === undefined || watched === `${process.pid}`;
   const watchdogMs = isOurs && Number(limit) > 0 ? Number(limit) / 1000 : undefined;
-  const tell = nativeProblem() === undefined ? throughLibrary : throughProgram;
-  return { watchdogMs, tell: (lines) => tell(path, lines) };
+  const notify = nativeProblem() === undefined ? notifyNatively : notifyByProgram;
+  return { watchdogMs, notify: (lines) => notify(path, lines) };
 }
 
-async function throughLibrary(path: string, lines: readonly string[]): Promise<boolean> {
+async function notifyNatively(path: string, lines: readonly string[]): Promise<boolean> {
   return sendDatagram(path, lines.join("\n")) === 0;
 }
 
 /** systemd-notify reports on behalf of its parent, which is this process. */
-export async function throughProgram(path: string, lines: readonly string[]): Promise<boolean> {
+export async function notifyByProgram(path: string, lines: readonly string[]): Promise<boolean> {
   try {
     await withDeadline(PROGRAM_TIMEOUT_MS, (signal) =>
       runCommand("systemd-notify", lines, { env: { NOTIFY_SOCKET: path } }, { signal, childEnvironment: {} }),

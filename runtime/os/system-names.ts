@@ -6,7 +6,7 @@ import { withDeadline } from "./deadline.ts";
 import { runCommand } from "./programs/run.ts";
 
 /** A directory server that is down must not hold up a command. */
-const PATIENCE_MS = 3_000;
+const LOOKUP_TIMEOUT_MS = 3_000;
 
 export interface Group {
   readonly name: string;
@@ -17,7 +17,7 @@ export interface Group {
 async function lookUp(database: "group" | "passwd", names: readonly string[]): Promise<string[][]> {
   const run = (signal: AbortSignal) =>
     runCommand("getent", [database, ...names], { allowFailure: true }, { signal, childEnvironment: {} });
-  const stdout = await withDeadline(PATIENCE_MS, run).then(
+  const stdout = await withDeadline(LOOKUP_TIMEOUT_MS, run).then(
     (result) => result.stdout,
     () => "",
   );
@@ -42,7 +42,7 @@ export async function findUserName(uid: number): Promise<string> {
 /** Falls back to the number. Blocks, so it is for commands, not for nodes. */
 export function groupName(id: number): string {
   try {
-    const line = execFileSync("getent", ["group", `${id}`], { encoding: "utf8", timeout: PATIENCE_MS });
+    const line = execFileSync("getent", ["group", `${id}`], { encoding: "utf8", timeout: LOOKUP_TIMEOUT_MS });
     return line.split(":")[0] || `${id}`;
   } catch {
     return `${id}`;

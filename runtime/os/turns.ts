@@ -5,19 +5,19 @@ import type { Steps } from "../model/steps.ts";
 import { SystoleError } from "./errors.ts";
 
 /** Long work runs for this long before yielding to sockets and timers. */
-export const TURN_MS = 10;
+export const SLICE_MS = 10;
 /** On a busy node a slice lasts as long as the other work took, up to this. Otherwise the work would hardly progress. */
-export const LONGEST_TURN_MS = 40;
+export const MAX_SLICE_MS = 40;
 
 /** Runs the steps, and yields to the event loop between time slices. */
-export async function inTurns<Result>(steps: Steps<Result>, nowMs = () => performance.now()): Promise<Result> {
-  for (let untilMs = nowMs() + TURN_MS; ; ) {
+export async function runInSlices<Result>(steps: Steps<Result>, nowMs = () => performance.now()): Promise<Result> {
+  for (let untilMs = nowMs() + SLICE_MS; ; ) {
     const step = steps.next();
     if (step.done) return step.value;
     const pausedMs = nowMs();
     if (pausedMs < untilMs) continue;
     await nextTurn();
-    untilMs = nowMs() + Math.min(LONGEST_TURN_MS, Math.max(TURN_MS, nowMs() - pausedMs));
+    untilMs = nowMs() + Math.min(MAX_SLICE_MS, Math.max(SLICE_MS, nowMs() - pausedMs));
   }
 }
 
@@ -44,12 +44,12 @@ export function turns(count: number): <Result>(start: () => Promise<Result>) => 
  */
 export function pacer(limitMs = 60_000, nowMs = () => performance.now()): () => Promise<void> {
   const beganMs = nowMs();
-  let untilMs = beganMs + TURN_MS;
+  let untilMs = beganMs + SLICE_MS;
   return async () => {
     if (nowMs() < untilMs) return;
     if (nowMs() - beganMs > limitMs)
       throw new SystoleError("request-too-large", `The node gave up this request after ${limitMs / 1000} s of work.`);
     await nextTurn();
-    untilMs = nowMs() + TURN_MS;
+    untilMs = nowMs() + SLICE_MS;
   };
 }

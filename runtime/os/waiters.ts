@@ -1,10 +1,10 @@
 // Pending requests by id. Several callers may wait for one id, because a client that lost its connection retries.
 
-export class Waiters<Answer> {
-  readonly #waiting = new Map<string, ((answer: Answer) => void)[]>();
+export class Waiters<Result> {
+  readonly #waiting = new Map<string, ((response: Result) => void)[]>();
 
   /** Resolves with the next response for this id. */
-  wait(id: string): Promise<Answer> {
+  wait(id: string): Promise<Result> {
     return new Promise((resolve) => {
       const others = this.#waiting.get(id);
       if (others === undefined) this.#waiting.set(id, [resolve]);
@@ -12,9 +12,9 @@ export class Waiters<Answer> {
     });
   }
 
-  answer(id: string, answer: Answer): void {
+  resolve(id: string, response: Result): void {
     const waiting = this.#waiting.get(id) ?? [];
     this.#waiting.delete(id);
-    for (const resolve of waiting) resolve(answer);
+    for (const resolve of waiting) resolve(response);
   }
 }

@@ -22,9 +22,9 @@ const BUNDLE_BOUNDS = { maxBytes: 1024 * 1024, maxDepth: 1, maxItems: 65_536 } a
 const ARRAY = 4;
 const BYTE_STRING = 2;
 /** Anything shorter fits into one datagram. */
-const PACKED_FROM_BYTES = 1_200;
+const MIN_COMPRESSED_BYTES = 1_200;
 /** Nodes of an earlier level cannot decompress. */
-export const LEVEL_OF_PACKING = 3;
+export const LEVEL_OF_COMPRESSION = 3;
 const LEVEL_OF_JSON = 4;
 /** In CBOR, only a text of more than 4 GiB starts with this byte. */
 const JSON_BEGINS = "{".charCodeAt(0);
@@ -60,7 +60,7 @@ export function createMessageCodec(): MessageCodec {
   return {
     decode,
     decodeAll(received) {
-      const bytes = (received[0] ?? 0) >> 5 === BYTE_STRING ? unpacked(received) : received;
+      const bytes = (received[0] ?? 0) >> 5 === BYTE_STRING ? decompress(received) : received;
       if (typeof bytes === "string") return [unusable(bytes)];
       if ((bytes[0] ?? 0) >> 5 !== ARRAY) return [decode(bytes)];
       const decoded = decodeCbor(bytes, BUNDLE_BOUNDS);
@@ -100,12 +100,12 @@ export function bundle(messages: readonly Uint8Array[]): Uint8Array {
 
 /** Compresses a message or a bundle, if that makes it smaller. */
 export function packed(bytes: Uint8Array): Uint8Array {
-  if (bytes.length < PACKED_FROM_BYTES || bytes.length > BOUNDS.maxBytes) return bytes;
+  if (bytes.length < MIN_COMPRESSED_BYTES || bytes.length > BOUNDS.maxBytes) return bytes;
   const short = encodeCbor(deflateRawSync(bytes, { level: constants.Z_BEST_SPEED }));
   return short.length < bytes.length ? short : bytes;
 }
 
-function unpacked(bytes: Uint8Array): Uint8Array | Rejection["code"] {
+function decompress(bytes: Uint8Array): Uint8Array | Rejection["code"] {
   const decoded = decodeCbor(bytes, BOUNDS);
   if (typeof decoded === "string") return decoded;
   if (!(decoded.value instanceof Uint8Array)) return "not-plain";

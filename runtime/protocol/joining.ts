@@ -24,7 +24,7 @@ const closed = { additionalProperties: false } as const;
 const { name, links } = nodeListSchema.items.properties;
 
 /** Without `links`, the connection's source address is used. */
-export const joinWishSchema = Type.Object(
+export const joinRequestSchema = Type.Object(
   {
     node: name,
     links: Type.Array(
@@ -41,7 +41,7 @@ export const joinAnswerSchema = Type.Union([
   Type.Object({ refused: Type.String() }),
 ]);
 
-export type JoinWish = Static<typeof joinWishSchema>;
+export type JoinWish = Static<typeof joinRequestSchema>;
 export type JoinAnswer = Static<typeof joinAnswerSchema>;
 
 export interface Token {

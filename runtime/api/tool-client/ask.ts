@@ -5,7 +5,7 @@ import { connect } from "node:net";
 const [tool = "", ...words] = process.argv.slice(2);
 const path = process.env["SYSTOLE_SOCKET"] || "/run/systole/control.sock";
 const resource = process.env["OCF_RESOURCE_INSTANCE"];
-const hexadecimalOf = (text: string): string => Buffer.from(text, "utf8").toString("hex");
+const toHex = (text: string): string => Buffer.from(text, "utf8").toString("hex");
 
 function fail(text: string): never {
   process.stderr.write(`${tool}: ${text}\n`);
@@ -17,8 +17,8 @@ node.on("error", ({ message }) => fail(`The node of Systole does not answer at $
 node.on("end", () => fail("The node of Systole has ended the connection without an answer."));
 const params = {
   name: tool,
-  words: words.map(hexadecimalOf),
-  ...(resource ? { resource: hexadecimalOf(resource) } : {}),
+  words: words.map(toHex),
+  ...(resource ? { resource: toHex(resource) } : {}),
 };
 node.write(`${JSON.stringify({ id: 1, method: "cluster-tool", params })}\n`);
 

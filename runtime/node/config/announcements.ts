@@ -5,7 +5,7 @@ import type { Configured } from "../../protocol/peer/roster-announcement.ts";
 import { type Announcement, LEVEL_OF_ROSTER } from "../../services/roster/contract.ts";
 
 /** The datagrams for a receiver of this feature level. */
-export function piecesOf({ nodes, version }: Announcement, incarnation: number, level: number): Configured[] {
+export function splitAnnouncement({ nodes, version }: Announcement, incarnation: number, level: number): Configured[] {
   const common = { type: "configured", incarnation, of: nodes.length } as const;
   return nodes.map((node, index) => ({ ...common, index, node, ...(level >= LEVEL_OF_ROSTER ? { version } : {}) }));
 }

@@ -117,10 +117,10 @@ export function readConfigText(file: string): string {
       `The configuration ${file} cannot be read, so the node does not start (${errorText(error)}). ${remedy}`,
     );
   }
-  return textOf(bytes, file);
+  return decodeConfig(bytes, file);
 }
 
-function textOf(bytes: Uint8Array, file: string): string {
+function decodeConfig(bytes: Uint8Array, file: string): string {
   try {
     return readText(bytes, MAX_CONFIG_BYTES);
   } catch (error) {
@@ -141,7 +141,7 @@ function notJson(file: string, why: string): SystoleError {
  * @throws SystoleError `config-not-json`, `config-unknown-key`, `config-invalid`, `config-two-transports`, `config-lossy`, `socket-path`.
  */
 export function parseConfig(text: string, file: string): NodeConfig {
-  return complete(parseConfigFile(text, file), text, file);
+  return withDefaults(parseConfigFile(text, file), text, file);
 }
 
 /** The keys as written, without defaults. Reads none of the files that they name. */
@@ -243,13 +243,14 @@ function validated(value: unknown, file: string): ConfigFile {
 }
 
 function refuseContradictions(config: ConfigFile, file: string): void {
-  const twice = (values: readonly string[]): string | undefined => values.find((one, at) => values.indexOf(one) !== at);
+  const duplicate = (values: readonly string[]): string | undefined =>
+    values.find((one, at) => values.indexOf(one) !== at);
   const { nodes, metrics } = config;
   if (metrics !== undefined && isIP(metrics.address) === 0)
     throw invalid(file, `"metrics.address"`, `is "${metrics.address}", which is no IP address`);
-  const id = twice(nodes.map((node) => `${node.id}`));
+  const id = duplicate(nodes.map((node) => `${node.id}`));
   if (id !== undefined) throw invalid(file, `"nodes"`, `has the id ${id} twice`);
-  const sameName = twice(nodes.map((node) => node.name));
+  const sameName = duplicate(nodes.map((node) => node.name));
   if (sameName !== undefined) throw invalid(file, `"nodes"`, `has the name ${sameName} twice`);
   const [first] = nodes;
   for (const node of nodes) {
@@ -262,7 +263,7 @@ function refuseContradictions(config: ConfigFile, file: string): void {
       throw invalid(file, `${counts},`, "and every node must have the same number");
     }
   }
-  const address = twice(nodes.flatMap((node) => node.links.map((link) => `${link.address} port ${link.port}`)));
+  const address = duplicate(nodes.flatMap((node) => node.links.map((link) => `${link.address} port ${link.port}`)));
   if (address !== undefined) throw invalid(file, `"nodes"`, `has the address ${address} twice`);
   if (!nodes.some((node) => node.name === config.node)) {
     const names = nodes.map((node) => node.name);
@@ -274,11 +275,11 @@ function refuseContradictions(config: ConfigFile, file: string): void {
   }
 }
 
-function complete(config: ConfigFile, text: string, file: string): NodeConfig {
+function withDefaults(config: ConfigFile, text: string, file: string): NodeConfig {
   const baseDirectory = dirname(resolve(file));
   const absolute = (given: string): string => resolve(baseDirectory, given);
   const nodes = config.nodes
-    .map(({ id, name, votes = 1, links }) => ({ id, name, votes, links, place: placeOf(name, text, file) }))
+    .map(({ id, name, votes = 1, links }) => ({ id, name, votes, links, place: locateNode(name, text, file) }))
     .sort((a, b) => a.id - b.id);
   const self = nodes.find((node) => node.name === config.node);
   if (self === undefined) throw invalid(file, `"node"`, `is not in "nodes"`);
@@ -322,7 +323,7 @@ function complete(config: ConfigFile, text: string, file: string): NodeConfig {
 }
 
 /** The line that names a node, for messages about configuration files that contradict each other. */
-function placeOf(node: string, text: string, file: string): string {
+function locateNode(node: string, text: string, file: string): string {
   const entry = new RegExp(`"name"\\s*:\\s*"${node.replaceAll(".", "\\.")}"`);
   const at = text.split("\n").findIndex((line) => entry.test(line));
   return at < 0 ? file : `line ${at + 1} of ${file}`;
@@ -372,20 +373,20 @@ function arbiter(config: ConfigFile, file: string): { readonly arbiter?: Arbiter
 }
 
 function quorum(config: ConfigFile, nodes: readonly ConfiguredNode[], file: string): NodeConfig["quorum"] {
-  const asked = config.quorum ?? {};
-  const twoNode = asked.twoNode ?? false;
-  const made = {
+  const section = config.quorum ?? {};
+  const twoNode = section.twoNode ?? false;
+  const settings = {
     nodes,
-    ...given({ expectedVotes: asked.expectedVotes }),
+    ...given({ expectedVotes: section.expectedVotes }),
     twoNode,
     // As votequorum does: two_node implies it.
-    waitForAll: asked.waitForAll ?? twoNode,
-    autoTieBreaker: asked.autoTieBreaker ?? false,
-    acceptLoss: asked.acceptLoss ?? false,
+    waitForAll: section.waitForAll ?? twoNode,
+    autoTieBreaker: section.autoTieBreaker ?? false,
+    acceptLoss: section.acceptLoss ?? false,
   };
-  const impossible = refuseImpossible({ ...made, fencing: true });
+  const impossible = refuseImpossible({ ...settings, fencing: true });
   if (impossible !== undefined) throw new SystoleError("config-invalid", `In the configuration ${file}: ${impossible}`);
-  const lossy = refuseLossy({ ...made, fencing: true });
+  const lossy = refuseLossy({ ...settings, fencing: true });
   if (lossy !== undefined) throw new SystoleError("config-lossy", `The configuration ${file} is refused: ${lossy}`);
-  return made;
+  return settings;
 }

@@ -4,7 +4,7 @@
 import { existsSync, linkSync, renameSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { syncDirectory } from "../../os/atomic-file.ts";
-import type { SealKeys } from "../network/encryption.ts";
+import type { ClusterKeys } from "../network/encryption.ts";
 import { keyFingerprint, readKeyFile, writeKeyFile } from "./key.ts";
 
 /** Methods that return a string return the reason for a failure, or undefined. */
@@ -25,7 +25,7 @@ export class KeyFiles {
   }
 
   /** @throws SystoleError as `readKeyFile`. */
-  read(): SealKeys {
+  read(): ClusterKeys {
     const key = readKeyFile(this.#file);
     const other = [this.next, this.#last].find((file) => existsSync(file));
     return other === undefined ? { key } : { key, otherKey: readKeyFile(other) };

@@ -7,10 +7,10 @@ import type { NodeList } from "../../model/node-list.ts";
 import { type ConfiguredNode, parseConfigFile } from "./config.ts";
 
 /** JSON on one line, with spaces as in a hand-written file. */
-function onOneLine(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(onOneLine).join(", ")}]`;
+function inlineJson(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(inlineJson).join(", ")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
-  const members = Object.entries(value).map(([key, member]) => `${JSON.stringify(key)}: ${onOneLine(member)}`);
+  const members = Object.entries(value).map(([key, member]) => `${JSON.stringify(key)}: ${inlineJson(member)}`);
   return `{ ${members.join(", ")} }`;
 }
 
@@ -20,7 +20,7 @@ export function nodeFileText(content: object): string {
     .filter(([, value]) => value !== undefined)
     .map(([key, value]) => {
       const isList = key === "nodes" && Array.isArray(value);
-      const text = isList ? `[\n${value.map((node) => `    ${onOneLine(node)}`).join(",\n")}\n  ]` : onOneLine(value);
+      const text = isList ? `[\n${value.map((node) => `    ${inlineJson(node)}`).join(",\n")}\n  ]` : inlineJson(value);
       return `  ${JSON.stringify(key)}: ${text}`;
     });
   return `{\n${lines.join(",\n")}\n}\n`;
@@ -28,7 +28,7 @@ export function nodeFileText(content: object): string {
 
 /** Replaces the existing node list. */
 export function withNodes(text: string, nodes: NodeList): string {
-  return replaced(text, "nodes", (indent) => listText(nodes, indent));
+  return replaced(text, "nodes", (indent) => formatList(nodes, indent));
 }
 
 /** Replaces the name of the local node. */
@@ -72,18 +72,18 @@ export function listOf(nodes: readonly ConfiguredNode[]): NodeList {
   }));
 }
 
-function listText(nodes: NodeList, indent: string): string {
-  const lines = nodes.map((node) => `${indent}  ${nodeText(node)}`);
+function formatList(nodes: NodeList, indent: string): string {
+  const lines = nodes.map((node) => `${indent}  ${formatNode(node)}`);
   return `[\n${lines.join(",\n")}\n${indent}]`;
 }
 
 /** Nodes of feature levels 3 and 4 identify an outdated list by this. */
 export function listFingerprint(nodes: NodeList): string {
-  return createHash("sha256").update(listText(nodes, "")).digest("hex");
+  return createHash("sha256").update(formatList(nodes, "")).digest("hex");
 }
 
-function nodeText({ id, name, votes, links }: NodeList[number]): string {
-  const said = votes === undefined ? "" : `"votes": ${votes}, `;
-  const ways = links.map(({ address, port }) => `{ "address": ${JSON.stringify(address)}, "port": ${port} }`);
-  return `{ "id": ${id}, "name": ${JSON.stringify(name)}, ${said}"links": [${ways.join(", ")}] }`;
+function formatNode({ id, name, votes, links }: NodeList[number]): string {
+  const votesText = votes === undefined ? "" : `"votes": ${votes}, `;
+  const linkTexts = links.map(({ address, port }) => `{ "address": ${JSON.stringify(address)}, "port": ${port} }`);
+  return `{ "id": ${id}, "name": ${JSON.stringify(name)}, ${votesText}"links": [${linkTexts.join(", ")}] }`;
 }

@@ -8,10 +8,10 @@ import { checkWritable, writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText } from "../../os/errors.ts";
 import type { SettingsStep } from "../../protocol/peer/settings.ts";
 import type { RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
-import type { SealKeys } from "../network/encryption.ts";
-import type { PulseLink } from "../network/worker-link.ts";
-import { pulsePeers } from "../network/worker-settings.ts";
-import { Turns } from "./change-lock.ts";
+import type { ClusterKeys } from "../network/encryption.ts";
+import type { NetworkLink } from "../network/worker-link.ts";
+import { networkPeers } from "../network/worker-settings.ts";
+import { ChangeLock } from "./change-lock.ts";
 import { type NodeConfig, parseConfig, readConfigText } from "./config.ts";
 import { keyFingerprint } from "./key.ts";
 import type { KeyFiles } from "./key-files.ts";
@@ -20,7 +20,7 @@ import { listFingerprint, listOf, withNodes } from "./node-file.ts";
 export interface NodeSettingsDeps {
   readonly config: NodeConfig;
   readonly keys: KeyFiles;
-  readonly pulse: Pick<PulseLink, "configure" | "announce" | "notifyRemoved" | "takesPeers">;
+  readonly network: Pick<NetworkLink, "configure" | "announce" | "notifyRemoved" | "takesPeers">;
 }
 
 /** The reason for a failure, phrased to follow the node's name; undefined on success. */
@@ -28,7 +28,7 @@ type Problem = string | undefined;
 
 export class NodeSettings {
   readonly #deps: NodeSettingsDeps;
-  readonly #turns = new Turns();
+  readonly #lock = new ChangeLock();
   #report: (input: RosterHostInput) => void = () => undefined;
   /** The network thread accepts one change at a time. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -36,7 +36,7 @@ export class NodeSettings {
   #file: NodeConfig["nodes"];
   #removed: NodeList = [];
   /** The keys that the network thread uses. */
-  #keys: SealKeys;
+  #keys: ClusterKeys;
 
   constructor(deps: NodeSettingsDeps) {
     this.#deps = deps;
@@ -50,37 +50,39 @@ export class NodeSettings {
   }
 
   perform(order: RosterOrder): void {
-    const { keys, pulse } = this.#deps;
+    const { keys, network } = this.#deps;
     switch (order.order) {
       case "use-nodes":
         this.#removed = order.removed;
         this.#useNodes(order.nodes);
-        this.#carryOut(() => this.#configurePulse(this.#keys));
+        this.#runAndReport(() => this.#configureNetwork(this.#keys));
         break;
       case "write-nodes":
-        this.#carryOut(() => this.#writeEntries(order.entries, order.nodes));
+        this.#runAndReport(() => this.#writeEntries(order.entries, order.nodes));
         break;
       case "key":
-        this.#carryOut(() => keys[order.step](order.fingerprint) ?? this.#configurePulse(keys.read()));
+        this.#runAndReport(() => keys[order.step](order.fingerprint) ?? this.#configureNetwork(keys.read()));
         break;
       case "announce":
-        pulse.announce(order);
+        network.announce(order);
         break;
       case "notify-removed":
-        pulse.notifyRemoved(order.node, order.version);
+        network.notifyRemoved(order.node, order.version);
         break;
     }
   }
 
   /** Never rejects. Nodes of this release request only `check` and `learn`; older ones lead a whole change by such steps. */
-  async take(step: SettingsStep): Promise<Problem> {
-    if (step.what === "turn") return this.#turns.take(step);
-    const problem = await this.#enqueue(() => (step.what === "key" ? this.#takeKey(step) : this.#takeNodes(step)));
+  async runStep(step: SettingsStep): Promise<Problem> {
+    if (step.what === "turn") return this.#lock.take(step);
+    const problem = await this.#enqueue(() =>
+      step.what === "key" ? this.#runKeyStep(step) : this.#runNodesStep(step),
+    );
     if (step.step !== "check") this.#reportFiles(undefined);
     return problem;
   }
 
-  #carryOut(work: () => Problem | Promise<Problem>): void {
+  #runAndReport(work: () => Problem | Promise<Problem>): void {
     void this.#enqueue(work).then((problem) => this.#reportFiles(problem));
   }
 
@@ -94,7 +96,7 @@ export class NodeSettings {
     const { key, otherKey } = this.#keys;
     const fingerprints = { key: keyFingerprint(key), ...given({ otherKey: otherKey && keyFingerprint(otherKey) }) };
     const files = { nodes: listOf(this.#file), ...fingerprints };
-    const { takesPeers } = this.#deps.pulse;
+    const { takesPeers } = this.#deps.network;
     this.#report({ type: "roster", report: "files", files, takesPeers, ...given({ problem }) });
   }
 
@@ -131,10 +133,10 @@ export class NodeSettings {
     this.#useNodes(listOf(this.#deps.config.nodes));
   }
 
-  #takeNodes(step: Extract<SettingsStep, { what: "nodes" }>): Problem {
-    const { config, pulse } = this.#deps;
+  #runNodesStep(step: Extract<SettingsStep, { what: "nodes" }>): Problem {
+    const { config, network } = this.#deps;
     if (step.step === "renew" && !step.insteadOf.includes(listFingerprint(listOf(this.#file)))) return undefined;
-    if (!pulse.takesPeers) {
+    if (!network.takesPeers) {
       return `its nodes talk through ${config.transport.name}, which has its own list of nodes. Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
     }
     const present = readConfigText(config.file);
@@ -155,24 +157,24 @@ export class NodeSettings {
     return undefined;
   }
 
-  async #takeKey({ step, fingerprint, key }: Extract<SettingsStep, { what: "key" }>): Promise<Problem> {
+  async #runKeyStep({ step, fingerprint, key }: Extract<SettingsStep, { what: "key" }>): Promise<Problem> {
     const { keys } = this.#deps;
     const problem =
       step === "learn"
         ? keys.learn(fingerprint, key === undefined ? undefined : Buffer.from(key, "hex"))
         : keys[step](fingerprint);
-    return problem ?? (await this.#configurePulse(keys.read()));
+    return problem ?? (await this.#configureNetwork(keys.read()));
   }
 
-  async #configurePulse(keys: SealKeys): Promise<Problem> {
-    const { config, pulse } = this.#deps;
+  async #configureNetwork(keys: ClusterKeys): Promise<Problem> {
+    const { config, network } = this.#deps;
     // A backend with its own node list is opened once, for the nodes in the file. The other nodes of the roster can still be fenced.
-    const peers = pulsePeers(pulse.takesPeers ? config.nodes : this.#file, config.self.id);
-    const removed = pulsePeers(
+    const peers = networkPeers(network.takesPeers ? config.nodes : this.#file, config.self.id);
+    const removed = networkPeers(
       this.#removed.map((node) => ({ ...node, votes: 0 })),
       config.self.id,
     );
-    const problem = await pulse.configure({ ...keys, peers, removed });
+    const problem = await network.configure({ ...keys, peers, removed });
     if (problem === undefined) this.#keys = keys;
     return problem;
   }

@@ -5,7 +5,7 @@ import { given } from "../../kernel/objects.ts";
 import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
 import { LEVEL_OF_ROSTER } from "../../services/roster/contract.ts";
 import type { AnnounceOrder, FromPulse } from "../network/worker-protocol.ts";
-import { AnnouncementAssembler, piecesOf } from "./announcements.ts";
+import { AnnouncementAssembler, splitAnnouncement } from "./announcements.ts";
 
 /** First feature level that accepts an announced list. */
 const LEVEL_OF_ANNOUNCEMENTS = 3;
@@ -36,7 +36,7 @@ export class Outsiders {
     for (const node of to) {
       const level = levelOf(node) ?? 0;
       if (level < (toOlder ? LEVEL_OF_ANNOUNCEMENTS : LEVEL_OF_ROSTER)) continue;
-      for (const piece of piecesOf(announcement, incarnation, level)) send(node, piece);
+      for (const piece of splitAnnouncement(announcement, incarnation, level)) send(node, piece);
     }
   }
 

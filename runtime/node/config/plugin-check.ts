@@ -37,28 +37,28 @@ function checkParameters(
  * @throws SystoleError `plugin-invalid`
  */
 export async function checkConfiguredPlugins(config: NodeConfig): Promise<readonly string[]> {
-  const folder = await mkdtemp(join(tmpdir(), "systole-check-"));
+  const directory = await mkdtemp(join(tmpdir(), "systole-check-"));
   const { plugins, trustedPlugins, baseDirectory: pluginsBase, sandbox: policy, transport } = config;
   const sources = { plugins, trustedPlugins, pluginsBase };
-  const residents = openResidents({
+  const processes = openResidents({
     ...sources,
     policy,
-    bundleFolder: join(folder, "bundles"),
-    folder: join(folder, "empty"),
+    bundleFolder: join(directory, "bundles"),
+    folder: join(directory, "empty"),
     log: () => undefined,
     onEvent: () => undefined,
   });
   try {
-    const found = await transportLoader({ ...sources, stateDirectory: folder }).find("transport", transport.name);
+    const found = await transportLoader({ ...sources, stateDirectory: directory }).find("transport", transport.name);
     const { manifest } = await importTransport(found.source);
     const who = `transport-${transport.name} (${transport.name})`;
     checkParameters(manifest.parameters, transport.parameters, who, "transport.parameters");
     if (config.arbiter !== undefined) {
       const { plugin, parameters } = config.arbiter;
-      const arbiter = await residents.load("arbiter", plugin);
+      const arbiter = await processes.load("arbiter", plugin);
       checkParameters(arbiter.manifest.parameters, parameters, `arbiter (${plugin})`, "quorum.arbiter.parameters");
     }
-    const all = await residents.configured();
+    const all = await processes.configured();
     const problems = all.flatMap(({ problem }) => problem?.message ?? []);
     if (problems.length > 0) {
       const text = `The node would start without ${problems.length} of its plugins. ${problems.join(" ")}`;
@@ -68,7 +68,7 @@ export async function checkConfiguredPlugins(config: NodeConfig): Promise<readon
   } catch (error) {
     throw error instanceof PluginError ? new SystoleError("plugin-invalid", error.message) : error;
   } finally {
-    await residents.close();
-    await rm(folder, { recursive: true, force: true });
+    await processes.close();
+    await rm(directory, { recursive: true, force: true });
   }
 }

@@ -8,16 +8,16 @@ import { atOnce, eachInSteps, type Steps } from "../../model/steps.ts";
 import type { Problem } from "../../model/validate.ts";
 import { SystoleError, systemCode } from "../../os/errors.ts";
 import { allPids, procText } from "../../os/processes/proc.ts";
-import { inTurns } from "../../os/turns.ts";
-import { thingsIn, thingsInHaresources } from "./managed-objects.ts";
+import { runInSlices } from "../../os/turns.ts";
+import { managedObjects, objectsInHaresources } from "./managed-objects.ts";
 
-const PACEMAKER_FOLDER = "/var/lib/pacemaker";
-const PACEMAKER_CIB = `${PACEMAKER_FOLDER}/cib/cib.xml`;
+const PACEMAKER_DIRECTORY = "/var/lib/pacemaker";
+const PACEMAKER_CIB = `${PACEMAKER_DIRECTORY}/cib/cib.xml`;
 const HARESOURCES = "/etc/ha.d/haresources";
-const LOOK_AGAIN_MS = 30_000;
+const RECHECK_INTERVAL_MS = 30_000;
 
 /** Access to the machine, replaceable in tests. */
-export interface RivalLook {
+export interface MachineProbe {
   /** The pid of the process with that name, outside any container. */
   processOf(name: string): Steps<number | undefined>;
   /** Returns "" for a missing or unreadable file. */
@@ -26,17 +26,17 @@ export interface RivalLook {
   resolve(path: string): string;
 }
 
-export interface Rival {
+export interface ForeignManager {
   /** Such as "Pacemaker (process 12)". */
   readonly who: string;
   /** Resources of this cluster that the other one manages too. */
   readonly shared: readonly string[];
 }
 
-const thisMachine: RivalLook = {
+const thisMachine: MachineProbe = {
   *processOf(name) {
     // Scanning all processes is slow, and most machines have no Pacemaker.
-    if (name === "pacemakerd" && !existsSync(PACEMAKER_FOLDER)) return undefined;
+    if (name === "pacemakerd" && !existsSync(PACEMAKER_DIRECTORY)) return undefined;
     let found: number | undefined;
     yield* eachInSteps(allPids(), (pid) => {
       if (found !== undefined) return;
@@ -44,7 +44,7 @@ const thisMachine: RivalLook = {
     });
     return found;
   },
-  read: textOf,
+  read: readOrEmpty,
   resolve(path) {
     try {
       return realpathSync(path);
@@ -59,7 +59,7 @@ export function runsHere(status: string): boolean {
   return status !== "" && !/^(NSpid:\s+\d+\s+\d|State:\s+[ZX])/m.test(status);
 }
 
-function textOf(path: string): string {
+function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, "utf8");
   } catch (error) {
@@ -69,42 +69,42 @@ function textOf(path: string): string {
 }
 
 /** The resources of this cluster that manage any of these objects. */
-function sharedWith(cib: Element, things: readonly string[], { resolve }: RivalLook): readonly string[] {
-  const theirs = new Set(things);
-  return [...thingsIn(cib, resolve)].filter(([, own]) => own.some((one) => theirs.has(one))).map(([id]) => id);
+function sharedWith(cib: Element, objects: readonly string[], { resolve }: MachineProbe): readonly string[] {
+  const theirs = new Set(objects);
+  return [...managedObjects(cib, resolve)].filter(([, own]) => own.some((one) => theirs.has(one))).map(([id]) => id);
 }
 
-function thingsOfPacemaker(text: string, { resolve }: RivalLook): readonly string[] {
+function objectsOfPacemaker(text: string, { resolve }: MachineProbe): readonly string[] {
   if (text === "") return [];
   try {
-    return [...thingsIn(parseXml(text), resolve).values()].flat();
+    return [...managedObjects(parseXml(text), resolve).values()].flat();
   } catch (error) {
     if (error instanceof XmlError) return [];
     throw error;
   }
 }
 
-export function findRival(cib: Element, look?: RivalLook): Rival | undefined {
-  return atOnce(searchRival(cib, look));
+export function findForeignManager(cib: Element, probe?: MachineProbe): ForeignManager | undefined {
+  return atOnce(searchForeignManager(cib, probe));
 }
 
-function* searchRival(cib: Element, look: RivalLook = thisMachine): Steps<Rival | undefined> {
-  const pacemaker = yield* look.processOf("pacemakerd");
+function* searchForeignManager(cib: Element, probe: MachineProbe = thisMachine): Steps<ForeignManager | undefined> {
+  const pacemaker = yield* probe.processOf("pacemakerd");
   if (pacemaker !== undefined)
     return {
       who: `Pacemaker (process ${pacemaker})`,
-      shared: sharedWith(cib, thingsOfPacemaker(look.read(PACEMAKER_CIB), look), look),
+      shared: sharedWith(cib, objectsOfPacemaker(probe.read(PACEMAKER_CIB), probe), probe),
     };
   // With Pacemaker above it, or none, Heartbeat runs no services itself.
-  const haresources = look.read(HARESOURCES);
+  const haresources = probe.read(HARESOURCES);
   if (!/^\s*[^#\s]/m.test(haresources)) return undefined;
-  const heartbeat = yield* look.processOf("heartbeat");
+  const heartbeat = yield* probe.processOf("heartbeat");
   if (heartbeat === undefined) return undefined;
-  const shared = sharedWith(cib, thingsInHaresources(haresources, look.resolve), look);
+  const shared = sharedWith(cib, objectsInHaresources(haresources, probe.resolve), probe);
   return { who: `Heartbeat (process ${heartbeat})`, shared };
 }
 
-function rivalText({ who, shared }: Rival): string {
+function formatConflict({ who, shared }: ForeignManager): string {
   if (shared.length === 0)
     return `${who} runs services on this machine, too. Give no service to both: each would start it while the other runs it.`;
   const what = shared.length === 1 ? `the resource ${shared[0]}` : `the resources ${shared.join(", ")}`;
@@ -115,11 +115,11 @@ function rivalText({ who, shared }: Rival): string {
  * The check at startup. Returns a warning, if any.
  * @throws SystoleError `other-cluster` when both would run the same resources.
  */
-export function refuseRival(cib: Element, look?: RivalLook): string | undefined {
-  const rival = findRival(cib, look);
-  if (rival === undefined) return undefined;
-  const text = rivalText(rival);
-  if (rival.shared.length === 0) return text;
+export function refuseForeignManager(cib: Element, probe?: MachineProbe): string | undefined {
+  const manager = findForeignManager(cib, probe);
+  if (manager === undefined) return undefined;
+  const text = formatConflict(manager);
+  if (manager.shared.length === 0) return text;
   throw new SystoleError("other-cluster", `The node does not start: ${text}`);
 }
 
@@ -128,28 +128,28 @@ export function refuseRival(cib: Element, look?: RivalLook): string | undefined 
  * checks.
  * @throws SystoleError `other-cluster` when both would run the same resources.
  */
-export function watchRivals(
+export function watchForeignManagers(
   cib: () => Element,
-  tell: (level: "warn" | "error", text: string) => void,
-  look?: RivalLook,
+  report: (level: "warn" | "error", text: string) => void,
+  probe?: MachineProbe,
 ): () => void {
-  let told = refuseRival(cib(), look);
-  if (told !== undefined) tell("warn", told);
+  let reported = refuseForeignManager(cib(), probe);
+  if (reported !== undefined) report("warn", reported);
   function* again(): Steps<void> {
-    const rival = yield* searchRival(cib(), look);
-    const text = rival && rivalText(rival);
-    if (rival !== undefined && text !== undefined && text !== told)
-      tell(rival.shared.length === 0 ? "warn" : "error", text);
-    told = text;
+    const manager = yield* searchForeignManager(cib(), probe);
+    const text = manager && formatConflict(manager);
+    if (manager !== undefined && text !== undefined && text !== reported)
+      report(manager.shared.length === 0 ? "warn" : "error", text);
+    reported = text;
   }
-  const timer = setInterval(() => void inTurns(again()), LOOK_AGAIN_MS).unref();
+  const timer = setInterval(() => void runInSlices(again()), RECHECK_INTERVAL_MS).unref();
   return () => clearInterval(timer);
 }
 
 /** The check for a configuration that is about to be applied. */
-export function rivalProblems(cib: Element, look?: RivalLook): readonly Problem[] {
-  const rival = findRival(cib, look);
-  if (rival === undefined) return [];
-  const severity = rival.shared.length === 0 ? ("warning" as const) : ("error" as const);
-  return [{ severity, code: "other-cluster", element: "cib", path: "/cib", text: rivalText(rival) }];
+export function foreignManagerProblems(cib: Element, probe?: MachineProbe): readonly Problem[] {
+  const manager = findForeignManager(cib, probe);
+  if (manager === undefined) return [];
+  const severity = manager.shared.length === 0 ? ("warning" as const) : ("error" as const);
+  return [{ severity, code: "other-cluster", element: "cib", path: "/cib", text: formatConflict(manager) }];
 }

@@ -22,50 +22,56 @@ const SMALL_BYTES = 56;
 const PROGRAM_TIMEOUT_MS = 4_000;
 const MAX_LINKS_TRIED = 64;
 
-export type ExaminedNode = Pick<NodeConfig, "self" | "nodes" | "stateDirectory" | "watchdog">;
+export type CheckedNode = Pick<NodeConfig, "self" | "nodes" | "stateDirectory" | "watchdog">;
 
 /** Runs all checks concurrently. Never rejects: a check that fails is omitted. */
-export async function examine(node: ExaminedNode, cib: Element): Promise<readonly Finding[]> {
-  const unit = unitFindings((words) => output("systemctl", ...words), ownUnit());
-  const parts = [space(node.stateDirectory), unit, links(node), names(node), watchdog(node, cib)];
+export async function examine(node: CheckedNode, cib: Element): Promise<readonly Finding[]> {
+  const unit = unitFindings((args) => output("systemctl", ...args), ownUnit());
+  const parts = [
+    checkDiskSpace(node.stateDirectory),
+    unit,
+    checkLinks(node),
+    checkHostNames(node),
+    checkWatchdog(node, cib),
+  ];
   const settled = await Promise.allSettled(parts);
   return settled.flatMap((part) => (part.status === "fulfilled" ? part.value : []));
 }
 
-async function space(folder: string): Promise<readonly Finding[]> {
-  const free = await freeMiB(folder);
+async function checkDiskSpace(directory: string): Promise<readonly Finding[]> {
+  const free = await freeMiB(directory);
   if (free >= LOW_SPACE_MIB) return [];
-  const text = `Only ${Math.round(free)} MiB are free where ${folder} is. A node whose disk is full leaves the cluster.`;
-  return [{ topic: "space", text, command: `df -h ${folder}` }];
+  const text = `Only ${Math.round(free)} MiB are free where ${directory} is. A node whose disk is full leaves the cluster.`;
+  return [{ topic: "space", text, command: `df -h ${directory}` }];
 }
 
 /** Full-size datagrams must arrive on each link. A peer that does not answer pings yields no finding. */
-async function links({ self, nodes }: ExaminedNode): Promise<readonly Finding[]> {
-  const ways = nodes
+async function checkLinks({ self, nodes }: CheckedNode): Promise<readonly Finding[]> {
+  const paths = nodes
     .filter(({ id }) => id !== self.id)
     .flatMap((peer) =>
       peer.links.map(({ address }, index) => ({ peer, address, own: self.links[index]?.address ?? "" })),
     );
-  const found = await Promise.all(ways.slice(0, MAX_LINKS_TRIED).map((way) => narrow(way)));
+  const found = await Promise.all(paths.slice(0, MAX_LINKS_TRIED).map((path) => checkPathMtu(path)));
   return found.flat();
 }
 
-async function narrow(way: { peer: ConfiguredNode; address: string; own: string }): Promise<readonly Finding[]> {
-  const { peer, address, own } = way;
+async function checkPathMtu(path: { peer: ConfiguredNode; address: string; own: string }): Promise<readonly Finding[]> {
+  const { peer, address, own } = path;
   const passes = (bytes: number) => {
-    const words = ["-n", "-q", "-c", "2", "-i", "0.2", "-W", "1", "-M", "do", "-s", `${bytes}`, "-I", own, address];
-    return output("ping", ...words).then(
+    const args = ["-n", "-q", "-c", "2", "-i", "0.2", "-W", "1", "-M", "do", "-s", `${bytes}`, "-I", own, address];
+    return output("ping", ...args).then(
       () => true,
       () => false,
     );
   };
   if ((await passes(DATAGRAM_BYTES)) || !(await passes(SMALL_BYTES))) return [];
   const text = `Datagrams of ${DATAGRAM_BYTES} bytes do not arrive at ${peer.name} (${address}), and small ones do. The cluster then fails when it has more to say. Set the same MTU on the whole way.`;
-  return [{ topic: "links", text, command: widening(own) ?? `tracepath -n ${address}` }];
+  return [{ topic: "links", text, command: raiseMtuCommand(own) ?? `tracepath -n ${address}` }];
 }
 
 /** The command that raises the MTU, if the local interface is the bottleneck. */
-function widening(own: string): string | undefined {
+function raiseMtuCommand(own: string): string | undefined {
   const [device = ""] =
     Object.entries(networkInterfaces()).find(([, all]) => all?.some((one) => one.address === own)) ?? [];
   const file = `/sys/class/net/${device}/mtu`;
@@ -75,7 +81,7 @@ function widening(own: string): string | undefined {
 }
 
 /** Agents and operators reach nodes by name. */
-async function names({ nodes }: ExaminedNode): Promise<readonly Finding[]> {
+async function checkHostNames({ nodes }: CheckedNode): Promise<readonly Finding[]> {
   const hosts = readFileSync("/etc/hosts", "utf8")
     .split("\n")
     .map((line) => line.replace(/#.*/, "").trim().split(/\s+/));
@@ -84,7 +90,8 @@ async function names({ nodes }: ExaminedNode): Promise<readonly Finding[]> {
       (other) =>
         other.id !== node.id &&
         hosts.some(
-          ([address, ...said]) => said.includes(node.name) && other.links.some((link) => link.address === address),
+          ([address, ...aliases]) =>
+            aliases.includes(node.name) && other.links.some((link) => link.address === address),
         ),
     );
     if (wrong === undefined) return [];
@@ -93,14 +100,14 @@ async function names({ nodes }: ExaminedNode): Promise<readonly Finding[]> {
   });
 }
 
-async function watchdog({ watchdog: { device } }: ExaminedNode, cib: Element): Promise<readonly Finding[]> {
+async function checkWatchdog({ watchdog: { device } }: CheckedNode, cib: Element): Promise<readonly Finding[]> {
   if (watchdogUse(cib, momentNow()) === undefined || device === undefined || existsSync(device)) return [];
   const text = `The cluster counts on watchdogs, and this machine has no ${device}. Load the driver of its watchdog; softdog is the one that needs no hardware.`;
   return [{ topic: "watchdog", text, command: "modprobe softdog" }];
 }
 
 /** Rejects if the program fails, is missing or times out. */
-async function output(program: string, ...words: readonly string[]): Promise<string> {
-  const run = (signal: AbortSignal) => runCommand(program, words, {}, { signal, childEnvironment: {} });
+async function output(program: string, ...args: readonly string[]): Promise<string> {
+  const run = (signal: AbortSignal) => runCommand(program, args, {}, { signal, childEnvironment: {} });
   return (await withDeadline(PROGRAM_TIMEOUT_MS, run)).stdout;
 }

@@ -46,7 +46,7 @@ export class KnownSecrets {
   }
 
   /** Starts querying the agents for their secret parameters. Until they respond, parameter names decide. */
-  ask(secretNames: SecretNames): void {
+  useSecretNames(secretNames: SecretNames): void {
     this.#secretNames = secretNames;
     this.#configuration = undefined;
   }

@@ -14,23 +14,26 @@ const HARMLESS = new Set([
 const NAMED_DISK = /^(?:-U\s*|-L\s*|UUID=|LABEL=)"?([^\s"]+)"?$/;
 
 /** The objects of each resource, by resource id. `cib` may be just the configuration. `resolve` follows symbolic links. */
-export function thingsIn(cib: Element, resolve: (path: string) => string): ReadonlyMap<string, readonly string[]> {
+export function managedObjects(
+  cib: Element,
+  resolve: (path: string) => string,
+): ReadonlyMap<string, readonly string[]> {
   const resources = childNamed(cib.name === "configuration" ? cib : childNamed(cib, "configuration"), "resources");
   const templates = new Map(childrenNamed(resources, "template").map((one) => [one.attributes["id"], one]));
   return new Map(
     primitivesIn(resources).map((primitive) => {
       const template = templates.get(primitive.attributes["template"]);
-      return [primitive.attributes["id"] ?? "", thingsOf(primitive, template, resolve)];
+      return [primitive.attributes["id"] ?? "", objectsOf(primitive, template, resolve)];
     }),
   );
 }
 
 /** The objects in Heartbeat's `haresources`. Each line has a node and its services, such as `192.0.2.1/24`, `Filesystem::/dev/sdb1::/srv` or `httpd`. */
-export function thingsInHaresources(file: string, resolve: (path: string) => string): readonly string[] {
+export function objectsInHaresources(file: string, resolve: (path: string) => string): readonly string[] {
   const lines = file.replaceAll("\\\n", " ").split("\n");
-  const words = lines.flatMap((line) => line.replace(/#.*/, "").trim().split(/\s+/).slice(1));
-  return words.flatMap((word) => {
-    const [agent = "", first = ""] = word.split("::");
+  const tokens = lines.flatMap((line) => line.replace(/#.*/, "").trim().split(/\s+/).slice(1));
+  return tokens.flatMap((token) => {
+    const [agent = "", first = ""] = token.split("::");
     const address = /^\d+(\.\d+){3}/.test(agent) ? agent : /^(IPaddr2?|IPv6addr)$/.test(agent) ? first : undefined;
     if (address !== undefined) return addressesIn(address.replace(/\/.*/, ""));
     return agent === "Filesystem" ? diskOf(first, resolve) : [`service ${agent}`];
@@ -45,7 +48,7 @@ function parametersOf(element: Element | undefined): readonly Pair[] {
     .map(({ attributes }) => [attributes["name"] ?? "", attributes["value"] ?? ""]);
 }
 
-function thingsOf(
+function objectsOf(
   primitive: Element,
   template: Element | undefined,
   resolve: (path: string) => string,
@@ -67,22 +70,22 @@ function thingsOf(
     // A network share may be mounted many times, but not at the same mount point.
     return disks.length > 0 ? disks : values("directory").map((directory) => `mounted at ${directory}`);
   }
-  const words = all.map(([name, value]) => `${name}=${value}`).sort();
+  const tokens = all.map(([name, value]) => `${name}=${value}`).sort();
   // Without parameters, two OCF resources of one type may well manage different objects.
-  return [[kind, provider, type, ...(words.length === 0 ? [id] : words)].join("\n")];
+  return [[kind, provider, type, ...(tokens.length === 0 ? [id] : tokens)].join("\n")];
 }
 
 function addressesIn(value: string): readonly string[] {
   return value
     .toLowerCase()
     .split(/\s+/)
-    .filter((word) => word !== "")
-    .map((word) => `address ${word.replace(/\/\d+$/, "")}`);
+    .filter((token) => token !== "")
+    .map((token) => `address ${token.replace(/\/\d+$/, "")}`);
 }
 
 function diskOf(device: string, resolve: (path: string) => string): readonly string[] {
   const [, name] = NAMED_DISK.exec(device) ?? [];
-  const folder = /^(-L|LABEL)/.test(device) ? "by-label" : "by-uuid";
-  const path = name === undefined ? device : `/dev/disk/${folder}/${name}`;
+  const directory = /^(-L|LABEL)/.test(device) ? "by-label" : "by-uuid";
+  const path = name === undefined ? device : `/dev/disk/${directory}/${name}`;
   return path.startsWith("/dev/") ? [`disk ${resolve(path)}`] : [];
 }

@@ -24,7 +24,7 @@ const JOURNAL_TIMEOUT_MS = 10_000;
 /** Total for all plans, to bound the work beside the node's regular duties. */
 const PLAN_CHARACTERS = 4 * 1024 * 1024;
 
-export interface AccountSource {
+export interface NodeReportDeps {
   readonly config: NodeConfig;
   readonly version: string;
   readonly discretion: Redactor;
@@ -37,13 +37,13 @@ export interface AccountSource {
 }
 
 /** Never rejects: a file that cannot be read says why instead. */
-export async function accountOf(source: AccountSource): Promise<readonly AccountFile[]> {
-  const clean = await source.discretion.pastCleaner(source.cib);
+export async function accountOf(source: NodeReportDeps): Promise<readonly AccountFile[]> {
+  const redact = await source.discretion.pastCleaner(source.cib);
   const log = await logOf(source).catch((error: unknown) => `The log cannot be read here: ${errorText(error)}\n`);
   return [
     { name: "machine.json", text: json(machineFacts(source.version)) },
-    { name: "node.json", text: json(await shownConfig(source)) },
-    { name: "log.txt", text: clean(log) },
+    { name: "node.json", text: json(await redactedConfig(source)) },
+    { name: "log.txt", text: redact(log) },
     ...(await plansOf(source)),
   ];
 }
@@ -69,10 +69,13 @@ function machineFacts(version: string): object {
 }
 
 /** The effective configuration, with defaults. Plugin signing keys are omitted as irrelevant. */
-async function shownConfig({ config, plugins }: AccountSource): Promise<object> {
+async function redactedConfig({ config, plugins }: NodeReportDeps): Promise<object> {
   const { arbiter, transport, pluginSignatures, ...others } = config;
   const parameters = Object.fromEntries(
-    Object.entries(transport.parameters).map(([name, value]) => [name, soundsSecret(name) ? BLOT : shownValue(value)]),
+    Object.entries(transport.parameters).map(([name, value]) => [
+      name,
+      soundsSecret(name) ? BLOT : redactedValue(value),
+    ]),
   );
   return {
     ...others,
@@ -82,21 +85,21 @@ async function shownConfig({ config, plugins }: AccountSource): Promise<object> 
   };
 }
 
-function shownValue(value: unknown): unknown {
+function redactedValue(value: unknown): unknown {
   return typeof value === "string" ? withoutMarked(value) : value;
 }
 
-async function logOf({ config, unit = ownUnit() }: AccountSource): Promise<string> {
-  if (config.log.file !== undefined) return endOf(config.log.file);
+async function logOf({ config, unit = ownUnit() }: NodeReportDeps): Promise<string> {
+  if (config.log.file !== undefined) return tail(config.log.file);
   if (unit === undefined)
     return 'The log goes to stderr, and nobody keeps it for this report. Set "log.file" in the configuration.\n';
-  const words = ["--unit", unit, "--lines", `${JOURNAL_LINES}`, "--output", "short-iso", "--no-pager", "--quiet"];
-  const run = (signal: AbortSignal) => runCommand("journalctl", words, {}, { signal, childEnvironment: {} });
+  const args = ["--unit", unit, "--lines", `${JOURNAL_LINES}`, "--output", "short-iso", "--no-pager", "--quiet"];
+  const run = (signal: AbortSignal) => runCommand("journalctl", args, {}, { signal, childEnvironment: {} });
   return (await withDeadline(JOURNAL_TIMEOUT_MS, run)).stdout;
 }
 
 /** The last whole lines of a file. */
-function endOf(file: string): string {
+function tail(file: string): string {
   const handle = openSync(file, "r");
   try {
     const { size } = fstatSync(handle);
@@ -110,12 +113,12 @@ function endOf(file: string): string {
 }
 
 /** The inputs of the latest plans, for `systole simulate`: newest first, up to the size limit. */
-async function plansOf({ plans, discretion }: AccountSource): Promise<AccountFile[]> {
+async function plansOf({ plans, discretion: redactor }: NodeReportDeps): Promise<AccountFile[]> {
   const files: AccountFile[] = [];
   let characters = 0;
   for (const { cib, epochMs } of [...plans].reverse()) {
     await turn();
-    const text = formatXml(atMoment(await discretion.shown(cib), epochMs), { indent: " " });
+    const text = formatXml(atMoment(await redactor.shown(cib), epochMs), { indent: " " });
     characters += text.length;
     if (characters > PLAN_CHARACTERS) break;
     files.push({ name: `plans/${new Date(epochMs).toISOString().replaceAll(":", "-")}.xml`, text });

@@ -9,7 +9,7 @@ import type { Finding } from "../../protocol/peer/health-check.ts";
 /** Bounds the delay of a node's start by an unresponsive systemd. */
 const DELEGATION_TIMEOUT_MS = 30_000;
 /** Enough for a node with some plugins. Services come on top. */
-const FEW_TASKS = 10_000;
+const MIN_TASKS = 10_000;
 /** Units that must outlast the node at shutdown, beyond systemd's defaults. */
 const PREREQUISITES = ["remote-fs.target", "corosync.service", "resource-agents-deps.target"];
 
@@ -19,16 +19,16 @@ export function ownUnit(): string | undefined {
   return path.split("/").find((part) => part.endsWith(".service"));
 }
 
-function propertyOf(shown: string, property: string): string {
-  return new RegExp(`^${property}=(.*)$`, "m").exec(shown)?.[1] ?? "";
+function propertyOf(properties: string, property: string): string {
+  return new RegExp(`^${property}=(.*)$`, "m").exec(properties)?.[1] ?? "";
 }
 
 /** Whether systemd delegates this process's cgroup to it. A node that another service has started shares that service's cgroup. */
 export async function isDelegated(): Promise<boolean> {
   const unit = ownUnit();
   if (unit === undefined) return false;
-  const words = ["show", "--property=Delegate,MainPID", unit];
-  const show = (signal: AbortSignal) => runCommand("systemctl", words, {}, { signal, childEnvironment: {} });
+  const args = ["show", "--property=Delegate,MainPID", unit];
+  const show = (signal: AbortSignal) => runCommand("systemctl", args, {}, { signal, childEnvironment: {} });
   const { stdout } = await withDeadline(DELEGATION_TIMEOUT_MS, show).catch(() => ({ stdout: "" }));
   return propertyOf(stdout, "Delegate") === "yes" && propertyOf(stdout, "MainPID") === `${process.pid}`;
 }
@@ -36,11 +36,11 @@ export async function isDelegated(): Promise<boolean> {
 /** The settings of this unit that endanger services. */
 export async function unitFindings(systemctl: Systemctl, name: string | undefined): Promise<readonly Finding[]> {
   if (name === undefined) return [];
-  const [shown, cycle] = await Promise.all([
+  const [properties, cycle] = await Promise.all([
     systemctl(["show", "--property=KillMode,OOMPolicy,TasksMax,After", name]),
     orderingCycle(systemctl, name),
   ]);
-  const value = (property: string) => propertyOf(shown, property);
+  const value = (property: string) => propertyOf(properties, property);
   const findings: Finding[] = [];
   if (["control-group", "mixed"].includes(value("KillMode"))) {
     const text = `The unit ${name} has KillMode=${value("KillMode")}: when the node ends, systemd ends its services, too. Set KillMode=process.`;
@@ -50,7 +50,7 @@ export async function unitFindings(systemctl: Systemctl, name: string | undefine
     const text = `The unit ${name} has OOMPolicy=${value("OOMPolicy")}: when memory is short, systemd ends the node with all its services. Set OOMPolicy=continue.`;
     findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
   }
-  if (Number(value("TasksMax")) < FEW_TASKS && value("TasksMax") !== "") {
+  if (Number(value("TasksMax")) < MIN_TASKS && value("TasksMax") !== "") {
     const text = `The node and its services may have ${value("TasksMax")} tasks together. With more, services fail to start.`;
     findings.push({ topic: "limits", text, command: `systemctl set-property ${name} TasksMax=infinity` });
   }

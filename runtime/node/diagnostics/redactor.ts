@@ -9,8 +9,8 @@ import type { KnownSecrets } from "./known-secrets.ts";
 export type SecretSource = Pick<PluginHost, "secretNames">;
 
 interface Redaction {
-  readonly blotter: Blotter;
-  readonly clean: (text: string) => string;
+  readonly cibRedactor: Blotter;
+  readonly redactText: (text: string) => string;
 }
 
 /** Besides the known secrets, it hides every parameter of an agent that cannot be queried. */
@@ -23,36 +23,36 @@ export class Redactor {
   constructor(source: SecretSource, known: KnownSecrets) {
     this.#source = source;
     this.#known = known;
-    known.ask((configuration) => source.secretNames(configuration));
+    known.useSecretNames((configuration) => source.secretNames(configuration));
   }
 
   async shown(cib: Element): Promise<Element> {
-    return (await this.#redactionOf(cib)).blotter.shown(cib);
+    return (await this.#redactionOf(cib)).cibRedactor.shown(cib);
   }
 
   /** Returns a function that removes this document's current and former secrets from a text. */
-  async cleaner(cib: Element): Promise<(text: string) => string> {
-    return (await this.#redactionOf(cib)).clean;
+  async textRedactor(cib: Element): Promise<(text: string) => string> {
+    return (await this.#redactionOf(cib)).redactText;
   }
 
   /** The same for texts about the past, which may name resources that no longer exist. */
   async pastCleaner(cib: Element): Promise<(text: string) => string> {
     await this.#known.learnPast();
-    return await this.cleaner(cib);
+    return await this.textRedactor(cib);
   }
 
   #redactionOf(cib: Element): Promise<Redaction> {
     const configuration = childNamed(cib, "configuration") ?? element("configuration");
     const known = this.#redactions.get(configuration);
     if (known !== undefined) return known;
-    const made = this.#source.secretNames(configuration).then((names): Redaction => {
-      const clean = (text: string): string => this.#known.redact(redact(text, secrets));
-      const blotter = createBlotter(configuration, names, clean);
-      const secrets = blotter.secrets.filter(isDistinctive);
-      return { blotter, clean };
+    const redaction = this.#source.secretNames(configuration).then((names): Redaction => {
+      const redactText = (text: string): string => this.#known.redact(redact(text, secrets));
+      const cibRedactor = createBlotter(configuration, names, redactText);
+      const secrets = cibRedactor.secrets.filter(isDistinctive);
+      return { cibRedactor, redactText };
     });
-    this.#redactions.set(configuration, made);
-    made.catch(() => this.#redactions.delete(configuration));
-    return made;
+    this.#redactions.set(configuration, redaction);
+    redaction.catch(() => this.#redactions.delete(configuration));
+    return redaction;
   }
 }

@@ -9,7 +9,7 @@ import { Compile } from "typebox/compile";
 import { baseId } from "../../model/cib/resources.ts";
 import { systemCode } from "../../os/errors.ts";
 import { pacer } from "../../os/turns.ts";
-import type { EventQuestion } from "../../protocol/peer/events.ts";
+import type { EventQuery } from "../../protocol/peer/events.ts";
 import { eventSchema } from "../../protocol/peer/services.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 
@@ -22,10 +22,10 @@ const MAX_BACKLOG_BYTES = 1024 * 1024;
 
 const record = Compile(eventSchema);
 
-export function eventFilter(question: EventQuestion): (event: ClusterEvent) => boolean {
-  const { sinceEpochMs, untilEpochMs, node } = question;
-  const text = question.text?.toLowerCase();
-  const resources = question.resources && new Set(question.resources);
+export function eventFilter(query: EventQuery): (event: ClusterEvent) => boolean {
+  const { sinceEpochMs, untilEpochMs, node } = query;
+  const text = query.text?.toLowerCase();
+  const resources = query.resources && new Set(query.resources);
   return (event) => {
     if (event.epochMs < sinceEpochMs || event.epochMs > untilEpochMs) return false;
     if (node !== undefined && event.node !== node) return false;
@@ -35,7 +35,7 @@ export function eventFilter(question: EventQuestion): (event: ClusterEvent) => b
 }
 
 export class EventHistory {
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #file: string;
   readonly #older: string;
   readonly #destination: ReturnType<typeof pino.destination>;
@@ -44,11 +44,11 @@ export class EventHistory {
   #isClosed = false;
 
   /** `directory` is the state directory, which this process has locked. */
-  constructor(folder: string, maxFileBytes = MAX_FILE_BYTES) {
+  constructor(directory: string, maxFileBytes = MAX_FILE_BYTES) {
     this.#maxFileBytes = maxFileBytes;
-    this.#folder = folder;
-    this.#file = join(folder, FILE);
-    this.#older = join(folder, OLDER_FILE);
+    this.#directory = directory;
+    this.#file = join(directory, FILE);
+    this.#older = join(directory, OLDER_FILE);
     this.#bytes = statSync(this.#file, { throwIfNoEntry: false })?.size ?? 0;
     this.#destination = pino.destination({ dest: this.#file, sync: false, mode: 0o600, maxLength: MAX_BACKLOG_BYTES });
     this.#destination.on("error", () => {});
@@ -60,10 +60,10 @@ export class EventHistory {
     const line = `${JSON.stringify(event)}\n`;
     this.#bytes += line.length;
     this.#destination.write(line);
-    if (this.#bytes > this.#maxFileBytes) this.#turnOver();
+    if (this.#bytes > this.#maxFileBytes) this.#rotate();
   }
 
-  #turnOver(): void {
+  #rotate(): void {
     try {
       renameSync(this.#file, this.#older);
       this.#destination.reopen();
@@ -73,8 +73,8 @@ export class EventHistory {
     this.#bytes = 0;
   }
 
-  find(question: EventQuestion, redact: (text: string) => string): Promise<ClusterEvent[]> {
-    return findEvents(this.#folder, question, redact);
+  find(query: EventQuery, redact: (text: string) => string): Promise<ClusterEvent[]> {
+    return findEvents(this.#directory, query, redact);
   }
 
   close(): void {
@@ -88,21 +88,21 @@ export class EventHistory {
  * Searches the redacted text: older releases stored secrets, and a search of the stored text would reveal one letter by letter.
  */
 export async function findEvents(
-  folder: string,
-  question: EventQuestion,
+  directory: string,
+  query: EventQuery,
   redact: (text: string) => string,
 ): Promise<ClusterEvent[]> {
-  const { text, ...withoutText } = question;
-  const [mayBeMeant, isMeant] = [eventFilter(withoutText), eventFilter(question)];
+  const { text, ...withoutText } = query;
+  const [mayMatch, matches] = [eventFilter(withoutText), eventFilter(query)];
   const redacted = (event: ClusterEvent): ClusterEvent => ({ ...event, text: redact(event.text) });
   const found: ClusterEvent[] = [];
   for (const file of [OLDER_FILE, FILE]) {
-    for await (const event of eventsIn(join(folder, file))) {
-      if (mayBeMeant(event) && (text === undefined || isMeant(redacted(event)))) found.push(event);
-      if (found.length >= 2 * question.limit) found.splice(0, found.length - question.limit);
+    for await (const event of eventsIn(join(directory, file))) {
+      if (mayMatch(event) && (text === undefined || matches(redacted(event)))) found.push(event);
+      if (found.length >= 2 * query.limit) found.splice(0, found.length - query.limit);
     }
   }
-  return found.slice(-question.limit).map(redacted);
+  return found.slice(-query.limit).map(redacted);
 }
 
 async function* eventsIn(path: string): AsyncGenerator<ClusterEvent> {

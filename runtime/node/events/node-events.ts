@@ -10,7 +10,7 @@ import type { EventLog } from "./event-log.ts";
 /** Notes of the network thread that occur in every healthy cluster. */
 const ORDINARY_NOTES: ReadonlySet<string> = new Set(["peer-heard", "peer-left", "peer-restarted", "replayed", "woke"]);
 
-export interface NodeEventsParts {
+export interface NodeEventsDeps {
   readonly log: Log;
   readonly history: Pick<EventHistory, "add" | "find">;
   readonly redact: (text: string) => string;
@@ -18,11 +18,11 @@ export interface NodeEventsParts {
 }
 
 export class NodeEvents {
-  readonly #parts: NodeEventsParts;
+  readonly #deps: NodeEventsDeps;
   readonly #recent: EventLog;
 
-  constructor(parts: NodeEventsParts, recent: EventLog) {
-    this.#parts = parts;
+  constructor(deps: NodeEventsDeps, recent: EventLog) {
+    this.#deps = deps;
     this.#recent = recent;
   }
 
@@ -33,23 +33,23 @@ export class NodeEvents {
     this.add({ epochMs: epochMs(), kind: "note", code, text, severity, ...name });
   }
 
-  add(told: ClusterEvent): void {
-    const event = { ...told, text: this.#parts.redact(told.kind === "note" ? this.#withNames(told.text) : told.text) };
+  add(raw: ClusterEvent): void {
+    const event = { ...raw, text: this.#deps.redact(raw.kind === "note" ? this.#withNames(raw.text) : raw.text) };
     const level = event.severity === "warning" ? "warn" : event.severity;
     const { kind, code, node: about, resource, durationMs } = event;
-    this.#parts.log.write(level, event.text, { kind, code, about, resource, durationMs });
+    this.#deps.log.write(level, event.text, { kind, code, about, resource, durationMs });
     this.#recent.add(event);
-    this.#parts.history.add(event);
+    this.#deps.history.add(event);
   }
 
   nameOf(id: NodeId): string {
-    return this.#parts.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+    return this.#deps.nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
   }
 
   /** The kernel refers to nodes by id, operators by name. */
   #withNames(text: string): string {
-    return text.replace(/\b[Nn]ode (\d+)\b/g, (words, id) => {
-      return this.#parts.nodes.find((node) => `${node.id}` === id)?.name ?? words;
+    return text.replace(/\b[Nn]ode (\d+)\b/g, (match, id) => {
+      return this.#deps.nodes.find((node) => `${node.id}` === id)?.name ?? match;
     });
   }
 }

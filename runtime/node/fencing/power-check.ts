@@ -17,12 +17,10 @@ import { waysFor } from "../../services/fencer/fence.ts";
 
 /** A quarter of the whole check, so that one dead BMC leaves time for the others. Fencing has its own timeouts. */
 const READING_TIMEOUT_MS = 10_000;
-/** Of a whole check. */
-export const LOOK_TIMEOUT_MS = POWER_CHECK_TIMEOUT_MS;
-const LONGEST_PROBLEM = 1_000;
+const MAX_PROBLEM_CHARACTERS = 1_000;
 export const NO_TIME = "It was not read: there was no time left, or the device is busy with a fence. Ask again.";
 
-export interface PowerLookOptions {
+export interface PowerCheckDeps {
   readonly self: string;
   /** Called for each check, because nodes are added and removed at run time. */
   readonly nodes: () => readonly string[];
@@ -30,36 +28,36 @@ export interface PowerLookOptions {
   readonly call: (call: DeviceCall) => Promise<DeviceOutcome>;
 }
 
-export class PowerLook {
-  readonly #options: PowerLookOptions;
-  #underWay: Promise<readonly PowerReading[]> | undefined;
+export class PowerCheck {
+  readonly #options: PowerCheckDeps;
+  #pending: Promise<readonly PowerReading[]> | undefined;
   /** Negative, so that the ids cannot collide with the fencer's. */
   #lastCall = 0;
 
-  constructor(options: PowerLookOptions) {
+  constructor(options: PowerCheckDeps) {
     this.#options = options;
   }
 
   /** Concurrent callers share one check. */
   read(): Promise<readonly PowerReading[]> {
-    this.#underWay ??= this.#look().finally(() => {
-      this.#underWay = undefined;
+    this.#pending ??= this.#readAll().finally(() => {
+      this.#pending = undefined;
     });
-    return this.#underWay;
+    return this.#pending;
   }
 
   /** Sequential, and each node starts with its successor, because a BMC allows few sessions. */
-  async #look(): Promise<PowerReading[]> {
+  async #readAll(): Promise<PowerReading[]> {
     const { self, cib } = this.#options;
     const nodes = this.#options.nodes();
     const own = nodes.indexOf(self);
     const others = [...nodes.slice(own + 1), ...nodes.slice(0, Math.max(0, own))];
-    const untilMs = runClock.nowMs() + LOOK_TIMEOUT_MS;
+    const untilMs = runClock.nowMs() + POWER_CHECK_TIMEOUT_MS;
     const readings: PowerReading[] = [];
     for (const node of others) {
       const isUsable = (device: FenceDevice) =>
         canFence(deviceOn(device, self), node) && !device.bannedFrom.includes(self);
-      const devices = waysFor(cib(), node, isUsable, momentNow()).flatMap((way) => way.map(({ device }) => device));
+      const devices = waysFor(cib(), node, isUsable, momentNow()).flatMap((level) => level.map(({ device }) => device));
       for (const device of new Set(devices))
         readings.push(await this.#readOne(deviceOn(device, self), node, untilMs - runClock.nowMs()));
     }
@@ -76,27 +74,27 @@ export class PowerLook {
         ? { ...about, problem: unarmedWords(node), tookMs: 0 }
         : { ...about, power: "on", tookMs: 0 };
     const startedMs = runClock.nowMs();
-    const outcome = await this.#ask(device, node, "power", Math.min(leftMs, READING_TIMEOUT_MS));
+    const outcome = await this.#callDevice(device, node, "power", Math.min(leftMs, READING_TIMEOUT_MS));
     const tookMs = Math.round(runClock.nowMs() - startedMs);
     if (outcome.outcome === "power") {
       const machine = await this.#identify(device, node, leftMs - tookMs);
       return { ...about, power: outcome.power, tookMs, ...given({ machine }) };
     }
     if (outcome.outcome === "error" && outcome.reason === BMC_BUSY) return { ...about, problem: NO_TIME, tookMs };
-    const problem = "reason" in outcome ? oneLine(outcome.reason, LONGEST_PROBLEM) : "It gave no power.";
+    const problem = "reason" in outcome ? oneLine(outcome.reason, MAX_PROBLEM_CHARACTERS) : "It gave no power.";
     return { ...about, problem, tookMs };
   }
 
   /** Undefined if the device cannot identify the machine now. */
   async #identify(device: FenceDevice, node: string, leftMs: number): Promise<MachineIdentity | undefined> {
     if (leftMs <= 0) return undefined;
-    const told = await this.#ask(device, node, "identity", Math.min(leftMs, READING_TIMEOUT_MS));
-    if (told.outcome !== "identity") return undefined;
-    const { outcome: _outcome, ...machine } = told;
+    const response = await this.#callDevice(device, node, "identity", Math.min(leftMs, READING_TIMEOUT_MS));
+    if (response.outcome !== "identity") return undefined;
+    const { outcome: _outcome, ...machine } = response;
     return Object.keys(machine).length === 0 ? undefined : machine;
   }
 
-  #ask(device: FenceDevice, node: string, verb: DeviceCall["verb"], timeoutMs: number): Promise<DeviceOutcome> {
+  #callDevice(device: FenceDevice, node: string, verb: DeviceCall["verb"], timeoutMs: number): Promise<DeviceOutcome> {
     const { id, type, parameters } = device;
     this.#lastCall -= 1;
     const about = { id: this.#lastCall, device: { id, type, parameters }, target: targetName(device, node) };
@@ -105,19 +103,19 @@ export class PowerLook {
 }
 
 export function powerReader(
-  parts: {
+  deps: {
     readonly self: NodeId;
     readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
     readonly plugins: Pick<PluginHost, "call">;
   },
   cib: () => Element,
 ): () => Promise<readonly PowerReading[]> {
-  const { self, nodes, plugins } = parts;
-  const look = new PowerLook({
+  const { self, nodes, plugins } = deps;
+  const check = new PowerCheck({
     self: nodes.find(({ id }) => id === self)?.name ?? "",
     nodes: () => nodes.map(({ name }) => name),
     cib,
     call: (call) => plugins.call("fence-device", call),
   });
-  return () => look.read();
+  return () => check.read();
 }

@@ -16,12 +16,12 @@ import type { NodeEvents } from "../events/node-events.ts";
 import { NO_TIME } from "./power-check.ts";
 
 /** Right after a start the devices are busy, and the other nodes are starting too. */
-const FIRST_LOOK_MS = 60_000;
-const LOOK_INTERVAL_MS = 600_000;
+const FIRST_CHECK_MS = 60_000;
+const CHECK_INTERVAL_MS = 600_000;
 /** While a device fails. Its repair may show only on another node, which monitors it or fences through it. */
 const RETRY_INTERVAL_MS = 60_000;
 
-export interface PowerWatchOptions {
+export interface PowerMonitorDeps {
   readonly self: string;
   readonly timers: Pick<Timers, "after">;
   /** Whether this node may be needed to fence another one. */
@@ -31,29 +31,29 @@ export interface PowerWatchOptions {
   /** Whether that is this node's machine. */
   readonly isOwn: (machine: MachineIdentity) => boolean;
   readonly read: () => Promise<readonly PowerReading[]>;
-  readonly tell: (event: ClusterEvent) => void;
+  readonly emit: (event: ClusterEvent) => void;
 }
 
-interface Trouble {
+interface Failure {
   readonly reading: PowerReading;
   readonly reason: string;
 }
 
-export class PowerWatch {
-  readonly #options: PowerWatchOptions;
+export class PowerMonitor {
+  readonly #options: PowerMonitorDeps;
   /** By device and node. */
-  #failing = new Map<string, Trouble>();
+  #failing = new Map<string, Failure>();
   #cancel: () => void = () => undefined;
   #isStopped = false;
   /** False during a check and in the wait after an early one: a device whose monitor succeeds may still fail every reading. */
   #mayReadEarly = false;
 
-  constructor(options: PowerWatchOptions) {
+  constructor(options: PowerMonitorDeps) {
     this.#options = options;
   }
 
   start(): void {
-    this.#lookIn(FIRST_LOOK_MS);
+    this.#scheduleCheck(FIRST_CHECK_MS);
   }
 
   /** One sentence for each device and cause, covering all affected nodes. */
@@ -65,7 +65,7 @@ export class PowerWatch {
       groups.set(key, [...(groups.get(key) ?? []), reading.node]);
     }
     return [...groups].map(
-      ([trouble, nodes]) => `${trouble.replace(/\.$/, "")}. If ${nodes.join(" or ")} fails now, it may stay UNCLEAN.`,
+      ([failure, nodes]) => `${failure.replace(/\.$/, "")}. If ${nodes.join(" or ")} fails now, it may stay UNCLEAN.`,
     );
   }
 
@@ -75,7 +75,7 @@ export class PowerWatch {
     if (![...this.#failing.values()].some(({ reading }) => reading.device === device)) return;
     this.#mayReadEarly = false;
     this.#cancel();
-    this.#lookIn(0);
+    this.#scheduleCheck(0);
   }
 
   /** A running check finishes on its own. */
@@ -84,40 +84,40 @@ export class PowerWatch {
     this.#cancel();
   }
 
-  #lookIn(delayMs: number): void {
+  #scheduleCheck(delayMs: number): void {
     if (this.#isStopped) return;
     this.#cancel = this.#options.timers.after(delayMs, () => {
       this.#mayReadEarly = false;
-      const looked = this.#options.isNeeded() ? this.#options.read() : Promise.resolve([]);
-      void looked.then((readings) => {
+      const checked = this.#options.isNeeded() ? this.#options.read() : Promise.resolve([]);
+      void checked.then((readings) => {
         if (this.#isStopped) return;
-        this.#learn(readings);
+        this.#update(readings);
         this.#mayReadEarly = delayMs > 0;
-        this.#lookIn(this.#failing.size > 0 ? RETRY_INTERVAL_MS : LOOK_INTERVAL_MS);
+        this.#scheduleCheck(this.#failing.size > 0 ? RETRY_INTERVAL_MS : CHECK_INTERVAL_MS);
       });
     });
   }
 
-  #learn(readings: readonly PowerReading[]): void {
+  #update(readings: readonly PowerReading[]): void {
     const keyOf = ({ device, node }: PowerReading): string => `${device} ${node}`;
-    const failing = new Map<string, Trouble>();
+    const failing = new Map<string, Failure>();
     for (const reading of readings) {
-      const reason = this.#troubleOf(reading);
+      const reason = this.#failureOf(reading);
       if (reason !== undefined) failing.set(keyOf(reading), { reading, reason });
     }
     for (const [key, { reading, reason }] of failing) {
       const text = `${reading.device} does not work for ${reading.node} from ${this.#options.self}: ${reason}`;
-      if (!this.#failing.has(key)) this.#tell("fence-device-fails", text, reading, "warning");
+      if (!this.#failing.has(key)) this.#emit("fence-device-fails", text, reading, "warning");
     }
     for (const reading of readings.filter((one) => this.#failing.has(keyOf(one)) && !failing.has(keyOf(one)))) {
       const text = `${reading.device} reads the power of ${reading.node} from ${this.#options.self} again.`;
-      this.#tell("fence-device-works", text, reading, "info");
+      this.#emit("fence-device-works", text, reading, "info");
     }
     this.#failing = failing;
   }
 
   /** Undefined if the reading is fine, or was skipped for lack of time. */
-  #troubleOf({ power, problem, node, device, machine }: PowerReading): string | undefined {
+  #failureOf({ power, problem, node, device, machine }: PowerReading): string | undefined {
     const { isOwn, isOn, self } = this.#options;
     // Each node knows its own machine, so it detects a mix-up without contacting its peers.
     if (machine !== undefined && isOwn(machine))
@@ -128,18 +128,18 @@ export class PowerWatch {
     return problem ?? "it does not know the power.";
   }
 
-  #tell(code: string, text: string, { device }: PowerReading, severity: ClusterEvent["severity"]): void {
-    this.#options.tell({ epochMs: epochMs(), kind: "fence", code, text, severity, resource: device });
+  #emit(code: string, text: string, { device }: PowerReading, severity: ClusterEvent["severity"]): void {
+    this.#options.emit({ epochMs: epochMs(), kind: "fence", code, text, severity, resource: device });
   }
 }
 
-export function powerWatchOf(
+export function createPowerMonitor(
   self: NodeId,
   node: NodeMachine,
   events: NodeEvents,
-  read: PowerWatchOptions["read"],
-): PowerWatch {
-  return new PowerWatch({
+  read: PowerMonitorDeps["read"],
+): PowerMonitor {
+  return new PowerMonitor({
     self: events.nameOf(self),
     timers: realTimers,
     isNeeded: () => node.standing?.primary === true && propertiesOf(node.cib, momentNow()).fencingEnabled,
@@ -149,6 +149,6 @@ export function powerWatchOf(
     },
     isOwn: isThisMachine,
     read,
-    tell: (event) => events.add(event),
+    emit: (event) => events.add(event),
   });
 }

@@ -22,13 +22,13 @@ const LARGEST_NAME = 63;
 const CLAIM_MS = 2_000;
 
 /** `sbd` knows further messages. */
-export const SLOT_MESSAGE = { clear: 0, test: 1, reset: 2, off: 3, exit: 4, crashdump: 5 } as const;
+export const SBD_MESSAGE = { clear: 0, test: 1, reset: 2, off: 3, exit: 4, crashdump: 5 } as const;
 
 /** Messages that require a reset. */
-const DEADLY: ReadonlySet<number> = new Set([SLOT_MESSAGE.reset, SLOT_MESSAGE.off, SLOT_MESSAGE.crashdump]);
+const RESET_MESSAGES: ReadonlySet<number> = new Set([SBD_MESSAGE.reset, SBD_MESSAGE.off, SBD_MESSAGE.crashdump]);
 
 /** An open disk. Calls must not overlap. */
-export class SlotDisk {
+export class SbdDisk {
   readonly #file: FileHandle;
   readonly #path: string;
   /** One sector, aligned for direct I/O. */
@@ -42,14 +42,14 @@ export class SlotDisk {
   }
 
   /** @throws Error with a message for the operator. */
-  static async open(path: string): Promise<SlotDisk> {
+  static async open(path: string): Promise<SbdDisk> {
     try {
       // Bypass the page cache, which does not see the writes of other machines. A plain file is for tests on one machine.
       const isDisk = statSync(path).isBlockDevice();
       const flags = constants.O_RDWR | constants.O_SYNC | (isDisk ? constants.O_DIRECT : 0);
       const file = await open(path, flags);
       try {
-        const disk = new SlotDisk(file, path, await alignedSector(file));
+        const disk = new SbdDisk(file, path, await alignedSector(file));
         await disk.#readHeader();
         return disk;
       } catch (error) {
@@ -101,14 +101,14 @@ export class SlotDisk {
   }
 
   /** Returns the node's slot, and allocates one if it has none. */
-  async take(node: string): Promise<number> {
+  async allocate(node: string): Promise<number> {
     for (;;) {
       const known = await this.find(node);
       if (known !== undefined) return known;
       let free = 0;
       while (free < this.#slots && ownerOf(await this.#read(1 + 2 * free)) !== undefined) free += 1;
       if (free === this.#slots) throw new Error(`All ${free} slots of the shared disk ${this.#path} are taken.`);
-      await this.#write(2 + 2 * free, SLOT_MESSAGE.clear, node);
+      await this.#write(2 + 2 * free, SBD_MESSAGE.clear, node);
       await this.#write(1 + 2 * free, 1, node);
       await sleep(CLAIM_MS);
     }
@@ -119,11 +119,11 @@ export class SlotDisk {
   }
 
   /** The pending reset request of this slot, if any, with the incarnation that it targets, if it names one. */
-  async isDoomed(slot: number): Promise<{ readonly incarnation: number | undefined } | undefined> {
+  async resetRequest(slot: number): Promise<{ readonly incarnation: number | undefined } | undefined> {
     const sector = await this.#read(2 + 2 * slot);
-    if (!DEADLY.has(sector[0] ?? 0)) return undefined;
-    const [, life] = / life (\d+)$/.exec(textIn(sector)) ?? [];
-    return { incarnation: life === undefined ? undefined : Number(life) };
+    if (!RESET_MESSAGES.has(sector[0] ?? 0)) return undefined;
+    const [, target] = / life (\d+)$/.exec(textIn(sector)) ?? [];
+    return { incarnation: target === undefined ? undefined : Number(target) };
   }
 
   async close(): Promise<void> {
@@ -165,13 +165,13 @@ export async function sendReset(
   { disk: path, node, incarnation }: Omit<SlotOrder, "type" | "callId">,
   from: string,
 ): Promise<string | undefined> {
-  let disk: SlotDisk | undefined;
+  let disk: SbdDisk | undefined;
   try {
-    disk = await SlotDisk.open(path);
+    disk = await SbdDisk.open(path);
     const slot = await disk.find(node);
     if (slot === undefined) return `${node} has no slot on the shared disk ${path}.`;
-    await disk.send(slot, SLOT_MESSAGE.reset, incarnation === undefined ? from : `${from} life ${incarnation}`);
-    return (await disk.isDoomed(slot)) !== undefined
+    await disk.send(slot, SBD_MESSAGE.reset, incarnation === undefined ? from : `${from} life ${incarnation}`);
+    return (await disk.resetRequest(slot)) !== undefined
       ? undefined
       : `The shared disk ${path} has not kept the message to ${node}.`;
   } catch (error) {

@@ -5,11 +5,11 @@ import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { SlotReading } from "../../kernel/watchdog/terms.ts";
 import { nowMs } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
-import { SLOT_MESSAGE, SlotDisk } from "./sbd-disk.ts";
+import { SBD_MESSAGE, SbdDisk } from "./sbd-disk.ts";
 
-const LOOK_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
-export interface SlotWatchOptions {
+export interface SbdMonitorOptions {
   readonly path: string;
   readonly node: string;
   readonly incarnation: Incarnation;
@@ -19,14 +19,14 @@ export interface SlotWatchOptions {
   readonly onProblem: (text: string) => void;
 }
 
-export class SlotWatch {
+export class SbdMonitor {
   readonly path: string;
-  readonly #options: SlotWatchOptions;
+  readonly #options: SbdMonitorOptions;
   #stopped = false;
   #hasRead = false;
   #problem = "";
 
-  constructor(options: SlotWatchOptions) {
+  constructor(options: SbdMonitorOptions) {
     this.path = options.path;
     this.#options = options;
     void this.#run();
@@ -39,12 +39,12 @@ export class SlotWatch {
   /** After any error the disk is opened and the slot looked up again: the device may have been replaced, or its slots allocated differently. */
   async #run(): Promise<void> {
     while (!this.#stopped) {
-      let disk: SlotDisk | undefined;
+      let disk: SbdDisk | undefined;
       try {
-        disk = await SlotDisk.open(this.path);
-        await this.#watch(disk, await disk.take(this.#options.node));
+        disk = await SbdDisk.open(this.path);
+        await this.#watch(disk, await disk.allocate(this.#options.node));
       } catch (error) {
-        this.#tell(errorText(error));
+        this.#report(errorText(error));
         await this.#pause();
       } finally {
         await disk?.close().catch(() => {});
@@ -52,36 +52,38 @@ export class SlotWatch {
     }
   }
 
-  async #watch(disk: SlotDisk, slot: number): Promise<void> {
+  async #watch(disk: SbdDisk, slot: number): Promise<void> {
     const { node, incarnation, onReading } = this.#options;
     if (!this.#hasRead) {
       // Clear a request for an earlier incarnation. Once this one has reported a reading, the peers rely on it to obey every message.
-      const message = await disk.isDoomed(slot);
+      const message = await disk.resetRequest(slot);
       if (message !== undefined && (message.incarnation ?? 0) < incarnation)
-        await disk.send(slot, SLOT_MESSAGE.clear, node);
+        await disk.send(slot, SBD_MESSAGE.clear, node);
     }
     while (!this.#stopped) {
       const beganMs = nowMs();
-      const isDoomed = (await disk.isDoomed(slot)) !== undefined;
+      const isResetRequested = (await disk.resetRequest(slot)) !== undefined;
       if (!(await disk.isSlotOf(node, slot)))
         throw new Error(`${node} has lost its slot on the shared disk ${this.path}.`);
       this.#hasRead = true;
-      if (!this.#stopped) onReading({ beganMs, isDoomed });
-      this.#tell("");
+      if (!this.#stopped) onReading({ beganMs, isDoomed: isResetRequested });
+      this.#report("");
       await this.#pause();
     }
   }
 
   #pause(): Promise<void> {
-    return sleep(this.#options.intervalMs ?? LOOK_MS);
+    return sleep(this.#options.intervalMs ?? POLL_INTERVAL_MS);
   }
 
-  #tell(problem: string): void {
+  #report(problem: string): void {
     if (problem === this.#problem) return;
     this.#problem = problem;
-    const words = "The shared disk for fencing can be read again.";
+    const recovered = "The shared disk for fencing can be read again.";
     this.#options.onProblem(
-      problem === "" ? words : `${problem} Until it can be read, only the other nodes keep this one from being reset.`,
+      problem === ""
+        ? recovered
+        : `${problem} Until it can be read, only the other nodes keep this one from being reset.`,
     );
   }
 }

@@ -14,7 +14,7 @@ export interface UnfencingDevicesOptions {
   readonly plugins: Pick<PluginHost, "cutsOff">;
   readonly cib: () => Element;
   /** True on one node only: the coordinator of the partition with quorum. */
-  readonly isMine: () => boolean;
+  readonly isCoordinator: () => boolean;
   readonly change: (request: ChangeRequest) => Promise<ChangeOutcome>;
 }
 
@@ -28,9 +28,9 @@ export class UnfencingDevices {
   }
 
   /** Call when the configuration or the coordinator may have changed. */
-  look(): void {
-    const { cib, isMine } = this.#options;
-    if (!isMine()) {
+  check(): void {
+    const { cib, isCoordinator } = this.#options;
+    if (!isCoordinator()) {
       this.#known.clear();
       return;
     }
@@ -38,13 +38,13 @@ export class UnfencingDevices {
       const key = `${id} ${type}`;
       if (cutsOff || !isFenceAgent(type) || this.#known.has(key)) continue;
       this.#known.add(key);
-      void this.#learn(id, type, key);
+      void this.#markIfUnfencing(id, type, key);
     }
   }
 
-  async #learn(id: string, type: string, key: string): Promise<void> {
-    const { plugins, cib, isMine, change } = this.#options;
-    if ((await plugins.cutsOff(type)) !== true || !isMine()) return;
+  async #markIfUnfencing(id: string, type: string, key: string): Promise<void> {
+    const { plugins, cib, isCoordinator, change } = this.#options;
+    if ((await plugins.cutsOff(type)) !== true || !isCoordinator()) return;
     const planned = metaEdits(cib(), id, [[PROVIDES, UNFENCING]]);
     // The device was deleted meanwhile.
     if ("refused" in planned || planned.edits.length === 0) return;

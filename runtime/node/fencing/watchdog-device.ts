@@ -40,7 +40,7 @@ const IDENTITY_OFFSET = 8;
 const IPMI_IDENTITY = "IPMI";
 const IPMI_ACTION = "/sys/module/ipmi_watchdog/parameters/action";
 
-const MARK = "watchdog-armed";
+const MARKER_FILE = "watchdog-armed";
 
 export interface ArmedWatchdog {
   readonly timeoutMs: number;
@@ -54,11 +54,11 @@ export function armWatchdog(
   wantedMs: number,
   stateDirectory: string,
 ): ArmedWatchdog | Extract<WatchdogDevice, { readonly problem: string }> {
-  const mark = join(stateDirectory, MARK);
+  const mark = join(stateDirectory, MARKER_FILE);
   let descriptor: number | undefined;
   try {
     const isPipe = statSync(device).isFIFO();
-    writeFileSync(mark, machineNow(isPipe), { mode: 0o600, flush: true });
+    writeFileSync(mark, bootIdentity(isPipe), { mode: 0o600, flush: true });
     descriptor = openSync(device, "r+");
     const gotMs = isPipe ? (timeoutMs ?? wantedMs) : setUp(descriptor, device, timeoutMs ?? wantedMs);
     return armedWatchdog(descriptor, gotMs, mark);
@@ -99,12 +99,12 @@ function disarm(descriptor: number): void {
 /** Returns the effective timeout, which drivers round. */
 function setUp(descriptor: number, device: string, wantedMs: number): number {
   const info = new Int32Array(INFO_LENGTH);
-  ask(descriptor, GET_SUPPORT, info, device);
+  ioctl(descriptor, GET_SUPPORT, info, device);
   const unfit = unfitDriver(device, info, ipmiAction);
   if (unfit !== undefined) throw new SystoleError("watchdog", unfit);
   const seconds = new Int32Array([Math.ceil(wantedMs / 1000)]);
-  ask(descriptor, SET_TIMEOUT, seconds, device);
-  ask(descriptor, GET_TIMEOUT, seconds, device);
+  ioctl(descriptor, SET_TIMEOUT, seconds, device);
+  ioctl(descriptor, GET_TIMEOUT, seconds, device);
   // ipmi_watchdog starts its timer with the first write, not when it is opened.
   writeSync(descriptor, "\0");
   return (seconds[0] ?? 0) * 1000;
@@ -126,7 +126,7 @@ function ipmiAction(): string {
   return existsSync(IPMI_ACTION) ? readFileSync(IPMI_ACTION, "utf8").trim() : "reset";
 }
 
-function ask(descriptor: number, request: number, value: Int32Array, device: string): void {
+function ioctl(descriptor: number, request: number, value: Int32Array, device: string): void {
   const failure = controlDevice(descriptor, request, value);
   if (failure === 0) return;
   const why = nativeProblem() ?? getSystemErrorName(-failure);
@@ -152,7 +152,7 @@ function problemOf(device: string, error: unknown): string {
  * An identifier that changes when the machine is reset. A FIFO stands for a watchdog that kills one PID namespace. Linux reuses namespace numbers, so the
  * start time of the namespace's first process is part of it.
  */
-function machineNow(isPipe: boolean): string {
+function bootIdentity(isPipe: boolean): string {
   return isPipe ? `${readlinkSync("/proc/self/ns/pid")} ${processFacts(1)?.startTicks}\n` : `${bootId()}\n`;
 }
 
@@ -163,12 +163,12 @@ function machineNow(isPipe: boolean): string {
 export function refuseBeforeReset(stateDirectory: string): void {
   let marked: string;
   try {
-    marked = readFileSync(join(stateDirectory, MARK), "utf8");
+    marked = readFileSync(join(stateDirectory, MARKER_FILE), "utf8");
   } catch {
     return;
   }
-  if (marked !== machineNow(true) && marked !== machineNow(false)) {
-    rmSync(join(stateDirectory, MARK), { force: true });
+  if (marked !== bootIdentity(true) && marked !== bootIdentity(false)) {
+    rmSync(join(stateDirectory, MARKER_FILE), { force: true });
     return;
   }
   const text =

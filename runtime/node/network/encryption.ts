@@ -31,7 +31,7 @@ const REPLAY_WINDOW = 8192;
 const MAX_COUNTER = 2 ** 47;
 
 /** Why a datagram was dropped. */
-export type SealFault =
+export type DecryptionFailure =
   | "not-systole"
   | "too-new"
   | "too-old"
@@ -44,7 +44,7 @@ export type SealFault =
   | "replayed";
 
 /** A decrypted datagram. `bytes` is newly allocated. */
-export interface Opened {
+export interface Decrypted {
   readonly from: NodeId;
   readonly incarnation: Incarnation;
   readonly featureLevel: number;
@@ -52,14 +52,14 @@ export interface Opened {
 }
 
 /** The cluster keys, 256 bits each. There are two only during a key rotation. */
-export interface SealKeys {
+export interface ClusterKeys {
   /** Encrypts and decrypts. */
   readonly key: Uint8Array;
   /** Only decrypts. */
   readonly otherKey?: Uint8Array;
 }
 
-export interface SealOptions extends SealKeys {
+export interface CipherOptions extends ClusterKeys {
   readonly cluster: string;
   readonly self: NodeId;
   readonly incarnation: Incarnation;
@@ -67,7 +67,7 @@ export interface SealOptions extends SealKeys {
   readonly peers: readonly NodeId[];
 }
 
-interface PeerLife {
+interface PeerSession {
   readonly session: Buffer;
   readonly incarnation: Incarnation;
   /** One for each cluster key. */
@@ -77,16 +77,16 @@ interface PeerLife {
 
 /** Encrypts and decrypts the datagrams of one incarnation of a node. */
 export class Seal {
-  readonly #options: SealOptions;
+  readonly #options: CipherOptions;
   readonly #cluster: Buffer;
   readonly #session = randomBytes(SESSION_BYTES);
   #clusterKeys: readonly Uint8Array[] = [];
   #key: Buffer = Buffer.alloc(0);
   #peers: ReadonlySet<NodeId>;
-  readonly #lives = new Map<NodeId, PeerLife>();
+  readonly #sessions = new Map<NodeId, PeerSession>();
   #counter = 0;
 
-  constructor(options: SealOptions) {
+  constructor(options: CipherOptions) {
     this.#options = options;
     this.#cluster = clusterHash(options.cluster);
     this.#peers = new Set(options.peers);
@@ -98,10 +98,10 @@ export class Seal {
     this.#peers = new Set(peers);
   }
 
-  setKeys({ key, otherKey }: SealKeys): void {
+  setKeys({ key, otherKey }: ClusterKeys): void {
     this.#clusterKeys = otherKey === undefined ? [key] : [key, otherKey];
     [this.#key = this.#key] = this.#deriveKeys(this.#options.self, this.#session);
-    for (const [peer, life] of this.#lives) life.keys = this.#deriveKeys(peer, life.session);
+    for (const [peer, state] of this.#sessions) state.keys = this.#deriveKeys(peer, state.session);
   }
 
   seal(to: NodeId, plain: Uint8Array): Uint8Array {
@@ -129,33 +129,33 @@ export class Seal {
    * Returns the plaintext, or why the datagram is dropped. Never throws. `sender` is the node that owns the source address. Without that check, a node
    * configured with another's id would pass for its later incarnation, and the other would be fenced.
    */
-  open(sealed: Uint8Array, sender?: NodeId): Opened | SealFault {
-    const bytes = Buffer.from(sealed.buffer, sealed.byteOffset, sealed.byteLength);
-    const fault = this.#judgeHeader(bytes);
+  open(encrypted: Uint8Array, sender?: NodeId): Decrypted | DecryptionFailure {
+    const bytes = Buffer.from(encrypted.buffer, encrypted.byteOffset, encrypted.byteLength);
+    const fault = this.#checkHeader(bytes);
     if (fault !== undefined) return fault;
     const from = bytes.readUInt32BE(12);
     if (sender !== undefined && from !== sender) return "misnumbered";
     const session = bytes.subarray(20, 28);
     const incarnation = readUint64(bytes, 28);
     const counter = readUint64(bytes, 36);
-    const known = this.#lives.get(from);
+    const known = this.#sessions.get(from);
     const current = known?.session.equals(session) === true ? known : undefined;
     if (current !== undefined && !current.window.isNew(counter)) return "replayed";
     const keys = current?.keys ?? this.#deriveKeys(from, session);
-    const plain = unseal(bytes, keys);
+    const plain = decryptWithAny(bytes, keys);
     if (plain === undefined) return "wrong-key";
-    let life = current;
-    if (life === undefined) {
+    let state = current;
+    if (state === undefined) {
       // Only a later incarnation replaces the known one; an earlier one must be a replay.
       if (known !== undefined && known.incarnation >= incarnation) return "old-life";
-      life = { session: Buffer.from(session), incarnation, keys, window: new ReplayWindow() };
-      this.#lives.set(from, life);
+      state = { session: Buffer.from(session), incarnation, keys, window: new ReplayWindow() };
+      this.#sessions.set(from, state);
     }
-    life.window.add(counter);
-    return { from, incarnation: life.incarnation, featureLevel: bytes.readUInt16BE(2), bytes: plain };
+    state.window.add(counter);
+    return { from, incarnation: state.incarnation, featureLevel: bytes.readUInt16BE(2), bytes: plain };
   }
 
-  #judgeHeader(bytes: Buffer): SealFault | undefined {
+  #checkHeader(bytes: Buffer): DecryptionFailure | undefined {
     if (bytes.length < HEADER_BYTES + TAG_BYTES || bytes[0] !== MAGIC) return "not-systole";
     const version = bytes[1] ?? 0;
     if (version > WIRE_VERSION) return "too-new";
@@ -176,15 +176,15 @@ export class Seal {
   }
 }
 
-function unseal(bytes: Buffer, keys: readonly Buffer[]): Uint8Array | undefined {
+function decryptWithAny(bytes: Buffer, keys: readonly Buffer[]): Uint8Array | undefined {
   for (const key of keys) {
-    const plain = unsealWith(bytes, key);
+    const plain = decryptWith(bytes, key);
     if (plain !== undefined) return plain;
   }
   return undefined;
 }
 
-function unsealWith(bytes: Buffer, key: Buffer): Uint8Array | undefined {
+function decryptWith(bytes: Buffer, key: Buffer): Uint8Array | undefined {
   const header = bytes.subarray(0, HEADER_BYTES);
   const end = bytes.length - TAG_BYTES;
   const decipher = createDecipheriv("aes-256-gcm", key, nonceOf(header), { authTagLength: TAG_BYTES });

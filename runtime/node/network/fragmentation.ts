@@ -11,7 +11,7 @@ import { createCodec, type Decoded } from "../../protocol/codec.ts";
 import { createDatagramCodec } from "../../protocol/codec-datagram.ts";
 import { count } from "../../protocol/peer/kernel.ts";
 import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
-import { type Opened, SEAL_BYTES } from "./encryption.ts";
+import { type Decrypted, SEAL_BYTES } from "./encryption.ts";
 
 /** The largest encrypted datagram: 1,280 less the headers of IPv6 (40) and UDP (8). */
 export const DATAGRAM_BYTES = 1_232;
@@ -52,8 +52,8 @@ export class DatagramParts {
   #lastId = 0;
 
   /** `maxBytes`: the largest encrypted datagram that the transport may get. */
-  constructor(sealedBytes: number) {
-    this.#plainBytes = sealedBytes - SEAL_BYTES;
+  constructor(maxBytes: number) {
+    this.#plainBytes = maxBytes - SEAL_BYTES;
   }
 
   /** The plaintexts to send to a peer of this feature level (undefined: not known yet). */
@@ -70,12 +70,12 @@ export class DatagramParts {
   }
 
   /** The datagram or a rejection; undefined while parts are missing. Never throws. */
-  decode(opened: Pick<Opened, "from" | "incarnation" | "bytes">): Decoded<Datagram | RosterDatagram> | undefined {
-    const decoded = this.#datagrams.decode(opened.bytes);
+  decode(decrypted: Pick<Decrypted, "from" | "incarnation" | "bytes">): Decoded<Datagram | RosterDatagram> | undefined {
+    const decoded = this.#datagrams.decode(decrypted.bytes);
     if (!("rejection" in decoded) || decoded.rejection.code !== "unknown-type") return decoded;
-    const part = this.#parts.decode(opened.bytes);
+    const part = this.#parts.decode(decrypted.bytes);
     if ("rejection" in part) return decoded;
-    const whole = this.#join(opened.from, `${opened.incarnation} ${part.value.id}`, part.value);
+    const whole = this.#join(decrypted.from, `${decrypted.incarnation} ${part.value.id}`, part.value);
     return whole && this.#datagrams.decode(whole);
   }
 

@@ -1,30 +1,30 @@
 // Periodic tick of the main thread: sends a keepalive to the network thread, advances the node's clock, and measures event loop lag.
 
 import { nowMs } from "../../os/clock.ts";
-import { keepPrecedence, pause } from "../../os/scheduling-priority.ts";
+import { maintainPriority, yieldCpu } from "../../os/scheduling-priority.ts";
 import type { NodeDriver } from "../../services/node-driver.ts";
-import type { PulseLink } from "./worker-link.ts";
+import type { NetworkLink } from "./worker-link.ts";
 
 /** Tick interval while a disk operation is pending; see `tickFaster`. */
-const ATTENTIVE_TURN_MS = 50;
+const FAST_TICK_MS = 50;
 
 /** The reported lag is the maximum of the last one to two windows. */
 const LAG_WINDOW_MS = 30_000;
 
-export class PulseWatch {
-  readonly #pulse: PulseLink;
+export class MainThreadKeepalive {
+  readonly #network: NetworkLink;
   readonly #driver: NodeDriver;
-  readonly #onTurn: () => void;
+  readonly #onTick: () => void;
   #timer: NodeJS.Timeout | undefined;
-  #attentive: NodeJS.Timeout | undefined;
-  #attended = 0;
-  #turnedMs = nowMs();
+  #fastTimer: NodeJS.Timeout | undefined;
+  #urgentOperations = 0;
+  #lastTickMs = nowMs();
   #lag = { sinceMs: nowMs(), longestMs: 0, beforeMs: 0 };
 
-  constructor(pulse: PulseLink, driver: NodeDriver, onTurn: () => void) {
-    this.#pulse = pulse;
+  constructor(network: NetworkLink, driver: NodeDriver, onTick: () => void) {
+    this.#network = network;
     this.#driver = driver;
-    this.#onTurn = onTurn;
+    this.#onTick = onTick;
   }
 
   /** The longest delay of a tick in the last 30 to 60 seconds. */
@@ -33,58 +33,58 @@ export class PulseWatch {
   }
 
   start(): void {
-    this.#turn();
-    this.#timer = setInterval(() => this.#turn(), this.#driver.turnIntervalMs);
+    this.#tick();
+    this.#timer = setInterval(() => this.#tick(), this.#driver.turnIntervalMs);
   }
 
   stop(): void {
     clearInterval(this.#timer);
-    clearInterval(this.#attentive);
+    clearInterval(this.#fastTimer);
   }
 
   /**
    * For an urgent operation whose completion only this thread can observe. Until the returned function is called, time in which this thread cannot run
    * barely counts toward the node's deadlines.
    */
-  attend(): () => void {
-    this.#attended += 1;
-    if (this.#attended === 1) {
-      this.#tellClock();
-      this.#attentive ??= setInterval(() => this.#attend(), ATTENTIVE_TURN_MS);
+  tickFaster(): () => void {
+    this.#urgentOperations += 1;
+    if (this.#urgentOperations === 1) {
+      this.#updateClock();
+      this.#fastTimer ??= setInterval(() => this.#fastTick(), FAST_TICK_MS);
     }
     return () => {
-      this.#attended -= 1;
+      this.#urgentOperations -= 1;
     };
   }
 
   /** The timer outlives the operation by one tick, because most operations finish at once. */
-  #attend(): void {
-    if (this.#attended === 0) {
-      clearInterval(this.#attentive);
-      this.#attentive = undefined;
+  #fastTick(): void {
+    if (this.#urgentOperations === 0) {
+      clearInterval(this.#fastTimer);
+      this.#fastTimer = undefined;
     }
-    this.#tellClock();
+    this.#updateClock();
   }
 
-  #tellClock(): void {
-    this.#driver.expectTurn(this.#attentive === undefined ? this.#driver.turnIntervalMs : ATTENTIVE_TURN_MS);
+  #updateClock(): void {
+    this.#driver.expectTurn(this.#fastTimer === undefined ? this.#driver.turnIntervalMs : FAST_TICK_MS);
   }
 
-  #turn(): void {
-    pause();
-    keepPrecedence();
-    this.#tellClock();
+  #tick(): void {
+    yieldCpu();
+    maintainPriority();
+    this.#updateClock();
     const atMs = nowMs();
     this.#measure(atMs);
-    this.#turnedMs = atMs;
-    this.#pulse.alive();
-    this.#onTurn();
+    this.#lastTickMs = atMs;
+    this.#network.alive();
+    this.#onTick();
   }
 
   #measure(atMs: number): void {
     if (atMs - this.#lag.sinceMs > LAG_WINDOW_MS) {
       this.#lag = { sinceMs: atMs, longestMs: 0, beforeMs: this.#lag.longestMs };
     }
-    this.#lag.longestMs = Math.max(this.#lag.longestMs, atMs - this.#turnedMs - this.#driver.turnIntervalMs);
+    this.#lag.longestMs = Math.max(this.#lag.longestMs, atMs - this.#lastTickMs - this.#driver.turnIntervalMs);
   }
 }

@@ -3,19 +3,21 @@
 
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { bundle, LEVEL_OF_PACKING, type MessageCodec, packed, type WireMessage } from "../../protocol/codec-message.ts";
+import {
+  bundle,
+  LEVEL_OF_COMPRESSION,
+  type MessageCodec,
+  packed,
+  type WireMessage,
+} from "../../protocol/codec-message.ts";
 import type { NodeMachine } from "../../services/node.ts";
 
 /** A longer message travels alone. */
 const BUNDLED_BYTES = 65_536;
 
 /** Under load, these types wait BATCH_DELAY_MS for more of their kind. Any other message flushes them at once. */
-const GATHERED: ReadonlySet<string> = new Set<WireMessage["type"]>([
-  "operation",
-  "operation-result",
-  "operation-noted",
-]);
-const GATHER_MS = 25;
+const BATCHED: ReadonlySet<string> = new Set<WireMessage["type"]>(["operation", "operation-result", "operation-noted"]);
+const BATCH_DELAY_MS = 25;
 
 export interface OutboxOptions {
   readonly codec: MessageCodec;
@@ -31,7 +33,7 @@ export class Outbox {
   /** Compression cache: long messages travel alone, and most go to all members. */
   readonly #packed = new Map<Uint8Array, Uint8Array>();
   #isDue = false;
-  #endGathering: (() => void) | undefined;
+  #cancelDelay: (() => void) | undefined;
 
   constructor(options: OutboxOptions) {
     this.#options = options;
@@ -39,8 +41,8 @@ export class Outbox {
 
   send(to: NodeId, message: WireMessage): void {
     const { timers, machine } = this.#options;
-    if (GATHERED.has(message.type) && machine.isCrowded)
-      this.#endGathering ??= timers.after(GATHER_MS, () => this.flush());
+    if (BATCHED.has(message.type) && machine.isCrowded)
+      this.#cancelDelay ??= timers.after(BATCH_DELAY_MS, () => this.flush());
     else if (!this.#isDue) {
       this.#isDue = true;
       timers.soon(() => this.flush());
@@ -54,8 +56,8 @@ export class Outbox {
   /** Call before anything that must follow the queued messages. */
   flush(): void {
     this.#isDue = false;
-    this.#endGathering?.();
-    this.#endGathering = undefined;
+    this.#cancelDelay?.();
+    this.#cancelDelay = undefined;
     if (this.#waiting.size === 0) return;
     const waiting = this.#waiting;
     this.#waiting = new Map();
@@ -84,7 +86,7 @@ export class Outbox {
 
   #wrap(to: NodeId, parts: readonly Uint8Array[]): Uint8Array {
     const bytes = bundle(parts);
-    if (this.#levelOf(to) < LEVEL_OF_PACKING) return bytes;
+    if (this.#levelOf(to) < LEVEL_OF_COMPRESSION) return bytes;
     const short = this.#packed.get(bytes) ?? packed(bytes);
     this.#packed.set(bytes, short);
     return short;

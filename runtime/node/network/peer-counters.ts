@@ -1,16 +1,16 @@
 // Counts sent, received and dropped datagrams for each peer, and explains drops at most once a minute for each peer and cause.
 
 import type { Rejection } from "../../protocol/codec.ts";
-import { type SealFault, WIRE_VERSION } from "./encryption.ts";
-import { Silences } from "./silence-history.ts";
+import { type DecryptionFailure, WIRE_VERSION } from "./encryption.ts";
+import { SilenceHistory } from "./silence-history.ts";
 import type { PulseNode, TransportReport } from "./worker-protocol.ts";
 
-const SAY_AGAIN_AFTER_MS = 60_000;
+const REPORT_INTERVAL_MS = 60_000;
 /** A drop that has not recurred for this long is no longer shown. */
-const OVER_AFTER_MS = 120_000;
+const DROP_EXPIRY_MS = 120_000;
 
 /** Why a datagram was dropped before the kernel saw it. */
-export type DropCause = SealFault | Rejection["code"] | "wrong-life";
+export type DropCause = DecryptionFailure | Rejection["code"] | "wrong-life";
 
 export interface DropNote {
   readonly code: DropCause;
@@ -19,12 +19,12 @@ export interface DropNote {
 
 interface Counters {
   readonly node: PulseNode;
-  readonly heardMs: (number | undefined)[];
-  readonly silences: Silences;
+  readonly receivedMs: (number | undefined)[];
+  readonly silences: SilenceHistory;
   sent: number;
   received: number;
   readonly dropped: Map<DropCause, number>;
-  readonly saidMs: Map<DropCause, number>;
+  readonly reportedMs: Map<DropCause, number>;
   lastDrop: string | undefined;
   lastDropMs: number;
 }
@@ -58,14 +58,16 @@ export class PeerCounters {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
     peer.received += 1;
-    peer.silences.heard(incarnation, nowMs);
-    peer.heardMs[link] = nowMs;
+    peer.silences.received(incarnation, nowMs);
+    peer.receivedMs[link] = nowMs;
   }
 
   /** Whether a datagram arrived from it within this time. */
-  isHeard(name: string, withinMs: number, nowMs: number): boolean {
+  isReachable(name: string, withinMs: number, nowMs: number): boolean {
     return (
-      this.#peers.get(name)?.heardMs.some((heardMs) => heardMs !== undefined && nowMs - heardMs < withinMs) === true
+      this.#peers
+        .get(name)
+        ?.receivedMs.some((receivedMs) => receivedMs !== undefined && nowMs - receivedMs < withinMs) === true
     );
   }
 
@@ -76,11 +78,11 @@ export class PeerCounters {
     const count = (peer.dropped.get(cause) ?? 0) + 1;
     peer.dropped.set(cause, count);
     peer.lastDropMs = nowMs;
-    const saidMs = peer.saidMs.get(cause);
-    if (saidMs !== undefined && nowMs - saidMs < SAY_AGAIN_AFTER_MS) return undefined;
-    peer.saidMs.set(cause, nowMs);
+    const reportedMs = peer.reportedMs.get(cause);
+    if (reportedMs !== undefined && nowMs - reportedMs < REPORT_INTERVAL_MS) return undefined;
+    peer.reportedMs.set(cause, nowMs);
     const where = `${peer.node.addresses[link] ?? "an unknown link"} (configured as ${from})`;
-    const text = `${this.#words(cause, where, head)} Dropped so far: ${count}.`;
+    const text = `${this.#formatDrop(cause, where, head)} Dropped so far: ${count}.`;
     peer.lastDrop = text;
     return { code: cause, text };
   }
@@ -91,19 +93,19 @@ export class PeerCounters {
         number: peer.node.number,
         name: peer.node.id,
         links: peer.node.addresses.map((address, link) => {
-          const heardMs = peer.heardMs[link];
-          return { address, silenceMs: heardMs === undefined ? undefined : Math.max(0, nowMs - heardMs) };
+          const receivedMs = peer.receivedMs[link];
+          return { address, silenceMs: receivedMs === undefined ? undefined : Math.max(0, nowMs - receivedMs) };
         }),
         longestSilenceMs: peer.silences.longestMs(nowMs),
         sent: peer.sent,
         received: peer.received,
         dropped: Object.fromEntries([...peer.dropped].sort(([a], [b]) => (a < b ? -1 : 1))),
-        lastDrop: nowMs - peer.lastDropMs < OVER_AFTER_MS ? peer.lastDrop : undefined,
+        lastDrop: nowMs - peer.lastDropMs < DROP_EXPIRY_MS ? peer.lastDrop : undefined,
       })),
     };
   }
 
-  #words(cause: DropCause, where: string, head: Uint8Array): string {
+  #formatDrop(cause: DropCause, where: string, head: Uint8Array): string {
     switch (cause) {
       case "wrong-key":
         return `The node at ${where} speaks with another cluster key, so it stays out of this cluster. Copy the key file of this cluster to it and restart it.`;
@@ -114,7 +116,7 @@ export class PeerCounters {
       case "too-old":
         return `The node at ${where} speaks wire version ${head[1]}, which this release (${WIRE_VERSION}) no longer knows, so it stays out. Upgrade it.`;
       case "not-systole":
-        return `What sends from ${where} is ${strangerName(head)}, not Systole. Stop it there, or give this cluster another port.`;
+        return `What sends from ${where} is ${foreignProtocol(head)}, not Systole. Stop it there, or give this cluster another port.`;
       case "unknown-node":
         return `The node at ${where} has an id that is not in this node's configuration. Make "nodes" the same in the configuration of every node.`;
       case "misnumbered":
@@ -134,19 +136,19 @@ export class PeerCounters {
 function newCounters(node: PulseNode): Counters {
   return {
     node,
-    heardMs: node.addresses.map(() => undefined),
-    silences: new Silences(),
+    receivedMs: node.addresses.map(() => undefined),
+    silences: new SilenceHistory(),
     sent: 0,
     received: 0,
     dropped: new Map(),
-    saidMs: new Map(),
+    reportedMs: new Map(),
     lastDrop: undefined,
     lastDropMs: 0,
   };
 }
 
 /** Recognizes other protocols by their first bytes: Heartbeat's `###` and `>>>` messages, and Totem's magic number. */
-function strangerName(head: Uint8Array): string {
+function foreignProtocol(head: Uint8Array): string {
   const text = String.fromCharCode(...head.subarray(0, 4));
   if (text === "###\n" || text === ">>>\n") return "Heartbeat";
   const magic = ((head[0] ?? 0) << 8) | (head[1] ?? 0);

@@ -9,20 +9,20 @@ const SHORTER_MS = [300, 500];
 const MARGIN = 1.2;
 
 /** The history of one peer. */
-export class Silences {
+export class SilenceHistory {
   #sinceMs: number | undefined;
-  #heardMs = 0;
+  #receivedMs = 0;
   #incarnation: number | undefined;
   /** By day number: the longest silence that ended on that day. */
   readonly #longest = new Map<number, number>();
 
   /** Records a datagram on any link. Silence across a restart does not count. */
-  heard(incarnation: number, nowMs: number): void {
+  received(incarnation: number, nowMs: number): void {
     this.#sinceMs ??= nowMs;
     const day = Math.floor(nowMs / DAY_MS);
-    const silenceMs = incarnation === this.#incarnation ? nowMs - this.#heardMs : 0;
+    const silenceMs = incarnation === this.#incarnation ? nowMs - this.#receivedMs : 0;
     this.#incarnation = incarnation;
-    this.#heardMs = nowMs;
+    this.#receivedMs = nowMs;
     if (silenceMs <= (this.#longest.get(day) ?? 0)) return;
     this.#longest.set(day, silenceMs);
     for (const old of this.#longest.keys()) if (old < day - DAYS) this.#longest.delete(old);
@@ -31,7 +31,7 @@ export class Silences {
   /** The longest silence of the last week, including the current one. Infinity unless the peer was reachable on each day. */
   longestMs(nowMs: number): number {
     if (nowMs - (this.#sinceMs ?? nowMs) < DAYS * DAY_MS || this.#longest.size < DAYS) return Number.POSITIVE_INFINITY;
-    return Math.max(nowMs - this.#heardMs, ...this.#longest.values());
+    return Math.max(nowMs - this.#receivedMs, ...this.#longest.values());
   }
 }
 

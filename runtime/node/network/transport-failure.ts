@@ -18,30 +18,30 @@ export function transportFailure(
 ): { readonly code: ErrorCode; readonly message: string } {
   const cause = error instanceof Error ? error.cause : undefined;
   const system = systemCode(cause) || systemCode(error);
-  const said = errorText(error);
-  if (error instanceof PluginError) return { code: "plugin-invalid", message: said };
+  const message = errorText(error);
+  if (error instanceof PluginError) return { code: "plugin-invalid", message };
   switch (system) {
     case "EADDRINUSE": {
       const holder = portHolder(cause instanceof Error ? cause : error);
       const stack = holder === undefined ? undefined : CLUSTER_STACKS[holder.name];
-      if (holder === undefined) return { code: "port-used", message: said };
+      if (holder === undefined) return { code: "port-used", message };
       const who = `${stack ?? holder.name} (process ${holder.pid})`;
       const rule =
         stack === undefined ? "" : ` A machine belongs to one cluster manager; two could disagree about who is alive.`;
       return {
         code: stack === undefined ? "port-used" : "other-cluster",
-        message: `${said} It is ${who} that has it.${rule}`,
+        message: `${message} It is ${who} that has it.${rule}`,
       };
     }
     case "EACCES":
     case "EPERM":
-      return { code: "port-permission", message: said };
+      return { code: "port-permission", message };
     case "EADDRNOTAVAIL":
-      return { code: "address-missing", message: said };
+      return { code: "address-missing", message };
     default:
       return {
         code: "socket-failed",
-        message: `The transport ${transport} cannot be opened, so the node does not start: ${said}`,
+        message: `The transport ${transport} cannot be opened, so the node does not start: ${message}`,
       };
   }
 }

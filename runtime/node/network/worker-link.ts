@@ -8,7 +8,7 @@ import { startWorker } from "../../os/threads.ts";
 import type {
   AnnounceOrder,
   FromPulse,
-  PulseSettings,
+  NetworkSettings,
   PulseStart,
   ToPulse,
   TransportReport,
@@ -28,20 +28,20 @@ const NO_REPORT: TransportReport = { peers: [] };
 const CLOSE_TIMEOUT_MS = 1_000;
 
 /** The messages that concern the node host. */
-export type PulseMessage = Exclude<FromPulse, { type: "ready" | "failed" | "report" | "settings" | "bug" }>;
+export type NetworkMessage = Exclude<FromPulse, { type: "ready" | "failed" | "report" | "settings" | "bug" }>;
 
 /** After `died`, the process must exit. */
-export interface PulseEvents {
-  message(message: PulseMessage): void;
+export interface NetworkListener {
+  message(message: NetworkMessage): void;
   died(text: string): void;
 }
 
-export interface PulseLink {
+export interface NetworkLink {
   readonly links: number;
   /** Whether the node list may change while the transport is open. */
   readonly takesPeers: boolean;
   /** Sets the listener, and delivers earlier messages at once. */
-  listen(events: PulseEvents): void;
+  listen(events: NetworkListener): void;
   alive(): void;
   /** Messages for members of the view, in order. */
   submit(messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[]): void;
@@ -59,35 +59,35 @@ export interface PulseLink {
   announce(order: AnnounceOrder): void;
   notifyRemoved(node: NodeId, version?: number): void;
   /** Resolves when the settings apply, or with the reason why the old ones remain. Calls must not overlap. */
-  configure(settings: PulseSettings): Promise<string | undefined>;
+  configure(settings: NetworkSettings): Promise<string | undefined>;
   /** Whether the thread responds. */
-  answers(): Promise<boolean>;
+  isResponsive(): Promise<boolean>;
   /** Closes the sockets and stops the worker. Its later messages are ignored. */
   close(): Promise<void>;
 }
 
 /** @throws SystoleError when the transport cannot be opened (`port-used`, `other-cluster`, `address-missing`, …). */
-export async function startPulse(start: PulseStart): Promise<PulseLink> {
+export async function startNetworkThread(start: PulseStart): Promise<NetworkLink> {
   const worker = startWorker("pulse", { workerData: start, resourceLimits: WORKER_MEMORY });
   const link = new Link(worker);
   try {
     await link.opened();
   } catch (error) {
-    await endOf(worker);
+    await waitForExit(worker);
     throw error;
   }
   return link;
 }
 
 /** The `threadId` of a worker that has exited. */
-const ENDED = -1;
+const EXITED = -1;
 
 /**
  * Waits a bounded time for the worker to exit by itself. `terminate` is avoided: it waits for a hung native call, and aborts the process if a native
  * library is about to call back into the worker.
  */
-function endOf(worker: Worker): Promise<void> {
-  if (worker.threadId === ENDED) return Promise.resolve();
+function waitForExit(worker: Worker): Promise<void> {
+  if (worker.threadId === EXITED) return Promise.resolve();
   return new Promise((resolve) => {
     const timer = setTimeout(() => {
       worker.unref();
@@ -100,10 +100,10 @@ function endOf(worker: Worker): Promise<void> {
   });
 }
 
-class Link implements PulseLink {
+class Link implements NetworkLink {
   readonly #worker: Worker;
-  #events: PulseEvents | undefined;
-  readonly #early: PulseMessage[] = [];
+  #events: NetworkListener | undefined;
+  readonly #early: NetworkMessage[] = [];
   readonly #reports = new Map<number, (report: TransportReport) => void>();
   #nextReport = 1;
   #links = 0;
@@ -115,7 +115,7 @@ class Link implements PulseLink {
 
   constructor(worker: Worker) {
     this.#worker = worker;
-    worker.on("message", (message: FromPulse) => this.#hear(message));
+    worker.on("message", (message: FromPulse) => this.#receive(message));
     worker.on("error", (error) => this.#died(error instanceof Error ? (error.stack ?? error.message) : String(error)));
     worker.on("exit", (code) => this.#died(`The pulse's thread ended with code ${code}.`));
   }
@@ -150,92 +150,92 @@ class Link implements PulseLink {
     });
   }
 
-  listen(events: PulseEvents): void {
+  listen(events: NetworkListener): void {
     this.#events = events;
     for (const message of this.#early.splice(0)) events.message(message);
     if (this.#death !== undefined) events.died(this.#death);
   }
 
   alive(): void {
-    this.#tell({ type: "alive" });
+    this.#post({ type: "alive" });
   }
 
   submit(messages: readonly { readonly to: NodeId; readonly bytes: Uint8Array }[]): void {
-    this.#tell({ type: "submit", messages });
+    this.#post({ type: "submit", messages });
   }
 
   chain(chain: ChainPosition): void {
-    this.#tell({ type: "chain", chain });
+    this.#post({ type: "chain", chain });
   }
 
   shun(node: NodeId): void {
-    this.#tell({ type: "shun", node });
+    this.#post({ type: "shun", node });
   }
 
   watch(node: NodeId, incarnation: Incarnation): void {
-    this.#tell({ type: "watch", node, incarnation });
+    this.#post({ type: "watch", node, incarnation });
   }
 
   watchdog(order: WatchdogOrder): void {
-    this.#tell(order);
+    this.#post(order);
   }
 
   leave(): void {
-    this.#tell({ type: "leave" });
+    this.#post({ type: "leave" });
   }
 
   confirm(id: number): void {
-    this.#tell({ type: "confirm", id });
+    this.#post({ type: "confirm", id });
   }
 
   report(): Promise<TransportReport> {
     if (this.#closed) return Promise.resolve(NO_REPORT);
     const id = this.#nextReport++;
     return new Promise((resolve) => {
-      const answer = (report: TransportReport): void => {
+      const settle = (report: TransportReport): void => {
         clearTimeout(timer);
         this.#reports.delete(id);
         resolve(report);
       };
-      const timer = setTimeout(() => answer(NO_REPORT), REPORT_TIMEOUT_MS);
-      this.#reports.set(id, answer);
-      this.#tell({ type: "report", id });
+      const timer = setTimeout(() => settle(NO_REPORT), REPORT_TIMEOUT_MS);
+      this.#reports.set(id, settle);
+      this.#post({ type: "report", id });
     });
   }
 
   announce({ announcement, to, toOlder }: AnnounceOrder): void {
-    this.#tell({ type: "announce", announcement, to, toOlder });
+    this.#post({ type: "announce", announcement, to, toOlder });
   }
 
   notifyRemoved(node: NodeId, version?: number): void {
-    this.#tell({ type: "notify-removed", node, version });
+    this.#post({ type: "notify-removed", node, version });
   }
 
-  configure(settings: PulseSettings): Promise<string | undefined> {
+  configure(settings: NetworkSettings): Promise<string | undefined> {
     if (this.#closed) return Promise.resolve("the node is stopping");
     return new Promise((resolve) => {
       this.#configured = resolve;
-      this.#tell({ type: "settings", settings });
+      this.#post({ type: "settings", settings });
     });
   }
 
-  async answers(): Promise<boolean> {
+  async isResponsive(): Promise<boolean> {
     return (await this.report()) !== NO_REPORT;
   }
 
   async close(): Promise<void> {
     if (this.#closed) return;
-    this.#tell({ type: "close" });
+    this.#post({ type: "close" });
     this.#closed = true;
-    for (const answer of [...this.#reports.values()]) answer(NO_REPORT);
-    await endOf(this.#worker);
+    for (const settle of [...this.#reports.values()]) settle(NO_REPORT);
+    await waitForExit(this.#worker);
   }
 
-  #tell(message: ToPulse): void {
+  #post(message: ToPulse): void {
     if (!this.#closed) this.#worker.postMessage(message);
   }
 
-  #hear(message: FromPulse): void {
+  #receive(message: FromPulse): void {
     if (this.#closed) return;
     switch (message.type) {
       case "ready":

@@ -8,21 +8,21 @@ import type { WatchdogOrder, WatchdogReport } from "../../kernel/watchdog/terms.
 import type { PluginLogLine } from "../../plugin-host/types.ts";
 import type { RosterHostInput, RosterOrder } from "../../services/roster/contract.ts";
 import type { WatchdogSettings } from "../fencing/watchdog-device.ts";
-import type { SealKeys } from "./encryption.ts";
+import type { ClusterKeys } from "./encryption.ts";
 
 export interface PulseNode extends TransportPeer {
   readonly number: NodeId;
 }
 
 /** The settings that may change at run time. */
-export interface PulseSettings extends SealKeys {
+export interface NetworkSettings extends ClusterKeys {
   readonly peers: readonly PulseNode[];
   /** Removed nodes. The transport still reaches them, so that one that restarts can be notified; membership ignores them. */
   readonly removed?: readonly PulseNode[];
 }
 
 /** The worker's start data. */
-export interface PulseStart extends PulseSettings {
+export interface PulseStart extends NetworkSettings {
   readonly cluster: string;
   readonly self: PulseNode;
   readonly timing: Pick<PulseConfig, "heartbeatIntervalMs" | "detectionTimeoutMs" | "mainSilenceMs">;
@@ -53,7 +53,7 @@ export type ToPulse =
   | ({ readonly type: "announce" } & Omit<AnnounceOrder, "order">)
   | { readonly type: "notify-removed"; readonly node: NodeId; readonly version: number | undefined }
   /** The reply is `settings`. */
-  | { readonly type: "settings"; readonly settings: PulseSettings }
+  | { readonly type: "settings"; readonly settings: NetworkSettings }
   /** Closes the transport and exits. */
   | { readonly type: "close" };
 

@@ -3,12 +3,12 @@
 import { isIPv6 } from "node:net";
 import type { ChainPosition, Incarnation } from "../../kernel/membership/view.ts";
 import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
-import type { SealKeys } from "./encryption.ts";
+import type { ClusterKeys } from "./encryption.ts";
 import type { PulseNode, PulseStart } from "./worker-protocol.ts";
 
 export function pulseStart(
   config: NodeConfig,
-  keys: SealKeys,
+  keys: ClusterKeys,
   incarnation: Incarnation,
   featureLevel: number,
   chain: ChainPosition,
@@ -18,8 +18,8 @@ export function pulseStart(
   return {
     cluster,
     ...keys,
-    self: pulseNode(self),
-    peers: pulsePeers(nodes, self.id),
+    self: networkNode(self),
+    peers: networkPeers(nodes, self.id),
     timing: { heartbeatIntervalMs, detectionTimeoutMs, mainSilenceMs },
     incarnation,
     featureLevel,
@@ -33,11 +33,11 @@ export function pulseStart(
   };
 }
 
-export function pulsePeers(nodes: readonly ConfiguredNode[], self: number): readonly PulseNode[] {
-  return nodes.filter((node) => node.id !== self).map(pulseNode);
+export function networkPeers(nodes: readonly ConfiguredNode[], self: number): readonly PulseNode[] {
+  return nodes.filter((node) => node.id !== self).map(networkNode);
 }
 
-function pulseNode({ id, name, links }: ConfiguredNode): PulseNode {
+function networkNode({ id, name, links }: ConfiguredNode): PulseNode {
   const addresses = links.map(({ address, port }) => `${isIPv6(address) ? `[${address}]` : address}:${port}`);
   return { number: id, id: name, addresses };
 }

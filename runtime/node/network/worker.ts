@@ -10,19 +10,19 @@ import { createPulse, type PulseEffect, type PulseInput } from "../../kernel/pul
 import type { WatchdogOrder } from "../../kernel/watchdog/terms.ts";
 import { nowMs } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
-import { nameThread, pause } from "../../os/scheduling-priority.ts";
+import { nameThread, yieldCpu } from "../../os/scheduling-priority.ts";
 import { realTimers } from "../../os/timers.ts";
 import { openTransport } from "../../plugin-host/transports.ts";
 import type { OpenedTransport } from "../../plugin-host/types.ts";
 import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
 import { Outsiders } from "../config/outsiders.ts";
-import { SlotWatch } from "../fencing/sbd-monitor.ts";
+import { SbdMonitor } from "../fencing/sbd-monitor.ts";
 import { type ArmedWatchdog, armWatchdog } from "../fencing/watchdog-device.ts";
 import { SEAL_BYTES, Seal } from "./encryption.ts";
 import { DATAGRAM_BYTES, DatagramParts } from "./fragmentation.ts";
 import { PeerCounters } from "./peer-counters.ts";
 import { transportFailure } from "./transport-failure.ts";
-import type { FromPulse, PulseNode, PulseSettings, PulseStart, ToPulse } from "./worker-protocol.ts";
+import type { FromPulse, NetworkSettings, PulseNode, PulseStart, ToPulse } from "./worker-protocol.ts";
 
 /** Encoding overhead of a fragment. */
 const FRAGMENT_HEAD_BYTES = 128;
@@ -35,7 +35,7 @@ assert(parentPort !== null, "the pulse runs in a worker thread");
 const port = parentPort;
 const start: PulseStart = workerData;
 
-function say(message: FromPulse): void {
+function post(message: FromPulse): void {
   const bytes = message.type === "deliver" ? message.bytes : undefined;
   const whole =
     bytes !== undefined && bytes.byteLength >= TRANSFER_BYTES && bytes.byteLength === bytes.buffer.byteLength;
@@ -45,13 +45,13 @@ function say(message: FromPulse): void {
 
 type OpenTo = (peers: readonly PulseNode[]) => Promise<OpenedTransport>;
 
-class Pulse {
+class NetworkThread {
   #transport: OpenedTransport;
   readonly #openTo: OpenTo;
   readonly #closing: AbortController;
   readonly #counters: PeerCounters;
   readonly #codec: DatagramParts;
-  readonly #seal: Seal;
+  readonly #cipher: Seal;
   #peers: readonly PulseNode[] = [];
   #names: ReadonlyMap<number, string> = new Map();
   #numbers: ReadonlyMap<string, number> = new Map();
@@ -62,7 +62,7 @@ class Pulse {
   readonly #outsiders = new Outsiders({
     incarnation: start.incarnation,
     levelOf: (number) => {
-      const isReachable = this.#counters.isHeard(
+      const isReachable = this.#counters.isReachable(
         this.#names.get(number) ?? "",
         start.timing.detectionTimeoutMs,
         nowMs(),
@@ -72,10 +72,10 @@ class Pulse {
     send: (number, datagram) => {
       for (let link = 0; link < this.#transport.connection.links; link += 1) this.#send(number, link, datagram);
     },
-    report: say,
+    report: post,
   });
   #watchdog: ArmedWatchdog | undefined;
-  #slot: SlotWatch | undefined;
+  #sbd: SbdMonitor | undefined;
   /** The timeout that was requested when the watchdog was armed. */
   #wantedMs = 0;
   /** No resource runs here, according to the main thread's last message. */
@@ -88,8 +88,8 @@ class Pulse {
     this.#openTo = openTo;
     this.#closing = closing;
     this.#counters = new PeerCounters(cluster, peers);
-    this.#knowPeers(peers);
-    this.#seal = new Seal({ ...start, self: self.number, peers: numbers });
+    this.#setPeers(peers);
+    this.#cipher = new Seal({ ...start, self: self.number, peers: numbers });
     const datagramBytes = Math.min(transport.provides.maxBytes, DATAGRAM_BYTES);
     this.#codec = new DatagramParts(datagramBytes);
     this.#driver = new Driver({
@@ -113,24 +113,24 @@ class Pulse {
 
   start(): void {
     const { connection, provides } = this.#transport;
-    say({ type: "ready", links: connection.links, takesPeers: !provides.views });
+    post({ type: "ready", links: connection.links, takesPeers: !provides.views });
     this.#driver.wake();
   }
 
-  #knowPeers(peers: readonly PulseNode[]): void {
+  #setPeers(peers: readonly PulseNode[]): void {
     this.#peers = peers;
     this.#names = new Map(peers.map((peer) => [peer.number, peer.id]));
     this.#numbers = new Map(peers.map((peer) => [peer.id, peer.number]));
   }
 
-  async #takeSettings({ peers, removed = [], ...keys }: PulseSettings): Promise<void> {
-    this.#seal.setKeys(keys);
+  async #applySettings({ peers, removed = [], ...keys }: NetworkSettings): Promise<void> {
+    this.#cipher.setKeys(keys);
     const all = [...peers, ...removed].sort((a, b) => a.number - b.number);
     if (JSON.stringify(all) !== JSON.stringify(this.#peers)) await this.#connectTo(all);
-    this.#knowPeers(all);
+    this.#setPeers(all);
     this.#removed = new Set(removed.map((peer) => peer.number));
     this.#counters.setPeers(peers);
-    this.#seal.setPeers(all.map((peer) => peer.number));
+    this.#cipher.setPeers(all.map((peer) => peer.number));
     this.#driver.input({ type: "peers", peers: peers.map((peer) => peer.number) });
   }
 
@@ -145,29 +145,30 @@ class Pulse {
     }
   }
 
-  receive(from: string, link: number, sealed: Uint8Array): void {
+  receive(from: string, link: number, encrypted: Uint8Array): void {
     const atMs = nowMs();
     const sender = this.#numbers.get(from);
-    const opened = this.#seal.open(sealed, sender);
+    const decrypted = this.#cipher.open(encrypted, sender);
     if (sender !== undefined && this.#removed.has(sender)) {
-      if (typeof opened !== "string") this.#outsiders.receivedFromRemoved(sender, opened.incarnation, atMs);
-      else if (opened === "wrong-key") this.#outsiders.receivedFromRemoved(sender, 0, atMs);
+      if (typeof decrypted !== "string") this.#outsiders.receivedFromRemoved(sender, decrypted.incarnation, atMs);
+      else if (decrypted === "wrong-key") this.#outsiders.receivedFromRemoved(sender, 0, atMs);
       return;
     }
-    if (typeof opened === "string") {
-      this.#drop(from, link, opened, sealed, atMs);
+    if (typeof decrypted === "string") {
+      this.#drop(from, link, decrypted, encrypted, atMs);
       return;
     }
-    const decoded = this.#codec.decode(opened);
+    const decoded = this.#codec.decode(decrypted);
     if (decoded === undefined) return;
-    if ("rejection" in decoded) this.#drop(from, link, decoded.rejection.code, sealed, atMs);
-    else if (decoded.value.incarnation !== opened.incarnation) this.#drop(from, link, "wrong-life", sealed, atMs);
+    if ("rejection" in decoded) this.#drop(from, link, decoded.rejection.code, encrypted, atMs);
+    else if (decoded.value.incarnation !== decrypted.incarnation) this.#drop(from, link, "wrong-life", encrypted, atMs);
     else {
-      this.#counters.received(this.#names.get(opened.from) ?? from, link, opened.incarnation, atMs);
-      this.#levels.set(opened.from, opened.featureLevel);
+      this.#counters.received(this.#names.get(decrypted.from) ?? from, link, decrypted.incarnation, atMs);
+      this.#levels.set(decrypted.from, decrypted.featureLevel);
       const datagram = decoded.value;
-      if (datagram.type === "configured" || datagram.type === "removed") this.#outsiders.receive(opened.from, datagram);
-      else this.#driver.input({ type: "datagram", from: opened.from, link, datagram });
+      if (datagram.type === "configured" || datagram.type === "removed")
+        this.#outsiders.receive(decrypted.from, datagram);
+      else this.#driver.input({ type: "datagram", from: decrypted.from, link, datagram });
     }
   }
 
@@ -175,22 +176,22 @@ class Pulse {
     const name = this.#names.get(number);
     if (name === undefined) return;
     for (const plain of this.#codec.encode(datagram, this.#levels.get(number)))
-      this.#transport.connection.send(name, link, this.#seal.seal(number, plain));
+      this.#transport.connection.send(name, link, this.#cipher.seal(number, plain));
   }
 
   /** The transport's backend reports a new view. Nodes that are not configured are ignored. */
-  takeView({ members, ...word }: TransportView): void {
+  receiveView({ members, ...view }: TransportView): void {
     const numbers = members.flatMap((name) => this.#numbers.get(name) ?? []);
-    this.#driver.input({ type: "backend-view", view: { ...word, members: numbers } });
+    this.#driver.input({ type: "backend-view", view: { ...view, members: numbers } });
   }
 
-  hear(message: ToPulse): void {
+  handle(message: ToPulse): void {
     switch (message.type) {
       case "submit":
         for (const { to, bytes } of message.messages) this.#driver.input({ type: "submit", to, bytes });
         break;
       case "alive":
-        pause();
+        yieldCpu();
         this.#driver.input(message);
         break;
       case "chain":
@@ -201,11 +202,11 @@ class Pulse {
         this.#driver.input(message);
         break;
       case "watchdog":
-        this.#obey(message);
+        this.#configureWatchdog(message);
         break;
       case "report": {
         const downLinks = this.#transport.connection.downLinks?.() ?? [];
-        say({ type: "report", id: message.id, report: { ...this.#counters.report(nowMs()), downLinks } });
+        post({ type: "report", id: message.id, report: { ...this.#counters.report(nowMs()), downLinks } });
         break;
       }
       case "announce":
@@ -215,9 +216,9 @@ class Pulse {
         this.#outsiders.notifyRemoved(message.node, message.version);
         break;
       case "settings":
-        this.#takeSettings(message.settings).then(
-          () => say({ type: "settings" }),
-          (error: unknown) => say({ type: "settings", problem: errorText(error) }),
+        this.#applySettings(message.settings).then(
+          () => post({ type: "settings" }),
+          (error: unknown) => post({ type: "settings", problem: errorText(error) }),
         );
         break;
       case "close":
@@ -226,7 +227,7 @@ class Pulse {
     }
   }
 
-  #obey({ terms, timeoutMs }: WatchdogOrder): void {
+  #configureWatchdog({ terms, timeoutMs }: WatchdogOrder): void {
     this.#isIdle = terms?.idle !== false;
     if (terms === undefined) {
       this.#disarm();
@@ -237,31 +238,31 @@ class Pulse {
       this.#wantedMs = timeoutMs;
       const armed = armWatchdog(start.watchdog, timeoutMs, start.stateDirectory);
       const device = "problem" in armed ? armed : { timeoutMs: armed.timeoutMs };
-      say({ type: "watchdog-device", device });
+      post({ type: "watchdog-device", device });
       if ("problem" in armed) return;
       this.#watchdog = armed;
     }
-    this.#watchSlot(terms.disk);
+    this.#monitorSbd(terms.disk);
     this.#driver.input({ type: "watchdog", terms, timeoutMs: this.#watchdog.timeoutMs });
   }
 
-  #watchSlot(path: string | undefined): void {
-    if (path === this.#slot?.path) return;
-    this.#slot?.stop();
-    this.#slot =
+  #monitorSbd(path: string | undefined): void {
+    if (path === this.#sbd?.path) return;
+    this.#sbd?.stop();
+    this.#sbd =
       path === undefined
         ? undefined
-        : new SlotWatch({
+        : new SbdMonitor({
             path,
             node: start.self.id,
             incarnation: start.incarnation,
             onReading: (reading) => this.#driver.input({ type: "slot", ...reading }),
-            onProblem: (text) => say({ type: "note", code: "shared-disk", text }),
+            onProblem: (text) => post({ type: "note", code: "shared-disk", text }),
           });
   }
 
   #disarm(): void {
-    this.#watchSlot(undefined);
+    this.#monitorSbd(undefined);
     this.#watchdog?.disarm();
     this.#watchdog = undefined;
   }
@@ -270,15 +271,15 @@ class Pulse {
     switch (effect.type) {
       case "feed": {
         const text = this.#watchdog?.feed();
-        if (text !== undefined) say({ type: "note", code: "watchdog-unfed", text });
+        if (text !== undefined) post({ type: "note", code: "watchdog-unfed", text });
         break;
       }
       case "watchdog":
-        say({ ...effect, type: "watchdog-word" });
+        post({ ...effect, type: "watchdog-word" });
         break;
       case "gone":
         this.#disarm();
-        say(effect);
+        post(effect);
         break;
       case "send": {
         const name = this.#names.get(effect.to);
@@ -289,13 +290,13 @@ class Pulse {
       }
       case "view": {
         const detectedAfterMs: Record<string, number> = {};
-        for (const [id, heardMs] of Object.entries(effect.lastHeardMs))
-          detectedAfterMs[id] = Math.max(0, atMs - heardMs);
-        say({ type: "view", view: effect.view, detectedAfterMs });
+        for (const [id, receivedMs] of Object.entries(effect.lastHeardMs))
+          detectedAfterMs[id] = Math.max(0, atMs - receivedMs);
+        post({ type: "view", view: effect.view, detectedAfterMs });
         break;
       }
       default:
-        say(effect);
+        post(effect);
     }
   }
 
@@ -303,11 +304,11 @@ class Pulse {
     from: string,
     link: number,
     cause: Parameters<PeerCounters["dropped"]>[2],
-    sealed: Uint8Array,
+    encrypted: Uint8Array,
     atMs: number,
   ): void {
-    const note = this.#counters.dropped(from, link, cause, sealed, atMs);
-    if (note !== undefined) say({ type: "note", ...note });
+    const note = this.#counters.dropped(from, link, cause, encrypted, atMs);
+    if (note !== undefined) post({ type: "note", ...note });
   }
 
   async #close(): Promise<void> {
@@ -321,12 +322,12 @@ class Pulse {
 
 /** This thread has no log, so the main thread reports the bug and exits. */
 function reportBug(error: unknown): void {
-  say({ type: "bug", text: error instanceof Error ? (error.stack ?? error.message) : String(error) });
+  post({ type: "bug", text: error instanceof Error ? (error.stack ?? error.message) : String(error) });
 }
 
 async function run(): Promise<void> {
   const closing = new AbortController();
-  let pulse: Pulse | undefined;
+  let thread: NetworkThread | undefined;
   /** A view that the transport reported before the thread was ready. */
   let firstView: TransportView | undefined;
   const { name, parameters } = start.transport;
@@ -338,30 +339,30 @@ async function run(): Promise<void> {
       self: plain(start.self),
       peers: peers.map(plain),
       sink: {
-        datagram: (from, link, bytes) => pulse?.receive(from, link, bytes),
+        datagram: (from, link, bytes) => thread?.receive(from, link, bytes),
         view: (view) => {
-          if (pulse === undefined) firstView = view;
-          else pulse.takeView(view);
+          if (thread === undefined) firstView = view;
+          else thread.receiveView(view);
         },
       },
       plugins: start.plugins,
       trustedPlugins: start.trustedPlugins,
       pluginsBase: start.pluginsBase,
       stateDirectory: start.stateDirectory,
-      log: (line) => say({ type: "log", line }),
+      log: (line) => post({ type: "log", line }),
       signal: closing.signal,
     });
   try {
-    pulse = new Pulse(await openTo(start.peers), openTo, closing);
+    thread = new NetworkThread(await openTo(start.peers), openTo, closing);
   } catch (error) {
-    say({ type: "failed", ...transportFailure(error, name) });
+    post({ type: "failed", ...transportFailure(error, name) });
     port.close();
     return;
   }
-  const running = pulse;
-  port.on("message", (message: ToPulse) => running.hear(message));
+  const running = thread;
+  port.on("message", (message: ToPulse) => running.handle(message));
   running.start();
-  if (firstView !== undefined) running.takeView(firstView);
+  if (firstView !== undefined) running.receiveView(firstView);
 }
 
-run().catch((error: unknown) => say({ type: "bug", text: errorText(error) }));
+run().catch((error: unknown) => post({ type: "bug", text: errorText(error) }));

@@ -10,21 +10,21 @@ const MAX_WAITING = 10;
 /** Plans kept for a report. They share most of their elements. */
 const KEPT_PLANS = 5;
 
-export interface PlanCausesParts {
+export interface PlanCausesDeps {
   readonly planner: Pick<Planner, "explain">;
-  readonly tell: (event: ClusterEvent) => void;
+  readonly emit: (event: ClusterEvent) => void;
   readonly onBug: (error: unknown) => void;
 }
 
 export class PlanCauses {
-  readonly #parts: PlanCausesParts;
+  readonly #deps: PlanCausesDeps;
   #waiting: DisturbingPlan[] = [];
   #latest: readonly DisturbingPlan[] = [];
   #explained: { readonly epochMs: number; readonly texts: readonly string[] } = { epochMs: 0, texts: [] };
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(parts: PlanCausesParts) {
-    this.#parts = parts;
+  constructor(deps: PlanCausesDeps) {
+    this.#deps = deps;
   }
 
   /** Oldest first. */
@@ -44,11 +44,11 @@ export class PlanCauses {
   }
 
   #wait(): void {
-    this.#timer ??= setTimeout(() => this.#next().catch(this.#parts.onBug), DELAY_MS).unref();
+    this.#timer ??= setTimeout(() => this.#next().catch(this.#deps.onBug), DELAY_MS).unref();
   }
 
   async #next(): Promise<void> {
-    const { planner, tell } = this.#parts;
+    const { planner, emit } = this.#deps;
     const plan = this.#waiting.shift();
     if (plan === undefined) return;
     const { cib, epochMs } = plan;
@@ -57,7 +57,7 @@ export class PlanCauses {
     const known = epochMs - this.#explained.epochMs < DELAY_MS ? this.#explained.texts : [];
     this.#explained = { epochMs, texts: disturbances.map(({ text }) => text) };
     for (const disturbance of disturbances.filter(({ text }) => !known.includes(text)))
-      tell({ ...disturbance, epochMs, kind: "transition", code: "because", severity: "info" });
+      emit({ ...disturbance, epochMs, kind: "transition", code: "because", severity: "info" });
     this.#timer = undefined;
     if (this.#waiting.length > 0) this.#wait();
   }

@@ -15,8 +15,8 @@ export type CopyStep =
   | null;
 
 /** The steps from one version to the next. Shared subtrees are referenced, not sent. */
-export function* copySteps(before: Element | undefined, after: Element, place = 0): Generator<CopyStep> {
-  yield [after.name, after.attributes, place];
+export function* copySteps(before: Element | undefined, after: Element, index = 0): Generator<CopyStep> {
+  yield [after.name, after.attributes, index];
   const old = before?.children ?? [];
   let at = -1;
   for (const child of after.children) {
@@ -35,7 +35,7 @@ export class Copy {
   readonly #open: { readonly made: Element & { readonly children: Element[] }; readonly old: Element | undefined }[] =
     [];
 
-  take(step: CopyStep): void {
+  apply(step: CopyStep): void {
     const parent = this.#open.at(-1);
     if (step === null) {
       this.#open.pop();
@@ -45,10 +45,10 @@ export class Copy {
       assert(kept !== undefined, "the copy of the CIB lacks an element");
       parent?.made.children.push(kept);
     } else {
-      const [name, attributes, place] = step;
+      const [name, attributes, index] = step;
       const made = { name, attributes, children: [] };
       parent?.made.children.push(made);
-      this.#open.push({ made, old: parent === undefined ? this.root : parent.old?.children[place] });
+      this.#open.push({ made, old: parent === undefined ? this.root : parent.old?.children[index] });
     }
   }
 }

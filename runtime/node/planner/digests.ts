@@ -5,7 +5,7 @@ import { hash } from "node:crypto";
 import { createDigest, undigested } from "../../kernel/cib/digest.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { eachInSteps } from "../../model/steps.ts";
-import { inTurns } from "../../os/turns.ts";
+import { runInSlices } from "../../os/turns.ts";
 
 export function sha256Hex(text: string): string {
   return hash("sha256", text, "hex");
@@ -13,5 +13,5 @@ export function sha256Hex(text: string): string {
 
 /** Afterwards the digest of this CIB is free, and that of a later one costs only what has changed. */
 export async function digestAhead(cib: Element): Promise<void> {
-  await inTurns(eachInSteps(undigested(sha256Hex, cib), createDigest(sha256Hex)));
+  await runInSlices(eachInSteps(undigested(sha256Hex, cib), createDigest(sha256Hex)));
 }

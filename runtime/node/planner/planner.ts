@@ -22,9 +22,9 @@ import type { FromPlanner, ToPlanner } from "./protocol.ts";
 /** A few milliseconds of work. */
 const STEPS_AT_ONCE = 4_000;
 /** A slower thread is terminated, because the kernel would soon kill the whole node for it (scheduling-priority.ts). */
-export const ANSWER_TIMEOUT_MS = 25_000;
+export const REPLY_TIMEOUT_MS = 25_000;
 /** After a failure, no thread is started for this long. */
-export const BROKEN_MS = 600_000;
+export const RESTART_DELAY_MS = 600_000;
 
 /** One worker thread. Once it has failed, every call rejects. */
 class Thread {
@@ -40,7 +40,7 @@ class Thread {
 
   async copy(cib: Element): Promise<void> {
     const steps: CopyStep[] = [];
-    const send = () => this.#tell({ type: "copy", steps: JSON.stringify(steps.splice(0)) });
+    const send = () => this.#post({ type: "copy", steps: JSON.stringify(steps.splice(0)) });
     for (const step of copySteps(this.#copied, cib)) {
       if (steps.push(step) < STEPS_AT_ONCE) continue;
       send();
@@ -50,17 +50,17 @@ class Thread {
     this.#copied = cib;
   }
 
-  async ask(question: ToPlanner): Promise<FromPlanner> {
-    this.#tell(question);
-    const hear = (signal: AbortSignal) =>
+  async request(message: ToPlanner): Promise<FromPlanner> {
+    this.#post(message);
+    const receive = (signal: AbortSignal) =>
       once(this.#worker, "message", { signal }).finally(() => signal.throwIfAborted());
-    const [answer] = await withDeadline(ANSWER_TIMEOUT_MS, hear, this.#failed.signal);
+    const [reply] = await withDeadline(REPLY_TIMEOUT_MS, receive, this.#failed.signal);
     // Otherwise Node.js would deliver the next reply in the same turn of the event loop.
     await nextTurn();
-    return answer;
+    return reply;
   }
 
-  #tell(message: ToPlanner): void {
+  #post(message: ToPlanner): void {
     this.#worker.postMessage(message);
   }
 
@@ -86,7 +86,7 @@ export class Planner {
   }
 
   /** Whether this CIB is planned in the worker thread. */
-  takes(cib: Element): boolean {
+  usesThread(cib: Element): boolean {
     return !this.#isBroken && isLarge(cib);
   }
 
@@ -95,29 +95,30 @@ export class Planner {
     if (!isLarge(cib)) return timedSchedule(cib, optionsAt(nowEpochSeconds));
     return await this.#withCopy(cib, async (thread) => {
       const synapses: Synapse[] = [];
-      let answer = await thread.ask({ type: "plan", nowEpochSeconds });
-      for (; answer.type === "synapses"; answer = await thread.ask({ type: "more" })) synapses.push(...answer.synapses);
-      assert(answer.type === "plan", "the planner has answered another question");
-      const { graph } = answer.plan;
-      return { ...answer.plan, graph: { ...graph, synapses: synapses.concat(graph.synapses) } };
+      let reply = await thread.request({ type: "plan", nowEpochSeconds });
+      for (; reply.type === "synapses"; reply = await thread.request({ type: "more" }))
+        synapses.push(...reply.synapses);
+      assert(reply.type === "plan", "the planner has answered another question");
+      const { graph } = reply.plan;
+      return { ...reply.plan, graph: { ...graph, synapses: synapses.concat(graph.synapses) } };
     });
   }
 
   /** The effects of the plan at that time, with their causes. Empty if the thread has failed. */
   async explain(cib: Element, nowEpochSeconds: number): Promise<readonly Disturbance[]> {
     if (!isLarge(cib)) return reasonsOf(cib, nowEpochSeconds);
-    const answer = await this.#withCopy(cib, (thread) => thread.ask({ type: "explain", nowEpochSeconds }));
-    return answer?.type === "reasons" ? answer.reasons : [];
+    const reply = await this.#withCopy(cib, (thread) => thread.request({ type: "explain", nowEpochSeconds }));
+    return reply?.type === "reasons" ? reply.reasons : [];
   }
 
   /** Always computed in the thread, since any client may request it. Undefined when the thread has failed. */
   async placements(cib: Element, nowEpochSeconds: number): Promise<readonly Placement[] | undefined> {
-    const answer = await this.#withCopy(cib, (thread) => thread.ask({ type: "place", nowEpochSeconds }));
-    return answer?.type === "placements" ? answer.placements : undefined;
+    const reply = await this.#withCopy(cib, (thread) => thread.request({ type: "place", nowEpochSeconds }));
+    return reply?.type === "placements" ? reply.placements : undefined;
   }
 
   /** Stops the thread after its current work, to free its memory. */
-  rest(): Promise<void> {
+  stopThread(): Promise<void> {
     return this.#inTurn(async () => {
       await this.#thread?.end();
       this.#thread = undefined;
@@ -139,13 +140,13 @@ export class Planner {
   }
 
   #giveUp(error: unknown): void {
-    void this.rest();
+    void this.stopThread();
     this.#isBroken = true;
     setTimeout(() => {
       this.#isBroken = false;
-    }, BROKEN_MS).unref();
+    }, RESTART_DELAY_MS).unref();
     this.#warn(
-      `The thread that makes plans has failed (${errorText(error)}). For ${BROKEN_MS / 60_000} minutes this node plans without it, answers more slowly, and notes no reasons for moves. Restart the node if this comes back.`,
+      `The thread that makes plans has failed (${errorText(error)}). For ${RESTART_DELAY_MS / 60_000} minutes this node plans without it, answers more slowly, and notes no reasons for moves. Restart the node if this comes back.`,
       error,
     );
   }

@@ -11,7 +11,7 @@ import type { Standing } from "../../kernel/messages.ts";
 import { isLarge } from "../../model/capacity.ts";
 import { statusSteps } from "../../model/status.ts";
 import { epochMs } from "../../os/clock.ts";
-import { inTurns } from "../../os/turns.ts";
+import { runInSlices } from "../../os/turns.ts";
 import { resourcesOf } from "../../plugin-host/catalogue/used.ts";
 import { nodeStatePath } from "../../services/attributes/edits.ts";
 import type { NodeMachine } from "../../services/node.ts";
@@ -24,7 +24,7 @@ export const LOOK_AFTER_MS = 2_000;
 export interface ReadinessParts {
   readonly self: NodeId;
   readonly machine: Pick<NodeMachine, "cib" | "standing">;
-  readonly planner: Pick<Planner, "plan" | "rest">;
+  readonly planner: Pick<Planner, "plan" | "stopThread">;
   readonly timers: Pick<Timers, "after">;
   readonly onBug: (error: unknown) => void;
 }
@@ -60,7 +60,7 @@ export class Readiness {
     const { cib, standing } = machine;
     if (cib === before && standing?.established === true && !this.#isStopped) await this.#rehearse(cib, standing);
     // Operators request the status after a failure, and the first one is the slowest.
-    if (cib === before && isLarge(cib)) await inTurns(statusSteps(cib, standing, {})).catch(() => undefined);
+    if (cib === before && isLarge(cib)) await runInSlices(statusSteps(cib, standing, {})).catch(() => undefined);
     this.#cancel = undefined;
     if (machine.cib !== before) this.changed();
   }
@@ -71,7 +71,7 @@ export class Readiness {
     const heir = coordinatorOf({ ...view, members: view.members.filter(({ id }) => id !== coordinator) });
     if (self !== coordinator && self !== heir) {
       this.#rehearsed = undefined;
-      await planner.rest();
+      await planner.stopThread();
     } else if (resourcesOf(cib) !== this.#rehearsed) {
       this.#rehearsed = resourcesOf(cib);
       const path = nodeStatePath(`${self === heir ? coordinator : heir}`);

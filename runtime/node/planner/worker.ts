@@ -17,7 +17,7 @@ assert(parentPort !== null, "the planner runs in a worker thread");
 if (workerData !== BUILD) throw new Error("another release was installed while this node runs");
 const port = parentPort;
 const copy = new Copy();
-let answers: FromPlanner[] = [];
+let replies: FromPlanner[] = [];
 
 function planInPieces(cib: Element, nowEpochSeconds: number): FromPlanner[] {
   const { graph, problems, tookMs = 0 } = timedSchedule(cib, optionsAt(nowEpochSeconds));
@@ -32,14 +32,14 @@ function planInPieces(cib: Element, nowEpochSeconds: number): FromPlanner[] {
 port.on("message", (message: ToPlanner) => {
   if (message.type === "copy") {
     const steps: readonly CopyStep[] = JSON.parse(message.steps);
-    for (const step of steps) copy.take(step);
+    for (const step of steps) copy.apply(step);
     return;
   }
   const cib = copy.root;
   assert(cib !== undefined, "a plan without a CIB");
-  if (message.type === "plan") answers = planInPieces(cib, message.nowEpochSeconds);
-  if (message.type === "explain") answers = [{ type: "reasons", reasons: reasonsOf(cib, message.nowEpochSeconds) }];
+  if (message.type === "plan") replies = planInPieces(cib, message.nowEpochSeconds);
+  if (message.type === "explain") replies = [{ type: "reasons", reasons: reasonsOf(cib, message.nowEpochSeconds) }];
   if (message.type === "place")
-    answers = [{ type: "placements", placements: placementsAt(cib, message.nowEpochSeconds) }];
-  port.postMessage(answers.shift());
+    replies = [{ type: "placements", placements: placementsAt(cib, message.nowEpochSeconds) }];
+  port.postMessage(replies.shift());
 });

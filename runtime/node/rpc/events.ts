@@ -1,7 +1,7 @@
 // Searches the event history of all members and merges the results.
 
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { EventQuestion } from "../../protocol/peer/events.ts";
+import type { EventQuery } from "../../protocol/peer/events.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 
@@ -10,7 +10,7 @@ const MAX_SEARCHES = 4;
 /** Each member records a view change itself. Equal events within this time count as one. */
 const DUPLICATE_WINDOW_MS = 2_000;
 
-export function serveEvents(rpc: PeerRpc, find: (query: EventQuestion) => Promise<readonly ClusterEvent[]>): void {
+export function serveEvents(rpc: PeerRpc, find: (query: EventQuery) => Promise<readonly ClusterEvent[]>): void {
   let searches = 0;
   rpc.serve("events", async ({ question }, from) => {
     if (from === rpc.self) return { events: await find(question) };
@@ -27,7 +27,7 @@ export function serveEvents(rpc: PeerRpc, find: (query: EventQuestion) => Promis
 /** The matching events, oldest first, and the members that did not respond. */
 export async function collectEvents(
   rpc: PeerRpc,
-  question: EventQuestion,
+  question: EventQuery,
 ): Promise<{ readonly events: readonly ClusterEvent[]; readonly silent: readonly NodeId[] }> {
   const responses = await rpc.callAll("events", { question });
   const lastSeenMs = new Map<string, number>();

@@ -7,8 +7,6 @@ import type { TrialRequest } from "../../protocol/peer/bundle.ts";
 import { MAX_RPC_TEXT, RPC_METHODS, type RpcResult } from "../../protocol/peer/rpc.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 
-export { LEVEL_OF_PURPOSES } from "../../protocol/peer/bundle.ts";
-
 /** Concurrent trials for peers; each is a process. */
 export const MAX_TRIALS = 4;
 

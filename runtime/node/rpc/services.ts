@@ -23,7 +23,7 @@ import { servePowers } from "./power-status.ts";
 export interface RpcServiceDeps {
   readonly plugins: PluginHost;
   readonly history: Pick<EventHistory, "find">;
-  readonly settings: Pick<NodeSettings, "take">;
+  readonly settings: Pick<NodeSettings, "runStep">;
   readonly redact: (text: string) => string;
   readonly log: Log;
   readonly version: string;
@@ -44,7 +44,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   serveEvents(rpc, (query) => deps.history.find(query, deps.redact));
   serveHealthCheck(rpc, deps.version, () => deps.checkHealth(cib()));
   servePowers(rpc, thisMachine(), deps.readPowers);
-  rpc.serve("settings", async ({ step }) => given({ problem: await deps.settings.take(step) }));
+  rpc.serve("settings", async ({ step }) => given({ problem: await deps.settings.runStep(step) }));
   // A report is expensive, so concurrent requests share one.
   let report: Promise<readonly AccountFile[]> | undefined;
   rpc.serve("account", async () => {

@@ -32,17 +32,17 @@ export interface StoreFiles {
 }
 
 export const realFiles: StoreFiles = {
-  makeDirectory: (path) => explained(path, () => makeDirectory(path)),
-  list: (path) => explained(path, async () => (await fs.readdir(path)).sort()),
-  read: (path) => explained(path, () => fs.readFile(path)),
+  makeDirectory: (path) => withDiskErrors(path, () => makeDirectory(path)),
+  list: (path) => withDiskErrors(path, async () => (await fs.readdir(path)).sort()),
+  read: (path) => withDiskErrors(path, () => fs.readFile(path)),
   open: (path, fresh) =>
-    explained(path, async () => {
+    withDiskErrors(path, async () => {
       const flags = constants.O_RDWR | constants.O_CREAT | (fresh ? constants.O_TRUNC : 0);
       return wrap(path, await fs.open(path, flags, FILE_MODE));
     }),
-  rename: (from, to) => explained(from, () => fs.rename(from, to)),
-  remove: (path) => explained(path, () => fs.rm(path, { force: true })),
-  syncDirectory: (path) => explained(path, () => syncDirectory(path)),
+  rename: (from, to) => withDiskErrors(from, () => fs.rename(from, to)),
+  remove: (path) => withDiskErrors(path, () => fs.rm(path, { force: true })),
+  syncDirectory: (path) => withDiskErrors(path, () => syncDirectory(path)),
 };
 
 /** A new directory is durable only once its parent has been synced. */
@@ -65,20 +65,20 @@ async function syncDirectory(path: string): Promise<void> {
 function wrap(path: string, handle: fs.FileHandle): StoreFile {
   return {
     write: (bytes, position) =>
-      explained(path, async () => {
+      withDiskErrors(path, async () => {
         let done = 0;
         while (done < bytes.length) {
           const { bytesWritten } = await handle.write(bytes, done, bytes.length - done, position + done);
           done += bytesWritten;
         }
       }),
-    truncate: (length) => explained(path, () => handle.truncate(length)),
-    sync: () => explained(path, () => handle.datasync()),
-    close: () => explained(path, () => handle.close()),
+    truncate: (length) => withDiskErrors(path, () => handle.truncate(length)),
+    sync: () => withDiskErrors(path, () => handle.datasync()),
+    close: () => withDiskErrors(path, () => handle.close()),
   };
 }
 
-async function explained<T>(path: string, work: () => Promise<T>): Promise<T> {
+async function withDiskErrors<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

@@ -24,11 +24,14 @@ export interface FileHeader {
 
 const closed = { additionalProperties: false } as const;
 const whole = Type.Integer({ minimum: 0 });
-const nodeLife = Type.Object({ id: whole, incarnation: whole }, closed);
+const nodeIncarnation = Type.Object({ id: whole, incarnation: whole }, closed);
 const recordsSchema = Type.Array(
   Type.Union([
     Type.Object({ record: Type.Literal("entry"), entry: logEntrySchema }, closed),
-    Type.Object({ record: Type.Literal("promise"), primaryNumber: whole, members: Type.Array(nodeLife) }, closed),
+    Type.Object(
+      { record: Type.Literal("promise"), primaryNumber: whole, members: Type.Array(nodeIncarnation) },
+      closed,
+    ),
     Type.Object({ record: Type.Literal("adopt"), primaryNumber: whole }, closed),
     Type.Object({ record: Type.Literal("whole"), snapshot: logSnapshotSchema }, closed),
   ]),

@@ -59,12 +59,12 @@ export async function recover(directory: string, files: StoreFiles, options: Pla
 }
 
 /** The state of one generation, and the frames of its log. */
-interface Part extends Omit<Recovered, "leftOver"> {
+interface Generation extends Omit<Recovered, "leftOver"> {
   readonly frames: readonly Frame[];
 }
 
 /** Whether data that was once durable is missing. */
-function lacksMarked(found: Part, mark: Mark | undefined): mark is Mark {
+function lacksMarked(found: Generation, mark: Mark | undefined): mark is Mark {
   if (mark === undefined || found.damage !== undefined || mark.generation < found.generation) return false;
   return mark.generation > found.generation || !hasMarked(found.frames, mark);
 }
@@ -78,7 +78,7 @@ async function recoverGeneration(
   files: StoreFiles,
   options: Plantable,
   generation: number,
-): Promise<Part> {
+): Promise<Generation> {
   const name = `snapshot-${generation}`;
   const { frames, damaged } = readFrames(await files.read(inDirectory(directory, name)), options);
   const header = headerOf(directory, name, frames[0]?.payload);
@@ -96,7 +96,7 @@ async function recoverWithoutSnapshot(
   files: StoreFiles,
   options: Plantable,
   logs: readonly number[],
-): Promise<Part> {
+): Promise<Generation> {
   if (logs.length === 0)
     return { log: emptyLog(false), generation: 1, base: "empty", tail: undefined, frames: [], damage: undefined };
   let lost: number | undefined;
@@ -132,7 +132,7 @@ async function replay(
   generation: number,
   log: DurableLog,
   base: LogBase,
-): Promise<Part> {
+): Promise<Generation> {
   const name = `log-${generation}`;
   const names = await files.list(directory);
   if (!names.includes(name)) return damagedStore(generation, `${name} is missing`);
@@ -166,6 +166,6 @@ export function replayRecords(log: DurableLog, records: readonly StoreRecord[]):
   return undefined;
 }
 
-function damagedStore(generation: number, damage: string): Part {
+function damagedStore(generation: number, damage: string): Generation {
   return { log: emptyLog(true), generation, base: "damaged", tail: undefined, frames: [], damage };
 }

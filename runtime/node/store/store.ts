@@ -21,7 +21,7 @@ import { type Recovered, recover, replayRecords } from "./recover.ts";
 /** A longer log starts a new generation. */
 const ROTATE_BYTES = 8 * 1024 * 1024;
 /** After this idle time, the sync mark is synced too. */
-const REST_MS = 100;
+const IDLE_MS = 100;
 /** Damaged files kept for inspection; older ones are removed. */
 const MAX_DAMAGED_FILES = 6;
 const DAMAGED = "damaged-";
@@ -82,7 +82,7 @@ class DirectoryStore implements Store {
   #mark: StoreFile | undefined;
   #end = 0;
   #sum: Uint8Array = FIRST_SUM;
-  #cancelRest: () => void = () => undefined;
+  #cancelMarkSync: () => void = () => undefined;
   /** Serializes all writes. A failure is permanent. */
   #work: Promise<void> = Promise.resolve();
 
@@ -148,7 +148,7 @@ class DirectoryStore implements Store {
   }
 
   async close(): Promise<void> {
-    this.#cancelRest();
+    this.#cancelMarkSync();
     await this.#work.catch(() => undefined);
     for (const file of [this.#file, this.#mark]) {
       await file?.sync().catch(() => undefined);
@@ -187,9 +187,9 @@ class DirectoryStore implements Store {
   /** Syncing the mark too would double the cost of a change, so that waits until the store is idle. */
   async #writeMark(): Promise<void> {
     await this.#mark?.write(makeMark(this.#generation, this.#end, this.#sum), 0);
-    this.#cancelRest();
+    this.#cancelMarkSync();
     if (isBugInjected(this.#options, "mark-not-synced")) return;
-    this.#cancelRest = this.#timers.after(REST_MS, () => {
+    this.#cancelMarkSync = this.#timers.after(IDLE_MS, () => {
       this.#work = this.#work.then(() => this.#mark?.sync());
       this.#work.catch(() => undefined);
     });

@@ -4,9 +4,9 @@ import { readdirSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
 import type { ProcessIdentity, ProcessQuery } from "../../../sdk/mod.ts";
 import { markOf, nodeOf, nodesWith } from "./marks.ts";
-import { allPids, bootId, lives, type ProcessFacts, procBytes, processFacts, procText } from "./proc.ts";
+import { allPids, bootId, isAlive, type ProcessFacts, procBytes, processFacts, procText } from "./proc.ts";
 
-export { bootId, lives, processFacts } from "./proc.ts";
+export { bootId, isAlive as lives, processFacts } from "./proc.ts";
 
 /** A scan yields to the event loop after this many processes. */
 export const SCAN_SLICE = 256;
@@ -14,12 +14,12 @@ export const SCAN_SLICE = 256;
 const YOUNG_TICKS = 100;
 /** kthreadd, the parent of all kernel threads. Not visible in a container. */
 const KERNEL_PARENT = 2;
-const EXEC_LOOKS = 3;
+const EXEC_ATTEMPTS = 3;
 const EXEC_PAUSE_MS = 1;
 
 /** Signals exactly this process; returns false if it is gone. Throws other system errors (EPERM). */
 export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals): boolean {
-  if (!lives(identity)) return false;
+  if (!isAlive(identity)) return false;
   try {
     process.kill(identity.pid, signal);
     return true;
@@ -55,14 +55,14 @@ function environmentOfThreads(pid: number): Buffer | undefined {
  * So is that of a process in the middle of exec, so a young process is retried.
  */
 export async function markerOf(pid: number, name: string, nowTicks: number): Promise<string | undefined> {
-  for (let look = 1; ; look += 1) {
+  for (let attempt = 1; ; attempt += 1) {
     const environment = procBytes(`${pid}/environ`);
     if (environment !== undefined && environment.length > 0) return variableIn(environment, name);
     const facts = processFacts(pid);
     if (facts === undefined || facts.ended) return undefined;
     const threads = facts.hasMemory ? undefined : environmentOfThreads(pid);
     if (threads !== undefined) return variableIn(threads, name);
-    if (nowTicks - facts.startTicks >= YOUNG_TICKS || look >= EXEC_LOOKS) return undefined;
+    if (nowTicks - facts.startTicks >= YOUNG_TICKS || attempt >= EXEC_ATTEMPTS) return undefined;
     await wait(EXEC_PAUSE_MS);
   }
 }
@@ -131,7 +131,7 @@ async function marked(name: string, value: string): Promise<ProcessFacts[]> {
 
 /** Live matching processes, sorted by pid. */
 export async function findProcesses(query: ProcessQuery): Promise<ProcessIdentity[]> {
-  if ("identities" in query) return query.identities.filter(lives);
+  if ("identities" in query) return query.identities.filter(isAlive);
   const boot = bootId();
   if (boot === undefined) throw new Error("Processes can be seen on Linux only: there is no /proc here.");
   const split = query.marker.indexOf("=");

@@ -5,8 +5,8 @@ import { markOf, nodeOf, nodesOf } from "./marks.ts";
 import { allPids, processFacts } from "./proc.ts";
 
 /** A process may fork while it is being killed, so the scan repeats, at most this often. */
-const MOST_LOOKS = 100;
-const LOOK_PAUSE_MS = 20;
+const MAX_SCANS = 100;
+const SCAN_INTERVAL_MS = 20;
 
 /** Live processes of these nodes, except this one. */
 function processesOf(nodes: ReadonlySet<number>): number[] {
@@ -21,9 +21,9 @@ function processesOf(nodes: ReadonlySet<number>): number[] {
  * Kills all descendants of the node with this state directory. Resolves when none is left, or some cannot be killed.
  * Processes that were started indirectly, as through systemd, are not affected.
  */
-export async function endByForce(stateDirectory: string): Promise<void> {
+export async function killNodeProcesses(stateDirectory: string): Promise<void> {
   const nodes = nodesOf(stateDirectory);
-  for (let look = 0; look < MOST_LOOKS; look += 1) {
+  for (let scan = 0; scan < MAX_SCANS; scan += 1) {
     const left = processesOf(nodes);
     if (left.length === 0) return;
     for (const pid of left) {
@@ -33,6 +33,6 @@ export async function endByForce(stateDirectory: string): Promise<void> {
         // It has just exited, or this user may not kill it.
       }
     }
-    await wait(LOOK_PAUSE_MS);
+    await wait(SCAN_INTERVAL_MS);
   }
 }

@@ -14,7 +14,7 @@ import * as Type from "typebox";
 import { Compile } from "typebox/compile";
 import { systemCode } from "../errors.ts";
 import { RESOURCE, setResourceLimit } from "../native.ts";
-import { allPids, bootId, lives, processFacts, procText } from "./proc.ts";
+import { allPids, bootId, isAlive, processFacts, procText } from "./proc.ts";
 
 /** `node * SERVICES + service`. Service 0 is the node itself and everything without a number of its own. */
 export type Mark = number;
@@ -44,14 +44,14 @@ export function markOf(pid: number | "self"): Mark | undefined {
 }
 
 /** Shared by the nodes of one user. Like the processes, it does not survive a reboot. */
-function registryFolder(): string {
+function registryDirectory(): string {
   const user = process.geteuid?.() ?? 0;
   return user === 0 ? "/run/systole-nodes" : `/tmp/systole-nodes-${user}`;
 }
 
 /** Whether nobody else can write there. Whoever can may get any process killed. */
-function isOurs(folder: string): boolean {
-  const facts = lstatSync(folder, { throwIfNoEntry: false });
+function isOurs(directory: string): boolean {
+  const facts = lstatSync(directory, { throwIfNoEntry: false });
   return facts?.isDirectory() === true && facts.uid === process.geteuid?.() && (facts.mode & 0o022) === 0;
 }
 
@@ -66,13 +66,13 @@ interface Registration {
   readonly lives: boolean;
 }
 
-function registrations(folder = registryFolder()): Registration[] {
-  if (!isOurs(folder)) return [];
-  return readdirSync(folder).flatMap((name) => {
+function registrations(directory = registryDirectory()): Registration[] {
+  if (!isOurs(directory)) return [];
+  return readdirSync(directory).flatMap((name) => {
     try {
-      const read: unknown = JSON.parse(readFileSync(join(folder, name), "utf8"));
+      const read: unknown = JSON.parse(readFileSync(join(directory, name), "utf8"));
       if (!registration.Check(read) || read.identity.bootId !== bootId()) return [];
-      return [{ node: Number(name), variables: read.variables, lives: lives(read.identity) }];
+      return [{ node: Number(name), variables: read.variables, lives: isAlive(read.identity) }];
     } catch {
       // It is being written, or was just removed.
       return [];
@@ -81,14 +81,14 @@ function registrations(folder = registryFolder()): Registration[] {
 }
 
 /** Registered like a variable, and cannot collide with one: variable names have no spaces. */
-function homeOf(stateDirectory: string): string {
+function stateDirectoryKey(stateDirectory: string): string {
   return `the state directory=${resolve(stateDirectory)}`;
 }
 
 /** The numbers of this node and of earlier incarnations with the same state directory. */
 export function nodesOf(stateDirectory: string): ReadonlySet<number> {
   const own = claimNode(stateDirectory);
-  return new Set([...(own === undefined ? [] : [own]), ...nodesWith(homeOf(stateDirectory))]);
+  return new Set([...(own === undefined ? [] : [own]), ...nodesWith(stateDirectoryKey(stateDirectory))]);
 }
 
 /** The numbers of all node incarnations that had this variable (NAME=value) in their environment. */
@@ -99,16 +99,16 @@ export function nodesWith(variable: string): ReadonlySet<number> {
 }
 
 /** Removes the files of nodes that have exited and left no process behind. */
-function forgetOld(folder: string): void {
-  const known = registrations(folder);
+function pruneRegistry(directory: string): void {
+  const known = registrations(directory);
   if (known.length <= KEPT_FILES) return;
   const inUse = new Set(allPids().map((pid) => nodeOf(markOf(pid) ?? 0)));
   for (const { node, lives: alive } of known)
-    if (!alive && !inUse.has(node)) rmSync(join(folder, `${node}`), { force: true });
+    if (!alive && !inUse.has(node)) rmSync(join(directory, `${node}`), { force: true });
 }
 
 /** Returns false if the system does not allow it. */
-function bear(mark: Mark): boolean {
+function setOwnMark(mark: Mark): boolean {
   return setResourceLimit(0, RESOURCE.locks, BigInt(mark)) && markOf("self") === mark;
 }
 
@@ -130,18 +130,18 @@ function takeNumber(stateDirectory: string | undefined): number | undefined {
   if (facts === undefined || boot === undefined) return undefined;
   const identity = { pid: facts.pid, startTicks: facts.startTicks, bootId: boot };
   const known = Object.entries(process.env).map(([name, value]) => `${name}=${value}`);
-  if (stateDirectory !== undefined) known.push(homeOf(stateDirectory));
+  if (stateDirectory !== undefined) known.push(stateDirectoryKey(stateDirectory));
   const variables = known.map(digestOf);
-  const folder = registryFolder();
+  const directory = registryDirectory();
   for (let tries = 0; tries < MAXIMUM_TRIES; tries += 1) {
     const node = randomInt(1, NODES);
     // Set the mark before writing the file: a file whose number nobody carries may be pruned.
-    if (!bear(node * SERVICES)) return undefined;
+    if (!setOwnMark(node * SERVICES)) return undefined;
     try {
-      mkdirSync(folder, { recursive: true, mode: 0o700 });
-      if (isOurs(folder)) {
-        forgetOld(folder);
-        writeFileSync(join(folder, `${node}`), JSON.stringify({ identity, variables }), { flag: "wx", mode: 0o600 });
+      mkdirSync(directory, { recursive: true, mode: 0o700 });
+      if (isOurs(directory)) {
+        pruneRegistry(directory);
+        writeFileSync(join(directory, `${node}`), JSON.stringify({ identity, variables }), { flag: "wx", mode: 0o600 });
       }
       return node;
     } catch (error) {
@@ -176,11 +176,11 @@ export function freeMark(mark: Mark | undefined): void {
  * too; only transports run in another thread, and none of ours starts programs.
  */
 export function startMarked<Started>(mark: Mark | undefined, start: () => Started): Started {
-  if (mark === undefined || !bear(mark)) return start();
+  if (mark === undefined || !setOwnMark(mark)) return start();
   try {
     return start();
   } finally {
-    bear(nodeOf(mark) * SERVICES);
+    setOwnMark(nodeOf(mark) * SERVICES);
   }
 }
 

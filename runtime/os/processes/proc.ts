@@ -73,7 +73,7 @@ export function processFacts(pid: number): ProcessFacts | undefined {
 }
 
 /** Whether that same process is still running. */
-export function lives(identity: ProcessIdentity): boolean {
+export function isAlive(identity: ProcessIdentity): boolean {
   if (identity.bootId !== bootId()) return false;
   const facts = processFacts(identity.pid);
   return facts !== undefined && !facts.ended && facts.startTicks === identity.startTicks;

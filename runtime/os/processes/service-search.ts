@@ -19,7 +19,7 @@ export interface ServiceSigns {
 }
 
 interface Search {
-  readonly signs: ServiceSigns;
+  readonly tags: ServiceSigns;
   /** Older processes cannot belong to the service. */
   readonly sinceTicks: number;
   /** Decides for a process that has no token. */
@@ -57,18 +57,18 @@ export function noteService(child: ChildProcess, pid: number, token: string): vo
   child.once("exit", () => children.delete(pid));
 }
 
-interface Said {
+interface ProcessTags {
   readonly startTicks: number;
   readonly mark: Mark | undefined;
   readonly token: string | undefined;
 }
 
 /** By pid, as of the last scan. A process with a token belongs to that service for good. */
-let named = new Map<number, Said>();
+let named = new Map<number, ProcessTags>();
 
 async function scan(searches: readonly Search[]): Promise<void> {
   const nowTicks = ticksSinceBoot();
-  const wanted = new Set(searches.map(({ signs }) => signs.token));
+  const wanted = new Set(searches.map(({ tags }) => tags.token));
   const oldestTicks = Math.min(...searches.map(({ sinceTicks }) => sinceTicks));
   const before = named;
   named = new Map();
@@ -78,25 +78,25 @@ async function scan(searches: readonly Search[]): Promise<void> {
     const facts = processFacts(pid);
     if (facts === undefined || facts.ended || facts.startTicks < oldestTicks) continue;
     const { startTicks } = facts;
-    let said = before.get(pid);
-    if (said?.startTicks !== startTicks)
-      said = { startTicks, mark: markOf(pid), token: await markerOf(pid, TOKEN_NAME, nowTicks) };
-    if (said.token !== undefined) named.set(pid, said);
-    for (const one of searches) if (isMeant(one, facts, said)) one.found.push(facts);
+    let own = before.get(pid);
+    if (own?.startTicks !== startTicks)
+      own = { startTicks, mark: markOf(pid), token: await markerOf(pid, TOKEN_NAME, nowTicks) };
+    if (own.token !== undefined) named.set(pid, own);
+    for (const one of searches) if (matches(one, facts, own)) one.found.push(facts);
   }
 }
 
-function isMeant({ signs, sinceTicks, isRelated }: Search, facts: ProcessFacts, { mark, token }: Said): boolean {
+function matches({ tags, sinceTicks, isRelated }: Search, facts: ProcessFacts, { mark, token }: ProcessTags): boolean {
   if (facts.startTicks < sinceTicks) return false;
-  if (mark !== undefined && mark === signs.mark) return true;
-  return token === undefined ? isRelated(facts) : token === signs.token;
+  if (mark !== undefined && mark === tags.mark) return true;
+  return token === undefined ? isRelated(facts) : token === tags.token;
 }
 
 /** The leader of a service that may have been started without its pid being recorded; undefined if none is running. */
-export async function findService(signs: ServiceSigns): Promise<ProcessIdentity | undefined> {
+export async function findService(tags: ServiceSigns): Promise<ProcessIdentity | undefined> {
   const boot = bootId();
   if (boot === undefined) return undefined;
-  const found = await search({ signs, sinceTicks: 0, isRelated: () => false });
+  const found = await search({ tags, sinceTicks: 0, isRelated: () => false });
   const pids = new Set(found.map(({ pid }) => pid));
   const [first] = found
     .filter(({ parent }) => !pids.has(parent))
@@ -105,12 +105,12 @@ export async function findService(signs: ServiceSigns): Promise<ProcessIdentity 
 }
 
 /** The remaining processes of a service whose leader has exited, found by token, mark, process group or session. */
-export async function findLeftBehind(leader: ProcessIdentity, signs: ServiceSigns): Promise<ProcessIdentity[]> {
+export async function findLeftBehind(leader: ProcessIdentity, tags: ServiceSigns): Promise<ProcessIdentity[]> {
   if (leader.bootId !== bootId()) return [];
   // The kernel does not reuse the id of a group or session that has members. So if another process has the pid now, nothing of the old group is left.
   const isRelated = ({ group, session }: ProcessFacts): boolean =>
     (group === leader.pid || session === leader.pid) &&
     (processFacts(leader.pid)?.startTicks ?? leader.startTicks) === leader.startTicks;
-  const left = await search({ signs, sinceTicks: leader.startTicks, isRelated });
+  const left = await search({ tags, sinceTicks: leader.startTicks, isRelated });
   return left.map(({ pid, startTicks }) => ({ pid, startTicks, bootId: leader.bootId })).sort((a, b) => a.pid - b.pid);
 }

@@ -1,7 +1,7 @@
 // Builds the environment of child processes. It is minimal and equal on every node, so that a service behaves the same everywhere, and no variable leaks in
 // from whoever started Systole.
 
-const HANDED_ON = ["PATH", "HOME", "USER", "LOGNAME", "LANG", "TZ", "TMPDIR"];
+const INHERITED = ["PATH", "HOME", "USER", "LOGNAME", "LANG", "TZ", "TMPDIR"];
 
 const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -11,7 +11,7 @@ export function environmentFor(
   added: Readonly<Record<string, string>> = {},
 ): Record<string, string> {
   const environment: Record<string, string> = { PATH: DEFAULT_PATH };
-  for (const name of HANDED_ON) {
+  for (const name of INHERITED) {
     const value = process.env[name];
     if (value !== undefined) environment[name] = value;
   }

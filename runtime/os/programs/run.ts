@@ -83,7 +83,7 @@ export function afterOutput(child: ChildProcess, done: () => void): void {
 }
 
 /** Terminates the group without waiting for it. */
-function endGroup(child: ChildProcess): void {
+function terminateGroup(child: ChildProcess): void {
   signalGroup(child, "SIGTERM");
   const timer = setTimeout(() => signalGroup(child, "SIGKILL"), KILL_GRACE_MS);
   child.once("exit", () => clearTimeout(timer));
@@ -143,11 +143,11 @@ export function runCommand(
         signalGroup(child, "SIGKILL");
         return;
       }
-      endGroup(child);
+      terminateGroup(child);
       fail(signal.reason);
     };
     const tooMuch = (): void => {
-      endGroup(child);
+      terminateGroup(child);
       fail(new AgentError("generic", `${program} printed more than ${OUTPUT_LIMIT_BYTES} bytes and was ended.`));
     };
     const stdout = collect(child.stdout, isAgent ? undefined : tooMuch);
@@ -167,6 +167,6 @@ export function runCommand(
 
 function failure(program: string, result: RunResult, ended: string | null): string {
   const how = ended === null ? `exit code ${result.code}` : `signal ${ended}`;
-  const said = oneLine(result.stderr.trim() || result.stdout.trim(), 300);
-  return `${program} failed with ${how}${said === "" ? " and said nothing" : `: ${said}`}`;
+  const output = oneLine(result.stderr.trim() || result.stdout.trim(), 300);
+  return `${program} failed with ${how}${output === "" ? " and said nothing" : `: ${output}`}`;
 }

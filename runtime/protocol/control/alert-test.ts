@@ -2,7 +2,7 @@
 
 import * as Type from "typebox";
 
-export const sentSchema = Type.Object(
+export const alertTestResultSchema = Type.Object(
   {
     id: Type.String(),
     path: Type.String(),
@@ -11,4 +11,4 @@ export const sentSchema = Type.Object(
   },
   { additionalProperties: false },
 );
-export type Sent = Type.Static<typeof sentSchema>;
+export type AlertTestResult = Type.Static<typeof alertTestResultSchema>;

@@ -59,7 +59,7 @@ function hasFewValues(params: unknown): boolean {
 }
 
 /** @throws SystoleError `request-invalid` */
-export function checked<Method extends ApiMethod>(method: Method, params: unknown): ApiParams<Method> {
+export function validateParams<Method extends ApiMethod>(method: Method, params: unknown): ApiParams<Method> {
   if (isParams(method, params)) return params;
   const [first] = hasFewValues(params) ? validatorOf(method).Errors(params)[1] : [];
   const where = first === undefined || first.instancePath === "" ? "its parameters" : first.instancePath;

@@ -10,10 +10,10 @@ import * as Type from "typebox";
 import { SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { type ClusterStatus, ClusterStatusSchema, DropInSchema } from "../../model/status/schema.ts";
 import { MAX_SHADOW_MS } from "../../plugin-host/package/limits.ts";
-import { agentQuestionSchema } from "../peer/agent-requests.ts";
+import { agentRequestSchema } from "../peer/agent-requests.ts";
 import { sha512 } from "../peer/bundle.ts";
-import { eventQuestionSchema } from "../peer/events.ts";
-import { checkupSchema } from "../peer/health-check.ts";
+import { eventQuerySchema } from "../peer/events.ts";
+import { healthCheckSchema } from "../peer/health-check.ts";
 import {
   BOUNDS,
   changeOutcomeSchema,
@@ -23,14 +23,14 @@ import {
   id,
   logSnapshotSchema,
   pastChangeSchema,
-  standingSchema,
+  quorumStateSchema,
   text,
   versionSchema,
 } from "../peer/kernel.ts";
-import { accountFiles } from "../peer/node-report.ts";
+import { nodeReportSchema } from "../peer/node-report.ts";
 import { eventSchema, requestOutcomeSchema, serviceRequestSchema } from "../peer/services.ts";
 import type { Immutable } from "../peer/type-equality.ts";
-import { sentSchema } from "./alert-test.ts";
+import { alertTestResultSchema } from "./alert-test.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
 import { MEMBER_METHODS } from "./members.ts";
 import {
@@ -43,7 +43,7 @@ import {
   verificationSchema,
 } from "./plugins.ts";
 import { statusSchema } from "./status.ts";
-import { seenCallSchema } from "./traced-calls.ts";
+import { tracedCallSchema } from "./traced-calls.ts";
 
 /** Incremented when a client of the previous version would misread a response. */
 export const API_VERSION = 1;
@@ -160,7 +160,7 @@ export const API = {
   },
   /** Runs an operator action or a veto on the instance on that node. A veto with the outcome "done" allows the switchover. */
   "agent-request": {
-    params: Type.Object({ ...agentQuestionSchema.properties, node: id, who: text }, closed),
+    params: Type.Object({ ...agentRequestSchema.properties, node: id, who: text }, closed),
     result: requestOutcomeSchema,
   },
   /** Lists this node's plugins, usable or not. */
@@ -212,20 +212,26 @@ export const API = {
   /** Lists a plugin's calls on this node after call number `after`, for `systole dev`. Without `after`, returns only the current number. */
   "plugin-calls": {
     params: Type.Object({ kind: Type.Enum(SANDBOXED_KINDS), name: id, after: Type.Optional(count) }, closed),
-    result: Type.Object({ calls: Type.Array(seenCallSchema), last: count }, closed),
+    result: Type.Object({ calls: Type.Array(tracedCallSchema), last: count }, closed),
   },
   /** Explains where a resource is placed. Fails with `not-found` if the plan does not place it. */
   why: {
     params: Type.Object({ resource: id }, closed),
-    result: Type.Object({ placements: Type.Array(placementSchema), standing: Type.Optional(standingSchema) }, closed),
+    result: Type.Object(
+      { placements: Type.Array(placementSchema), standing: Type.Optional(quorumStateSchema) },
+      closed,
+    ),
   },
   /** Searches the event history of all members. `silent` lists those that did not respond. */
   events: {
-    params: eventQuestionSchema,
+    params: eventQuerySchema,
     result: Type.Object({ events: Type.Array(eventSchema), silent: Type.Array(Type.String()) }, closed),
   },
   /** Sends a test from this node to all recipients of an alert, or to one. */
-  "alert-test": { params: Type.Object({ id }, closed), result: Type.Object({ sent: Type.Array(sentSchema) }, closed) },
+  "alert-test": {
+    params: Type.Object({ id }, closed),
+    result: Type.Object({ sent: Type.Array(alertTestResultSchema) }, closed),
+  },
   /** Has every member read every node's power state through every fence device. Never switches power. */
   fencing: { params: Type.Object({}, closed), result: fencingBoardSchema },
   /** Makes this connection read-only, so that later responses are redacted. Used for reports. */
@@ -238,14 +244,14 @@ export const API = {
   /** Runs the health check on every member. `answer` is absent for a node that did not respond. */
   checkup: {
     params: empty,
-    result: Type.Object({ nodes: Type.Array(checkupSchema) }, closed),
+    result: Type.Object({ nodes: Type.Array(healthCheckSchema) }, closed),
   },
   ...MEMBER_METHODS,
   /** Collects the redacted node report of every member. `files` is absent for a node that did not respond. */
   accounts: {
     params: empty,
     result: Type.Object(
-      { nodes: Type.Array(Type.Object({ node: Type.String(), files: Type.Optional(accountFiles) }, closed)) },
+      { nodes: Type.Array(Type.Object({ node: Type.String(), files: Type.Optional(nodeReportSchema) }, closed)) },
       closed,
     ),
   },

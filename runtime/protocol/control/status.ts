@@ -5,7 +5,7 @@ import * as Type from "typebox";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
 import { DropInSchema, MoveSchema, type PluginsStatus } from "../../model/status/schema.ts";
 import type { CallInFlight } from "../../plugin-host/types.ts";
-import { count, elementSchema, incarnation, nodeId, standingSchema } from "../peer/kernel.ts";
+import { count, elementSchema, incarnation, nodeId, quorumStateSchema } from "../peer/kernel.ts";
 import { fenceRecordSchema } from "../peer/services.ts";
 import type { Proven, Same } from "../peer/type-equality.ts";
 
@@ -104,7 +104,7 @@ export const statusSchema = Type.Object(
     /** Configured nodes, sorted by id. */
     nodes: Type.Array(Type.Object({ id: nodeId, name: Type.String(), votes: count }, closed)),
     /** Absent until the first view. */
-    standing: Type.Optional(standingSchema),
+    standing: Type.Optional(quorumStateSchema),
     cib: elementSchema,
     transport: Type.Object(
       {

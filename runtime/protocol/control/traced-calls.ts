@@ -9,7 +9,7 @@ import type { Proven, Same } from "../peer/type-equality.ts";
 const closed = { additionalProperties: false } as const;
 
 /** One call with its capability calls; see runtime/plugin-host/calls/watch.ts. */
-export const seenCallSchema = Type.Object(
+export const tracedCallSchema = Type.Object(
   {
     subject: Type.String(),
     verb: Type.String(),
@@ -42,4 +42,4 @@ export const seenCallSchema = Type.Object(
 );
 
 /** Compile-time proof that the schema matches the type. */
-export type SeenCallProof = Proven<Same<Static<typeof seenCallSchema>, SeenCall>>;
+export type TracedCallProof = Proven<Same<Static<typeof tracedCallSchema>, SeenCall>>;

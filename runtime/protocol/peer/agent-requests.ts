@@ -11,7 +11,7 @@ export const MAX_AGENT_REQUEST_MS = 60 * 60_000;
 
 const closed = { additionalProperties: false } as const;
 
-export const agentQuestionSchema = Type.Object(
+export const agentRequestSchema = Type.Object(
   {
     /** Id of a primitive. */
     resource: id,
@@ -27,4 +27,4 @@ export const agentQuestionSchema = Type.Object(
   },
   closed,
 );
-export type AgentQuestion = Static<typeof agentQuestionSchema>;
+export type PeerAgentRequest = Static<typeof agentRequestSchema>;

@@ -14,9 +14,9 @@ const MAX_FRAGMENT_BYTES = 65_000;
 /** Maximum number of selective acknowledgements. */
 const MAX_ACKNOWLEDGED_AFTER_GAP = 1024;
 
-const heardSchema = Type.Object({ id: nodeId, incarnation }, closed);
-const heard = Type.Array(heardSchema, { maxItems: BOUNDS.nodes });
-const word = Type.Optional(
+const reachableNodeSchema = Type.Object({ id: nodeId, incarnation }, closed);
+const reachable = Type.Array(reachableNodeSchema, { maxItems: BOUNDS.nodes });
+const backendState = Type.Optional(
   Type.Object(
     {
       ring: Type.String({ maxLength: BOUNDS.idCharacters }),
@@ -37,15 +37,15 @@ export const datagramSchemas = [
       type: Type.Literal("heartbeat"),
       incarnation,
       sequence: count,
-      heard,
+      heard: reachable,
       view: viewId,
       promised: count,
       featureLevel: count,
-      word,
+      word: backendState,
     },
     closed,
   ),
-  Type.Object({ type: Type.Literal("propose"), incarnation, id: viewId, members: heard }, closed),
+  Type.Object({ type: Type.Literal("propose"), incarnation, id: viewId, members: reachable }, closed),
   Type.Object(
     {
       type: Type.Literal("accept"),
@@ -54,7 +54,7 @@ export const datagramSchemas = [
       chain: Type.Object({ primaryNumber: count, seniority: count }, closed),
       featureLevel: count,
       departures: Type.Array(departureSchema, { maxItems: BOUNDS.departures }),
-      word,
+      word: backendState,
     },
     closed,
   ),

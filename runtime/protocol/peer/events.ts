@@ -10,7 +10,7 @@ export const MAX_EVENTS = 1_000;
 const name = Type.String({ maxLength: 1_024 });
 
 /** Selects the latest `limit` events that match all given filters. */
-export const eventQuestionSchema = Type.Object(
+export const eventQuerySchema = Type.Object(
   {
     sinceEpochMs: Type.Number({ minimum: 0 }),
     untilEpochMs: Type.Number({ minimum: 0 }),
@@ -22,4 +22,4 @@ export const eventQuestionSchema = Type.Object(
   },
   { additionalProperties: false },
 );
-export type EventQuestion = Immutable<Static<typeof eventQuestionSchema>>;
+export type EventQuery = Immutable<Static<typeof eventQuerySchema>>;

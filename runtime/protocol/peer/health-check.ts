@@ -20,7 +20,7 @@ export const findingSchema = Type.Object(
 export type Finding = Immutable<Static<typeof findingSchema>>;
 
 /** The result of one node, for clients. `answer` is absent if the node is busy or too old. */
-export const checkupSchema = Type.Object(
+export const healthCheckSchema = Type.Object(
   {
     node: Type.String(),
     answer: Type.Optional(

@@ -48,8 +48,8 @@ const value = Type.String({ maxLength: BOUNDS.valueCharacters });
 
 export const elementSchema = Type.Refine(Type.Unsafe<Element>({ type: "object" }), isElement);
 
-const life = Type.Object({ id: nodeId, incarnation }, closed);
-const lives = Type.Array(life, { maxItems: BOUNDS.departures });
+const nodeIncarnation = Type.Object({ id: nodeId, incarnation }, closed);
+const nodeIncarnations = Type.Array(nodeIncarnation, { maxItems: BOUNDS.departures });
 const chain = { primaryNumber: count, seniority: count };
 
 export const viewId = Type.Object({ number: count, proposer: nodeId }, closed);
@@ -156,7 +156,7 @@ export const logPositionSchema = Type.Object(
     adoptedPrimary: count,
     wholePrimary: Type.Optional(count),
     promisedPrimary: count,
-    promisedMembers: lives,
+    promisedMembers: nodeIncarnations,
     intact: Type.Boolean(),
     empty: Type.Boolean(),
   },
@@ -192,7 +192,7 @@ const missingSchema = Type.Object(
   closed,
 );
 
-export const standingSchema = Type.Object(
+export const quorumStateSchema = Type.Object(
   {
     view: viewSchema,
     coordinator: nodeId,
@@ -267,7 +267,7 @@ export const kernelMessageSchemas = [
       lastView: Type.Optional(pastView),
       sequence: count,
       statusDigest: digest,
-      fenced: lives,
+      fenced: nodeIncarnations,
       startOverride: Type.Boolean(),
       nodeState: Type.Optional(elementSchema),
       brief: Type.Optional(Type.Literal(true)),
@@ -293,7 +293,7 @@ export const kernelMessageSchemas = [
       type: Type.Literal("catch-up"),
       view: viewId,
       primaryNumber: count,
-      fenced: lives,
+      fenced: nodeIncarnations,
       startOverride: Type.Boolean(),
       arbiter: Type.Optional(Type.Object({ register: id, number: count, text }, closed)),
       log: Type.Optional(differenceSchema),
@@ -340,6 +340,6 @@ export type KernelProofs = [
   Proven<Same<Static<typeof logEntrySchema>, LogEntry>>,
   Proven<Same<Static<typeof pastChangeSchema>, PastChange>>,
   Proven<Same<Static<typeof logSnapshotSchema>, LogSnapshot>>,
-  Proven<Same<Static<typeof standingSchema>, Standing>>,
+  Proven<Same<Static<typeof quorumStateSchema>, Standing>>,
   Proven<Same<Static<(typeof kernelMessageSchemas)[number]>, KernelMessage>>,
 ];

@@ -15,4 +15,4 @@ const reportFileSchema = Type.Object(
 );
 export type AccountFile = Immutable<Static<typeof reportFileSchema>>;
 
-export const accountFiles = Type.Array(reportFileSchema, { maxItems: 64 });
+export const nodeReportSchema = Type.Array(reportFileSchema, { maxItems: 64 });

@@ -6,11 +6,11 @@
 import type { Static, TObject, TProperties } from "typebox";
 import * as Type from "typebox";
 import { isRecord } from "../../kernel/objects.ts";
-import { agentQuestionSchema } from "./agent-requests.ts";
+import { agentRequestSchema } from "./agent-requests.ts";
 import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
-import { eventQuestionSchema, MAX_EVENTS } from "./events.ts";
+import { eventQuerySchema, MAX_EVENTS } from "./events.ts";
 import { findingSchema } from "./health-check.ts";
-import { accountFiles } from "./node-report.ts";
+import { nodeReportSchema } from "./node-report.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
 import { eventSchema, requestOutcomeSchema } from "./services.ts";
 import { settingsStepSchema } from "./settings.ts";
@@ -37,7 +37,7 @@ interface MethodSpec {
 const METHODS = {
   /** Runs an operator action or a veto. */
   agent: {
-    params: { question: agentQuestionSchema },
+    params: { question: agentRequestSchema },
     result: { outcome: requestOutcomeSchema },
     timeoutMs: TRANSIT_MS,
   },
@@ -49,7 +49,7 @@ const METHODS = {
   settings: { params: { step: settingsStepSchema }, result: { problem: Type.Optional(text) }, timeoutMs: 15_000 },
   /** Searches the event history. An idle node responds in a fraction of the timeout. */
   events: {
-    params: { question: eventQuestionSchema },
+    params: { question: eventQuerySchema },
     result: { events: Type.Array(eventSchema, { maxItems: MAX_EVENTS }) },
     timeoutMs: 5_000,
     isDiagnostic: true,
@@ -79,7 +79,7 @@ const METHODS = {
     isDiagnostic: true,
   },
   /** Collects the node report: some megabytes from the disk or the journal. */
-  account: { params: {}, result: { files: accountFiles }, timeoutMs: 30_000, isDiagnostic: true },
+  account: { params: {}, result: { files: nodeReportSchema }, timeoutMs: 30_000, isDiagnostic: true },
 } satisfies Record<string, MethodSpec>;
 
 export type RpcMethod = keyof typeof METHODS;

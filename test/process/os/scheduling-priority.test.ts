@@ -7,12 +7,12 @@ import { readdirSync, readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { Worker } from "node:worker_threads";
 import { realTimePriority } from "../../../runtime/os/native.ts";
-import { keepPrecedence, startAs, takePrecedence } from "../../../runtime/os/scheduling-priority.ts";
+import { maintainPriority, raisePriority, startAs } from "../../../runtime/os/scheduling-priority.ts";
 import { eventually } from "../../eventually.ts";
 
 const oomScore = (process: number | "self"): number => Number(readFileSync(`/proc/${process}/oom_score_adj`, "latin1"));
 const before = oomScore("self");
-const { processor, problem } = takePrecedence();
+const { cpu: processor, problem } = raisePriority();
 const skip = processor === "real-time" ? false : problem;
 
 const started: number[] = [];
@@ -29,7 +29,7 @@ function shell(role: Parameters<typeof startAs>[0], line: string) {
 
 test("all threads of a node come first, those that start later, too", { skip }, async () => {
   await Promise.all(Array.from({ length: 8 }, () => import("node:fs/promises").then((fs) => fs.stat("/"))));
-  keepPrecedence();
+  maintainPriority();
   const ordinary = readdirSync("/proc/self/task").filter((thread) => realTimePriority(Number(thread)) === 0);
   assert.deepEqual(ordinary, []);
 });
@@ -40,7 +40,7 @@ test("no thread of a node comes before another one, on which it may wait without
     eval: true,
   });
   await once(pulse, "message");
-  keepPrecedence();
+  maintainPriority();
   const priorities = readdirSync("/proc/self/task").map((thread) => realTimePriority(Number(thread)));
   await pulse.terminate();
   assert.ok(priorities.length > 2);
@@ -86,7 +86,7 @@ test("a program comes first, and the service that it leaves behind is ordinary",
 });
 
 test("memory: the node is ended after others, where the system allows it; its services are not protected", async () => {
-  const allowed = takePrecedence().memory;
+  const allowed = raisePriority().memory;
   assert.equal(/memory is short/.test(problem ?? ""), !allowed);
   assert.equal(oomScore("self") < before, allowed);
 });

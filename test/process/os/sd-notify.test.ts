@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
-import { takeServiceManager, throughProgram } from "../../../runtime/os/sd-notify.ts";
+import { notifyByProgram, takeServiceManager } from "../../../runtime/os/sd-notify.ts";
 
 /** Node.js has no unix datagram sockets. Prints each datagram as a line of JSON, after one that says that it listens. */
 const RECEIVER = `import json, socket, sys
@@ -45,7 +45,7 @@ test("lines arrive as one datagram, at a path and in the abstract namespace", {
     const next = await receive(t, path);
     const heard = next();
     const manager = takeServiceManager({ NOTIFY_SOCKET: path });
-    assert.equal(await manager?.tell(["READY=1", "STATUS=é"]), true);
+    assert.equal(await manager?.notify(["READY=1", "STATUS=é"]), true);
     assert.equal(await heard, "READY=1\nSTATUS=é");
   }
 });
@@ -54,7 +54,7 @@ test("without native calls systemd-notify says the same", { skip: missing("syste
   const path = place(t);
   const next = await receive(t, path);
   const heard = next();
-  const told = throughProgram(path, ["READY=1", "STATUS=member, 1 of 1 nodes"]);
+  const told = notifyByProgram(path, ["READY=1", "STATUS=member, 1 of 1 nodes"]);
   assert.equal(await heard, "READY=1\nSTATUS=member, 1 of 1 nodes");
   assert.equal(await told, true);
 });
@@ -72,5 +72,5 @@ test("the variables are for this process alone, and only where systemd wants to 
 });
 
 test("a manager that has gone is an answer, not an error", async () => {
-  assert.equal(await takeServiceManager({ NOTIFY_SOCKET: "/none/notify" })?.tell(["READY=1"]), false);
+  assert.equal(await takeServiceManager({ NOTIFY_SOCKET: "/none/notify" })?.notify(["READY=1"]), false);
 });

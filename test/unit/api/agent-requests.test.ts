@@ -3,20 +3,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ROLES } from "../../../runtime/api/access.ts";
-import { type AgentRequestParts, requestOfAgent } from "../../../runtime/api/agent-requests.ts";
+import { type AgentRequestDeps, handleAgentRequest } from "../../../runtime/api/agent-requests.ts";
 
 test("only a member of this release is asked, and a silent one has not agreed", async () => {
   const asked: number[] = [];
   const members = [5, 4].map((featureLevel, at) => ({ id: at + 1, featureLevel }));
   const call = async (node: number) => void asked.push(node);
-  const parts: AgentRequestParts = {
-    host: { standing: { view: { members } }, tell: () => {}, rpc: { call } },
+  const parts: AgentRequestDeps = {
+    host: { standing: { view: { members } }, emit: () => {}, rpc: { call } },
     config: { nodes: [1, 2, 3].map((id) => ({ id, name: `n${id}` })) },
   };
   const codes = [];
   for (const node of ["n1", "n2", "n3"]) {
     const request = { node, who: "ann", resource: "db", call: { verb: "veto" }, timeoutMs: 1 } as const;
-    const outcome = await requestOfAgent(parts, request);
+    const outcome = await handleAgentRequest(parts, request);
     codes.push(outcome.outcome === "refused" && outcome.code);
   }
   assert.deepEqual([codes, asked], [["timeout", "node-too-old", "not-member"], [1]]);

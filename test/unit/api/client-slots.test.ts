@@ -2,22 +2,22 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { Crowd, type CrowdMember } from "../../../runtime/api/client-slots.ts";
+import { ClientSlots, type SlotHolder } from "../../../runtime/api/client-slots.ts";
 import { LineReader } from "../../../runtime/protocol/control/lines.ts";
 
 const MEBIBYTE = 1024 * 1024;
 
-interface Fake extends CrowdMember {
+interface Fake extends SlotHolder {
   name: string;
   importance: number;
-  lastHeard: number;
+  lastActive: number;
   unfinishedBytes: number;
   unreadBytes: number;
 }
 
 /** A crowd with these clients in the order in which they came, and who was ended since. */
 function crowdOf(t: TestContext, places: number, ...given: Partial<Fake>[]) {
-  const crowd = new Crowd<Fake>(places);
+  const crowd = new ClientSlots<Fake>(places);
   t.after(() => crowd.close());
   const ended: string[] = [];
   const enter = (facts: Partial<Fake>): Fake => {
@@ -26,14 +26,14 @@ function crowdOf(t: TestContext, places: number, ...given: Partial<Fake>[]) {
       importance: 0,
       unfinishedBytes: 0,
       unreadBytes: 0,
-      lastHeard: crowd.hear(),
+      lastActive: crowd.tick(),
       ...facts,
-      displace() {
+      evict() {
         ended.push(member.name);
-        crowd.leave(member);
+        crowd.remove(member);
       },
     };
-    crowd.enter(member);
+    crowd.add(member);
     return member;
   };
   return { crowd, ended, enter, members: given.map(enter) };
@@ -61,10 +61,10 @@ test("long requests that do not come to their end make room for the one that goe
   );
   const [, , last] = members;
   assert.ok(last);
-  crowd.grown(last);
+  crowd.enforceMemoryLimit(last);
   assert.deepEqual(ended, []);
   last.unfinishedBytes += 1;
-  crowd.grown(last);
+  crowd.enforceMemoryLimit(last);
   assert.deepEqual(ended, ["a"]);
 });
 
@@ -78,13 +78,13 @@ test("who neither goes on sending nor reads is ended; who does, or has nothing t
     { name: "reads on", unreadBytes: 10 },
     { name: "rests" },
   );
-  crowd.endThoseThatStandStill();
+  crowd.evictStalled();
   assert.deepEqual(ended, []);
   for (const member of members) {
     if (member.name === "sends on") member.unfinishedBytes += 1;
     if (member.name === "reads on") member.unreadBytes -= 1;
   }
-  crowd.endThoseThatStandStill();
+  crowd.evictStalled();
   assert.deepEqual(ended, ["sends no more", "reads no more"]);
 });
 

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { type TestContext, test } from "node:test";
 import { ClientLevel } from "../../../runtime/api/client-level.ts";
-import { RELEASED_ANSWERS, RELEASED_PUSHES } from "../../../runtime/api/released.ts";
+import { RELEASED_PUSHES, RELEASED_RESPONSES } from "../../../runtime/api/released.ts";
 import { type ApiClient, connectApi } from "../../../runtime/client/connection.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { isMethod } from "../../../runtime/protocol/control/request-line.ts";
@@ -40,7 +40,7 @@ function breaks(released: Shape | undefined, current: Shape | undefined, path: s
 }
 
 test("every released method and member still exists, and every new enum value has a fallback", () => {
-  const found = Object.values(RELEASED_ANSWERS).flatMap((answers) =>
+  const found = Object.values(RELEASED_RESPONSES).flatMap((answers) =>
     [...answers].flatMap(([method, shape]) =>
       isMethod(method) ? breaks(shape, shapeOf(API[method].result), method) : `${method} is gone`,
     ),
@@ -49,15 +49,15 @@ test("every released method and member still exists, and every new enum value ha
 });
 
 test("an old client's backup loses nothing", () => {
-  assert.deepEqual(breaks(shapeOf(API.backup.result), RELEASED_ANSWERS[1].get("backup"), "backup"), []);
+  assert.deepEqual(breaks(shapeOf(API.backup.result), RELEASED_RESPONSES[1].get("backup"), "backup"), []);
 });
 
 test("each client gets the members of its level", async () => {
   const status = { cluster: "shop", fencingProblems: [], later: 1 };
   const answerFor = (isCommand: boolean, method: string, level?: number) => {
     const client = new ClientLevel(async () => isCommand);
-    client.note(method, level);
-    return client.answer("status", status);
+    client.observe(method, level);
+    return client.narrowResult("status", status);
   };
   assert.deepEqual(await answerFor(true, "subscribe"), { cluster: "shop" });
   assert.deepEqual(await answerFor(true, "checkup"), { cluster: "shop", fencingProblems: [] });
@@ -70,8 +70,8 @@ const LATER_EVENT = { ...EVENT, severity: "critical", later: 1 };
 
 test("an old client gets no push, member or severity that it would reject", () => {
   const client = new ClientLevel(async () => true);
-  assert.deepEqual(client.push({ push: "event", event: LATER_EVENT }), { push: "event", event: EVENT });
-  assert.equal(client.push({ push: "later" }), undefined);
+  assert.deepEqual(client.narrowPush({ push: "event", event: LATER_EVENT }), { push: "event", event: EVENT });
+  assert.equal(client.narrowPush({ push: "later" }), undefined);
 });
 
 /** A node of another release: `lines` answers each request. */

@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { objectOf } from "../../../runtime/api/call-record.ts";
-import { Readers, refuseManyValues } from "../../../runtime/api/read-throttle.ts";
-import { checked } from "../../../runtime/protocol/control/request-line.ts";
+import { auditedObjects } from "../../../runtime/api/call-record.ts";
+import { checkValueLimit, ReadThrottle } from "../../../runtime/api/read-throttle.ts";
+import { validateParams } from "../../../runtime/protocol/control/request-line.ts";
 import { API_LIMITS } from "../../../runtime/protocol/control/schema.ts";
 
 test("other work gets a turn between any two steps, also after one that failed", async () => {
-  const readers = new Readers();
+  const readers = new ReadThrottle();
   const order: string[] = [];
   const step = (): void => {
     order.push("reader");
@@ -21,7 +21,7 @@ test("other work gets a turn between any two steps, also after one that failed",
 });
 
 test("few requests of a method run at once, and they do not hold up other methods", async () => {
-  const readers = new Readers();
+  const readers = new ReadThrottle();
   let started = 0;
   const hang = () => new Promise(() => (started += 1));
   for (let count = 0; count < 10; count += 1) void readers.run("fencing", hang);
@@ -31,7 +31,7 @@ test("few requests of a method run at once, and they do not hold up other method
 });
 
 test("large requests wait only up to a bound, and do not keep small ones out", () => {
-  const readers = new Readers();
+  const readers = new ReadThrottle();
   const large = "x".repeat(API_LIMITS.requestBytes);
   const release = readers.hold(large);
   assert.throws(() => readers.hold(large), { code: "too-many-requests" });
@@ -42,20 +42,20 @@ test("large requests wait only up to a bound, and do not keep small ones out", (
 
 test("values are counted before a line is parsed, and commas in a text are none", () => {
   const values = `[${"0,".repeat(API_LIMITS.readerValues)}0]`;
-  assert.throws(() => refuseManyValues(values), { code: "request-too-large" });
-  refuseManyValues(JSON.stringify([`"${values}`]));
+  assert.throws(() => checkValueLimit(values), { code: "request-too-large" });
+  checkValueLimit(JSON.stringify([`"${values}`]));
   const named = (name: (at: number) => string) =>
     JSON.stringify(Array.from({ length: 20_000 }, (_, at) => ({ [name(at)]: 1 })));
-  assert.throws(() => refuseManyValues(named((at) => `name${at}`)), { code: "request-too-large" });
-  refuseManyValues(named(() => "name"));
+  assert.throws(() => checkValueLimit(named((at) => `name${at}`)), { code: "request-too-large" });
+  checkValueLimit(named(() => "name"));
 });
 
 test("the audit takes parameters that cannot be made a text", () => {
-  assert.equal(objectOf({ change: { edits: [{ element: { name: { toString: 1 } } }] } }), "");
+  assert.equal(auditedObjects({ change: { edits: [{ element: { name: { toString: 1 } } }] } }), "");
 });
 
 test("only a small request is searched for the place of its error", () => {
   const question = (count: number) => ({ sinceEpochMs: 0, untilEpochMs: 1, limit: 1, resources: Array(count).fill(1) });
-  assert.throws(() => checked("events", question(1)), { code: "request-invalid", message: /\/resources\/0/ });
-  assert.throws(() => checked("events", question(100_000)), { code: "request-invalid", message: /^[^/]*$/ });
+  assert.throws(() => validateParams("events", question(1)), { code: "request-invalid", message: /\/resources\/0/ });
+  assert.throws(() => validateParams("events", question(100_000)), { code: "request-invalid", message: /^[^/]*$/ });
 });

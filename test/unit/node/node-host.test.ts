@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import type { View } from "../../../runtime/kernel/membership/view.ts";
-import type { PulseEvents, PulseLink } from "../../../runtime/node/network/worker-link.ts";
-import { NodeHost, type NodeParts } from "../../../runtime/node/node-host.ts";
+import type { NetworkLink, NetworkListener } from "../../../runtime/node/network/worker-link.ts";
+import { NodeHost, type NodeHostDeps } from "../../../runtime/node/node-host.ts";
 import { Planner } from "../../../runtime/node/planner/planner.ts";
 import type { LogLevel } from "../../../runtime/os/log.ts";
 import type { PluginHost } from "../../../runtime/plugin-host/types.ts";
@@ -35,8 +35,8 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
   const told: string[] = [];
   const lines: string[] = [];
   const ends: { code: number; text: string }[] = [];
-  let events: PulseEvents = { message: () => {}, died: () => {} };
-  const pulse: PulseLink = {
+  let events: NetworkListener = { message: () => {}, died: () => {} };
+  const pulse: NetworkLink = {
     links: 1,
     takesPeers: true,
     announce: () => undefined,
@@ -54,7 +54,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     watchdog: () => told.push("watchdog"),
     confirm: (id) => told.push(`confirm ${id}`),
     report: () => Promise.resolve({ peers: [] }),
-    answers: () => Promise.resolve(true),
+    isResponsive: () => Promise.resolve(true),
     close: () => Promise.resolve(),
   };
   const plugins: PluginHost = {
@@ -88,7 +88,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
   };
   const position = { primaryNumber: 0, index: 0, adoptedPrimary: 0, promisedPrimary: 0, promisedMembers: [] };
   const initial = { cib: undefined, recentRequests: [], entries: [], history: [], notes: [] };
-  const parts: NodeParts = {
+  const parts: NodeHostDeps = {
     machine: {
       step: (input) => {
         if (input.type !== "tick" && input.type !== "wall-clock") inputs.push(input);
@@ -113,7 +113,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       isCrowded: false,
       pendingAttribute: () => undefined,
     },
-    pulse,
+    network: pulse,
     store: {
       initial: { ...initial, position: { ...position, intact: false, empty: true } },
       persist: (records) =>
@@ -133,7 +133,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     version: "1",
     nodeReport: async () => [],
     redact: (text: string) => text,
-    settings: { take: () => Promise.resolve(undefined), start: () => undefined, perform: () => undefined },
+    settings: { runStep: () => Promise.resolve(undefined), start: () => undefined, perform: () => undefined },
     checkHealth: () => Promise.resolve([]),
     self: 1,
     nodes: [{ id: 1, name: "n1" }],

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Standing } from "../../../runtime/kernel/messages.ts";
 import { EventLog } from "../../../runtime/node/events/event-log.ts";
-import { ServiceReport, statusLine } from "../../../runtime/node/systemd-status.ts";
+import { SystemdStatus, statusLine } from "../../../runtime/node/systemd-status.ts";
 
 const standing = (members: number, quorate: boolean, primary = quorate): Standing => ({
   view: {
@@ -36,17 +36,17 @@ function begin(t: TestContext, watchdogMs?: number) {
   t.mock.timers.enable({ apis: ["setInterval"] });
   const told: string[] = [];
   const world = { standing: standing(3, true), stopping: false, events: new EventLog(), arrives: true, pulse: true };
-  const report = new ServiceReport({
+  const report = new SystemdStatus({
     manager: {
       watchdogMs,
-      tell: async (lines) => {
+      notify: async (lines) => {
         if (world.arrives) told.push(lines.join(" "));
         return world.arrives;
       },
     },
     host: world,
     configuredNodes: [1, 2, 3],
-    pulseAnswers: async () => world.pulse,
+    isNetworkResponsive: async () => world.pulse,
     givenUpMs: 4_000,
   });
   t.after(() => report.close());

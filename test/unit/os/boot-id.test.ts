@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { bootOfThisMachine } from "../../../runtime/os/boot-id.ts";
+import { machineBootId } from "../../../runtime/os/boot-id.ts";
 
 test("machine and boot are named together; in a container, or without a machine id, nothing is", (t) => {
   const root = mkdtempSync(join(tmpdir(), "systole-boot-"));
@@ -15,16 +15,16 @@ test("machine and boot are named together; in a container, or without a machine 
     writeFileSync(join(root, path), text);
   };
   write("proc/sys/kernel/random/boot_id", "3f6d1c9e-0000-4000-8000-000000000001\n");
-  assert.equal(bootOfThisMachine(root), undefined, "no machine id");
+  assert.equal(machineBootId(root), undefined, "no machine id");
   write("etc/machine-id", "uninitialized\n");
-  assert.equal(bootOfThisMachine(root), undefined, "a machine id that is not one");
+  assert.equal(machineBootId(root), undefined, "a machine id that is not one");
   write("etc/machine-id", `${"0123456789abcdef".repeat(2)}\n`);
-  const first = bootOfThisMachine(root) ?? "";
+  const first = machineBootId(root) ?? "";
   assert.match(first, /^[0-9a-f]{16}\.3f6d1c9e-0000-4000-8000-000000000001$/);
   write("proc/sys/kernel/random/boot_id", "3f6d1c9e-0000-4000-8000-000000000002\n");
-  const second = bootOfThisMachine(root) ?? "";
+  const second = machineBootId(root) ?? "";
   assert.notEqual(second, first);
   assert.equal(second.split(".")[0], first.split(".")[0]);
   write(".dockerenv", "");
-  assert.equal(bootOfThisMachine(root), undefined, "a container");
+  assert.equal(machineBootId(root), undefined, "a container");
 });

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eachInSteps, ITEMS_A_STEP } from "../../../runtime/model/steps.ts";
-import { inTurns, LONGEST_TURN_MS, TURN_MS } from "../../../runtime/os/turns.ts";
+import { MAX_SLICE_MS, runInSlices, SLICE_MS } from "../../../runtime/os/turns.ts";
 
 test("long work lets other work come in between when it has had its turn, and not before", async () => {
   const done: number[] = [];
   const items = Array.from({ length: 5 * ITEMS_A_STEP }, (_, at) => at);
   const other = new Promise((resolve) => setImmediate(() => resolve(done.length)));
   const steps = eachInSteps(items, (item) => done.push(item));
-  await inTurns(steps, () => (done.length / ITEMS_A_STEP) * (TURN_MS / 2));
+  await runInSlices(steps, () => (done.length / ITEMS_A_STEP) * (SLICE_MS / 2));
   assert.equal(await other, 2 * ITEMS_A_STEP);
   assert.deepEqual(done, items);
 });
@@ -31,6 +31,6 @@ test("on a busy thread it gets as much time as the others, within a bound", asyn
     ownMs = 0;
     nowMs += othersMs.shift() ?? 0;
   }
-  await inTurns(work(), () => nowMs);
-  assert.deepEqual(turnsMs, [TURN_MS, 25, LONGEST_TURN_MS, TURN_MS]);
+  await runInSlices(work(), () => nowMs);
+  assert.deepEqual(turnsMs, [SLICE_MS, 25, MAX_SLICE_MS, SLICE_MS]);
 });

@@ -14,7 +14,7 @@ import { undecided } from "../../../../runtime/kernel/cib/formation.ts";
 import { statusOf } from "../../../../runtime/kernel/cib/version.ts";
 import { Copy, copySteps } from "../../../../runtime/node/planner/copy.ts";
 import { sha256Hex } from "../../../../runtime/node/planner/digests.ts";
-import { ANSWER_TIMEOUT_MS, BROKEN_MS, Planner } from "../../../../runtime/node/planner/planner.ts";
+import { Planner, REPLY_TIMEOUT_MS, RESTART_DELAY_MS } from "../../../../runtime/node/planner/planner.ts";
 import { BUILD, optionsAt, reasonsOf } from "../../../../runtime/node/planner/plans.ts";
 import { Readiness } from "../../../../runtime/node/planner/readiness.ts";
 import { startWorker } from "../../../../runtime/os/threads.ts";
@@ -40,7 +40,7 @@ test("a copy follows any row of versions, with elements that are shared, moved, 
           { id },
           picks.flatMap((pick) => made[pick % made.length] ?? []),
         );
-        for (const step of copySteps(made.at(-1), next)) copy.take(step);
+        for (const step of copySteps(made.at(-1), next)) copy.apply(step);
         assert.deepEqual(copy.root, next);
         made.push(next);
       }
@@ -59,7 +59,7 @@ test("the thread makes the same plans and finds the same reasons, also after a c
     starts += 1;
     return startWorker("planner", { workerData: BUILD });
   });
-  t.after(() => planner.rest());
+  t.after(() => planner.stopThread());
   const isSame = async (cib: Element): Promise<number> => {
     const { never: _, ...graph } = schedule(cib, optionsAt(NOW)).graph;
     assert.equal(JSON.stringify((await planner.plan(cib, NOW))?.graph.synapses), JSON.stringify(graph.synapses));
@@ -72,7 +72,7 @@ test("the thread makes the same plans and finds the same reasons, also after a c
   assert.ok(changed.ok);
   const [first, second] = await Promise.all([isSame(LARGE), isSame(changed.cib)]);
   assert.ok(second > 1_000 && second !== first, "it comes in pieces");
-  await planner.rest();
+  await planner.stopThread();
   assert.deepEqual(await planner.explain(LARGE, NOW), reasonsOf(LARGE, NOW));
   assert.equal(starts, 2);
 });
@@ -86,7 +86,7 @@ test("when the thread fails, that is said once, and plans are made without it", 
   assert.deepEqual(await Promise.all([planner.plan(LARGE, NOW), planner.plan(LARGE, NOW)]), [undefined, undefined]);
   assert.equal(warnings.length, 1);
   assert.match(String(warnings), /another release was installed/);
-  assert.equal(planner.takes(LARGE), false);
+  assert.equal(planner.usesThread(LARGE), false);
 });
 
 test("a silent thread is ended, and later another one is tried", async (t) => {
@@ -100,11 +100,11 @@ test("a silent thread is ended, and later another one is tried", async (t) => {
   );
   const plan = planner.plan(LARGE, NOW);
   await once(silent.stdout, "data");
-  t.mock.timers.tick(ANSWER_TIMEOUT_MS);
+  t.mock.timers.tick(REPLY_TIMEOUT_MS);
   await once(silent, "exit");
-  assert.deepEqual([await plan, planner.takes(LARGE)], [undefined, false]);
-  t.mock.timers.tick(BROKEN_MS);
-  assert.equal(planner.takes(LARGE), true);
+  assert.deepEqual([await plan, planner.usesThread(LARGE)], [undefined, false]);
+  t.mock.timers.tick(RESTART_DELAY_MS);
+  assert.equal(planner.usesThread(LARGE), true);
 });
 
 test("a quiet node has its digests; the coordinator and its heir have planned once for the death of the other", async () => {
@@ -121,7 +121,7 @@ test("a quiet node has its digests; the coordinator and its heir have planned on
     const lostIn = (cib: Element) => statusOf(cib).children.find(({ attributes }) => attributes["in_ccm"] === "false");
     const planner = {
       plan: async (cib: Element) => void done.push(lostIn(cib)?.attributes["id"]),
-      rest: async () => void done.push("rest"),
+      stopThread: async () => void done.push("rest"),
     };
     const after = (_: number, call: () => void) => {
       due.push(call);

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { endByForce } from "../../../../runtime/os/processes/forced-end.ts";
+import { killNodeProcesses } from "../../../../runtime/os/processes/forced-end.ts";
 import { claimNode } from "../../../../runtime/os/processes/marks.ts";
 import { processFacts } from "../../../../runtime/os/processes/proc.ts";
 
@@ -47,7 +47,7 @@ test("what this life and an earlier one have started is killed, and nothing of a
   const now = await saidPid(spawn("sh", ["-c", HIDDEN], { detached: true, stdio: ["ignore", "pipe", "ignore"] }));
   try {
     assert.deepEqual([before, now, foreign].map(isAlive), [true, true, true]);
-    await endByForce(folder);
+    await killNodeProcesses(folder);
     assert.deepEqual([before, now, foreign].map(isAlive), [false, false, true]);
   } finally {
     process.kill(foreign, "SIGKILL");

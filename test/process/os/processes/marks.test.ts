@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { claimNode, markOf, newMark, nodeOf, nodesWith, startMarked } from "../../../../runtime/os/processes/marks.ts";
 import { findService, TOKEN_NAME } from "../../../../runtime/os/processes/service-search.ts";
-import { startAs, takePrecedence } from "../../../../runtime/os/scheduling-priority.ts";
+import { raisePriority, startAs } from "../../../../runtime/os/scheduling-priority.ts";
 import { eventually } from "../../../eventually.ts";
 
 process.env["SYSTOLE_TEST_NODE"] = `${process.pid}`;
@@ -39,7 +39,7 @@ test("a service has a number of its own, from its first moment and for all that 
   }
 });
 
-const first = takePrecedence().processor === "real-time";
+const first = raisePriority().cpu === "real-time";
 const noUser = !first ? "missing: root" : existsSync("/usr/sbin/runuser") ? skip : "missing: runuser";
 
 test("what a program starts through runuser, which resets all limits, is marked again", { skip: noUser }, async () => {

@@ -2,26 +2,26 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AnnouncementAssembler, piecesOf } from "../../../../runtime/node/config/announcements.ts";
-import { Turns } from "../../../../runtime/node/config/change-lock.ts";
+import { AnnouncementAssembler, splitAnnouncement } from "../../../../runtime/node/config/announcements.ts";
+import { ChangeLock } from "../../../../runtime/node/config/change-lock.ts";
 
 const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, links: [{ address: `192.0.2.${id}`, port: 7405 }] }));
 
 test("pieces of one version add up over lossy rounds, and never with those of another", () => {
   const assembler = new AnnouncementAssembler();
-  const [first, second, third] = piecesOf({ version: 7, nodes }, 1, 5);
-  const [newer] = piecesOf({ version: 8, nodes }, 1, 5);
+  const [first, second, third] = splitAnnouncement({ version: 7, nodes }, 1, 5);
+  const [newer] = splitAnnouncement({ version: 8, nodes }, 1, 5);
   assert.ok(first && second && third && newer);
   for (const piece of [second, third, newer, third, first]) assert.equal(assembler.add(piece), undefined);
   assert.deepEqual(assembler.add(second), { version: 7, nodes });
 });
 
 test("a node of an earlier release gets no version, which it would refuse", () => {
-  assert.ok(piecesOf({ version: 7, nodes }, 1, 4).every((piece) => !("version" in piece)));
+  assert.ok(splitAnnouncement({ version: 7, nodes }, 1, 4).every((piece) => !("version" in piece)));
 });
 
 test("a node takes part in one change at a time", () => {
-  const turns = new Turns();
+  const turns = new ChangeLock();
   const turn = (step: "begin" | "end", change: string) => turns.take({ what: "turn", step, change });
   assert.equal(turn("begin", "a"), undefined);
   turn("end", "b");

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
 import {
-  type RivalLook,
-  refuseRival,
-  rivalProblems,
+  foreignManagerProblems,
+  type MachineProbe,
+  refuseForeignManager,
   runsHere,
-  watchRivals,
+  watchForeignManagers,
 } from "../../../../runtime/node/diagnostics/foreign-cluster-manager.ts";
 
 function resource(id: string, agent: string, parameters: Readonly<Record<string, string>> = {}): string {
@@ -22,7 +22,7 @@ const cib = (...resources: readonly string[]): string =>
 
 const DISKS: Readonly<Record<string, string>> = { "/dev/disk/by-uuid/1111": "/dev/dm-1", "/dev/vg/data": "/dev/dm-1" };
 
-function machine(running: string | undefined, files: Readonly<Record<string, string>> = {}): RivalLook {
+function machine(running: string | undefined, files: Readonly<Record<string, string>> = {}): MachineProbe {
   return {
     *processOf(name) {
       yield* [];
@@ -45,10 +45,10 @@ const OURS = parseXml(
 
 test("nothing is said without another cluster manager, or when its files alone are there", () => {
   assert.equal(
-    refuseRival(OURS, machine(undefined, { [PACEMAKER_FILE]: cib(resource("x", "ocf:heartbeat:Dummy")) })),
+    refuseForeignManager(OURS, machine(undefined, { [PACEMAKER_FILE]: cib(resource("x", "ocf:heartbeat:Dummy")) })),
     undefined,
   );
-  assert.deepEqual(rivalProblems(OURS, machine("heartbeat", { "/etc/ha.d/haresources": "# nothing\n" })), []);
+  assert.deepEqual(foreignManagerProblems(OURS, machine("heartbeat", { "/etc/ha.d/haresources": "# nothing\n" })), []);
 });
 
 test("Pacemaker with other resources, or without any, is a warning", () => {
@@ -60,8 +60,11 @@ test("Pacemaker with other resources, or without any, is a warning", () => {
   );
   for (const text of [others, "", "<broken", "<cib/>"]) {
     const look = machine("pacemakerd", { [PACEMAKER_FILE]: text });
-    assert.match(refuseRival(OURS, look) ?? "", /^Pacemaker \(process 12\) runs services on this machine, too\./);
-    assert.equal(rivalProblems(OURS, look)[0]?.severity, "warning");
+    assert.match(
+      refuseForeignManager(OURS, look) ?? "",
+      /^Pacemaker \(process 12\) runs services on this machine, too\./,
+    );
+    assert.equal(foreignManagerProblems(OURS, look)[0]?.severity, "warning");
   }
 });
 
@@ -71,25 +74,29 @@ test("Pacemaker with the same address or service is refused, whatever the ids an
     resource("mysql", "ocf:heartbeat:mysql", { user: "m", datadir: "/srv" }),
   );
   const look = machine("pacemakerd", { [PACEMAKER_FILE]: same });
-  assert.throws(() => refuseRival(OURS, look), {
+  assert.throws(() => refuseForeignManager(OURS, look), {
     code: "other-cluster",
     message: /the resources address, db, too.*Stop it on all nodes/,
   });
-  assert.equal(rivalProblems(OURS, look)[0]?.severity, "error");
+  assert.equal(foreignManagerProblems(OURS, look)[0]?.severity, "error");
   const [configuration] = OURS.children;
   assert.ok(configuration);
-  assert.equal(rivalProblems(configuration, look)[0]?.severity, "error", 'as it comes from "systole cib apply"');
+  assert.equal(
+    foreignManagerProblems(configuration, look)[0]?.severity,
+    "error",
+    'as it comes from "systole cib apply"',
+  );
 });
 
 test("Heartbeat with services of its own is a warning", () => {
   const look = machine("heartbeat", { "/etc/ha.d/haresources": "n1 192.0.2.2\n" });
-  assert.match(refuseRival(OURS, look) ?? "", /^Heartbeat \(process 12\) runs services/);
+  assert.match(refuseForeignManager(OURS, look) ?? "", /^Heartbeat \(process 12\) runs services/);
 });
 
 /** Resources of Systole that Pacemaker has, too. */
 function sharedBetween(ours: string, theirs: string): string {
   try {
-    refuseRival(parseXml(ours), machine("pacemakerd", { [PACEMAKER_FILE]: theirs }));
+    refuseForeignManager(parseXml(ours), machine("pacemakerd", { [PACEMAKER_FILE]: theirs }));
     return "";
   } catch (error) {
     return /has the resources? (.*), too/.exec(String(error))?.[1] ?? String(error);
@@ -109,7 +116,7 @@ test("Heartbeat with the same address, disk or service is refused", () => {
     ),
   );
   const haresources = "n1 192.0.2.1/24/eth0 \\\n  Filesystem::/dev/dm-1::/srv::ext4 postfix # mail\n";
-  assert.throws(() => refuseRival(ours, machine("heartbeat", { "/etc/ha.d/haresources": haresources })), {
+  assert.throws(() => refuseForeignManager(ours, machine("heartbeat", { "/etc/ha.d/haresources": haresources })), {
     message: /Heartbeat \(process 12\) runs on this machine and has the resources address, disk, mail, too/,
   });
 });
@@ -146,8 +153,8 @@ test("a Pacemaker that starts after the node is told of once, and again when it 
   const told: string[] = [];
   let running: string | undefined;
   const files = { [PACEMAKER_FILE]: cib(resource("vip", "ocf:heartbeat:IPaddr2", { ip: "192.0.2.1" })) };
-  const look: RivalLook = { ...machine(undefined, files), processOf: (name) => machine(running).processOf(name) };
-  const end = watchRivals(
+  const look: MachineProbe = { ...machine(undefined, files), processOf: (name) => machine(running).processOf(name) };
+  const end = watchForeignManagers(
     () => OURS,
     (level, text) => told.push(`${level} ${text}`),
     look,

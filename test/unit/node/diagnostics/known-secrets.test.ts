@@ -49,7 +49,7 @@ test("after a restart, the history has the former secrets, also those that only 
     past({ operation: "create", path: [{ name: "resources" }], position: 0, element: parseXml(removed) }),
   ]);
   assert.equal(secrets.redact("kiwi-1"), "******");
-  secrets.ask(async ({ attributes }) => new Set(attributes["type"] === "old" ? ["pin"] : []));
+  secrets.useSecretNames(async ({ attributes }) => new Set(attributes["type"] === "old" ? ["pin"] : []));
   await secrets.learnPast();
   assert.equal(secrets.redact("anna: kiwi-2"), "anna: ******");
 });

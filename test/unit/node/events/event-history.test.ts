@@ -10,11 +10,11 @@ import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { EventHistory } from "../../../../runtime/node/events/event-history.ts";
 import { PlanCauses } from "../../../../runtime/node/planner/causes.ts";
 import { collectEvents, serveEvents } from "../../../../runtime/node/rpc/events.ts";
-import type { EventQuestion } from "../../../../runtime/protocol/peer/events.ts";
+import type { EventQuery } from "../../../../runtime/protocol/peer/events.ts";
 import type { ClusterEvent } from "../../../../runtime/services/messages.ts";
 import { rpcNetwork } from "../rpc/network.ts";
 
-const ALL: EventQuestion = { sinceEpochMs: 0, untilEpochMs: 10 ** 9, limit: 100 };
+const ALL: EventQuery = { sinceEpochMs: 0, untilEpochMs: 10 ** 9, limit: 100 };
 
 function event(epochMs: number, text: string, more: Partial<ClusterEvent> = {}): ClusterEvent {
   return { epochMs, kind: "operation", code: "stop", text, severity: "info", ...more };
@@ -50,7 +50,7 @@ test("events are found by time, resource and node, over a restart and between da
   t.after(() => second.close());
   second.add(event(4_000, "web starts", { resource: "web", node: "n2" }));
   await written(path, 5);
-  const texts = async (more: Partial<EventQuestion>) =>
+  const texts = async (more: Partial<EventQuery>) =>
     (await second.find({ ...ALL, ...more }, String)).map(({ text }) => text);
   assert.deepEqual(await texts({}), ["web stops", "database stops", "web starts"]);
   assert.deepEqual(await texts({ resources: ["database"] }), ["database stops"]);
@@ -112,7 +112,7 @@ test("the reasons of a plan are told a moment later, with the time of the plan; 
   const told: ClusterEvent[] = [];
   const causes = new PlanCauses({
     planner: { explain: async (_, seconds) => [{ text: `because ${seconds}`, resource: "web" }] },
-    tell: (one) => told.push(one),
+    emit: (one) => told.push(one),
     onBug: assert.ifError,
   });
   for (let epochMs = 1_000; epochMs <= 12_000; epochMs += 1_000)

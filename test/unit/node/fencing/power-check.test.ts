@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/compat/xml.ts";
-import { PowerLook } from "../../../../runtime/node/fencing/power-check.ts";
+import { PowerCheck } from "../../../../runtime/node/fencing/power-check.ts";
 import { collectPowers, servePowers } from "../../../../runtime/node/rpc/power-status.ts";
 import type { PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
 import type { DeviceCall } from "../../../../runtime/services/calls.ts";
@@ -20,7 +20,7 @@ const CIB = parseXml(
 test("each other node is read through what may be used for it, one call at a time, beginning behind the own", async () => {
   const calls: DeviceCall[] = [];
   let underWay = 0;
-  const look = new PowerLook({
+  const look = new PowerCheck({
     self: "n2",
     nodes: () => ["n1", "n2", "n3"],
     cib: () => CIB,

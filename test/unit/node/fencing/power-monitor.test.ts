@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PowerWatch } from "../../../../runtime/node/fencing/power-monitor.ts";
+import { PowerMonitor } from "../../../../runtime/node/fencing/power-monitor.ts";
 import type { PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
 
 const reading = (node: string, said: Partial<PowerReading>): PowerReading => ({
@@ -19,7 +19,7 @@ test("what cannot be read is told once, and again when it can; meanwhile it is a
   let readings: readonly PowerReading[] = [];
   let isNeeded = true;
   let wake = () => {};
-  const watch = new PowerWatch({
+  const watch = new PowerMonitor({
     self: "n1",
     timers: {
       after(delayMs, call) {
@@ -32,7 +32,7 @@ test("what cannot be read is told once, and again when it can; meanwhile it is a
     isOn: (name) => name === "n2",
     isOwn: ({ uuid }) => uuid === "one",
     read: async () => readings,
-    tell: ({ code, text, severity }) => told.push(`${severity} ${code}: ${text}`),
+    emit: ({ code, text, severity }) => told.push(`${severity} ${code}: ${text}`),
   });
   const look = async (found: readonly PowerReading[]): Promise<string[]> => {
     readings = found;
@@ -69,12 +69,12 @@ test("what cannot be read is told once, and again when it can; meanwhile it is a
 test("a call that works has a failing device read again at once, but not after each call", async () => {
   let timer = { delayMs: 0, call: () => {} };
   let said: Partial<PowerReading> = { problem: "It does not answer." };
-  const watch = new PowerWatch({
+  const watch = new PowerMonitor({
     self: "n1",
     isNeeded: () => true,
     isOn: () => true,
     isOwn: () => false,
-    tell: () => {},
+    emit: () => {},
     timers: {
       after(delayMs, call) {
         timer = { delayMs, call };

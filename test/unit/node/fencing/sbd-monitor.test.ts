@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { sendReset } from "../../../../runtime/node/fencing/sbd-disk.ts";
-import { SlotWatch } from "../../../../runtime/node/fencing/sbd-monitor.ts";
+import { SbdMonitor } from "../../../../runtime/node/fencing/sbd-monitor.ts";
 import { eventually } from "../../../eventually.ts";
 
 const SECTOR = 512;
@@ -31,7 +31,7 @@ function watching(t: TestContext, content: Buffer) {
   writeFileSync(path, content);
   const readings: boolean[] = [];
   const problems: string[] = [];
-  const watch = new SlotWatch({
+  const watch = new SbdMonitor({
     path,
     node: "n5",
     incarnation: 2,

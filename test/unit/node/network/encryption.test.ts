@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import fc from "fast-check";
-import { type Opened, SEAL_BYTES, Seal, type SealOptions } from "../../../../runtime/node/network/encryption.ts";
+import { type CipherOptions, type Decrypted, SEAL_BYTES, Seal } from "../../../../runtime/node/network/encryption.ts";
 
 const KEY = randomBytes(32);
-const options = (self: number, rest: Partial<SealOptions> = {}): SealOptions => ({
+const options = (self: number, rest: Partial<CipherOptions> = {}): CipherOptions => ({
   key: KEY,
   cluster: "demo",
   self,
@@ -16,7 +16,7 @@ const options = (self: number, rest: Partial<SealOptions> = {}): SealOptions => 
   peers: [1, 2, 3].filter((id) => id !== self),
   ...rest,
 });
-const text = (opened: Opened | string): string =>
+const text = (opened: Decrypted | string): string =>
   typeof opened === "string" ? opened : Buffer.from(opened.bytes).toString();
 const bytes = (content: string): Uint8Array => new TextEncoder().encode(content);
 

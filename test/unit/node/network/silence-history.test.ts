@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { detectionAdvice, Silences } from "../../../../runtime/node/network/silence-history.ts";
+import { detectionAdvice, SilenceHistory } from "../../../../runtime/node/network/silence-history.ts";
 
 const DAY_MS = 86_400_000;
 
 /** A node that is heard every 200 ms. */
 class Peer {
-  readonly silences = new Silences();
+  readonly silences = new SilenceHistory();
   nowMs = 0;
   incarnation = 1;
 
   /** The detection time that is proposed after so many further days. */
   after(days: number): string | undefined {
     for (const endMs = this.nowMs + days * DAY_MS; this.nowMs < endMs; this.nowMs += 200)
-      this.silences.heard(this.incarnation, this.nowMs);
+      this.silences.received(this.incarnation, this.nowMs);
     return detectionAdvice([this.silences.longestMs(this.nowMs)], 1_000)?.match(/"detectionTimeoutMs": (\d+)/)?.[1];
   }
 }

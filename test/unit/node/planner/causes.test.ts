@@ -9,7 +9,7 @@ test("plans that replace one another give a reason once, and a later plan gives 
   const toldAtMs: number[] = [];
   const causes = new PlanCauses({
     planner: { explain: async () => [{ resource: "db", node: "n1", text: "db is restarted" }] },
-    tell: ({ epochMs }) => toldAtMs.push(epochMs),
+    emit: ({ epochMs }) => toldAtMs.push(epochMs),
     onBug: assert.ifError,
   });
   const plansAtMs = [10_000, 10_300, 11_200, 20_000];
