@@ -54,7 +54,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
 function handleSignals(node: RunningNode): void {
   process.on("SIGHUP", () => {
     node.reopenFiles();
-    node.log.write("info", "SIGHUP: the log file and the audit file are opened anew.", { code: "log-reopened" });
+    node.log.write("info", "SIGHUP: the log file and the audit file were reopened.", { code: "log-reopened" });
   });
   let stopping = false;
   for (const [signal, code] of Object.entries(SIGNALS)) {
@@ -71,7 +71,7 @@ function handleSignals(node: RunningNode): void {
       }
       node.log.write(
         "warn",
-        `${signal} again: this node ends at once; its peers will fence it if it still had resources.`,
+        `${signal} again: this node exits at once; its peers will fence it if it still had resources.`,
         { code: "stopping" },
       );
       node.log.flush();
@@ -83,7 +83,7 @@ function handleSignals(node: RunningNode): void {
 function handleBugs(node: RunningNode): void {
   const end = (error: unknown): void => {
     const text = error instanceof Error ? (error.stack ?? error.message) : errorText(error);
-    node.log.write("error", `${text} The node ends now, and its peers fence it. Please report this with the log.`, {
+    node.log.write("error", `${text} The node exits now, and its peers fence it. Please report this with the log.`, {
       code: "bug",
     });
     node.log.flush();

@@ -117,5 +117,8 @@ export function authorize({ role, user }: Caller, method: ApiMethod, { change }:
     change === undefined
       ? "Run it as root."
       : `This needs the group ${change.name}: have an administrator run "usermod -aG ${change.name} ${name}", and log in again.`;
-  throw new SystoleError("not-allowed", `${user} may only look at this cluster, and this command ${what}. ${next}`);
+  throw new SystoleError(
+    "not-allowed",
+    `${user} has read-only access to this cluster, and this command ${what}. ${next}`,
+  );
 }

@@ -46,7 +46,7 @@ export class ClientSlots<Member extends SlotHolder> {
   add(member: Member): void {
     if (this.members.size >= this.#capacity) {
       evictionCandidate(this.members)?.evict(
-        `This connection was closed: more than ${this.#capacity} clients are connected, and this one did the least. Connect again.`,
+        `This connection was closed: more than ${this.#capacity} clients are connected, and this one was the least active. Connect again.`,
       );
     }
     this.members.add(member);

@@ -123,7 +123,7 @@ export class Invitations {
     try {
       const request: unknown = JSON.parse(line);
       if (!isJoinRequest.Check(request))
-        throw new SystoleError("request-invalid", "This release does not understand the question.");
+        throw new SystoleError("request-invalid", "This release does not understand the join request.");
       return await this.#admit(request, from.replace(/^::ffff:/, ""), invitation);
     } catch (error) {
       return { refused: errorText(error) };
@@ -158,6 +158,6 @@ async function listenOnFirst(server: Server, links: ConfiguredNode["links"]): Pr
       failure = error;
     }
   }
-  const text = `This node cannot wait for new machines on any of its addresses (${errorText(failure)}). Run the command on another node.`;
+  const text = `This node cannot listen for joining machines on any of its addresses (${errorText(failure)}). Run the command on another node.`;
   throw new SystoleError("members-refused", text);
 }

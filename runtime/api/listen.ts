@@ -54,7 +54,7 @@ function share(path: string, [first, ...others]: readonly Group[], warn: (text: 
   if (setGroupAcl(path, ids) === 0) return;
   const names = others.map(({ name }) => name).join(", ");
   warn(
-    `The file system of the control socket has no access lists, so members of ${names} can use this node only if they are in the group ${first.name}, too.`,
+    `The file system of the control socket has no ACLs, so members of ${names} can use this node only if they are in the group ${first.name}, too.`,
   );
 }
 
@@ -65,7 +65,7 @@ function allowTraversal(directory: string, isOwn: boolean, warn: (text: string) 
   if (isOwn || directory === dirname(DEFAULT_SOCKET)) chmodSync(directory, mode | TRAVERSE);
   else
     warn(
-      `Groups that may use this node cannot reach its control socket: the folder ${directory} lets only its owner in. Run "chmod a+x ${directory}", or set "socket" to another path.`,
+      `Groups that may use this node cannot reach its control socket: the directory ${directory} lets only its owner in. Run "chmod a+x ${directory}", or set "socket" to another path.`,
     );
 }
 
@@ -113,7 +113,7 @@ function cannotListen(path: string, error: unknown): SystoleError {
     EROFS: "disk-read-only",
     EADDRINUSE: "already-running",
   };
-  const text = `The control socket ${path} cannot be opened, so the node does not start (${errorText(error)}). Set "socket" to a path that this user may make.`;
+  const text = `The control socket ${path} cannot be opened, so the node does not start (${errorText(error)}). Set "socket" to a path that this user may create.`;
   return new SystoleError(causes[systemCode(error)] ?? "socket-path", text);
 }
 

@@ -199,5 +199,5 @@ export async function changeKey(
     throw refused(`Another key change has followed this one. "systole events" shows how each has ended.`);
   if (change.phase === "done") return { fingerprint, nodes: clusterNodes(deps).map(({ name }) => name) };
   if (change.phase !== "dropped") throw refused(pendingRosterChanges(host.cib).join(" "));
-  throw refused(`${problem ?? "A node left before it had the new key."} The old key still counts.`);
+  throw refused(`${problem ?? "A node left before it had the new key."} The old key is still in use.`);
 }

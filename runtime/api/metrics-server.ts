@@ -45,7 +45,7 @@ export function openMetricsServer({ at, report, statistics, log }: MetricsServer
     read().then(
       (text) => respond(response, 200, text),
       (error: unknown) => {
-        log.write("error", `The metrics cannot be made (${errorText(error)}). Please report this.`, {
+        log.write("error", `The metrics cannot be computed (${errorText(error)}). Please report this.`, {
           code: "metrics",
         });
         respond(response, 500, "The log of the node says why there are no metrics.\n");
@@ -66,7 +66,7 @@ export function openMetricsServer({ at, report, statistics, log }: MetricsServer
     socket.setTimeout(IDLE_MS, () => socket.destroy());
   });
   server.on("error", (error) => {
-    const text = `The metrics cannot be read at ${at.address} port ${at.port} (${errorText(error)}). The node runs on. Correct "metrics" in its configuration, and restart it.`;
+    const text = `The metrics cannot be read at ${at.address} port ${at.port} (${errorText(error)}). The node keeps running. Correct "metrics" in its configuration, and restart it.`;
     log.write("warn", text, { code: "metrics" });
   });
   server.listen({ host: at.address, port: at.port });

@@ -203,10 +203,10 @@ function linkMetrics({ transport: { peers } }: StatusReport): Metric[] {
     value: Object.values(reasons).reduce((sum, count) => sum + count, 0),
   }));
   return [
-    gauge("systole_link_silence_seconds", "For how long nothing was heard of the node on this link.", ...silences),
+    gauge("systole_link_silence_seconds", "Time since the last datagram from the node on this link.", ...silences),
     counter("systole_datagrams_sent_total", "Datagrams sent to the node.", counted("sent")),
     counter("systole_datagrams_received_total", "Datagrams received from the node.", counted("received")),
-    counter("systole_datagrams_dropped_total", "Datagrams from there that could not be used.", dropped),
+    counter("systole_datagrams_dropped_total", "Datagrams from the node that were dropped.", dropped),
   ];
 }
 

@@ -62,7 +62,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
   const { host, plugins } = deps;
   const refuseWhenStopping = (): void => {
     if (host.stopping)
-      throw new SystoleError("stopping", "This node is stopping and takes nothing new. Ask another node.");
+      throw new SystoleError("stopping", "This node is stopping and accepts no new requests. Use another node.");
   };
   const check = new ChangeCheck({ host, findProblems: (configuration) => findProblems(deps, configuration) });
   return {

@@ -62,7 +62,8 @@ export interface ApiServer {
   close(): Promise<void>;
 }
 
-const NO_ROLE = "This user has no role on this node. Run the command as root, or as a member of a group that may look.";
+const NO_ROLE =
+  "This user has no role on this node. Run the command as root, or as a member of a group that has access.";
 
 /** Time for a refused client to read the reason. */
 const REFUSAL_GRACE_MS = 1_000;
@@ -255,7 +256,7 @@ class Client implements EventListener, SlotHolder {
   /** Never rejects. */
   async #request({ id, method, params, featureLevel }: RequestLine, caller: Caller): Promise<void> {
     if (this.#inFlight >= API_LIMITS.requestsInFlight) {
-      const text = `${API_LIMITS.requestsInFlight} requests of this client wait already. Wait for an answer first.`;
+      const text = `${API_LIMITS.requestsInFlight} requests of this client are pending. Wait for a response first.`;
       return this.#fail(id, new SystoleError("too-many-requests", text));
     }
     this.#hasRequested = true;

@@ -153,7 +153,7 @@ export class NodeHost {
     this.#deps.settings.start((input) => this.#driver.input(input));
     this.#deps.network.listen({
       message: (message) => this.#receive(message),
-      died: (text) => this.bug(new BugError(`Bug in Systole: the pulse died: ${text}`)),
+      died: (text) => this.bug(new BugError(`Bug in Systole: the network thread died: ${text}`)),
     });
     this.#keepalive.start();
     this.#powerMonitor.start();
@@ -419,7 +419,7 @@ export class NodeHost {
   #tick(): void {
     const sleptMs = this.#suspends.sleptMs();
     if (sleptMs > 0) {
-      const text = `This machine was suspended for ${Math.round(sleptMs)} ms, so the other nodes have replaced it. This node ends before it does anything with old data. Start it again.`;
+      const text = `This machine was suspended for ${Math.round(sleptMs)} ms, so the other nodes have replaced it. This node exits before it acts on stale data. Start it again.`;
       this.#end({ code: EXIT.system, text, withServices: false });
       return;
     }
@@ -429,7 +429,7 @@ export class NodeHost {
   /** An invariant is broken: the process exits, and the peers fence this node. */
   bug(error: unknown): void {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    const message = `${text} The node ends now, and its peers fence it. Please report this with the log.`;
+    const message = `${text} The node exits now, and its peers fence it. Please report this with the log.`;
     this.#end({ code: EXIT.bug, text: message, withServices: false });
   }
 

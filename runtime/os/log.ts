@@ -110,7 +110,7 @@ function openDestination(options: LogOptions, stderr: number | undefined, retryE
   } catch (error) {
     throw new SystoleError(
       "directory-unwritable",
-      `The log file ${options.file} cannot be opened, so the node does not start (${errorText(error)}). Make its folder, or set "log.file" to another.`,
+      `The log file ${options.file} cannot be opened, so the node does not start (${errorText(error)}). Create its directory, or set "log.file" to another.`,
     );
   }
 }

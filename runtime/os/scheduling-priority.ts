@@ -45,7 +45,7 @@ const RUNAWAY_MICROSECONDS = 30_000_000n;
 const RUNAWAY_PLUGIN_MICROSECONDS = 2_000_000n;
 
 const MEMORY_PROBLEM =
-  "When memory is short, the system may end this node before other programs: it does not allow a lower oom_score_adj. Set OOMScoreAdjust=-900 in its systemd unit, or give it the capability CAP_SYS_RESOURCE.";
+  "When memory is short, the system may kill this node before other programs: it does not allow a lower oom_score_adj. Set OOMScoreAdjust=-900 in its systemd unit, or give it the capability CAP_SYS_RESOURCE.";
 
 const ORDINARY: Scheduling = { policy: "ordinary" };
 
@@ -91,8 +91,8 @@ function cpuProblem(refusal: number, cpu: GrantedPriority["cpu"]): string | unde
   if (refusal === 0) return undefined;
   const effect =
     cpu === "nice"
-      ? "This node gets a larger share of the processor than others, but does not come first"
-      : "This node gets no more of the processor than any other program, so a busy machine makes it slow";
+      ? "This node gets a larger CPU share than other programs, but no real-time priority"
+      : "This node gets no more CPU time than any other program, so a busy machine makes it slow";
   if (refusal === constants.errno.ENOSYS)
     return `${effect}: ${nativeProblem()}. Install it with its optional packages.`;
   return `${effect}: the system does not allow it real-time scheduling. Start it as root, or with the capability CAP_SYS_NICE.`;

@@ -65,9 +65,9 @@ function causeAndRemedy(system: string, path: string): readonly [ErrorCode, stri
       ];
     case "ENOSPC":
     case "EDQUOT":
-      return ["disk-full", `Make room there.`];
+      return ["disk-full", `Free some space there.`];
     default:
-      return ["directory-unwritable", `Set "stateDirectory" to a directory that can be made and written.`];
+      return ["directory-unwritable", `Set "stateDirectory" to a directory that can be created and written.`];
   }
 }
 

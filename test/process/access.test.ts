@@ -80,7 +80,7 @@ test("groups of the machine say who may look and who may change something", { sk
   assert.equal(refused.code, 77);
   assert.match(
     refused.err,
-    /^systole: uid 54001@\S+ may only look at this cluster, and this command changes something\. .*54322/,
+    /^systole: uid 54001@\S+ has read-only access to this cluster, and this command changes something\. .*54322/,
   );
   assert.match(as([LOOK], node, "backup", "/tmp/none").err, /would show its secrets/);
 

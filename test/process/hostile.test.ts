@@ -120,7 +120,7 @@ test("a full disk takes the node out in words, nobody else; full or read-only, i
 
   field.start(three);
   assert.equal(await field.ended(three), 74);
-  assert.match(lastLine(field, three), /^systole: The state directory .*ENOSPC.*Make room there\.$/);
+  assert.match(lastLine(field, three), /^systole: The state directory .*ENOSPC.*Free some space there\.$/);
   assert.equal(spawnSync("mount", ["-o", "remount,ro", disk]).status, 0);
   field.start(three);
   assert.equal(await field.ended(three), 74);
@@ -150,7 +150,7 @@ promises.open = async (...words) => {
 };`;
 
 for (const [code, words] of [
-  ["EIO", /The disk failed at .*cib\/.*\(EIO\).*this node stops\. Look at the disk, then start this node again/],
+  ["EIO", /The disk failed at .*cib\/.*\(EIO\).*this node stops\. Check the disk, then start this node again/],
   ["EROFS", /mounted read-only, so changes cannot be stored\. Mount it writable/],
 ] as const) {
   test(`a disk that says ${code} under a running node takes it out in words; nothing is acknowledged that it has not`, async (t) => {

@@ -94,7 +94,7 @@ test("another key and another cluster on the port are told apart and named", {
   const both = (status: StatusReport) => String(drops(status)) === "wrong-key,foreign-cluster";
   const status = await statusWhen(client, both, "both strangers seen");
   const [keyWords = "", clusterWords = ""] = status.transport.peers.map((peer) => peer.lastDrop ?? "");
-  assert.match(keyWords, /n2.*speaks with another cluster key.*Copy the key file/);
+  assert.match(keyWords, /n2.*uses another cluster key.*Copy the key file/);
   assert.match(clusterWords, /n3.*belongs to another cluster than "test"/);
   assert.deepEqual(members(status), ["n1"]);
 });

@@ -177,14 +177,14 @@ function refuseTwoTransports(value: unknown, file: string): void {
   if (!several) return;
   throw new SystoleError(
     "config-two-transports",
-    `The configuration ${file} names several transports, so the node does not start: two judges of who is alive can disagree. Name one; it may use several links.`,
+    `The configuration ${file} names several transports, so the node does not start: two failure detectors can disagree, which causes a split brain. Name one; it may use several links.`,
   );
 }
 
 /** Options of other cluster managers, in lower case and without "_": why each is refused, and what to do instead. */
 const LOSSY_OPTIONS: Readonly<Record<string, string>> = {
   lastmanstanding:
-    'with last_man_standing the expected votes follow the nodes that are left, so the last one goes on alone and two halves that shrank apart both go on. Leave it out: a node that stays away is taken out of "nodes", and the cluster takes its vote away while it has a majority',
+    'with last_man_standing the expected votes follow the nodes that are left, so the last one continues alone, and two partitions that shrank separately cause a split brain. Leave it out: a node that stays away is taken out of "nodes", and the cluster takes its vote away while it has a majority',
   lastmanstandingwindow: "it belongs to last_man_standing, which is refused. Leave both out",
   allowdownscale:
     'with allow_downscale the expected votes shrink with each node that leaves, so the nodes that left can start again as a cluster of their own. Leave it out: a node that is to go for good is taken out of "nodes", and the cluster takes its vote away',
@@ -349,7 +349,7 @@ function timing(config: ConfigFile, file: string) {
   const detectionTimeoutMs = config.detectionTimeoutMs ?? DEFAULT_DETECTION_MS;
   const heartbeatIntervalMs = config.heartbeatIntervalMs ?? Math.round(detectionTimeoutMs / HEARTBEATS_IN_DETECTION);
   if (heartbeatIntervalMs * 3 > detectionTimeoutMs) {
-    const what = `is ${heartbeatIntervalMs}: three of them do not fit into the detection time of ${detectionTimeoutMs} ms, and one lost datagram would look like a death`;
+    const what = `is ${heartbeatIntervalMs}: three of them do not fit into the detection time of ${detectionTimeoutMs} ms, and one lost datagram would look like a node failure`;
     throw invalid(file, `"heartbeatIntervalMs"`, what);
   }
   return {

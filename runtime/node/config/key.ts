@@ -43,7 +43,7 @@ export function writeKeyFile(path: string, key: Uint8Array): void {
     // A partial file would block the next attempt.
     if (existsSync(path)) rmSync(path);
     const remedy =
-      systemCode(error) === "ENOENT" ? "Make the folder first." : "Choose a place that this user may write to.";
+      systemCode(error) === "ENOENT" ? "Create the directory first." : "Choose a place that this user may write to.";
     throw new SystoleError(
       "key-unwritable",
       `No key was made: ${path} cannot be written (${errorText(error)}). ${remedy}`,
@@ -62,7 +62,7 @@ export function readKeyFile(path: string): Uint8Array {
   if (!KEY_TEXT.test(text)) {
     throw new SystoleError(
       "key-invalid",
-      `${path} is not a cluster key (64 hexadecimal digits), so nothing could be sealed with it. Make one with "systole key new FILE" and copy it to every node.`,
+      `${path} is not a cluster key (64 hexadecimal digits), so it cannot be used for encryption. Make one with "systole key new FILE" and copy it to every node.`,
     );
   }
   return Buffer.from(text, "hex");
@@ -86,7 +86,7 @@ function readPrivately(path: string): string {
       const shown = (mode & 0o777).toString(8).padStart(4, "0");
       throw new SystoleError(
         "key-permissions",
-        `The cluster key ${path} may be read by others (mode ${shown}), who could then speak as a node, so it is refused. Run "chmod 600 ${path}"; if others may have read it, make a new one.`,
+        `The cluster key ${path} may be read by others (mode ${shown}), who could then impersonate a node, so it is refused. Run "chmod 600 ${path}"; if others may have read it, make a new one.`,
       );
     }
     return readFileBounded(file, MAX_CREDENTIAL_BYTES).toString();

@@ -66,7 +66,7 @@ async function checkPathMtu(path: { peer: ConfiguredNode; address: string; own: 
     );
   };
   if ((await passes(DATAGRAM_BYTES)) || !(await passes(SMALL_BYTES))) return [];
-  const text = `Datagrams of ${DATAGRAM_BYTES} bytes do not arrive at ${peer.name} (${address}), and small ones do. The cluster then fails when it has more to say. Set the same MTU on the whole way.`;
+  const text = `Datagrams of ${DATAGRAM_BYTES} bytes do not arrive at ${peer.name} (${address}), and small ones do. The cluster will fail as soon as it sends a large message. Set the same MTU along the whole path.`;
   return [{ topic: "links", text, command: raiseMtuCommand(own) ?? `tracepath -n ${address}` }];
 }
 
@@ -102,7 +102,7 @@ async function checkHostNames({ nodes }: CheckedNode): Promise<readonly Finding[
 
 async function checkWatchdog({ watchdog: { device } }: CheckedNode, cib: Element): Promise<readonly Finding[]> {
   if (watchdogUse(cib, momentNow()) === undefined || device === undefined || existsSync(device)) return [];
-  const text = `The cluster counts on watchdogs, and this machine has no ${device}. Load the driver of its watchdog; softdog is the one that needs no hardware.`;
+  const text = `The cluster relies on watchdogs, and this machine has no ${device}. Load the driver of its watchdog; softdog is the one that needs no hardware.`;
   return [{ topic: "watchdog", text, command: "modprobe softdog" }];
 }
 

@@ -43,11 +43,11 @@ export async function unitFindings(systemctl: Systemctl, name: string | undefine
   const value = (property: string) => propertyOf(properties, property);
   const findings: Finding[] = [];
   if (["control-group", "mixed"].includes(value("KillMode"))) {
-    const text = `The unit ${name} has KillMode=${value("KillMode")}: when the node ends, systemd ends its services, too. Set KillMode=process.`;
+    const text = `The unit ${name} has KillMode=${value("KillMode")}: when the node exits, systemd kills its services, too. Set KillMode=process.`;
     findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
   }
   if (["stop", "kill"].includes(value("OOMPolicy"))) {
-    const text = `The unit ${name} has OOMPolicy=${value("OOMPolicy")}: when memory is short, systemd ends the node with all its services. Set OOMPolicy=continue.`;
+    const text = `The unit ${name} has OOMPolicy=${value("OOMPolicy")}: when memory is short, systemd kills the node with all its services. Set OOMPolicy=continue.`;
     findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
   }
   if (Number(value("TasksMax")) < MIN_TASKS && value("TasksMax") !== "") {

@@ -81,7 +81,8 @@ export class PowerCheck {
       return { ...about, power: outcome.power, tookMs, ...given({ machine }) };
     }
     if (outcome.outcome === "error" && outcome.reason === BMC_BUSY) return { ...about, problem: NO_TIME, tookMs };
-    const problem = "reason" in outcome ? oneLine(outcome.reason, MAX_PROBLEM_CHARACTERS) : "It gave no power.";
+    const problem =
+      "reason" in outcome ? oneLine(outcome.reason, MAX_PROBLEM_CHARACTERS) : "It reported no power state.";
     return { ...about, problem, tookMs };
   }
 

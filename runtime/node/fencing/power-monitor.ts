@@ -121,11 +121,11 @@ export class PowerMonitor {
     const { isOwn, isOn, self } = this.#options;
     // Each node knows its own machine, so it detects a mix-up without contacting its peers.
     if (machine !== undefined && isOwn(machine))
-      return `it would switch off ${self}, not ${node}. Correct its pcmk_host_map, or the address.`;
+      return `it would power off ${self}, not ${node}. Correct its pcmk_host_map, or the address.`;
     if (power === "off" && isOn(node, device))
-      return "it says that a node is off that is here. If the node runs on another supply, switch this one on. Otherwise check its pcmk_host_map.";
+      return "it reports a running node as off. If the node runs on another supply, power this one on. Otherwise check its pcmk_host_map.";
     if (power === "on" || power === "off" || problem === NO_TIME) return undefined;
-    return problem ?? "it does not know the power.";
+    return problem ?? "it does not know the power state.";
   }
 
   #emit(code: string, text: string, { device }: PowerReading, severity: ClusterEvent["severity"]): void {

@@ -118,7 +118,7 @@ export function unfitDriver(device: string, info: Int32Array, actionOfIpmi: () =
     return `${device} resets nothing, because ipmi_watchdog was loaded with action=none. Load it with action=reset.`;
   }
   if (((info[0] ?? 0) & MAGIC_CLOSE) !== 0) return undefined;
-  return `The driver of ${device} does not report that it stays armed when the program that feeds it ends, so it might not reset this machine after a crash of Systole. Use another driver, such as ipmi_watchdog or softdog.`;
+  return `The driver of ${device} does not report that it stays armed when the program that feeds it exits, so it might not reset this machine after a crash of Systole. Use another driver, such as ipmi_watchdog or softdog.`;
 }
 
 /** Without sysfs, assumes the driver's default. */
@@ -172,6 +172,6 @@ export function refuseBeforeReset(stateDirectory: string): void {
     return;
   }
   const text =
-    "Systole has ended here without stopping its services, so the watchdog resets this machine within seconds, and Systole does not start before that. If the machine is still up in a minute, its watchdog does not work: reboot it by hand.";
+    "Systole has exited here without stopping its services, so the watchdog resets this machine within seconds, and Systole does not start before that. If the machine is still up in a minute, its watchdog does not work: reboot it by hand.";
   throw new SystoleError("watchdog", text);
 }

@@ -107,7 +107,7 @@ export class Seal {
   seal(to: NodeId, plain: Uint8Array): Uint8Array {
     const { self, incarnation, featureLevel } = this.#options;
     this.#counter += 1;
-    assert(this.#counter < MAX_COUNTER, "the counter of sealed datagrams has run out");
+    assert(this.#counter < MAX_COUNTER, "the counter of encrypted datagrams has run out");
     const header = Buffer.allocUnsafe(HEADER_BYTES);
     header[0] = MAGIC;
     header[1] = WIRE_VERSION;

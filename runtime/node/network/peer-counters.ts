@@ -108,7 +108,7 @@ export class PeerCounters {
   #formatDrop(cause: DropCause, where: string, head: Uint8Array): string {
     switch (cause) {
       case "wrong-key":
-        return `The node at ${where} speaks with another cluster key, so it stays out of this cluster. Copy the key file of this cluster to it and restart it.`;
+        return `The node at ${where} uses another cluster key, so it stays out of this cluster. Copy the key file of this cluster to it and restart it.`;
       case "foreign-cluster":
         return `The node at ${where} belongs to another cluster than "${this.#cluster}", so it stays out. Give one of the two clusters other ports, or both nodes the same cluster name.`;
       case "too-new":
@@ -122,13 +122,13 @@ export class PeerCounters {
       case "misnumbered":
         return `The node at ${where} has the id of another node in its own configuration, so it stays out. Make "nodes" the same in the configuration of every node.`;
       case "misdirected":
-        return `The node at ${where} takes this node for another one. Make "nodes" the same in the configuration of every node.`;
+        return `The node at ${where} mistakes this node for another one. Make "nodes" the same in the configuration of every node.`;
       case "old-life":
         return `Old datagrams come from ${where}: from before the last restart of that node, or from a second node with the same id. If the node does not join, check that its id is used once and that its clock is right.`;
       case "replayed":
         return `A datagram came from ${where} twice, or far too late. Networks do this sometimes. If it happens often, somebody may replay recorded traffic.`;
       default:
-        return `The node at ${where} sent something that cannot be used (${cause}) although it was sealed with this cluster's key: a bug, or a release that is too different.`;
+        return `The node at ${where} sent something that cannot be used (${cause}) although it was encrypted with this cluster's key: a bug, or a release that is too different.`;
     }
   }
 }

@@ -117,7 +117,7 @@ class Link implements NetworkLink {
     this.#worker = worker;
     worker.on("message", (message: FromPulse) => this.#receive(message));
     worker.on("error", (error) => this.#died(error instanceof Error ? (error.stack ?? error.message) : String(error)));
-    worker.on("exit", (code) => this.#died(`The pulse's thread ended with code ${code}.`));
+    worker.on("exit", (code) => this.#died(`The network thread exited with code ${code}.`));
   }
 
   get links(): number {
@@ -131,7 +131,7 @@ class Link implements NetworkLink {
   opened(): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
-        const text = `The transport did not open within ${OPEN_TIMEOUT_MS} ms, so the node does not start. The log has what it said; a release transport does this only when the machine is far too busy.`;
+        const text = `The transport did not open within ${OPEN_TIMEOUT_MS} ms, so the node does not start. See the log; a bundled transport does this only when the machine is far too busy.`;
         reject(new SystoleError("pulse-failed", text));
       }, OPEN_TIMEOUT_MS);
       this.#opening = {
@@ -266,7 +266,7 @@ class Link implements NetworkLink {
   #died(text: string): void {
     if (this.#closed) return;
     if (this.#opening !== undefined) {
-      this.#opening.reject(new SystoleError("pulse-failed", `The pulse's thread did not start: ${text}`));
+      this.#opening.reject(new SystoleError("pulse-failed", `The network thread did not start: ${text}`));
       return;
     }
     this.#closed = true;

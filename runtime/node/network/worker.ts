@@ -31,7 +31,7 @@ const FRAGMENT_HEAD_BYTES = 128;
 const TRANSFER_BYTES = 65_536;
 
 nameThread("pulse");
-assert(parentPort !== null, "the pulse runs in a worker thread");
+assert(parentPort !== null, "this module runs in a worker thread");
 const port = parentPort;
 const start: PulseStart = workerData;
 

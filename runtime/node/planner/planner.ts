@@ -98,7 +98,7 @@ export class Planner {
       let reply = await thread.request({ type: "plan", nowEpochSeconds });
       for (; reply.type === "synapses"; reply = await thread.request({ type: "more" }))
         synapses.push(...reply.synapses);
-      assert(reply.type === "plan", "the planner has answered another question");
+      assert(reply.type === "plan", "unexpected reply from the planner");
       const { graph } = reply.plan;
       return { ...reply.plan, graph: { ...graph, synapses: synapses.concat(graph.synapses) } };
     });
@@ -146,7 +146,7 @@ export class Planner {
       this.#isBroken = false;
     }, RESTART_DELAY_MS).unref();
     this.#warn(
-      `The thread that makes plans has failed (${errorText(error)}). For ${RESTART_DELAY_MS / 60_000} minutes this node plans without it, answers more slowly, and notes no reasons for moves. Restart the node if this comes back.`,
+      `The planner thread has failed (${errorText(error)}). For ${RESTART_DELAY_MS / 60_000} minutes this node plans without it, answers more slowly, and notes no reasons for moves. Restart the node if this comes back.`,
       error,
     );
   }

@@ -81,7 +81,7 @@ export async function writeBackup(file: string, backup: Backup, overwrite: boole
 async function refuseExisting(file: string): Promise<void> {
   const found = await fs.stat(file).catch(() => undefined);
   if (found === undefined) return;
-  const text = `${file} exists already and was left as it is. Choose another name, or say --overwrite.`;
+  const text = `${file} exists already and was left as it is. Choose another name, or use --overwrite.`;
   throw new SystoleError("backup-exists", text);
 }
 
@@ -97,12 +97,12 @@ export async function readBackup(file: string): Promise<Backup> {
     );
   }
   if (head.version !== BACKUP_VERSION) {
-    const text = `${file} has version ${head.version} of the backup's form and this release knows ${BACKUP_VERSION}. Restore it with the release that wrote it.`;
+    const text = `${file} has version ${head.version} of the backup format and this release knows ${BACKUP_VERSION}. Restore it with the release that wrote it.`;
     throw new SystoleError("backup-version", text);
   }
   const value = parse(body);
   if (checksum(body) !== head.sha256 || rest.join("") !== "" || !checkBody.Check(value)) {
-    const text = `${file} is damaged: its checksum does not fit, so nothing was restored. Use another copy of it.`;
+    const text = `${file} is damaged: its checksum does not match, so nothing was restored. Use another copy of it.`;
     throw new SystoleError("backup-invalid", text);
   }
   return value;
@@ -173,7 +173,7 @@ async function makeRoom(
   if (!overwrite) {
     const { epoch, admin_epoch: adminEpoch } = log.document.attributes;
     const has = damage === undefined ? `has configuration ${adminEpoch}.${epoch}` : `is damaged (${damage})`;
-    const text = `The store in ${directory} ${has}, so nothing was restored. Name a node with an empty one, or say --overwrite: it is moved aside then.`;
+    const text = `The store in ${directory} ${has}, so nothing was restored. Name a node with an empty one, or use --overwrite: it is moved aside then.`;
     throw new SystoleError("store-not-empty", text);
   }
   const aside = `${directory}-before-restore-${epochMs()}`;

@@ -107,7 +107,7 @@ export function diskError(path: string, error: unknown): SystoleError {
     const text = `${path} cannot be a directory: there is a file in its place. Name another stateDirectory, or move the file away.`;
     return new SystoleError("directory-unwritable", text, cause);
   }
-  const text = `The disk failed at ${path} (${code || String(error)}), so changes cannot be stored and this node stops. Look at the disk, then start this node again.`;
+  const text = `The disk failed at ${path} (${code || String(error)}), so changes cannot be stored and this node stops. Check the disk, then start this node again.`;
   return new SystoleError("disk-failed", text, cause);
 }
 

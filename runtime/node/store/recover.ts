@@ -84,7 +84,7 @@ async function recoverGeneration(
   const header = headerOf(directory, name, frames[0]?.payload);
   const snapshot = frames[1] === undefined ? undefined : decodeSnapshot(frames[1].payload);
   if (damaged || header?.generation !== generation || snapshot === undefined) {
-    return damagedStore(generation, `${name} cannot be read: its checksums do not fit`);
+    return damagedStore(generation, `${name} cannot be read: its checksums do not match`);
   }
   const log = new DurableLog({ ...snapshot, entries: [] });
   return replay(directory, files, options, generation, log, "snapshot");
@@ -140,7 +140,7 @@ async function replay(
   const [first, ...batches] = frames;
   const header = headerOf(directory, name, first?.payload);
   if (damaged || header?.generation !== generation || header.base !== base) {
-    return damagedStore(generation, `${name} cannot be read: its checksums do not fit`);
+    return damagedStore(generation, `${name} cannot be read: its checksums do not match`);
   }
   for (const { payload } of batches) {
     const records = decodeRecords(payload);

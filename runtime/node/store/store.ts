@@ -123,7 +123,7 @@ class DirectoryStore implements Store {
       if (recovered.tail.torn) {
         notes.push({
           code: "store-tail",
-          text: `The last write to ${this.#directory} had not ended when the node stopped; it was cut off. Nothing that was acknowledged is lost.`,
+          text: `The last write to ${this.#directory} was incomplete when the node stopped; it was truncated. Nothing that was acknowledged is lost.`,
         });
       }
     }

@@ -148,7 +148,7 @@ export function runCommand(
     };
     const tooMuch = (): void => {
       terminateGroup(child);
-      fail(new AgentError("generic", `${program} printed more than ${OUTPUT_LIMIT_BYTES} bytes and was ended.`));
+      fail(new AgentError("generic", `${program} printed more than ${OUTPUT_LIMIT_BYTES} bytes and was terminated.`));
     };
     const stdout = collect(child.stdout, isAgent ? undefined : tooMuch);
     const stderr = collect(child.stderr, isAgent ? undefined : tooMuch);

@@ -172,7 +172,7 @@ test("a line without end and too many requests have their bounds", async (t) => 
 
   const client = await connectApi(path);
   for (let i = 0; i < API_LIMITS.requestsInFlight; i += 1) client.call("request", { request: fence }).catch(() => {});
-  await assert.rejects(client.call("request", { request: fence }), coded("too-many-requests", /Wait for an answer/));
+  await assert.rejects(client.call("request", { request: fence }), coded("too-many-requests", /Wait for a response/));
   client.close();
 });
 
@@ -187,7 +187,10 @@ test("silent clients keep nobody out: whoever comes takes the place of the one t
   assert.deepEqual(await person.call("plugin-list", {}), { plugins: [] });
   assert.deepEqual(await watching.call("plugin-list", {}), { plugins: [] });
   const [oldest] = silent;
-  assert.match((await oldest?.closed) ?? "", /32 clients are connected, and this one did the least.*Connect again/);
+  assert.match(
+    (await oldest?.closed) ?? "",
+    /32 clients are connected, and this one was the least active.*Connect again/,
+  );
   working.close();
   assert.match(String(await waiting), /closed here/, "it was never displaced");
   for (const client of [watching, person, ...silent]) client.close();

@@ -241,7 +241,7 @@ test("the death of the pulse, and an outcome that never comes, are bugs that end
   events.died("out of memory");
   events.died("again");
   assert.deepEqual(
-    ends.map((end) => [end.code, /the pulse died: out of memory/.test(end.text)]),
+    ends.map((end) => [end.code, /the network thread died: out of memory/.test(end.text)]),
     [[70, true]],
   );
   const device = { id: "power", type: "systole:dummy", parameters: {} };

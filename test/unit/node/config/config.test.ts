@@ -133,13 +133,17 @@ test("contradictions are refused", () => {
   const two = [1, 2].map((n) => ({ address: `127.0.1.${n}`, port: 7000 }));
   refused(changed(0, { links: two }), "config-invalid", /same number/);
   refused({ ...good(), node: "n4" }, "config-invalid", /Did you mean "n[123]"/);
-  refused({ ...good(), heartbeatIntervalMs: 500 }, "config-invalid", /one lost datagram would look like a death/);
+  refused(
+    { ...good(), heartbeatIntervalMs: 500 },
+    "config-invalid",
+    /one lost datagram would look like a node failure/,
+  );
   refused({ ...good(), quorum: { twoNode: true } }, "config-invalid", /two_node/);
 });
 
 test("two transports are refused with the reason", () => {
   const several = { ...good(), transport: [{ name: "udp" }, { name: "corosync" }] };
-  refused(several, "config-two-transports", /two judges of who is alive/);
+  refused(several, "config-two-transports", /two failure detectors/);
 });
 
 test("options that can lose acknowledged changes need acceptLoss", () => {
@@ -151,7 +155,7 @@ test("options that can lose acknowledged changes need acceptLoss", () => {
 
 test("options of other cluster managers that lose changes are refused by their names, with what to do instead", () => {
   for (const [key, instead] of [
-    ["last_man_standing", /last one goes on alone.*taken out of "nodes"/],
+    ["last_man_standing", /last one continues alone.*taken out of "nodes"/],
     ["lastManStanding", /quorum\.lastManStanding/],
     ["last_man_standing_window", /Leave both out/],
     ["allow_downscale", /expected votes shrink.*the cluster takes its vote away/],

@@ -30,7 +30,7 @@ test("an existing file is left as it is", () => {
   assert.equal(readFileSync(path, "utf8"), before);
   assert.throws(
     () => createKeyFile(join(directory, "missing", "key")),
-    refused("key-unwritable", /ENOENT.*\. Make the folder first\.$/),
+    refused("key-unwritable", /ENOENT.*\. Create the directory first\.$/),
   );
   assert.throws(() => createKeyFile(join(path, "key")), refused("key-unwritable", /ENOTDIR.*\. Choose a place /));
 });

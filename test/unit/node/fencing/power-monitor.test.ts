@@ -56,10 +56,10 @@ test("what cannot be read is told once, and again when it can; meanwhile it is a
   assert.deepEqual(await look([reading("n2", { power: "on" }), ...lost.slice(1)]), [
     "info fence-device-works: power reads the power of n2 from n1 again.",
   ]);
-  assert.match((await look([reading("n2", { power: "off" })]))[0] ?? "", /says that a node is off that is here/);
+  assert.match((await look([reading("n2", { power: "off" })]))[0] ?? "", /reports a running node as off/);
   const [mixedUp] = await look([reading("n2", { power: "on", machine: { uuid: "one" } })]);
   assert.equal(mixedUp, undefined, "it had trouble before");
-  assert.match(watch.problems[0] ?? "", /it would switch off n1, not n2\. Correct its pcmk_host_map/);
+  assert.match(watch.problems[0] ?? "", /it would power off n1, not n2\. Correct its pcmk_host_map/);
   isNeeded = false;
   assert.deepEqual(await look(lost), [], "nobody is fenced from here");
   assert.deepEqual(watch.problems, []);

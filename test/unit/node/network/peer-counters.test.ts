@@ -18,10 +18,7 @@ test("a cause is told of a peer once a minute and counted always", () => {
     told.map((note) => note !== undefined),
     [true, false, false, true, false],
   );
-  assert.match(
-    told[0]?.text ?? "",
-    /^The node at 127\.0\.0\.2:7000 \(configured as b\) speaks with another cluster key/,
-  );
+  assert.match(told[0]?.text ?? "", /^The node at 127\.0\.0\.2:7000 \(configured as b\) uses another cluster key/);
   assert.match(told[3]?.text ?? "", /Dropped so far: 4\.$/);
   assert.ok(count.dropped("b", 0, "foreign-cluster", NOTHING, 60_002), "another cause is news");
   assert.ok(count.dropped("c", 1, "wrong-key", NOTHING, 60_002), "another peer is news");
