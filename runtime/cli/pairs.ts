@@ -19,7 +19,8 @@ export function readPairs(option: string, pairs: readonly string[] = []): (reado
 }
 
 /** The interval of a monitor; undefined when none was given. */
-export function readInterval(interval: string | boolean | undefined): string | undefined {
+export function readInterval(interval: string | boolean | undefined): string | false | undefined {
+  if (interval === false) return false;
   if (typeof interval !== "string") return undefined;
   if (INTERVAL.accepts(interval) && parseIntervalMs(interval) > 0) return interval;
   const text = `The interval of --monitor must be ${INTERVAL.wanted}; "${interval}" is none. Nothing was changed.`;

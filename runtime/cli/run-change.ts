@@ -98,13 +98,13 @@ export async function printApplied(
   tell(io, flags, { ...data, [view.settledKey ?? "now"]: result }, text);
 }
 
-export async function printPreview(io: CliIo, flags: ChangeOptions, change: Change, extra = {}): Promise<void> {
+export async function printPreview(io: CliIo, flags: ChangeOptions, change: Change): Promise<void> {
   const preview = await previewChange(io, flags, change);
   const { edits, summary, warnings, version, interruptions } = preview;
   const { lines, data } = await renderPreview(io, preview);
   // The other notes report what was done.
   const notes = preview.notes.filter((note) => note.startsWith("Warning:"));
-  const report = { ...data, ...extra, interruptions, changed: false, version, ...(notes.length > 0 && { notes }) };
+  const report = { ...data, interruptions, changed: false, version, ...(notes.length > 0 && { notes }) };
   const shown = edits.length === 0 ? [summary] : lines;
   tell(io, flags, report, "Nothing was changed (--plan).", [...warnings, ...notes, ...shown]);
 }
@@ -116,7 +116,7 @@ export async function previewChange(io: CliIo, flags: ChangeOptions, change: Cha
   return preview;
 }
 
-export async function renderPreview(io: CliIo, preview: Omit<Preview, "edits">) {
+export async function renderPreview(io: CliIo, preview: Preview) {
   const { diff, before, actions, alreadyPlanned, interruptions } = preview;
   const changes = describeChanges(diff, childNamed(before, "configuration"), renderOptions(io));
   return {

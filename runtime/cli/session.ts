@@ -12,10 +12,12 @@ import { joinLines } from "../model/one-line.ts";
 import { differsOnlyInRecords, keepSafetyState, PLUGIN_LOCK } from "../model/records/safety-state.ts";
 import { EXIT, SystoleError } from "../os/errors.ts";
 import { lastWords } from "../os/exit-reason.ts";
+import { changeParams } from "../protocol/control/change-check.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
 import { refuseIfVetoed, type VetoOptions, warnIfVetoed } from "./commands/resource/veto.ts";
 import { askerFor } from "./confirm.ts";
 import { CliFailure, refused } from "./failure.ts";
+import { withFlagHint } from "./flag-hints.ts";
 import type { CliIo } from "./io.ts";
 import { socketPath } from "./options.ts";
 import { whoAsks } from "./who-asks.ts";
@@ -86,6 +88,8 @@ export async function withClient<T>(
   });
   try {
     return await work(createSession(client, whoAsks(io)));
+  } catch (error) {
+    throw withFlagHint(error);
   } finally {
     client.close();
   }
@@ -212,7 +216,9 @@ async function cibAfter(client: ApiClient, { adminEpoch, epoch }: CibVersion): P
 /** A request whose outcome is unknown is repeated under the same id, so it is never made twice. */
 async function sendChange(client: ApiClient, request: ApiParams<"cib-change">["change"]): Promise<ChangeOutcome> {
   for (let attempt = 1; ; attempt += 1) {
-    const outcome = await client.call("cib-change", { change: request }, { timeoutMs: CHANGE_TIMEOUT_MS });
+    const outcome = await client.call("cib-change", changeParams(client.hello, request, true), {
+      timeoutMs: CHANGE_TIMEOUT_MS,
+    });
     // What was unknown stays unknown when a node then refuses only for itself.
     if (attempt > 1 && outcome.outcome === "refused" && OF_ONE_ASKING.has(outcome.code)) {
       return { outcome: "unknown", reason: `An earlier request has no answer yet, and now: ${outcome.reason}` };

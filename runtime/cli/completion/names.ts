@@ -1,5 +1,6 @@
 // Completes names from the running cluster: resources, nodes, agents and their parameters. An unreachable node yields no names and no error.
 
+import { type Agent, agentOf, findAgent, findDevice } from "../../client/agents.ts";
 import type { ApiClient } from "../../client/connection.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { VERBS } from "../../model/constraint-words.ts";
@@ -9,7 +10,6 @@ import { tagsOf } from "../../model/edits/tag.ts";
 import { ticketsOf } from "../../model/edits/ticket.ts";
 import { primitiveOf } from "../../model/edits/update.ts";
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../../model/validate/options.ts";
-import { type Agent, agentOf, findAgent, findDevice } from "../agents.ts";
 import { reportOf } from "../failure.ts";
 import type { CliIo } from "../io.ts";
 import { type SessionOptions, withClient } from "../session.ts";

@@ -4,13 +4,13 @@ import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
 import { changeVerb, family, forceSwitchover, nodeVerb, WAIT_FOR_REST } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
-import type { ApplyFlags } from "./work.ts";
+import type { ApplyFlags } from "./handlers.ts";
 
 const FILE = "a configuration in TypeScript, as systole config export writes it";
 
 /** The commands. */
 export function configCommand(io: CliIo): Command {
-  const work = () => import("./work.ts");
+  const work = () => import("./handlers.ts");
   const plan = nodeVerb(
     "plan",
     "show where the cluster differs from a file, and what would follow if it were applied",
@@ -23,7 +23,7 @@ export function configCommand(io: CliIo): Command {
   return family("config", "the whole configuration as a TypeScript file", [
     nodeVerb("export", "print the configuration of the cluster as a TypeScript file", [
       "systole config export > cluster.ts",
-    ]).action(async (options: SessionOptions) => (await work()).exportConfiguration(io, options)),
+    ]).action(async (options: SessionOptions) => (await work()).printFile(io, options, "export")),
     plan.action(async (file: string, options: SessionOptions) => (await work()).planConfiguration(io, options, file)),
     changeVerb("apply", "make the cluster what a file says; asks before anything is interrupted", [
       "systole config apply cluster.ts",
@@ -38,6 +38,6 @@ export function configCommand(io: CliIo): Command {
       "types",
       "print what an editor must know to check such a file: all agents of the cluster with their parameters",
       ["systole config types > systole.d.ts"],
-    ).action(async (options: SessionOptions) => (await import("./types.ts")).printTypes(io, options)),
+    ).action(async (options: SessionOptions) => (await work()).printFile(io, options, "types")),
   ]);
 }

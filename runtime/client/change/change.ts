@@ -29,6 +29,9 @@ export interface ChangeSpec {
   readonly prepare?: (options: ApplyOptions) => Promise<void>;
   /** Ties the change to this CIB: after another change it fails with `stale` instead of being recomputed. */
   readonly base?: VersionedCib;
+  /** Known before the change is computed. */
+  readonly warnings?: readonly string[];
+  readonly secrets?: readonly string[];
   /** Overrides the node's check of agents and parameters. */
   readonly force?: boolean | undefined;
 }
@@ -37,6 +40,7 @@ export interface ChangeSpec {
 export class Change {
   readonly #session: Session;
   readonly #spec: ChangeSpec;
+  #draft: Promise<Draft> | undefined;
 
   constructor(session: Session, spec: ChangeSpec) {
     this.#session = session;
@@ -44,14 +48,19 @@ export class Change {
   }
 
   /** The edits and their checks alone, without the scheduler's plan. Changes nothing. */
-  async draft(): Promise<Draft> {
-    const { version, cib } = this.#spec.base ?? (await queryCib(this.#session));
-    const plan = orThrow(this.#spec.edit(cib));
-    if (plan.edits.length === 0) return { ...plan, version, before: cib, after: cib, warnings: [] };
-    const edited = applyEdits(cib, plan.edits);
+  draft(): Promise<Draft> {
+    if (this.#draft === undefined || this.#spec.base === undefined) this.#draft = this.#compute();
+    return this.#draft;
+  }
+
+  async #compute(): Promise<Draft> {
+    const { base, edit, check, warnings = [], secrets = [] } = this.#spec;
+    const { version, cib } = base ?? (await queryCib(this.#session));
+    const draft = { ...orThrow(edit(cib)), version, before: cib, after: cib, warnings, secrets };
+    if (draft.edits.length === 0) return draft;
+    const edited = applyEdits(cib, draft.edits);
     if (!edited.ok) throw refused({ relayed: edited.code }, edited.reason);
-    const warnings = (await this.#spec.check?.(cib, edited.cib)) ?? [];
-    return { ...plan, version, before: cib, after: edited.cib, warnings };
+    return { ...draft, after: edited.cib, warnings: [...warnings, ...((await check?.(cib, edited.cib)) ?? [])] };
   }
 
   /** What would change, and what the cluster would do then. Changes nothing. */

@@ -65,6 +65,8 @@ export interface Draft extends EditPlan, CibPair {
   /** Of `before`. */
   readonly version: CibVersion;
   readonly warnings: readonly string[];
+  /** Secret values that a configuration file brings along or keeps. Redact them from any output. */
+  readonly secrets: readonly string[];
 }
 
 export interface Preview extends Draft, Plan {

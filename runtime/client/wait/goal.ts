@@ -3,8 +3,8 @@
 import { isRestartDue } from "../../model/edits/restart.ts";
 import type { Activity } from "../../model/status/schema.ts";
 import type { ErrorCode } from "../../os/errors.ts";
-import { reportOn } from "../explain.ts";
 import { isLeftOn, type LeftRunning } from "../left-running.ts";
+import { reportOn } from "../explain.ts";
 import { isRunning, type Snapshot } from "./snapshot.ts";
 
 export interface MoveGoal {

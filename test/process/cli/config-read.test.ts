@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { readConfigurationFile } from "../../../runtime/cli/config/read.ts";
+import { readConfigurationFile } from "../../../runtime/client/config/read.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "systole-read-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

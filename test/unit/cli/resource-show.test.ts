@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { ResourceDetails } from "../../../runtime/cli/commands/resource/details.ts";
+import type { ResourceDetails } from "../../../runtime/client/resources/details.ts";
 import { parseXml } from "../../../runtime/compat/xml.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";
 

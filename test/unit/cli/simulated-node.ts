@@ -61,6 +61,7 @@ export async function serve(t: TestContext, cluster: FaultyCluster): Promise<(li
     ...forwarded,
     async status() {
       cluster.run(500);
+      fake.events.changed();
       const { nodes, ...report } = await client.call("status", {});
       const { cib, standing = report.standing } = cluster.node(1).machine;
       return {

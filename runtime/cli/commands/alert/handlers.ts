@@ -1,20 +1,15 @@
-// What the alert commands do.
+// Handlers of the alert commands.
 
-import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
-import { type AlertKind, addAlert, alertsOf, isFailuresOnly, removeAlert } from "../../../model/edits/alert.ts";
-import { EXIT } from "../../../os/errors.ts";
-import { CliFailure } from "../../failure.ts";
+import * as library from "../../../client/alerts.ts";
+import { given } from "../../../kernel/objects.ts";
+import type { AlertKind } from "../../../model/edits/alert.ts";
+import { refused } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { readPairs } from "../../pairs.ts";
 import { columns, span } from "../../render/text.ts";
-import { type ChangeOptions, queryCib, type SessionOptions, withClient } from "../../session.ts";
-import { changeAndTell } from "../../tell-change.ts";
-import { checkTyped } from "../cib/agent-check.ts";
+import { runChange } from "../../run-change.ts";
+import { type ChangeOptions, type SessionOptions, withClient } from "../../session.ts";
 
-/** A recipient has 30 seconds, unless the configuration says otherwise. */
-const TEST_TIMEOUT_MS = 120_000;
-
-/** What the command was asked. */
 export interface AlertFlags extends ChangeOptions {
   readonly to?: readonly string[];
   readonly about?: readonly AlertKind[];
@@ -23,10 +18,8 @@ export interface AlertFlags extends ChangeOptions {
   readonly force?: true;
 }
 
-/** Prints who is told of what. */
 export async function listAlerts(io: CliIo, options: SessionOptions): Promise<void> {
-  const { cib } = await withClient(io, options, queryCib);
-  const alerts = alertsOf(cib).map(asData);
+  const alerts = await withClient(io, options, library.listAlerts);
   if (options.json) return io.out(`${JSON.stringify(alerts)}\n`);
   if (alerts.length === 0) return io.out("There are no alerts: nobody is told of what happens.\n");
   const rows = alerts.map(({ id, path, about, to, failuresOnly }) => [
@@ -43,38 +36,19 @@ function aboutText(about: readonly string[], failuresOnly: boolean): string {
   return `${about.join(", ")}${failuresOnly ? " (failures only)" : ""}`;
 }
 
-function asData(alert: Element) {
-  const { id = "", path = "" } = alert.attributes;
-  const about = (childNamed(alert, "select")?.children ?? []).map(({ name }) => name.replace("select_", ""));
-  const to = childrenNamed(alert, "recipient").map(({ attributes }) => attributes["value"] ?? "");
-  return { id, path, about, to, ...(isFailuresOnly(alert) ? { failuresOnly: true } : {}) };
+export async function createAlert(io: CliIo, options: AlertFlags, id: string, agent: string): Promise<void> {
+  const { to: recipients, about: kinds, force, failuresOnly } = options;
+  const parameters = readPairs("--param", options.param);
+  const alert = { id, agent, parameters, ...given({ recipients, kinds, force, failuresOnly }) };
+  await runChange(io, options, (session) => library.createAlert(session, alert));
 }
 
-/** Adds an alert. */
-export async function createAlert(io: CliIo, options: AlertFlags, id: string, what: string): Promise<void> {
-  // A program is named with its folder, so a bare word can only be a plugin.
-  const path = /[/:]/.test(what) ? what : `systole:${what}`;
-  const { to: recipients = [], about: kinds = [], param, force = false, failuresOnly = false } = options;
-  const params = readPairs("--param", param);
-  await changeAndTell(
-    io,
-    options,
-    (cib) => addAlert(cib, { id, path, recipients, params, kinds, failuresOnly }),
-    (client) => checkTyped(client, force),
-  );
-}
-
-/** Removes one. */
 export async function dropAlert(io: CliIo, options: ChangeOptions, id: string): Promise<void> {
-  await changeAndTell(io, options, (cib) => removeAlert(cib, id));
+  await runChange(io, options, (session) => library.deleteAlert(session, id));
 }
 
-/** Sends a test. Fails when somebody did not take it. */
 export async function sendTest(io: CliIo, options: SessionOptions, id: string): Promise<void> {
-  const { sent, node } = await withClient(io, options, async (client) => {
-    const answer = await client.call("alert-test", { id }, { timeoutMs: TEST_TIMEOUT_MS });
-    return { ...answer, node: client.hello.node };
-  });
+  const { sent, node } = await withClient(io, options, (session) => library.testAlert(session, id));
   const isGood = sent.length > 0 && sent.every(({ problem }) => problem === undefined);
   const lines = sent.map(({ recipient, path, problem }) => {
     const to = recipient ?? path;
@@ -87,5 +61,5 @@ export async function sendTest(io: CliIo, options: SessionOptions, id: string): 
     io.out(
       `${[...lines, ...(sent.length === 0 ? [`"${id}" is switched off, so nobody was told.`] : [])].join("\n")}\n`,
     );
-  if (!isGood) throw new CliFailure("not-told", EXIT.failed, "");
+  if (!isGood) throw refused("not-told", "");
 }

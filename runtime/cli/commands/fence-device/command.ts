@@ -6,8 +6,7 @@ import { withOperationChanges, withOperations } from "../../operation-flags.ts";
 import { family, nodeVerb, planVerb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
-import type { CreateFlags, DeleteFlags } from "../resource/create.ts";
-import type { UpdateFlags } from "../resource/update.ts";
+import type { CreateFlags, DeleteFlags, UpdateFlags } from "../resource/edit.ts";
 
 const PARAM = "a parameter of the device; may be given several times";
 
@@ -33,7 +32,7 @@ export function deviceCommand(io: CliIo): Command {
     .option("--force", "also when the device is missing or refuses a parameter")
     .option("--no-wait", "return at once instead of when it answers")
     .action(async (id: string, type: string, options: CreateFlags) =>
-      (await import("../resource/create.ts")).createDevice(io, options, id, type),
+      (await import("../resource/edit.ts")).createDevice(io, options, id, type),
     );
   const update = planVerb("update", "change parameters, operations or settings of a fence device", [
     "systole fence-device update pdu1 --param address=192.0.2.21",

@@ -6,15 +6,8 @@ import { family, nodeVerb, planVerb, waitVerb } from "../../options.ts";
 import { type SelectionFlags, selecting } from "../../selection.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 import { actionVerbs } from "./action-command.ts";
-import { bornVerbs, shapeVerbs } from "./edit-command.ts";
-import type { ManyFlags } from "./handlers.ts";
-
-interface MoveFlags extends SessionOptions {
-  readonly from?: string;
-  readonly promoted?: true;
-  readonly lifetime?: string;
-  readonly wait: boolean;
-}
+import { editVerbs, lifecycleVerbs } from "./edit-command.ts";
+import type { ManyFlags, MoveFlags } from "./handlers.ts";
 
 const work = () => import("./handlers.ts");
 
@@ -31,7 +24,7 @@ export function resourceCommand(io: CliIo): Command {
       .action(async (id: string | undefined, options: SessionOptions) =>
         (await import("./show.ts")).showResources(io, options, id, "resources"),
       ),
-    ...bornVerbs(io),
+    ...lifecycleVerbs(io),
     selecting(
       planVerb("start", "let resources run", [
         "systole resource start web",
@@ -48,7 +41,7 @@ export function resourceCommand(io: CliIo): Command {
     )
       .option("--wait", "return when they are stopped")
       .action(async (ids: readonly string[], options: ManyFlags) => (await work()).stopResources(io, options, ids)),
-    ...shapeVerbs(io),
+    ...editVerbs(io),
     ...moveVerbs(io),
     selecting(
       nodeVerb("cleanup", "clear failures, and check the resources again; all when none is chosen", [

@@ -7,14 +7,16 @@ import { planVerb, waitVerb } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import { selecting } from "../../selection.ts";
 import type { ChangeOptions } from "../../session.ts";
-import type { CreateFlags, DeleteFlags } from "./create.ts";
-import type { GroupFlags, ManageFlags, RestartFlags, UpdateFlags } from "./update.ts";
+import type { CreateFlags, DeleteFlags, GroupFlags, UpdateFlags } from "./edit.ts";
+import type { ManyFlags, RestartFlags } from "./handlers.ts";
+
+const work = () => import("./edit.ts");
+const control = () => import("./handlers.ts");
 
 const ID = "its id";
 
 /** create and delete. */
-export function bornVerbs(io: CliIo): Command[] {
-  const work = () => import("./create.ts");
+export function lifecycleVerbs(io: CliIo): Command[] {
   return [
     withOperations(
       planVerb("create", "add a resource, and start it", [
@@ -58,8 +60,7 @@ export function bornVerbs(io: CliIo): Command[] {
 }
 
 /** update, restart, manage, and where a resource stands. */
-export function shapeVerbs(io: CliIo): Command[] {
-  const work = () => import("./update.ts");
+export function editVerbs(io: CliIo): Command[] {
   return [
     withOperationChanges(
       waitVerb("update", "change parameters, operations or settings of a resource", [
@@ -90,26 +91,25 @@ export function shapeVerbs(io: CliIo): Command[] {
       .option("--ignore-failed-reload", "restart although its last reload has failed")
       .option("--no-wait", "return at once instead of when it runs again")
       .action(async (ids: readonly string[], options: RestartFlags) =>
-        (await work()).restartResources(io, options, ids),
+        (await control()).restartResources(io, options, ids),
       ),
     selecting(
       planVerb("unmanage", "leave resources as they are: the cluster neither starts nor stops them", [
         "systole resource unmanage web",
       ]),
-    ).action(async (ids: readonly string[], options: ManageFlags) =>
-      (await work()).manageResources(io, options, ids, false),
+    ).action(async (ids: readonly string[], options: ManyFlags) =>
+      (await control()).manageResources(io, options, ids, false),
     ),
     selecting(
       waitVerb("manage", "have the cluster look after resources again", ["systole resource manage web"]),
-    ).action(async (ids: readonly string[], options: ManageFlags) =>
-      (await work()).manageResources(io, options, ids, true),
+    ).action(async (ids: readonly string[], options: ManyFlags) =>
+      (await control()).manageResources(io, options, ids, true),
     ),
     ...placeVerbs(io),
   ];
 }
 
 function placeVerbs(io: CliIo): Command[] {
-  const work = () => import("./update.ts");
   return [
     waitVerb("group", "put resources into a group: they run on one node, and start in this order", [
       "systole resource group site disk address web",

@@ -1,17 +1,16 @@
-// What the ticket commands do.
+// Handlers of the ticket commands.
 
-import { type TicketWish, ticketEdits, ticketsOf } from "../../../model/edits/ticket.ts";
+import * as library from "../../../client/tickets.ts";
+import type { TicketWish } from "../../../model/edits/ticket.ts";
 import { formatInstant } from "../../../model/values/iso8601.ts";
 import { askForName } from "../../confirm.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, span } from "../../render/text.ts";
-import { type ChangeOptions, queryCib, type SessionOptions, withClient } from "../../session.ts";
-import { changeAndTell } from "../../tell-change.ts";
+import { runChange } from "../../run-change.ts";
+import { type ChangeOptions, type SessionOptions, withClient } from "../../session.ts";
 
-/** Prints the tickets. */
 export async function listTickets(io: CliIo, options: SessionOptions): Promise<void> {
-  const { cib } = await withClient(io, options, queryCib);
-  const tickets = ticketsOf(cib);
+  const tickets = await withClient(io, options, library.listTickets);
   if (options.json) return io.out(`${JSON.stringify(tickets)}\n`);
   if (tickets.length === 0) return io.out("There are no tickets.\n");
   const rows = tickets.map(({ name, granted, standby, grantedEpochSeconds, resources }) => {
@@ -22,12 +21,10 @@ export async function listTickets(io: CliIo, options: SessionOptions): Promise<v
   io.out(`${columns(rows, "  ", renderOptions(io)).join("\n")}\n`);
 }
 
-/** Grants, revokes or sets aside. Who grants one must know that no other site has it. */
-export async function changeTicket(io: CliIo, options: ChangeOptions, name: string, wish: TicketWish): Promise<void> {
-  if (wish === "grant" && !options.yes && !options.plan) {
+export async function changeTicket(io: CliIo, options: ChangeOptions, name: string, action: TicketWish): Promise<void> {
+  if (action === "grant" && !options.yes && !options.plan) {
     const warning = `If another site has the ticket ${name}, the services run twice and data is lost.`;
     await askForName(io, "the ticket's name", name, warning, "it was not granted");
   }
-  const seconds = Math.floor(Date.now() / 1000);
-  await changeAndTell(io, options, (cib) => ticketEdits(cib, name, wish, seconds));
+  await runChange(io, options, (session) => library.changeTicket(session, name, action));
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { environmentProblems } from "../../../../../runtime/cli/commands/cib/verify.ts";
+import { environmentProblems } from "../../../../../runtime/client/cib/verify.ts";
 import { parseXml } from "../../../../../runtime/compat/xml.ts";
 
 function problemsOf(sections: string, ...files: string[]) {

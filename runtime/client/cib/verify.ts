@@ -1,19 +1,25 @@
-// The checks that only `systole cib verify` makes: programs that a CIB names and this machine lacks, and what quorum means for the file.
+// Verifies a CIB without a cluster: its grammar, its agents, the programs that this machine lacks, and quorum.
 
 import { existsSync } from "node:fs";
 import { join, normalize } from "node:path";
-import { childNamed, type Element } from "../../../kernel/cib/element.ts";
-import { serviceNameProblem } from "../../../model/agent-names.ts";
-import { agentRefusal } from "../../../model/fence-agents.ts";
-import { isFenceAgent, KINDS } from "../../../model/plugin-kinds.ts";
-import { quorumProblemsOfFile } from "../../../model/two-nodes.ts";
-import { type Problem, Problems } from "../../../model/validate/problem.ts";
-import { foundNamed, surveyConfiguration } from "../../../model/validate/structure.ts";
-import { ALERT_FOLDERS } from "../../../node/config/config.ts";
-import { FENCE_FOLDERS } from "../../../os/paths.ts";
-import { needsPacemaker } from "../../../plugin-host/catalogue/replacements.ts";
-import { SYSTEM_PATHS } from "../../../plugin-host/classes/system-services.ts";
-import { votersText } from "../../../services/controller/voters.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { serviceNameProblem } from "../../model/agent-names.ts";
+import { capacityProblems } from "../../model/capacity.ts";
+import { agentRefusal } from "../../model/fence-agents.ts";
+import { isFenceAgent, KINDS } from "../../model/plugin-kinds.ts";
+import { quorumProblemsOfFile } from "../../model/two-nodes.ts";
+import { type Problem, Problems } from "../../model/validate/problem.ts";
+import { foundNamed, surveyConfiguration } from "../../model/validate/structure.ts";
+import { validateCib } from "../../model/validate.ts";
+import { ALERT_FOLDERS } from "../../node/config/config.ts";
+import { AGENT_FOLDERS, FENCE_FOLDERS } from "../../os/paths.ts";
+import { bundledManifest } from "../../plugin-host/catalogue/bundled.ts";
+import { needsPacemaker } from "../../plugin-host/catalogue/replacements.ts";
+import { checkUse } from "../../plugin-host/catalogue/use-check.ts";
+import { InstalledFenceAgents } from "../../plugin-host/classes/installed-fence-agents.ts";
+import { OcfAgents } from "../../plugin-host/classes/installed-ocf-agents.ts";
+import { SYSTEM_PATHS } from "../../plugin-host/classes/system-services.ts";
+import { votersText } from "../../services/controller/voters.ts";
 
 type Exists = (path: string) => boolean;
 
@@ -79,4 +85,23 @@ export function environmentProblems(cib: Element, exists: Exists = existsSync): 
     if (text !== undefined) problems.add("warning", "program-missing", place, text);
   }
   return [...quorumProblemsOfFile(configuration, votersText(cib) !== undefined), ...problems.list()];
+}
+
+export async function verifyCib(cib: Element): Promise<Problem[]> {
+  return [...validateCib(cib), ...capacityProblems(cib), ...(await unusable(cib)), ...environmentProblems(cib)];
+}
+
+/** Problems with the bundled plugins and with the agents of this machine. */
+async function unusable(cib: Element): Promise<readonly Problem[]> {
+  const configuration = childNamed(cib, "configuration");
+  const installed = new OcfAgents(AGENT_FOLDERS, {});
+  const fenceAgents = new InstalledFenceAgents(FENCE_FOLDERS);
+  return configuration === undefined
+    ? []
+    : await checkUse(
+        configuration,
+        bundledManifest,
+        (agent) => installed.look(agent),
+        (type) => fenceAgents.look(type),
+      );
 }

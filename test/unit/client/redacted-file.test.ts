@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { refuseBlotted } from "../../../runtime/cli/commands/cib/agent-check.ts";
+import { refuseRedacted } from "../../../runtime/client/change/agent-check.ts";
 
 const applying = (value: string) => () =>
-  refuseBlotted([{ operation: "modify", path: [], set: { value }, unset: [] }], "shop.xml");
+  refuseRedacted([{ operation: "modify", path: [], set: { value }, unset: [] }], "shop.xml");
 
 test("a file with a redacted password is refused, also where that is part of a value", () => {
   for (const value of ["******", "--password '******' --port 5432", "mysql://app:******@db"])

@@ -1,14 +1,14 @@
 // Preconditions of `resource restart`: it happens now, and is not known to end with a service that cannot start.
 
-import { type Unmanaged, unmanagedIn } from "../../../client/change/deferred-restarts.ts";
-import type { Element } from "../../../kernel/cib/element.ts";
-import { isRestartDue } from "../../../model/edits/restart.ts";
-import { hasFailedReload } from "../../../model/failed-reload.ts";
-import { clusterStatus } from "../../../model/status.ts";
-import { Related } from "../../../services/controller/planning/related.ts";
-import { refused } from "../../failure.ts";
-import type { Check } from "../../session.ts";
-import { Snapshot } from "../../wait/snapshot.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { isRestartDue } from "../../model/edits/restart.ts";
+import { hasFailedReload } from "../../model/failed-reload.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { refused, SystoleError } from "../../os/errors.ts";
+import { Related } from "../../services/controller/planning/related.ts";
+import type { Check } from "../change/change.ts";
+import { type Unmanaged, unmanagedIn } from "../change/deferred-restarts.ts";
+import { Snapshot } from "../wait/snapshot.ts";
 
 export function checkRestart(resources: readonly string[], ignoreFailedReload: boolean): Check {
   return async (now, next) => {
@@ -16,6 +16,7 @@ export function checkRestart(resources: readonly string[], ignoreFailedReload: b
     const ids = after.partsOf(resources).filter((id) => isRestartDue(next, new Set([id])));
     refuseDeferred(now, after, ids);
     if (!ignoreFailedReload) for (const id of ids) refuseFailedReload(after, id);
+    return [];
   };
 }
 
@@ -40,6 +41,6 @@ function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[]): 
 function refuseFailedReload(after: Snapshot, id: string): void {
   const nodes = after.running(id).filter(hasFailedReload);
   if (nodes.length === 0) return;
-  const text = `Not restarted: the last reload of ${id} failed on ${nodes.map(({ node }) => node).join(" and ")}, so it may not start again. "systole status" shows the error. Correct it, then reload, or restart with --ignore-failed-reload.`;
-  throw refused("reload-failed", text);
+  const text = `Not restarted: the last reload of ${id} failed on ${nodes.map(({ node }) => node).join(" and ")}, so it may not start again. "systole status" shows the error. Correct it, then reload.`;
+  throw new SystoleError("reload-failed", text, { data: { option: "ignoreFailedReload" } });
 }

@@ -1,12 +1,12 @@
 // What the cluster knows of the agents and devices that a configuration uses.
 
-import type { ApiClient } from "../../client/connection.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { type AgentAttributes, agentNamed, deviceNamed, shortName } from "../../model/agent-names.ts";
 import type { Agents, KnownAgent } from "../../model/as-code/build.ts";
 import type { Part } from "../../model/as-code/document.ts";
 import { withPasswordTypes } from "../../model/as-code/kept-secrets.ts";
 import { findAgent, findDevice } from "../agents.ts";
+import type { Connection } from "../connection.ts";
 
 /** The agents that a file names. */
 export function agentsOfParts(parts: readonly Part[]): AgentAttributes[] {
@@ -28,13 +28,13 @@ export function agentsBelow(element: Element): AgentAttributes[] {
 const keyOf = ({ class: kind, provider, type }: AgentAttributes): string => `${kind}:${provider}:${type}`;
 
 /** Asks the cluster about each of them once. */
-export async function knownAgents(client: ApiClient, used: readonly AgentAttributes[]): Promise<Agents> {
+export async function knownAgents(connection: Connection, used: readonly AgentAttributes[]): Promise<Agents> {
   const known = new Map<string, KnownAgent>();
   for (const attributes of used) {
     const name = shortName(attributes);
     if (name === undefined || known.has(keyOf(attributes))) continue;
     const isDevice = attributes["class"] === "stonith";
-    const agent = await (isDevice ? findDevice(client, name, true) : findAgent(client, name, true));
+    const agent = await (isDevice ? findDevice(connection, name, true) : findAgent(connection, name, true));
     const { parameters } = agent;
     known.set(keyOf(attributes), { ...agent, ...(parameters && { parameters: withPasswordTypes(parameters) }) });
   }

@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { planAfter, scheduleNow } from "../../../runtime/cli/commands/cib/plan.ts";
-import { childNamed } from "../../../runtime/kernel/cib/element.ts";
+import { planChange, scheduleNow } from "../../../runtime/client/change/plan.ts";
 import { Cluster } from "../services/cluster.ts";
 
 const primitive = (id: string) => `<primitive id="${id}" class="ocf" provider="systole" type="dummy"/>`;
@@ -22,7 +21,7 @@ test("after a cleanup, --plan shows no restart of what depends on the resource",
   cluster.run(1000);
   const { cib } = cluster.node(1).machine;
   assert.ok(scheduleNow(cib).summary.some(({ verb, subject }) => verb === "Restart" && subject === "web"));
-  const { lines, data } = planAfter(cib, childNamed(cib, "configuration") ?? cib);
+  const data = planChange(cib, cib);
   assert.deepEqual([data.actions, data.alreadyPlanned.map(({ subject }) => subject)], [[], ["db"]]);
-  assert.match(lines.join("\n"), /Probes are pending/);
+  assert.ok(data.probesPending);
 });

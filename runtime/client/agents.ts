@@ -1,6 +1,5 @@
-// The agent that a word on the command line means: `nginx`, `ocf:heartbeat:IPaddr2`, `systemd:postfix`; and what it says of itself.
+// Resolves agent names such as `nginx`, `ocf:heartbeat:IPaddr2` or `systemd:postfix` to their metadata.
 
-import type { ApiClient } from "../client/connection.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { given } from "../kernel/objects.ts";
 import { agentNamed, deviceNamed } from "../model/agent-names.ts";
@@ -8,13 +7,13 @@ import type { CloneMeta } from "../model/clone-needs.ts";
 import { nearest } from "../model/nearest.ts";
 import { referenceOf } from "../model/plugin-kinds.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
-import { EXIT, SystoleError } from "../os/errors.ts";
-import { findPlugin, type Plugin } from "./commands/plugin/handlers.ts";
-import { CliFailure, refused } from "./failure.ts";
+import { hasCode, refused, SystoleError } from "../os/errors.ts";
+import type { Connection } from "./connection.ts";
+import { findPlugin, type Plugin } from "./plugins/catalogue.ts";
 
-const OURS = "systole:";
+const PLUGIN_PREFIX = "systole:";
 /** As long as Pacemaker's tools give them. */
-const MACHINE_TIMEOUTS = { start: "100s", stop: "100s", monitor: "100s" } as const;
+const SERVICE_TIMEOUTS = { start: "100s", stop: "100s", monitor: "100s" } as const;
 
 /** An agent, as the CIB names it and as it describes itself. */
 export interface Agent {
@@ -29,41 +28,51 @@ export interface Agent {
 }
 
 /** Finds the agent of a resource; with `force`, also one that is not there yet. */
-export async function findAgent(client: ApiClient, word: string, force = false): Promise<Agent> {
-  const attributes = agentNamed(word);
+export async function findAgent(connection: Connection, agentName: string, force = false): Promise<Agent> {
+  const attributes = agentNamed(agentName);
   const { class: kind, provider, type = "" } = attributes;
-  if (kind !== "ocf") return { reference: word, attributes, timeouts: MACHINE_TIMEOUTS };
+  if (kind !== "ocf") return { reference: agentName, attributes, timeouts: SERVICE_TIMEOUTS };
   const isForeign = provider !== "systole";
   const reference = `ocf:${provider}:${type}`;
   try {
     const { timeouts, parameters, verbs, cloneMeta } = isForeign
-      ? await findPlugin(client, word, undefined)
-      : await pluginNamed(client, type, word);
+      ? await findPlugin(connection, agentName, undefined)
+      : await pluginNamed(connection, type, agentName);
     return { reference, attributes, timeouts, parameters, verbs, ...given({ cloneMeta }) };
   } catch (error) {
-    if (!force || !(error instanceof CliFailure)) throw error;
+    if (!force || !isLookupFailure(error)) throw error;
     return { reference, attributes, timeouts: {} };
   }
 }
 
 /** Finds a fence device: `pdu`, `fence_ipmilan`, `watchdog`; with `force`, also one that is not there yet. */
-export async function findDevice(client: ApiClient, word: string, force = false): Promise<Agent> {
-  const attributes = deviceNamed(word);
+export async function findDevice(connection: Connection, agentName: string, force = false): Promise<Agent> {
+  const attributes = deviceNamed(agentName);
   const { type = "" } = attributes;
-  const isOurs = type.startsWith(OURS);
+  const isPlugin = type.startsWith(PLUGIN_PREFIX);
   const found = { reference: `stonith:${type}`, attributes };
   // The nodes know the options of fence agents, and are watchdogs themselves.
-  if (!isOurs || type === WATCHDOG) return { ...found, timeouts: isOurs ? {} : { monitor: "60s" } };
+  if (!isPlugin || type === WATCHDOG) return { ...found, timeouts: isPlugin ? {} : { monitor: "60s" } };
   try {
-    const { timeouts, parameters } = await pluginNamed(client, type.slice(OURS.length), word, "fence-device");
+    const { timeouts, parameters } = await pluginNamed(
+      connection,
+      type.slice(PLUGIN_PREFIX.length),
+      agentName,
+      "fence-device",
+    );
     return { ...found, timeouts: given({ monitor: timeouts["check"] ?? timeouts["power"] }), parameters };
   } catch (error) {
-    if (!force || !(error instanceof CliFailure)) throw error;
+    if (!force || !isLookupFailure(error)) throw error;
     return { ...found, timeouts: {} };
   }
 }
 
-const WORDS = {
+/** As opposed to a failure of the connection. */
+function isLookupFailure(error: unknown): boolean {
+  return error instanceof SystoleError && error.category === "failed";
+}
+
+const KIND_TEXTS = {
   "resource-agent": {
     what: "agent",
     others: "Other agents need their whole name, such as ocf:heartbeat:IPaddr2 or systemd:postfix.",
@@ -72,19 +81,19 @@ const WORDS = {
 } as const;
 
 async function pluginNamed(
-  client: ApiClient,
+  connection: Connection,
   name: string,
-  word: string,
-  kind: keyof typeof WORDS = "resource-agent",
+  agentName: string,
+  kind: keyof typeof KIND_TEXTS = "resource-agent",
 ): Promise<Plugin> {
-  const { what, others } = WORDS[kind];
-  const missing = (hint = ` ${others}`): CliFailure =>
-    refused("not-found", `There is no ${what} "${word}".${hint} "systole plugin list" shows what there is.`);
+  const { what, others } = KIND_TEXTS[kind];
+  const missing = (hint = ` ${others}`): SystoleError =>
+    refused("not-found", `There is no ${what} "${agentName}".${hint} "systole plugin list" shows what there is.`);
   // No timeout here: the node limits the start of a plugin, and knows how busy its machine is.
-  const { plugins } = await client
+  const { plugins } = await connection
     .call("plugin-describe", { name: referenceOf(kind, name) })
     .catch((error: unknown) => {
-      if (!(error instanceof SystoleError) || error.code !== "not-found") throw error;
+      if (!hasCode(error, "not-found")) throw error;
       throw missing(/ Did you mean "[^"]+"\?$/.exec(error.message)?.[0]);
     });
   const found = plugins.find((plugin) => plugin.problem === undefined || plugin.verbs.length > 0);
@@ -100,8 +109,9 @@ export function refuseMissing({ reference, parameters = [] }: Agent, given: Read
   const unknown = [...given].filter((name) => parameters.every((one) => one.name !== name));
   if (missing.length === 0 || missing.some(({ name }) => nearest(name, unknown) !== undefined)) return;
   const what = missing.length === 1 ? "one more parameter" : `${missing.length} more parameters`;
-  const lines = missing.map(({ name, description, type }) => `--param ${name}=…  ${description || type}`);
-  throw new CliFailure("missing-parameter", EXIT.data, `${reference} needs ${what}. Nothing was changed.`, lines);
+  const lines = missing.map(({ name, description, type }) => `${name}=…  ${description || type}`);
+  const text = `${reference} needs ${what}. Nothing was changed.`;
+  throw new SystoleError("missing-parameter", text, { details: lines, data: { option: "parameters" } });
 }
 
 /** Refuses to promote what cannot be promoted: it would fail on every node. */

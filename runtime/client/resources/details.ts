@@ -1,21 +1,21 @@
 // Everything about one resource, as data: what `resource show --json` prints. Timeouts and on-fail come from the scheduler's own reader.
 
-import { childNamed, type Element } from "../../../kernel/cib/element.ts";
-import { given } from "../../../kernel/objects.ts";
-import { valuesOf } from "../../../model/cib/attribute-sets.ts";
-import { type ParameterSets, parameterSets } from "../../../model/cib/parameter-sets.ts";
-import { baseId, type ConfiguredResource } from "../../../model/cib/resources.ts";
-import { constraintText, isConstraint } from "../../../model/constraint-words.ts";
-import { adviceOf } from "../../../model/edits/advised-timeouts.ts";
-import { type Level, levelsOf } from "../../../model/edits/fence-level.ts";
-import { findStatus } from "../../../model/edits/move.ts";
-import { constraintsOn } from "../../../model/edits/references.ts";
-import { tagsOf } from "../../../model/edits/tag.ts";
-import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "../../../model/status/schema.ts";
-import { readResourcePattern } from "../../../model/values/pattern.ts";
-import { onFailOf, operationConfig, operationMeta } from "../../../services/scheduler/action/operation-meta.ts";
-import { ruleInput } from "../../../services/scheduler/state/attributes.ts";
-import { type Cluster, OnFail, type Resource } from "../../../services/scheduler/state/state.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { valuesOf } from "../../model/cib/attribute-sets.ts";
+import { type ParameterSets, parameterSets } from "../../model/cib/parameter-sets.ts";
+import { baseId, type ConfiguredResource } from "../../model/cib/resources.ts";
+import { constraintText, isConstraint } from "../../model/constraint-words.ts";
+import { adviceOf } from "../../model/edits/advised-timeouts.ts";
+import { type Level, levelsOf } from "../../model/edits/fence-level.ts";
+import { findStatus } from "../../model/edits/move.ts";
+import { constraintsOn } from "../../model/edits/references.ts";
+import { tagsOf } from "../../model/edits/tag.ts";
+import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "../../model/status/schema.ts";
+import { readResourcePattern } from "../../model/values/pattern.ts";
+import { onFailOf, operationConfig, operationMeta } from "../../services/scheduler/action/operation-meta.ts";
+import { ruleInput } from "../../services/scheduler/state/attributes.ts";
+import { type Cluster, OnFail, type Resource } from "../../services/scheduler/state/state.ts";
 
 type Values = Readonly<Record<string, string>>;
 

@@ -1,0 +1,81 @@
+// Output and confirmation for `config export`, `types`, `plan` and `apply`.
+
+import { interruptedBy } from "../../client/change/plan.ts";
+import type { Preview } from "../../client/change/types.ts";
+import { exportConfiguration, loadConfiguration } from "../../client/config/file.ts";
+import { configurationTypes } from "../../client/config/types.ts";
+import { formatVersion } from "../../kernel/cib/version.ts";
+import { refused } from "../../os/errors.ts";
+import { redact } from "../../plugin-host/catalogue/redact.ts";
+import { askYes } from "../confirm.ts";
+import { CliFailure } from "../failure.ts";
+import type { CliIo } from "../io.ts";
+import { applyChange, previewChange, printApplied, renderPreview } from "../run-change.ts";
+import { type ChangeOptions, type SessionOptions, tell, withClient } from "../session.ts";
+
+/** Lets monitoring and CI tell a difference from a failure. */
+const DIFFERS = 2;
+
+export async function printFile(io: CliIo, options: SessionOptions, what: "export" | "types"): Promise<void> {
+  const text = await withClient(io, options, what === "export" ? exportConfiguration : configurationTypes);
+  io.out(options.json ? `${JSON.stringify({ ok: true, text })}\n` : text);
+}
+
+async function renderRedacted(io: CliIo, preview: Preview) {
+  const { lines, data } = await renderPreview(io, preview);
+  const { secrets, warnings } = preview;
+  const clean = (texts: readonly string[]): string[] => texts.map((text) => redact(text, secrets));
+  return { lines: [...warnings, ...clean(lines)], data: { ...data, changes: clean(data.changes), warnings } };
+}
+
+export async function planConfiguration(io: CliIo, options: SessionOptions, file: string): Promise<void> {
+  const preview = await withClient(io, options, async (session) =>
+    previewChange(io, options, await loadConfiguration(session, file)),
+  );
+  const { lines, data } = await renderRedacted(io, preview);
+  const isSame = preview.edits.length === 0;
+  const text = isSame
+    ? `The cluster is as ${file} says.`
+    : `The cluster differs from ${file}. To make it the same: systole config apply ${file}`;
+  tell(io, options, { ...data, same: isSame, version: preview.version }, text, isSame ? preview.warnings : lines);
+  if (!isSame) throw new CliFailure("differs", DIFFERS, "");
+}
+
+export interface ApplyFlags extends ChangeOptions {
+  readonly force?: true;
+}
+
+export async function applyConfiguration(io: CliIo, options: ApplyFlags, file: string): Promise<void> {
+  await withClient(io, options, async (session) => {
+    const change = await loadConfiguration(session, file, { force: options.force === true });
+    // Vetoes are checked after the confirmation.
+    const preview = await change.preview({ forceSwitchover: true });
+    const { lines, data } = await renderRedacted(io, preview);
+    if (preview.edits.length > 0 && !options.json) io.out(`${lines.join("\n")}\n`);
+    await confirmInterruptions(io, options, interruptedBy(preview.actions));
+    await printApplied(io, options, await applyChange(io, { ...options, yes: true }, change), {
+      data: ({ changed, version }) => ({ ...data, changed, version }),
+      lines: ({ changed, version, warnings }) =>
+        changed
+          ? [`Applied; the configuration is now ${formatVersion(version)}.`]
+          : [...warnings, `Nothing to change: the cluster is as ${file} says.`],
+    });
+  });
+}
+
+/** Unlike other commands, this one also requires --yes of scripts. */
+async function confirmInterruptions(
+  io: CliIo,
+  { yes, json }: ApplyFlags,
+  interrupted: readonly string[],
+): Promise<void> {
+  if (yes || interrupted.length === 0) return;
+  const what = `This interrupts ${interrupted.join(", ")}.`;
+  if (!io.inIsTerminal || json) {
+    throw refused(
+      "not-confirmed",
+      `Nothing was changed. ${what} There is no terminal to ask, so add --yes if you want that.`,
+    );
+  }
+  if (!(await askYes(io, `${what} Go on?`))) throw refused("not-confirmed", "Nothing was changed.");
+}

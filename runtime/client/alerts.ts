@@ -1,0 +1,53 @@
+// Lists, creates, deletes and tests alerts.
+
+import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
+import { type AlertKind, addAlert, alertsOf, isFailuresOnly, removeAlert } from "../model/edits/alert.ts";
+import { type Pairs, toPairs } from "./arguments.ts";
+import { checkAgents } from "./change/agent-check.ts";
+import { Change } from "./change/change.ts";
+import type { Connection } from "./connection.ts";
+import { queryCib, type Session } from "./session.ts";
+
+/** A recipient has 30 seconds, unless the configuration says otherwise. */
+const TEST_TIMEOUT_MS = 120_000;
+
+export interface AlertOptions {
+  readonly id: string;
+  /** The name of a plugin, or the path of a program. */
+  readonly agent: string;
+  readonly recipients?: readonly string[];
+  readonly parameters?: Pairs;
+  /** Default: all but attributes. */
+  readonly kinds?: readonly AlertKind[];
+  readonly failuresOnly?: boolean;
+  /** Accepts a missing plugin, and unknown or missing parameters. */
+  readonly force?: boolean;
+}
+
+export async function listAlerts(connection: Connection) {
+  return alertsOf((await queryCib(connection)).cib).map(describeAlert);
+}
+
+function describeAlert(alert: Element) {
+  const { id = "", path = "" } = alert.attributes;
+  const about = (childNamed(alert, "select")?.children ?? []).map(({ name }) => name.replace("select_", ""));
+  const to = childrenNamed(alert, "recipient").map(({ attributes }) => attributes["value"] ?? "");
+  return { id, path, about, to, ...(isFailuresOnly(alert) ? { failuresOnly: true } : {}) };
+}
+
+export function createAlert(session: Session, options: AlertOptions): Change {
+  const { id, agent, recipients = [], kinds = [], failuresOnly = false, force = false } = options;
+  const path = /[/:]/.test(agent) ? agent : `systole:${agent}`;
+  const alert = { id, path, recipients, params: toPairs(options.parameters), kinds, failuresOnly };
+  return new Change(session, { edit: (cib) => addAlert(cib, alert), check: checkAgents(session, force), force });
+}
+
+export function deleteAlert(session: Session, id: string): Change {
+  return new Change(session, { edit: (cib) => removeAlert(cib, id) });
+}
+
+/** Sends a test message from the connected node. A recipient that did not accept it has a `problem`. */
+export async function testAlert(connection: Connection, id: string) {
+  const { sent } = await connection.call("alert-test", { id }, { timeoutMs: TEST_TIMEOUT_MS });
+  return { node: connection.hello.node, sent };
+}

@@ -1,0 +1,117 @@
+// Before a configuration is applied, the node that is asked looks whether its plugins can run it.
+
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { CibChange } from "../../kernel/messages.ts";
+import { BLOT } from "../../model/secrets.ts";
+import { type Problem, problemText } from "../../model/validate.ts";
+import { hasCode, invalidData } from "../../os/errors.ts";
+import { isBlocking } from "../../protocol/control/change-check.ts";
+import type { Connection } from "../connection.ts";
+import { problemsOnFirstRelease } from "../older-nodes.ts";
+import type { Check } from "./change.ts";
+
+/** Plugins that do not run yet are started for it. */
+const CHECK_TIMEOUT_MS = 60_000;
+
+const OF_CLONES: ReadonlySet<string> = new Set(["clone-meta", "exclusive-cloned"]);
+
+/** How strictly to look, and how to say what is found. */
+interface CheckOptions {
+  /** All is let through. */
+  readonly force: boolean;
+  /** A command has made the difference, so that also a warning about it is refused, and an old one is none of its business. */
+  readonly isTargeted?: boolean;
+  /** How a problem is told. */
+  readonly format?: (problem: Problem) => string;
+}
+
+/**
+ * Warnings in words.
+ * @throws SystoleError with what would stop something, or never start it; what was wrong before is let through.
+ */
+export async function refuseUnusable(
+  connection: Connection,
+  next: Element,
+  running: Element | undefined,
+  { force, isTargeted = false, format = problemText }: CheckOptions,
+): Promise<string[]> {
+  const found = await problemsOf(connection, next);
+  if (found.length === 0) return [];
+  const before = new Set((running === undefined ? [] : await problemsOf(connection, running)).map(problemText));
+  const scope = { isTargeted, existingIds: new Set(running === undefined ? [] : resourceIds(running)) };
+  const refused = found.filter((problem) => !force && !before.has(problemText(problem)) && isBlocking(problem, scope));
+  if (refused.length === 0) {
+    return found.filter((problem) => !isTargeted || !before.has(problemText(problem))).map(format);
+  }
+  // A misspelt name also leaves the right one missing, which would only distract.
+  const unknown = isTargeted ? refused.filter(({ code }) => code === "unknown-parameter") : [];
+  if (unknown.length > 0) {
+    const texts = unknown.map(({ text }) => text.replace(/^\S+ has no parameter/, "Unknown parameter"));
+    throw invalidData("unknown-parameter", `${texts.join(" ")} Nothing was changed.`);
+  }
+  const count = refused.length === 1 ? "an error" : `${refused.length} errors`;
+  throw invalidData(
+    { relayed: refused[0]?.code ?? "invalid" },
+    `Nothing was changed, because of ${count}:`,
+    refused.map((problem) => (isTargeted ? problem.text : format(problem))),
+  );
+}
+
+/** The same for the change that a command has made; warnings are added to `warnings`. */
+export function checkAgents(connection: Connection, force: boolean): Check {
+  return async (now, next) => {
+    const [running, configuration] = [now, next].map((cib) => childNamed(cib, "configuration"));
+    return configuration === undefined
+      ? []
+      : refuseUnusable(connection, configuration, running, { force, isTargeted: true });
+  };
+}
+
+/** For commands that only rearrange resources: the paths of their other problems change, and those are not new. */
+export function checkClones(connection: Connection): Check {
+  return async (now, next) => {
+    const ofClones = async (cib: Element): Promise<readonly Problem[]> => {
+      const configuration = childNamed(cib, "configuration");
+      const found = configuration === undefined ? [] : await problemsOf(connection, configuration);
+      return found.filter(({ code }) => OF_CLONES.has(code));
+    };
+    const found = await ofClones(next);
+    const before = new Set(found.length === 0 ? [] : (await ofClones(now)).map(({ text }) => text));
+    const added = found.filter(({ text }) => !before.has(text));
+    const error = added.find(({ severity }) => severity === "error");
+    if (error !== undefined) throw invalidData({ relayed: error.code }, `${error.text} Nothing was changed.`);
+    return added.map(({ text }) => text);
+  };
+}
+
+async function problemsOf(connection: Connection, configuration: Element): Promise<readonly Problem[]> {
+  try {
+    return (await connection.call("cib-check", { configuration }, { timeoutMs: CHECK_TIMEOUT_MS })).problems;
+  } catch (error) {
+    if (hasCode(error, "node-too-old")) return problemsOnFirstRelease(configuration, connection.hello.node);
+    throw error;
+  }
+}
+
+function resourceIds(element: Element): string[] {
+  return [
+    ...(element.name === "primitive" ? [element.attributes["id"] ?? ""] : []),
+    ...element.children.flatMap(resourceIds),
+  ];
+}
+
+/** Who took the file from a report, or may only look, has no passwords in it. To apply them would lose those that run. */
+export function refuseRedacted(changes: readonly CibChange[], file: string): void {
+  // Also inside a value, as in `--password ******`. A longer row of asterisks is the user's own text.
+  const isRedacted = (value = ""): boolean => value.split(/[^*]+/).includes(BLOT);
+  const hasRedacted = ({ attributes, children }: Element): boolean =>
+    isRedacted(attributes["value"]) || children.some(hasRedacted);
+  const isLoss = changes.some(
+    (change) =>
+      (change.operation === "create" && hasRedacted(change.element)) ||
+      (change.operation === "modify" && isRedacted(change.set["value"])),
+  );
+  if (!isLoss) return;
+  const text = `Nothing was changed: ${file} has "${BLOT}" in the place of secrets. Take a file that root has written with "systole cib query", or write the secrets into this one.`;
+  throw invalidData("secrets-missing", text);
+}

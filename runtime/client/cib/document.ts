@@ -1,0 +1,103 @@
+// Operations on the CIB as a whole: query, replace, compare and recover.
+
+import { diffElements } from "../../kernel/cib/diff.ts";
+import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
+import { formatVersion, versionOf, withVersion } from "../../kernel/cib/version.ts";
+import type { CibVersion } from "../../kernel/messages.ts";
+import { plan } from "../../model/edits/plan.ts";
+import { didYouMean } from "../../model/nearest.ts";
+import { keepSafetyState } from "../../model/records/safety-state.ts";
+import { SECTIONS } from "../../model/validate/grammar.ts";
+import { refused, SystoleError } from "../../os/errors.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
+import { refuseRedacted, refuseUnusable } from "../change/agent-check.ts";
+import { Change } from "../change/change.ts";
+import type { Connection } from "../connection.ts";
+import { queryCib, queryReport, type Session } from "../session.ts";
+import { watch } from "../watch.ts";
+import { onlyRecordsChangedSince } from "./history.ts";
+
+/** The view is judged again within moments. If it takes longer, something else is missing. */
+const RECOVERY_TIMEOUT_MS = 2_000;
+
+/** The running CIB, or one section of it. */
+export async function querySection(connection: Connection, section?: string) {
+  const { version, cib } = await queryCib(connection);
+  return { version, element: section === undefined ? cib : sectionOf(cib, section) };
+}
+
+function sectionOf(cib: Element, name: string): Element {
+  const configuration = childNamed(cib, "configuration");
+  const found = childNamed(cib, name) ?? childNamed(configuration, name);
+  if (found !== undefined) return found;
+  const known = ["configuration", "status", ...SECTIONS];
+  if (known.includes(name)) return { name, attributes: {}, children: [] };
+  const hint = didYouMean(name, known);
+  throw refused(
+    "not-found",
+    `There is no section "${name}".${hint === "" ? ` The sections are ${known.join(", ")}.` : hint}`,
+  );
+}
+
+export interface ReplaceOptions {
+  /** Names the document in messages and in the history. */
+  readonly source: string;
+  /** Accepts a document that is based on an older version, and agents that cannot run. */
+  readonly force?: boolean;
+}
+
+/** Replaces the running configuration by that of a <cib> document. */
+export async function replaceConfiguration(
+  session: Session,
+  document: Element,
+  { source, force = false }: ReplaceOptions,
+): Promise<Change> {
+  const wanted = childNamed(document, "configuration");
+  if (wanted === undefined) throw refused("invalid", "There is no <configuration> to apply.");
+  const { version, cib } = await queryCib(session);
+  const running = childNamed(cib, "configuration");
+  const { cib: guarded, kept } = keepSafetyState(withChildren(cib, [wanted]), cib);
+  const element = childNamed(guarded, "configuration") ?? wanted;
+  const changes = running === undefined ? [] : diffElements(running, element);
+  refuseRedacted(changes, source);
+  // An empty cluster may take over the configuration of another one.
+  const isEmpty = (childNamed(running, "resources")?.children ?? []).length === 0;
+  const origin = force || isEmpty || document.attributes["epoch"] === undefined ? version : versionOf(document);
+  return new Change(session, {
+    base: { version, cib },
+    edit: () => plan(changes.length === 0 ? [] : [{ edit: "replace-configuration", element }], `cib apply ${source}`),
+    check: async () => {
+      const isCurrent = origin.adminEpoch === version.adminEpoch && origin.epoch === version.epoch;
+      if (!isCurrent && !(await onlyRecordsChangedSince(session, origin, cib))) throw staleError(origin, version);
+      return refuseUnusable(session, element, running, { force });
+    },
+    warnings: kept.length === 0 ? [] : [`Kept as they are, because the cluster maintains them: ${kept.join(", ")}.`],
+    force,
+  });
+}
+
+function staleError(base: CibVersion, running: CibVersion): SystoleError {
+  const text = `Nothing was changed: the file was made from configuration ${formatVersion(base)}, and ${formatVersion(running)} runs now. To apply it would undo the changes in between. Run "systole cib query" again and repeat your edit. "systole cib diff FILE" shows the difference.`;
+  return new SystoleError("stale", text, { data: { option: "force" } });
+}
+
+/** The CIB that replacing the configuration would produce: one version later, if it differs. */
+export function withConfigurationOf(running: Element, document: Element): Element {
+  const configuration = childNamed(document, "configuration");
+  const children = running.children.map((child) => (child.name === "configuration" ? (configuration ?? child) : child));
+  const after: Element = { ...running, children };
+  if (diffElements(running, after).length === 0) return running;
+  const version = versionOf(running);
+  return withVersion(after, { ...version, epoch: version.epoch + 1, numUpdates: 0 });
+}
+
+/** Lets the cluster start without a majority of intact stores, which can lose acknowledged changes. Returns the quorum state afterwards. */
+export async function acceptLoss(session: Session): Promise<StatusReport["standing"]> {
+  await session.call("start-override", { who: session.who });
+  let quorumState: StatusReport["standing"];
+  for await (const _ of watch(session, { timeoutMs: RECOVERY_TIMEOUT_MS })) {
+    quorumState = (await queryReport(session)).standing;
+    if (quorumState?.primary) break;
+  }
+  return quorumState;
+}

@@ -1,0 +1,69 @@
+// Reads the history of the configuration, and undoes changes.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { HISTORY_CHANGES } from "../../kernel/cib/history.ts";
+import type { CibVersion } from "../../kernel/messages.ts";
+import { undoEdits } from "../../model/edits/undo.ts";
+import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
+import { orThrow, refused } from "../../os/errors.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import { Change } from "../change/change.ts";
+import type { Connection } from "../connection.ts";
+import type { Session } from "../session.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
+
+export type HistoryEntry = ApiResult<"cib-history">["changes"][number];
+
+/** The last changes, the newest last. */
+export async function readHistory(connection: Connection, limit = HISTORY_CHANGES): Promise<readonly HistoryEntry[]> {
+  const params = { limit: Math.min(limit, HISTORY_CHANGES) };
+  return (await connection.call("cib-history", params, { timeoutMs: QUERY_TIMEOUT_MS })).changes;
+}
+
+/** The CIB as it was after a change. */
+export async function readDocument(connection: Connection, number: number): Promise<Element> {
+  return (await connection.call("cib-document", { number }, { timeoutMs: QUERY_TIMEOUT_MS })).element;
+}
+
+/** Whether nothing but the cluster's own records has changed since that version. False where the history does not reach back to it. */
+export async function onlyRecordsChangedSince(
+  connection: Connection,
+  base: CibVersion,
+  now: Element,
+): Promise<boolean> {
+  const changes = await readHistory(connection);
+  const next = changes.find(
+    ({ version }) => version.adminEpoch === base.adminEpoch && version.epoch === base.epoch + 1,
+  );
+  if (next === undefined) return false;
+  // A change that was too long to be remembered hides what was before it.
+  const then = await readDocument(connection, next.number - 1).catch(() => undefined);
+  return then !== undefined && differsOnlyInRecords(then, now);
+}
+
+/** A change and the documents around it. */
+export async function readChange(
+  connection: Connection,
+  number: number,
+): Promise<{ entry: HistoryEntry; before: Element; after: Element }> {
+  const changes = await readHistory(connection);
+  const entry = changes.find((each) => each.number === number);
+  if (entry === undefined) {
+    const [first, last] = [changes[0], changes[changes.length - 1]];
+    const known = first === undefined ? "There is none yet" : `It has ${first.number} to ${last?.number}`;
+    throw refused("not-found", `There is no change ${number} in the history. ${known}: see "systole cib history".`);
+  }
+  return { entry, before: await readDocument(connection, number - 1), after: await readDocument(connection, number) };
+}
+
+export async function undoChange(session: Session, number: number): Promise<Change> {
+  const { entry, before, after } = await readChange(session, number);
+  return new Change(session, {
+    edit: (now) => {
+      const plan = orThrow(undoEdits(number, { before, after, now }));
+      return plan.edits.length === 0 ? plan : { ...plan, summary: `undo of change ${number}: ${entry.why}` };
+    },
+    // The cluster has accepted the earlier configuration before.
+    force: true,
+  });
+}

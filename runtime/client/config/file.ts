@@ -1,0 +1,113 @@
+// Configuration as code: exports the running configuration as TypeScript, and turns such a file into a change.
+
+import { diffElements } from "../../kernel/cib/diff.ts";
+import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
+import { type Agents, configurationOf, shortDefaultWarnings } from "../../model/as-code/build.ts";
+import { describeConfiguration } from "../../model/as-code/describe.ts";
+import { FileFault, type Part } from "../../model/as-code/document.ts";
+import { type LostSecret, withoutSecrets } from "../../model/as-code/kept-secrets.ts";
+import { fileText } from "../../model/as-code/text.ts";
+import { clusterProperties } from "../../model/edits/cluster.ts";
+import { plan } from "../../model/edits/plan.ts";
+import { keepSafetyState } from "../../model/records/safety-state.ts";
+import { type Problem, problemText, validateCib } from "../../model/validate.ts";
+import { invalidData, type SystoleError } from "../../os/errors.ts";
+import { refuseRedacted, refuseUnusable } from "../change/agent-check.ts";
+import { Change } from "../change/change.ts";
+import type { Connection } from "../connection.ts";
+import { queryCib, type Session } from "../session.ts";
+import { ConfigurationFault } from "./bundle.ts";
+import { agentsBelow, agentsOfParts, knownAgents } from "./known-agents.ts";
+import { type ReadConfiguration, readConfigurationFile } from "./read.ts";
+
+export async function exportConfiguration(connection: Connection): Promise<string> {
+  const { cib } = await queryCib(connection);
+  const agents = await knownAgents(connection, agentsBelow(cib));
+  const { "cluster-name": name } = clusterProperties(cib);
+  return fileText(describeConfiguration(cib, agents), [
+    `The configuration of ${name === undefined ? "the cluster" : `the cluster ${name}`}.`,
+    "Change it here, see what would follow (systole config plan FILE), and apply it (systole config apply FILE).",
+  ]);
+}
+
+/** The change that makes the cluster match the file. The file runs in the sandbox. */
+export async function loadConfiguration(session: Session, file: string, { force = false } = {}): Promise<Change> {
+  const read = await readConfigurationFile(file).catch(asFailure);
+  const { version, cib } = await queryCib(session);
+  const running = childNamed(cib, "configuration") ?? element("configuration");
+  const used = [...agentsBelow(running), ...agentsOfParts(read.document.resources)];
+  const agents = await knownAgents(session, used);
+  const { configuration, notes } = wantedOf(read, cib, agents, file);
+  const places = placesOf(read);
+  const format = (problem: Problem): string => {
+    const id = /.*\/(?:primitive|group|clone|alert)\[@id='([^']+)'\]/.exec(problem.path)?.[1] ?? "";
+    return `${places.get(id) ?? file}: ${id === "" ? problemText(problem) : `${id}: ${problem.text}`}`;
+  };
+  const next = { ...cib, children: cib.children.map((child) => (child === running ? configuration : child)) };
+  const problems = validateCib(next);
+  const wrong = problems.filter(({ severity }) => severity === "error");
+  if (wrong.length > 0) throw invalidData("invalid", `The cluster cannot be what ${file} says:`, wrong.map(format));
+  const changes = diffElements(running, configuration);
+  refuseRedacted(changes, file);
+  const warnings = await refuseUnusable(session, configuration, running, { force, format });
+  const secrets = [running, configuration].flatMap((one) => withoutSecrets(one, agents).secrets);
+  const cycles = problems.filter(({ code }) => code === "order-cycle").map(format);
+  const edits = changes.length === 0 ? [] : [{ edit: "replace-configuration", element: configuration } as const];
+  return new Change(session, {
+    base: { version, cib },
+    edit: () => plan(edits, `config apply ${file}`),
+    warnings: [...read.notes, ...notes, ...warnings, ...cycles, ...shortDefaultWarnings(next, agents)],
+    secrets,
+    force,
+  });
+}
+
+function asFailure(error: unknown): never {
+  throw error instanceof ConfigurationFault ? invalidData("invalid", error.message) : error;
+}
+
+/** Where each resource stands in the file. */
+function placesOf({ document, located }: ReadConfiguration): ReadonlyMap<string, string> {
+  const places = new Map<string, string>();
+  const collect = (part: Part): void => {
+    const id = part.kind === "element" ? part.attributes["id"] : part.id;
+    const place = located(part.at);
+    if (id !== undefined && place !== undefined) places.set(`${id}`, place);
+    for (const inner of part.kind === "element" ? part.children : "members" in part ? part.members : []) collect(inner);
+  };
+  [...document.resources, ...(document.alerts ?? [])].forEach(collect);
+  return places;
+}
+
+function wantedOf(
+  { document, located }: ReadConfiguration,
+  cib: Element,
+  agents: Agents,
+  file: string,
+): { readonly configuration: Element; readonly notes: readonly string[] } {
+  try {
+    const { configuration, lost, ignored } = configurationOf(document, cib, agents);
+    const guarded = keepSafetyState(withChildren(cib, [configuration]), cib).cib;
+    const notes =
+      ignored.length === 0
+        ? []
+        : [`Not applied, because agents maintain these values: ${ignored.join(", ")}. Remove them from ${file}.`];
+    if (lost.length === 0) return { configuration: childNamed(guarded, "configuration") ?? configuration, notes };
+    throw lostSecrets(lost, file);
+  } catch (error) {
+    if (!(error instanceof FileFault)) throw error;
+    throw invalidData("invalid", `${located(error.at) ?? file}: ${error.message}`);
+  }
+}
+
+function lostSecrets(lost: readonly LostSecret[], file: string): SystoleError {
+  const ambiguous = lost.filter(({ isAmbiguous }) => isAmbiguous);
+  const lines = (ambiguous.length > 0 ? ambiguous : lost).map(
+    ({ resource, parameter }) => `${parameter} of ${resource}`,
+  );
+  const text =
+    ambiguous.length > 0
+      ? `In ${file}, secret:kept does not identify one value of the cluster. Export again and repeat your change, keeping the ids of the export; or write the value itself.`
+      : `${file} keeps secrets that this cluster does not have. Write each value in the place of secret:kept, or put a parameter into a file on every node and name the file: secret:file:/etc/systole/NAME`;
+  return invalidData("invalid", text, [...new Set(lines)]);
+}

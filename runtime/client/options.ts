@@ -1,0 +1,84 @@
+// Reads, sets and describes cluster properties, and the defaults for resources and operations.
+
+import { clusterProperties, propertyEdits } from "../model/edits/cluster.ts";
+import { type DefaultsOf, defaultEdits, defaultsThatAreSet } from "../model/edits/meta.ts";
+import { didYouMean } from "../model/nearest.ts";
+import { KEY_PROPERTY, ROSTER_PROPERTY } from "../model/records/roster.ts";
+import { RECORD_PREFIX } from "../model/records/safety-state.ts";
+import {
+  OPERATION_META_WORDS,
+  type OptionWords,
+  PROPERTY_WORDS,
+  RESOURCE_META_WORDS,
+} from "../model/validate/option-words.ts";
+import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../model/validate/options.ts";
+import type { ValueKind } from "../model/validate/values.ts";
+import { refused } from "../os/errors.ts";
+import { Change } from "./change/change.ts";
+import type { Connection } from "./connection.ts";
+import { queryCib, type Session } from "./session.ts";
+
+/** The properties that are set. The cluster's own records are not options, and are left out unless requested. */
+export async function getProperties(
+  connection: Connection,
+  { withRecords = false } = {},
+): Promise<Record<string, string>> {
+  const all = clusterProperties((await queryCib(connection)).cib);
+  const isRecord = (name: string) =>
+    name === ROSTER_PROPERTY || name === KEY_PROPERTY || name.startsWith(RECORD_PREFIX);
+  return Object.fromEntries(Object.entries(all).filter(([name]) => withRecords || !isRecord(name)));
+}
+
+/** An undefined value deletes the property. `force` accepts an unknown name. */
+export function setProperty(session: Session, name: string, value: string | undefined, { force = false } = {}): Change {
+  return new Change(session, { edit: (cib) => propertyEdits(cib, name, value, force), force });
+}
+
+export async function getDefaults(connection: Connection, of: DefaultsOf): Promise<Record<string, string>> {
+  return defaultsThatAreSet((await queryCib(connection)).cib, of);
+}
+
+/** An undefined value deletes the default. `force` accepts an unknown name. */
+export function setDefault(
+  session: Session,
+  of: DefaultsOf,
+  name: string,
+  value: string | undefined,
+  { force = false } = {},
+): Change {
+  return new Change(session, { edit: (cib) => defaultEdits(cib, of, name, value, force), force });
+}
+
+interface Schema {
+  readonly what: string;
+  readonly kinds: Readonly<Record<string, ValueKind>>;
+  readonly words: Readonly<Record<string, OptionWords>>;
+}
+
+const PROPERTIES: Schema = { what: "property", kinds: CLUSTER_PROPERTIES, words: PROPERTY_WORDS };
+const DEFAULTS: Readonly<Record<DefaultsOf, Schema>> = {
+  resources: { what: "meta attribute", kinds: RESOURCE_META, words: RESOURCE_META_WORDS },
+  operations: { what: "meta attribute", kinds: OPERATION_META, words: OPERATION_META_WORDS },
+};
+
+/** The options that have an effect, with their values, defaults and descriptions. */
+export async function describeOptions(connection: Connection, of: DefaultsOf | "cluster", name?: string) {
+  const { what, kinds, words } = of === "cluster" ? PROPERTIES : DEFAULTS[of];
+  const set = await (of === "cluster" ? getProperties(connection) : getDefaults(connection, of));
+  const canonical = name === undefined ? undefined : (words[name]?.same ?? name);
+  const all = Object.entries(words).flatMap(([one, { text, without }]) =>
+    text === undefined
+      ? []
+      : [{ name: one, value: set[one] ?? null, default: without ?? null, allowed: kinds[one]?.wanted ?? "", text }],
+  );
+  const found = all.filter((one) => canonical === undefined || one.name === canonical);
+  if (found.length === 0) {
+    const ignored = name !== undefined && Object.hasOwn(words, name);
+    const hint = didYouMean(name ?? "", Object.keys(words));
+    throw refused(
+      "not-found",
+      ignored ? `The ${what} "${name}" does nothing here. Pacemaker has it.` : `There is no ${what} "${name}".${hint}`,
+    );
+  }
+  return found;
+}

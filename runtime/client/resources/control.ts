@@ -1,0 +1,91 @@
+// Starts, stops, restarts and unmanages resources, and clears their failures.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { findStatus } from "../../model/edits/move.ts";
+import { type EditResult, findAnyNode, findResource } from "../../model/edits/plan.ts";
+import { manageEdits, startEdits, stopEdits } from "../../model/edits/resource.ts";
+import { restartEdits } from "../../model/edits/restart.ts";
+import { editEach, selectResources } from "../../model/edits/selection.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { orThrow, refused } from "../../os/errors.ts";
+import { isEmpty, resolveSelector, type Selector, toSelection } from "../arguments.ts";
+import { Change } from "../change/change.ts";
+import { queryCib, type Session, sendRequest } from "../session.ts";
+import { isActive } from "./state.ts";
+
+export function startResources(session: Session, selector: Selector): Change {
+  return setTargetRole(session, selector, startEdits, "running");
+}
+
+/** They stay stopped until they are started again. */
+export function stopResources(session: Session, selector: Selector): Change {
+  return setTargetRole(session, selector, stopEdits, "stopped");
+}
+
+function setTargetRole(
+  session: Session,
+  selector: Selector,
+  edit: (cib: Element, id: string) => EditResult,
+  kind: "running" | "stopped",
+): Change {
+  const selection = toSelection(selector);
+  return new Change(session, {
+    edit: (cib) => editEach(cib, selection, edit),
+    goal: (cib) => ({ kind, resources: orThrow(selectResources(cib, selection)) }),
+  });
+}
+
+/** Restarts resources where they run, with all that depends on them. */
+export async function restartResources(
+  session: Session,
+  selector: Selector,
+  { ignoreFailedReload = false } = {},
+): Promise<Change> {
+  const moment = new Date().toISOString();
+  const { cib } = await queryCib(session);
+  const { resources } = clusterStatus(cib);
+  const runs = (id: string): boolean => {
+    const status = findStatus(resources, id);
+    return status !== undefined && isActive(status);
+  };
+  // A stopped resource is an error only if it was named.
+  const ids = resolveSelector(cib, selector).filter((id) => toSelection(selector).ids.includes(id) || runs(id));
+  if (ids.length === 0) throw refused("stopped", "None of these resources runs. Nothing was restarted.");
+  // The scheduler is large.
+  const { checkRestart } = await import("./restart-check.ts");
+  return new Change(session, {
+    edit: (now) => editEach(now, { ids }, (one, id) => restartEdits(one, id, moment)),
+    check: checkRestart(ids, ignoreFailedReload),
+    goal: () => ({ kind: "restarted", resources: ids }),
+  });
+}
+
+/** The cluster neither starts nor stops an unmanaged resource. */
+export function setManaged(session: Session, selector: Selector, managed: boolean): Change {
+  const selection = toSelection(selector);
+  return new Change(session, { edit: (cib) => editEach(cib, selection, (now, id) => manageEdits(now, id, managed)) });
+}
+
+/** Clears failures and probes again; by default of all resources. `node` limits that to one node. Returns a summary. */
+export async function cleanupResources(
+  session: Session,
+  selector: Selector = {},
+  signal?: AbortSignal,
+): Promise<string> {
+  const { node: nodeName, ids = [], ...criteria } = typeof selector === "string" ? toSelection(selector) : selector;
+  const { cib } = await queryCib(session);
+  const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;
+  const selection = { ids, ...criteria };
+  const resources = isEmpty(selection) ? [undefined] : resolveSelector(cib, selection);
+  for (const id of resources) if (id !== undefined && !isOrphan(cib, id)) orThrow(findResource(cib, id));
+  const texts: string[] = [];
+  for (const resource of resources)
+    texts.push(await sendRequest(session, { request: "cleanup", ...given({ node, resource }) }, signal));
+  return texts.join("\n");
+}
+
+/** An orphan is no longer configured, but still runs or has failed. */
+function isOrphan(cib: Element, id: string): boolean {
+  return clusterStatus(cib).resources.some((resource) => resource.orphan && resource.id === id);
+}

@@ -1,0 +1,80 @@
+// Creates resources and fence devices. The agent is checked before anything changes.
+
+import { given } from "../../kernel/objects.ts";
+import { createEdits, type GroupPlace, type NewResource } from "../../model/edits/create.ts";
+import type { OperationSpec } from "../../model/edits/operation-words.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { type Agent, findAgent, findDevice, refuseMissing, refusePromotion } from "../agents.ts";
+import { type Pairs, toPairs } from "../arguments.ts";
+import { checkAgents } from "../change/agent-check.ts";
+import { Change } from "../change/change.ts";
+import type { Session } from "../session.ts";
+
+const SERVICE_MONITOR = "10s";
+/** Each monitor logs in to the device, and many devices tolerate few logins. */
+const DEVICE_MONITOR = "5min";
+
+export interface CreateOptions {
+  readonly id: string;
+  /** `nginx`, `ocf:heartbeat:IPaddr2`, `systemd:postfix`; for a fence device `pdu` or `fence_ipmilan`. */
+  readonly agent: string;
+  readonly parameters?: Pairs;
+  readonly meta?: Pairs;
+  readonly operations?: readonly OperationSpec[];
+  /** The interval, or false for no monitor. Default: 10s, and 5min for a fence device. */
+  readonly monitor?: string | false;
+  readonly group?: GroupPlace;
+  readonly clone?: "clone" | "promotable";
+  readonly disabled?: boolean;
+  /** The only nodes on which it may run, the preferred one first. */
+  readonly on?: readonly string[];
+  /** Accepts a missing agent, and unknown or missing parameters. */
+  readonly force?: boolean;
+}
+
+export async function createResource(session: Session, options: CreateOptions): Promise<Change> {
+  return create(session, options, await findAgent(session, options.agent, options.force), SERVICE_MONITOR);
+}
+
+export async function createDevice(session: Session, options: CreateOptions): Promise<Change> {
+  return create(session, options, await findDevice(session, options.agent, options.force), DEVICE_MONITOR);
+}
+
+function create(session: Session, options: CreateOptions, agent: Agent, defaultMonitor: string): Change {
+  const {
+    id,
+    operations = [],
+    monitor = defaultMonitor,
+    group,
+    clone,
+    disabled = false,
+    on = [],
+    force = false,
+  } = options;
+  if (group !== undefined && clone !== undefined) {
+    const text = "A member of a group cannot be a clone of its own. Clone the whole group. Nothing was changed.";
+    throw new SystoleError("usage", text);
+  }
+  const resource: NewResource = {
+    id,
+    agent: agent.attributes,
+    params: toPairs(options.parameters),
+    meta: toPairs(options.meta),
+    timeouts: agent.timeouts,
+    operations,
+    cloneMeta: agent.cloneMeta ?? {},
+    disabled,
+    on,
+    anyName: force,
+    ...given({ monitor: monitor === false ? undefined : monitor, group, clone }),
+  };
+  if (!force) refuseMissing(agent, new Set(resource.params.map(([name]) => name)));
+  if (!force && clone === "promotable") refusePromotion(agent);
+  const otherwise = `"${id}" stays in the configuration.`;
+  return new Change(session, {
+    edit: (cib) => createEdits(cib, resource),
+    check: checkAgents(session, force),
+    goal: () => (disabled ? undefined : { kind: "running", resources: [id], otherwise }),
+    force,
+  });
+}

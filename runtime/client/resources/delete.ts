@@ -1,0 +1,70 @@
+// Deletes resources, after stopping them.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { findStatus } from "../../model/edits/move.ts";
+import { type EditResult, plan } from "../../model/edits/plan.ts";
+import { deleteEdits, wholeOf } from "../../model/edits/remove.ts";
+import { stopEdits } from "../../model/edits/resource.ts";
+import { editEach } from "../../model/edits/selection.ts";
+import { clusterStatus } from "../../model/status.ts";
+import { orThrow, SystoleError } from "../../os/errors.ts";
+import { resolveSelector, type Selector } from "../arguments.ts";
+import { Change } from "../change/change.ts";
+import { queryCib, type Session } from "../session.ts";
+import { isActive, isManaged } from "./state.ts";
+
+export interface DeleteOptions {
+  /** Also deletes a resource that other parts of the configuration need. */
+  readonly force?: boolean;
+  /** Default: true. `apply` then stops the resources, and deletes them only once they have stopped. */
+  readonly stopFirst?: boolean;
+}
+
+export async function deleteResources(
+  session: Session,
+  selector: Selector,
+  options: DeleteOptions = {},
+): Promise<Change> {
+  const ids = resolveSelector((await queryCib(session)).cib, selector);
+  const edit = (now: Element) => editEach(now, { ids }, (cib, id) => deleteEdits(cib, id, options.force === true));
+  if (options.stopFirst === false) return new Change(session, { edit });
+  const stop = new Change(session, {
+    edit: (cib) => {
+      orThrow(edit(cib));
+      const result = editEach(cib, { ids }, stopIfActive);
+      if (!("refused" in result) || result.code !== "unmanaged") return result;
+      throw new SystoleError("unmanaged", result.refused, { data: { option: "stopFirst" } });
+    },
+    goal: (cib) => ({ kind: "stopped", resources: ids, otherwise: notDeletedText(cib, ids) }),
+  });
+  return new Change(session, {
+    edit,
+    prepare: async (applyOptions) => {
+      const { changed, summary, settled } = await stop.apply(applyOptions);
+      if (changed) applyOptions.onProgress?.({ kind: "step", text: summary });
+      await settled(applyOptions);
+    },
+  });
+}
+
+/** Names what `stopIfActive` has disabled, because that stays. */
+function notDeletedText(before: Element, chosen: readonly string[]): string {
+  const disabled = chosen.flatMap((id) => {
+    const [whole, stop] = [wholeOf(before, id), stopIfActive(before, id)];
+    if ("refused" in whole || "refused" in stop || stop.edits.length === 0) return [];
+    return [whole.element.attributes["id"] ?? id];
+  });
+  if (disabled.length === 0) return "Nothing was deleted.";
+  return `Nothing was deleted. Now disabled: ${disabled.join(", ")}. To enable again: systole resource start ${disabled.join(" ")}`;
+}
+
+function stopIfActive(cib: Element, id: string): EditResult {
+  const whole = wholeOf(cib, id);
+  if ("refused" in whole) return whole;
+  const own = whole.element.attributes["id"] ?? id;
+  const status = findStatus(clusterStatus(cib).resources, own);
+  if (status === undefined || !isActive(status)) return plan([], `"${own}" does not run.`);
+  if (isManaged(status)) return stopEdits(cib, own);
+  const text = `"${own}" runs and is not managed, so the cluster cannot stop it. Run "systole resource manage ${own}" first.`;
+  return { refused: text, code: "unmanaged" };
+}

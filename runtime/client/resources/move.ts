@@ -1,0 +1,61 @@
+// Moves and bans resources, and clears those constraints.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { clearEdits, moveEdits, onlyNodeOf } from "../../model/edits/move.ts";
+import { findAnyNode } from "../../model/edits/plan.ts";
+import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../../model/values/duration.ts";
+import { orThrow, SystoleError } from "../../os/errors.ts";
+import { Change } from "../change/change.ts";
+import type { Session } from "../session.ts";
+import type { MoveGoal } from "../wait/goal.ts";
+
+/** Without `to` and `from`, the resource moves away from where it runs. */
+export interface MoveOptions {
+  readonly to?: string;
+  /** Bans the resource from this node. */
+  readonly from?: string;
+  /** Moves only the promoted role. */
+  readonly promoted?: boolean;
+  /** How long the constraint lasts: `30min`, `PT1H`. Default: until it is cleared. */
+  readonly lifetime?: string;
+}
+
+export function moveResource(session: Session, id: string, { lifetime, ...target }: MoveOptions = {}): Change {
+  const until = lifetime === undefined ? undefined : endOf(lifetime);
+  return new Change(session, {
+    edit: (cib) => moveEdits(cib, id, { ...target, ...given({ until }) }),
+    goal: (cib) => moveGoal(cib, id, target),
+  });
+}
+
+/** Removes the constraints of earlier moves and bans; with `node`, only those for that node. */
+export function clearResource(session: Session, id: string, node?: string): Change {
+  return new Change(session, {
+    edit: (cib) => clearEdits(cib, id, node === undefined ? undefined : orThrow(findAnyNode(cib, node)).name),
+  });
+}
+
+/** Undefined when the node is unknown or ambiguous; the move is then refused. */
+function moveGoal(cib: Element, resource: string, { to, from, promoted = false }: MoveOptions): MoveGoal | undefined {
+  const named = to ?? from;
+  const node = named === undefined ? onlyNodeOf(cib, resource, promoted) : findAnyNode(cib, named);
+  if ("refused" in node) return undefined;
+  const place = to === undefined ? "absent" : promoted ? "promoted" : "runs";
+  return { kind: "moved", resource, node: node.name, place, promoted };
+}
+
+/** The expiry, as ISO 8601 in UTC without fractions. */
+function endOf(lifetime: string): string {
+  const known = lifetime.startsWith("P")
+    ? parseIsoDuration(lifetime) !== undefined
+    : parseMilliseconds(lifetime) !== undefined;
+  const milliseconds = parseIntervalMs(lifetime);
+  if (!known || milliseconds === 0) {
+    throw new SystoleError(
+      "invalid-duration",
+      `"${lifetime}" is not a length of time, so nothing was moved. Give one such as 30min or PT1H.`,
+    );
+  }
+  return new Date(Date.now() + milliseconds).toISOString().replace(/\.\d+Z$/, "Z");
+}
