@@ -73,6 +73,7 @@ function target(from: Source, specifier: string): string | undefined {
   if (specifier === "systole/sdk/testing") return "sdk/testing/mod.ts";
   if (specifier === "systole/testing") return "runtime/testing/mod.ts";
   if (specifier === "systole/config") return "runtime/config/mod.ts";
+  if (specifier === "systole/client") return "runtime/client/mod.ts";
   if (!specifier.startsWith(".")) return undefined;
   return relative(ROOT, join(ROOT, dirname(from.path), specifier))
     .split(sep)

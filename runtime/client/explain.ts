@@ -11,7 +11,15 @@ import type { Planned } from "../services/scheduler/explain/remedies/searches.ts
 import { type ExplainReport, explainReport, type ReportRequest } from "../services/scheduler/explain/report.ts";
 import { type ReportLine, reportLines } from "../services/scheduler/explain/words.ts";
 import { schedule } from "../services/scheduler/schedule.ts";
-import { failedFences } from "./status-of-report.ts";
+import type { Connection } from "./connection.ts";
+import { queryReport } from "./session.ts";
+import { failedFences, statusOfReport } from "./status-of-report.ts";
+
+/** Why a resource runs where it does, or does not run, as lines. */
+export async function explainResource(connection: Connection, resource: string): Promise<string[]> {
+  const report = await queryReport(connection);
+  return whyLines(report.cib, statusOfReport(report), resource);
+}
 
 /** The output of `systole resource why`, as indented lines. */
 export function whyLines(cib: Element, status: ClusterStatus, resource: string): string[] {

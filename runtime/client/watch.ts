@@ -3,21 +3,20 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Connection } from "./connection.ts";
 
-/** No push announces the passing of time, which can expire a rule or a failure. */
-const RECHECK_MS = 2_000;
-
 export interface WatchOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
   /** Minimum pause between two iterations. Pushes during it are coalesced. */
   readonly throttleMs?: number;
+  /** Maximum pause: no push announces the passing of time, which can expire a rule or a failure. */
+  readonly recheckMs?: number;
   /** An earlier moment, by `performance.now()`, at which the caller has to check again without a push. */
   readonly dueAtMs?: () => number | undefined;
 }
 
 /** Yields at once, and again whenever the cluster may have changed or the connection has closed. Ends on timeout or abort. */
 export async function* watch(connection: Connection, options: WatchOptions): AsyncGenerator<void> {
-  const { timeoutMs, signal, throttleMs = 0, dueAtMs } = options;
+  const { timeoutMs, signal, throttleMs = 0, recheckMs = 2_000, dueAtMs } = options;
   const untilMs = performance.now() + timeoutMs;
   const subscription = new AbortController();
   let pushed = new AbortController();
@@ -33,7 +32,7 @@ export async function* watch(connection: Connection, options: WatchOptions): Asy
       if (signal?.aborted || performance.now() > untilMs) return;
       // Reading a large CIB costs the node time that it needs for the work, so it gets as much again.
       await sleep(Math.max(throttleMs, performance.now() - startedMs));
-      const delayMs = Math.min(untilMs, startedMs + RECHECK_MS, dueAtMs?.() ?? untilMs) - performance.now();
+      const delayMs = Math.min(untilMs, startedMs + recheckMs, dueAtMs?.() ?? untilMs) - performance.now();
       await sleep(Math.max(0, delayMs), undefined, { signal: pushed.signal }).catch(() => {});
       pushed = new AbortController();
     }

@@ -1,0 +1,141 @@
+// `systole/client`: the administrative operations of a cluster as a typed library. See docs/client.md.
+
+import { DEFAULT_SOCKET } from "../os/paths.ts";
+import * as alerts from "./alerts.ts";
+import { thisUser } from "./caller.ts";
+import * as document from "./cib/document.ts";
+import * as history from "./cib/history.ts";
+import * as configFile from "./config/file.ts";
+import { configurationTypes } from "./config/types.ts";
+import { type Connection, connectApi } from "./connection.ts";
+import * as constraints from "./constraints.ts";
+import { explainResource } from "./explain.ts";
+import * as devices from "./fence-devices.ts";
+import * as options from "./options.ts";
+import { readStatus } from "./read-status.ts";
+import { listActions, runAction } from "./resources/action.ts";
+import * as control from "./resources/control.ts";
+import { createDevice, createResource } from "./resources/create.ts";
+import { deleteResources } from "./resources/delete.ts";
+import { clearResource, moveResource } from "./resources/move.ts";
+import { describeResources } from "./resources/show.ts";
+import * as update from "./resources/update.ts";
+import { createSession, type Session } from "./session.ts";
+import * as tags from "./tags.ts";
+import * as tickets from "./tickets.ts";
+
+export type { ClusterStatus } from "../model/status/schema.ts";
+export { type ErrorCode, hasCode, SystoleError } from "../os/errors.ts";
+export type { Pairs, Selector } from "./arguments.ts";
+export type { Change } from "./change/change.ts";
+export type { Applied, ApplyOptions, Impact, Preview, PreviewOptions, Progress, WaitOptions } from "./change/types.ts";
+export { verifyCib } from "./cib/verify.ts";
+export type { Connection } from "./connection.ts";
+export type { CreateOptions } from "./resources/create.ts";
+export type { UpdateOptions } from "./resources/update.ts";
+
+export interface ConnectOptions {
+  /** The node's control socket. Default: `SYSTOLE_SOCKET`, or else the standard path. */
+  readonly socket?: string;
+  /** Used instead of a socket. */
+  readonly connection?: Connection;
+  /** On whose behalf the calls are made. The history records it beside the user of this process. */
+  readonly who?: string;
+}
+
+export type Cluster = ReturnType<typeof bindOperations>;
+
+/** @throws SystoleError `not-running`, `socket-permission`, `no-answer` or `api-version` */
+export async function connect({ socket, connection, who = thisUser() }: ConnectOptions = {}): Promise<Cluster> {
+  const path = socket ?? (process.env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
+  return bindOperations(createSession(connection ?? (await connectApi(path)), who));
+}
+
+function bindOperations(session: Session) {
+  return {
+    /** The raw control API. */
+    connection: session,
+    close: session.close,
+    status: readStatus.bind(null, session),
+    ...resourceOperations(session),
+    ...configurationOperations(session),
+  };
+}
+
+function resourceOperations(session: Session) {
+  return {
+    resources: {
+      describe: describeResources.bind(null, session),
+      explain: explainResource.bind(null, session),
+      create: createResource.bind(null, session),
+      update: update.updateResource.bind(null, session),
+      delete: deleteResources.bind(null, session),
+      start: control.startResources.bind(null, session),
+      stop: control.stopResources.bind(null, session),
+      restart: control.restartResources.bind(null, session),
+      setManaged: control.setManaged.bind(null, session),
+      cleanup: control.cleanupResources.bind(null, session),
+      move: moveResource.bind(null, session),
+      clear: clearResource.bind(null, session),
+      group: update.groupResources.bind(null, session),
+      ungroup: update.ungroupResource.bind(null, session),
+      clone: update.cloneResource.bind(null, session),
+      unclone: update.uncloneResource.bind(null, session),
+      listActions: listActions.bind(null, session),
+      runAction: runAction.bind(null, session),
+    },
+    fenceDevices: {
+      create: createDevice.bind(null, session),
+      update: devices.updateDevice.bind(null, session),
+      delete: devices.deleteDevice.bind(null, session),
+      listLevels: devices.listLevels.bind(null, session),
+      addLevel: devices.addLevel.bind(null, session),
+      removeLevel: devices.removeLevel.bind(null, session),
+    },
+    constraints: {
+      list: constraints.listConstraints.bind(null, session),
+      create: constraints.createConstraint.bind(null, session),
+      delete: constraints.deleteConstraint.bind(null, session),
+    },
+    tags: {
+      list: tags.listTags.bind(null, session),
+      add: tags.tagResources.bind(null, session),
+      remove: tags.untagResources.bind(null, session),
+    },
+    tickets: {
+      list: tickets.listTickets.bind(null, session),
+      change: tickets.changeTicket.bind(null, session),
+    },
+  };
+}
+
+function configurationOperations(session: Session) {
+  return {
+    options: {
+      describe: options.describeOptions.bind(null, session),
+      getProperties: options.getProperties.bind(null, session),
+      setProperty: options.setProperty.bind(null, session),
+      getDefaults: options.getDefaults.bind(null, session),
+      setDefault: options.setDefault.bind(null, session),
+    },
+    alerts: {
+      list: alerts.listAlerts.bind(null, session),
+      create: alerts.createAlert.bind(null, session),
+      delete: alerts.deleteAlert.bind(null, session),
+      test: alerts.testAlert.bind(null, session),
+    },
+    cib: {
+      query: document.querySection.bind(null, session),
+      replace: document.replaceConfiguration.bind(null, session),
+      acceptLoss: document.acceptLoss.bind(null, session),
+      history: history.readHistory.bind(null, session),
+      readChange: history.readChange.bind(null, session),
+      undo: history.undoChange.bind(null, session),
+    },
+    config: {
+      export: configFile.exportConfiguration.bind(null, session),
+      load: configFile.loadConfiguration.bind(null, session),
+      types: configurationTypes.bind(null, session),
+    },
+  };
+}
