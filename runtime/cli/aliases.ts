@@ -1,8 +1,8 @@
-// The names that pcs and crmsh have for our commands. An alias is replaced before the command line is parsed, so it has no code of its own.
+// Aliases for the command names of pcs and crmsh. They are expanded before the command line is parsed.
 
 import { statSync } from "node:fs";
 
-/** The first alias that fits is taken, so longer ones come first. */
+/** The first match wins, so longer aliases come first. */
 export const ALIASES: readonly (readonly [alias: string, command: string])[] = [
   ["resource enable", "resource start"],
   ["resource disable", "resource stop"],
@@ -23,7 +23,7 @@ export const ALIASES: readonly (readonly [alias: string, command: string])[] = [
   ["stonith", "fence-device"],
 ];
 
-/** The words with the command that their alias stands for. */
+/** Expands an alias at the start of the arguments. */
 export function withoutAlias(words: readonly string[]): readonly string[] {
   if (startsNode(words)) return words;
   for (const [alias, command] of ALIASES) {
@@ -43,7 +43,7 @@ function startsNode([first, file, next = "--"]: readonly string[]): boolean {
   }
 }
 
-/** The aliases that can follow these words, by their next word, with the words of the command behind each. */
+/** The aliases below this command path: the next argument of each, and the command that it expands to. */
 export function aliasesAfter(path: readonly string[]): (readonly [word: string, command: readonly string[]])[] {
   return ALIASES.flatMap(([alias, command]) => {
     const parts = alias.split(" ");
@@ -52,7 +52,7 @@ export function aliasesAfter(path: readonly string[]): (readonly [word: string, 
   });
 }
 
-/** For the help of a command: the aliases that begin with its name, or those of the program. Empty if there are none. */
+/** The help section on the aliases below a command path. Empty if there are none. */
 export function aliasHelp(path: readonly string[]): string {
   const rows = aliasesAfter(path).map(([word, command]) => [[...path, word].join(" "), command.join(" ")] as const);
   const width = Math.max(...rows.map(([alias]) => alias.length));

@@ -1,4 +1,4 @@
-// Reads CIBs from files and from standard input, refusing what is no CIB with the reason.
+// Reads and validates CIBs from files and standard input.
 
 import { foreignFile } from "../compat/foreign.ts";
 import { isTar } from "../compat/tar.ts";
@@ -14,7 +14,6 @@ import type { CliIo } from "./io.ts";
 /** Twice the limit of a CIB, which leaves room for indentation and comments. */
 export const MAX_CIB_FILE_BYTES = 64 * 1024 * 1024;
 
-/** What a file name is called in messages. */
 function called(file: string): string {
   return file === "-" ? "The standard input" : file;
 }
@@ -23,21 +22,16 @@ function dataFailure(code: string, message: string, details: readonly string[] =
   return new CliFailure(code, EXIT.data, message, details);
 }
 
-/** A CIB, and the text that it was read from. */
 export interface CibDocument {
   readonly cib: Element;
   readonly text: string;
 }
 
-/**
- * Reads a file as an XML document. A <configuration> alone is put into a <cib>.
- * @throws CliFailure when it cannot be read or is no CIB in XML; says where and why.
- */
+/** Wraps a lone <configuration> in a <cib>. @throws SystoleError with the position, unless the file is a CIB in XML */
 export async function readCibFile(io: CliIo, file: string): Promise<Element> {
   return (await readCibDocument(io, file)).cib;
 }
 
-/** The same with the text. */
 export async function readCibDocument(io: CliIo, file: string): Promise<CibDocument> {
   const read = decode(await readInput(io, file), file);
   const text = isTar(read) ? await cibInReport(read, file) : read;
@@ -50,7 +44,7 @@ export async function readCibDocument(io: CliIo, file: string): Promise<CibDocum
   );
 }
 
-/** A report of `systole report` can be given wherever a CIB can. */
+/** An archive from `systole report` is accepted in place of a CIB. */
 async function cibInReport(tar: string, file: string): Promise<string> {
   const { readTar } = await import("../plugin-host/package/tarball.ts");
   const { PluginError } = await import("../plugin-host/plugin-error.ts");
@@ -68,10 +62,7 @@ async function cibInReport(tar: string, file: string): Promise<string> {
   );
 }
 
-/**
- * The bytes of a file, or of standard input for "-".
- * @throws CliFailure when it cannot be read, or is larger than any CIB.
- */
+/** "-" means standard input. @throws SystoleError if it is unreadable or larger than any CIB */
 export async function readInput(io: CliIo, file: string): Promise<Uint8Array> {
   try {
     return file === "-" ? await io.readStdin(MAX_CIB_FILE_BYTES) : readFileBounded(file, MAX_CIB_FILE_BYTES);
@@ -112,17 +103,14 @@ function parse(text: string, file: string): Element {
   }
 }
 
-/**
- * Checks a CIB; its warnings are returned.
- * @throws CliFailure with all of its errors.
- */
+/** Returns the warnings. @throws SystoleError with all errors */
 export function refuseInvalid(cib: Element, file: string): readonly Problem[] {
   const problems = validateCib(cib);
   refuse(problems, file);
   return problems;
 }
 
-/** @throws CliFailure with all errors, if there are any. */
+/** @throws SystoleError with all errors, if there are any */
 export function refuse(problems: readonly Problem[], file: string): void {
   const errors = problems.filter((problem) => problem.severity === "error");
   if (errors.length === 0) return;

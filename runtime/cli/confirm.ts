@@ -1,4 +1,4 @@
-// Before something that hurts: a person says yes, or types a name where it could be meant for another one.
+// Confirmation prompts before destructive operations.
 
 import type { ApiClient } from "../client/connection.ts";
 import type { Element } from "../kernel/cib/element.ts";
@@ -6,7 +6,6 @@ import { EXIT } from "../os/errors.ts";
 import { CliFailure, refused } from "./failure.ts";
 import type { CliIo } from "./io.ts";
 
-/** Asks a question with two answers. */
 export async function askYes(io: CliIo, question: string): Promise<boolean> {
   const answer = await io.ask(`${question} (yes or no) `);
   return answer === "yes" || answer === "y";
@@ -31,7 +30,7 @@ export function askerFor(io: CliIo): (client: ApiClient, now: Element, next: Ele
   };
 }
 
-/** Asks for a name after a warning. `what`: whose name; `otherwise`: what did not happen. @throws CliFailure unless it is typed */
+/** Requires typing a name after a warning. `what` labels the name, `otherwise` says what did not happen. */
 export async function askForName(
   io: CliIo,
   what: string,

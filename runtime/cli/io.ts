@@ -1,38 +1,33 @@
-// What a command has of the world: where it writes, what it may ask, which terminal it is on. Tests give their own.
+// The I/O interface of commands: output, prompts, environment and terminal. Tests substitute their own.
 
 import { createInterface } from "node:readline/promises";
 import { readStreamBounded } from "../os/bounded-read.ts";
 import { EXIT, errorText } from "../os/errors.ts";
 import type { RenderOptions } from "./render/text.ts";
 
-/** The surroundings of one run of the program. */
 export interface CliIo {
   out(text: string): void;
   err(text: string): void;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Is standard output a terminal, and how large at this moment. */
   readonly outIsTerminal: boolean;
   readonly columns: number;
   readonly rows: number;
-  /** Can a person be asked. */
   readonly inIsTerminal: boolean;
-  /** Asks a person; the answer without its line end, undefined when the input has ended. */
+  /** Prompts the user. Returns the line without its terminator, or undefined at the end of input. */
   ask(question: string): Promise<string | undefined>;
   /** @throws TooLargeError as soon as the input exceeds `maxBytes`. */
   readStdin(maxBytes: number): Promise<Uint8Array>;
-  /** Aborted when the person wants out (Ctrl-C). Who asks for it takes over what Ctrl-C does. */
+  /** Aborts on Ctrl-C. The first call installs the handler, so Ctrl-C no longer terminates the process. */
   interrupted(): AbortSignal;
-  /** Ends the process at once, for a daemon that must not linger. */
+  /** Exits immediately, for a daemon that must not linger. */
   exit(code: number): never;
 }
 
-/** The size when nobody says one. */
 const DEFAULT_COLUMNS = 80;
 const DEFAULT_ROWS = 24;
-/** Without a terminal, lines are as long as they need to be, within reason. */
+/** Piped output is wrapped only at this generous width. */
 const PIPE_COLUMNS = 240;
 
-/** The surroundings of this process. */
 export function processIo(): CliIo {
   let interrupt: AbortController | undefined;
   const interrupted = (): AbortSignal => {
@@ -43,7 +38,7 @@ export function processIo(): CliIo {
     }
     return interrupt.signal;
   };
-  // A reader that has seen enough (head) is no error.
+  // A reader that closes the pipe early, such as head, is not an error.
   process.stdout.on("error", (error) => {
     if ("code" in error && error.code === "EPIPE") process.exit(EXIT.ok);
     process.stderr.write(
@@ -51,7 +46,7 @@ export function processIo(): CliIo {
     );
     process.exit(EXIT.io);
   });
-  // Where complaints cannot be written, nobody can be told; the exit code still says what happened.
+  // A failure of stderr cannot be reported. The exit code still shows the result.
   process.stderr.on("error", () => {});
   return {
     out: (text) => void process.stdout.write(text),
@@ -80,7 +75,7 @@ async function ask(question: string): Promise<string | undefined> {
   return answer;
 }
 
-/** How to draw on this terminal: colour only there, and never against NO_COLOR (no-color.org); glyphs where the locale has them. */
+/** Colour only on a terminal and without NO_COLOR (no-color.org); Unicode only in a UTF-8 locale. */
 export function renderOptions(io: CliIo): RenderOptions {
   const { env } = io;
   const refused = (env["NO_COLOR"] ?? "") !== "" || env["TERM"] === "dumb";

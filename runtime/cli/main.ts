@@ -1,9 +1,9 @@
 #!/usr/bin/env node
-// Where `systole` begins.
+// Entry point of the `systole` program.
 
 import { processIo } from "./io.ts";
 import { runCli } from "./program.ts";
 
 const code = await runCli(process.argv.slice(2), processIo());
-// Not process.exit: what is still being written to a pipe would be cut off. Nothing but a daemon holds the process open.
+// process.exit would truncate output that is still buffered for a pipe. Only a daemon keeps the process alive.
 process.exitCode = code;

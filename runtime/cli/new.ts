@@ -1,4 +1,4 @@
-// `systole new KIND NAME`: a project of one's own, copied from a template that works, with its test.
+// Implements `systole new KIND NAME`: creates a project, with its test, from a template.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -8,7 +8,6 @@ import { RELEASE_ROOT } from "./project/release.ts";
 import { linkPackages, writeSettings } from "./project/settings.ts";
 import { vendorRelease } from "./project/vendor.ts";
 
-/** What there is a template for: plugins, and the configuration of a cluster. */
 export const PROJECT_KINDS = [...PLUGIN_KINDS, "cluster"] as const;
 
 /** The template in templates/KIND. Each other one is in templates/KIND-TEMPLATE. */
@@ -19,7 +18,6 @@ const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 const LONGEST_NAME = 40;
 const TEST = ".test.ts";
 
-/** The names of the templates of a kind. */
 export function templatesOf(kind: string): string[] {
   const others = readdirSync(TEMPLATES).filter((directory) => directory.startsWith(`${kind}-`));
   return [MINIMAL_TEMPLATE, ...others.map((directory) => directory.slice(kind.length + 1)).sort()];
@@ -55,7 +53,7 @@ function checkTarget(name: string, target: string): void {
   }
 }
 
-/** Copies the files, with `name` in place of the name of the template's plugin. */
+/** Substitutes `name` for the name of the template's plugin. */
 function copyTemplate(source: string, target: string, name: string): void {
   const files = readdirSync(source);
   const placeholder = files.find((file) => file.endsWith(TEST))?.slice(0, -TEST.length);
@@ -68,8 +66,8 @@ function copyTemplate(source: string, target: string, name: string): void {
 }
 
 /**
- * Makes a project of a kind in `directory`/`name` and returns its path.
- * Throws SystoleError: `request-invalid` (kind, name, template), `directory-unwritable` (exists, or cannot be written).
+ * Creates the project in `directory`/`name` and returns that path.
+ * @throws SystoleError `request-invalid` (kind, name, template) or `directory-unwritable`
  */
 export function createProject(kind: string, name: string, directory: string, template = MINIMAL_TEMPLATE): string {
   const target = resolve(directory, name);

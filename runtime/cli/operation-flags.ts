@@ -1,4 +1,4 @@
-// The options --op, --add-op and --remove-op.
+// Defines and parses --op, --add-op and --remove-op.
 
 import type { Command } from "commander";
 import { type OperationSpec, readOperations } from "../model/edits/operation-words.ts";
@@ -11,7 +11,6 @@ export interface OperationFlags {
   readonly removeOp?: readonly string[];
 }
 
-/** For a new resource. */
 export function withOperations(command: Command): Command {
   return command.option(
     "--op <operation...>",
@@ -19,7 +18,6 @@ export function withOperations(command: Command): Command {
   );
 }
 
-/** For a resource that exists. */
 export function withOperationChanges(command: Command): Command {
   return withOperations(command)
     .option("--add-op <operation...>", 'add a further monitor: "monitor interval=5min OCF_CHECK_LEVEL=10"')
@@ -29,7 +27,6 @@ export function withOperationChanges(command: Command): Command {
     );
 }
 
-/** @throws CliFailure */
 export function operationSpecs(texts: readonly string[] = []): OperationSpec[] {
   const specs = readOperations(texts);
   if ("refused" in specs) throw new CliFailure("usage", EXIT.usage, `${specs.refused} Nothing was changed.`);

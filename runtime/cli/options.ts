@@ -1,10 +1,9 @@
-// What all commands have in common: --json, --socket, an example in the help.
+// Builders for commands with the common flags: --json, --socket, --reason, --plan, --yes and --wait.
 
 import { Command, type Help, Option } from "commander";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
 import type { CliIo } from "./io.ts";
 
-/** The control socket that is meant: --socket, SYSTOLE_SOCKET, or the default. */
 export function socketPath(io: CliIo, options: { readonly socket?: string }): string {
   return options.socket ?? (io.env["SYSTOLE_SOCKET"] || DEFAULT_SOCKET);
 }
@@ -20,38 +19,37 @@ export function verb(name: string, description: string, examples: readonly strin
     );
 }
 
-/** The same for a command that talks to a running node. */
+/** A command that talks to a running node. */
 export function nodeVerb(name: string, description: string, examples: readonly string[]): Command {
   return verb(name, description, examples).addOption(
     new Option("--socket <path>", `control socket of the node (or SYSTOLE_SOCKET; default ${DEFAULT_SOCKET})`),
   );
 }
 
-/** The same for a command that changes the configuration. */
+/** A command that changes the configuration. */
 export function changeVerb(name: string, description: string, examples: readonly string[]): Command {
   return nodeVerb(name, description, examples).option("--reason <text>", "why, for the history (systole cib history)");
 }
 
-/** The same for one that can show before what would follow. */
+/** A change that can be previewed. */
 export function previewVerb(name: string, description: string, examples: readonly string[]): Command {
   return changeVerb(name, description, examples)
     .option("--plan", "only show what would change, and what the cluster would do then")
     .option("--yes", "do not ask before services stop or move");
 }
 
-/** The same for one whose plan may demote an instance. */
+/** A change that may demote an instance, so an agent can veto it. */
 export function planVerb(name: string, description: string, examples: readonly string[]): Command {
   return previewVerb(name, description, examples).addOption(forceSwitchover());
 }
 
 export const FORCE_SWITCHOVER = "--force-switchover";
 
-/** The option of every command that an agent may veto. */
 export function forceSwitchover(): Option {
   return new Option(FORCE_SWITCHOVER, "do not ask the promoted instance whether a switchover is safe");
 }
 
-/** Offers that option as --force, unless --force has another meaning: who overrides a check of names does not accept a loss of data. */
+/** Offers that option as --force, unless --force already has a meaning: overriding a name check must not imply accepting data loss. */
 export function offerForce(command: Command): void {
   const named = (flag: string) => command.options.find(({ long }) => long === flag);
   const option = named(FORCE_SWITCHOVER);
@@ -61,27 +59,25 @@ export function offerForce(command: Command): void {
   command.setOptionValue("forceFlag", "--force");
 }
 
-/** What --wait does behind a change that may concern any resource. */
 export const WAIT_FOR_REST = "wait for the result; exit code 1 if it fails";
 
-/** The same for one that returns at once, unless it is told to wait. */
+/** A change that waits for its result only with --wait. */
 export function waitVerb(name: string, description: string, examples: readonly string[]): Command {
   return planVerb(name, description, examples).option("--wait", WAIT_FOR_REST);
 }
 
-/** A command that waits by itself takes --wait, too: nobody has to remember which ones do. */
+/** Commands that wait by default also accept --wait, so users need not remember which ones do. */
 export function acceptWait(command: Command): void {
   if (command.options.some(({ long }) => long === "--no-wait")) command.addOption(new Option("--wait").hideHelp());
 }
 
-/** A word that stands above several commands. */
+/** A group of subcommands. */
 export function family(name: string, description: string, members: readonly Command[]): Command {
   const command = new Command(name).description(description);
   for (const member of members) command.addCommand(member);
   return command;
 }
 
-/** The same look of the help everywhere, at any width. */
 export function configureHelp(command: Command, width: number): void {
   command.configureHelp({ helpWidth: width, sortSubcommands: false, showGlobalOptions: false } satisfies Partial<Help>);
   for (const member of command.commands) configureHelp(member, width);

@@ -1,14 +1,13 @@
-// NAME=VALUE and intervals on the command line. A value may hold anything, also further "=".
+// Parses NAME=VALUE pairs and intervals on the command line. A value may contain "=".
 
 import { INTERVAL } from "../model/validate/values.ts";
 import { parseIntervalMs } from "../model/values/duration.ts";
 import { EXIT } from "../os/errors.ts";
 import { CliFailure } from "./failure.ts";
 
-/** Collects an option that may be given several times. */
+/** Accumulates a repeatable option. */
 export const collect = (value: string, list: readonly string[] = []): readonly string[] => [...list, value];
 
-/** Takes the pairs of an option apart. */
 export function readPairs(option: string, pairs: readonly string[] = []): (readonly [name: string, value: string])[] {
   return pairs.map((pair) => {
     const at = pair.indexOf("=");
@@ -18,7 +17,7 @@ export function readPairs(option: string, pairs: readonly string[] = []): (reado
   });
 }
 
-/** The interval of a monitor; undefined when none was given. */
+/** False means no monitor, and undefined the default. */
 export function readInterval(interval: string | boolean | undefined): string | false | undefined {
   if (interval === false) return false;
   if (typeof interval !== "string") return undefined;

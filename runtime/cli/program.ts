@@ -1,5 +1,5 @@
-// The program `systole`: its commands, and what happens when one fails. Commands load what they need when they run, so that
-// `systole status` is quick.
+// Assembles the `systole` command tree, runs it and reports failures. Commands import their handlers lazily, so that
+// `systole status` starts quickly.
 
 import { Command, CommanderError } from "commander";
 import { SYSTOLE_VERSION } from "../kernel/release.ts";
@@ -41,10 +41,8 @@ import { acceptWait, configureHelp, offerForce } from "./options.ts";
 import { reportCommand } from "./report/command.ts";
 import { commandAt, suggestCommand } from "./suggestions.ts";
 
-/** Help is no wider than this, whatever the terminal. */
 const MAX_HELP_WIDTH = 110;
 
-/** All commands. */
 export function createProgram(io: CliIo): Command {
   const program = new Command("systole")
     .description("Keeps services alive on a set of machines.")
@@ -100,7 +98,7 @@ export function createProgram(io: CliIo): Command {
   return program;
 }
 
-/** The scheduler is large, so its command is loaded when it is wanted; until then, its words are only passed on. */
+/** A placeholder that forwards its arguments: the real command needs the scheduler, which is large. */
 function simulateLater(io: CliIo): Command {
   return new Command("simulate")
     .description("show what the cluster would do with a CIB; needs no running node")
@@ -115,7 +113,7 @@ function simulateLater(io: CliIo): Command {
     });
 }
 
-/** Makes a command write to `io` and throw instead of ending the process. */
+/** Makes a command write to `io` and throw instead of exiting. */
 function prepare(command: Command, io: CliIo): Command {
   configureHelp(command, Math.min(io.columns, MAX_HELP_WIDTH));
   for (const each of withMembers(command)) {
@@ -126,7 +124,7 @@ function prepare(command: Command, io: CliIo): Command {
   return command;
 }
 
-/** Runs one command line (without node and program); the exit code. */
+/** Runs one command line, without node and the program name, and returns the exit code. */
 export async function runCli(argv: readonly string[], io: CliIo): Promise<number> {
   const program = prepare(createProgram(io), io);
   const json = argv.includes("--json");
@@ -158,7 +156,7 @@ function tellFailure(io: CliIo, json: boolean, report: FailureReport): void {
   else io.err(`${[`systole: ${message}`, ...details.map((detail) => `  ${detail}`)].join("\n")}\n`);
 }
 
-/** What is wrong with a command line, with the way to the right one. */
+/** Describes a usage error, with a suggestion. */
 function usageReport(error: CommanderError, argv: readonly string[], program: Command): FailureReport {
   const helpOf = commandMeant(withoutAlias(argv), program);
   const next = `"${helpOf} --help" says how it is used.`;
@@ -178,7 +176,7 @@ function usageReport(error: CommanderError, argv: readonly string[], program: Co
   return { ...common, message: `${sentence}${hint} ${next}` };
 }
 
-/** The words that lead to the command in which `unknown` was looked for, with an alias as it was typed. */
+/** The arguments before the unknown command, with an alias as it was typed. */
 function wordsBefore(unknown: string, argv: readonly string[], program: Command): readonly string[] {
   const at = argv.findIndex(
     (word, index) => word === unknown && !commandAt(program, withoutAlias(argv.slice(0, index + 1))),
@@ -186,7 +184,7 @@ function wordsBefore(unknown: string, argv: readonly string[], program: Command)
   return argv.slice(0, at);
 }
 
-/** The innermost command that the words name: its help is the one to read. */
+/** The innermost command that the arguments name, whose help the error refers to. */
 function commandMeant(argv: readonly string[], program: Command): string {
   let command = program;
   const words = ["systole"];

@@ -1,11 +1,10 @@
-// The same way to mean several resources in each command that can take several.
+// The flags that select several resources.
 
 import type { Command } from "commander";
 import { given } from "../kernel/objects.ts";
 import type { Selection } from "../model/edits/selection.ts";
 import { SystoleError } from "../os/errors.ts";
 
-/** The options that choose resources. */
 export interface SelectionFlags {
   readonly all?: true;
   readonly node?: string;
@@ -13,7 +12,7 @@ export interface SelectionFlags {
   readonly tag?: string;
 }
 
-/** Adds the argument and the options. `node`: what naming one means. */
+/** `node` is the help text of --node. */
 export function selecting(command: Command, node = "only what runs on this node"): Command {
   return command
     .argument("[resource...]", "ids, also with * for any letters (quote them: 'web*')")
@@ -23,7 +22,7 @@ export function selecting(command: Command, node = "only what runs on this node"
     .option("--tag <tag>", "only what has this tag");
 }
 
-/** What a command line means. @throws SystoleError when it means nothing */
+/** @throws SystoleError if nothing is selected */
 export function selectionOf(ids: readonly string[], { all, node, type, tag }: SelectionFlags): Selection {
   if (ids.length === 0 && !all && (node ?? type ?? tag) === undefined) {
     const text = "Name a resource, or choose several with --all, --node, --type or --tag. Nothing was changed.";

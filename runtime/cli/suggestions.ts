@@ -1,4 +1,4 @@
-// "Did you mean …?" for an unknown command. People follow such a hint without thinking, so it never leads from a harmless word
+// Suggests a command for an unknown one. Users follow such hints without thinking, so a harmless input never leads
 // to a command that stops, moves or deletes something.
 
 import type { Command } from "commander";
@@ -12,7 +12,7 @@ const HARMLESS: ReadonlySet<string> = new Set([
   ...["export", "backup", "conform", "start", "create", "new"],
 ]);
 
-/** The command at the end of these words; undefined if they name none. */
+/** Undefined if the path names no command. */
 export function commandAt(program: Command, words: readonly string[]): Command | undefined {
   return words.reduce<Command | undefined>(
     (above, word) => above?.commands.find((one) => one.name() === word),
@@ -20,12 +20,12 @@ export function commandAt(program: Command, words: readonly string[]): Command |
   );
 }
 
-/** A word that only stands above others does nothing itself. */
+/** A command group does nothing itself. */
 function isHarmless(command: Command): boolean {
   return HARMLESS.has(command.name()) || (command.commands.length > 0 && command.registeredArguments.length === 0);
 }
 
-/** Whether `typed` is `name` with one letter missing, or two neighbours swapped. Another letter could make another word: top, shop, step. */
+/** Whether `typed` is `name` with one letter missing, or two neighbours swapped. A substituted letter could be another word: top, shop, step. */
 function isSlipOf(typed: string, name: string): boolean {
   return [...name].some((letter, at) => {
     const [before, after] = [name.slice(0, at), name.slice(at + 1)];
@@ -33,7 +33,7 @@ function isSlipOf(typed: string, name: string): boolean {
   });
 }
 
-/** The words to suggest in place of `typed`, which follows `path`. */
+/** The command path to suggest in place of `typed`, which follows `path`. */
 export function suggestCommand(program: Command, path: readonly string[], typed: string): string | undefined {
   const members = commandAt(program, withoutAlias(path))?.commands ?? [];
   const aliases = aliasesAfter(path).map(([word, words]) => [word, commandAt(program, words)] as const);

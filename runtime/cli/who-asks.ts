@@ -1,10 +1,10 @@
-// The caller of a command, as the history and the events name it.
+// Identifies the caller of a command for the history and the events.
 
 import { hostname } from "node:os";
 import { thisUser } from "../client/caller.ts";
 import type { CliIo } from "./io.ts";
 
-/** User and machine; behind sudo the one who called it. */
+/** `user@host`. Under sudo, the user who invoked it. */
 export function whoAsks(io: CliIo): string {
   const caller = io.env["SUDO_USER"];
   return caller ? `${caller}@${hostname()}` : thisUser();

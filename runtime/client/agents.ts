@@ -12,22 +12,21 @@ import type { Connection } from "./connection.ts";
 import { findPlugin, type Plugin } from "./plugins/catalogue.ts";
 
 const PLUGIN_PREFIX = "systole:";
-/** As long as Pacemaker's tools give them. */
+/** The same as Pacemaker's tools set. */
 const SERVICE_TIMEOUTS = { start: "100s", stop: "100s", monitor: "100s" } as const;
 
-/** An agent, as the CIB names it and as it describes itself. */
 export interface Agent {
   readonly reference: string;
   /** `class`, `provider` and `type`. */
   readonly attributes: Readonly<Record<string, string>>;
   readonly timeouts: Readonly<Record<string, string>>;
-  /** What it takes, and what it can do; absent where nobody can ask. */
+  /** Absent for agents that cannot be queried. */
   readonly parameters?: Plugin["parameters"];
   readonly verbs?: Plugin["verbs"];
   readonly cloneMeta?: CloneMeta;
 }
 
-/** Finds the agent of a resource; with `force`, also one that is not there yet. */
+/** With `force`, also accepts an agent that is not installed yet. */
 export async function findAgent(connection: Connection, agentName: string, force = false): Promise<Agent> {
   const attributes = agentNamed(agentName);
   const { class: kind, provider, type = "" } = attributes;
@@ -45,13 +44,13 @@ export async function findAgent(connection: Connection, agentName: string, force
   }
 }
 
-/** Finds a fence device: `pdu`, `fence_ipmilan`, `watchdog`; with `force`, also one that is not there yet. */
+/** Takes `pdu`, `fence_ipmilan` or `watchdog`. With `force`, also accepts a device that is not installed yet. */
 export async function findDevice(connection: Connection, agentName: string, force = false): Promise<Agent> {
   const attributes = deviceNamed(agentName);
   const { type = "" } = attributes;
   const isPlugin = type.startsWith(PLUGIN_PREFIX);
   const found = { reference: `stonith:${type}`, attributes };
-  // The nodes know the options of fence agents, and are watchdogs themselves.
+  // The nodes validate the options of fence agents, and implement the watchdog themselves.
   if (!isPlugin || type === WATCHDOG) return { ...found, timeouts: isPlugin ? {} : { monitor: "60s" } };
   try {
     const { timeouts, parameters } = await pluginNamed(
@@ -102,7 +101,7 @@ async function pluginNamed(
   throw problem === undefined ? missing() : refused("plugin-invalid", problem.text);
 }
 
-/** Refuses a resource that lacks what its agent cannot do without, and says what that is. */
+/** Refuses a resource that lacks required parameters, and lists them. */
 export function refuseMissing({ reference, parameters = [] }: Agent, given: ReadonlySet<string>): void {
   const missing = parameters.filter((one) => one.required && !one.default && !given.has(one.name));
   // The check of the whole resource reports a misspelt name as such.
@@ -114,14 +113,14 @@ export function refuseMissing({ reference, parameters = [] }: Agent, given: Read
   throw new SystoleError("missing-parameter", text, { details: lines, data: { option: "parameters" } });
 }
 
-/** Refuses to promote what cannot be promoted: it would fail on every node. */
+/** An agent without a promote action would fail on every node. */
 export function refusePromotion({ reference, verbs = [] }: Agent): void {
   if (verbs.length === 0 || verbs.includes("promote")) return;
   const text = `${reference} cannot be promoted. Nothing was changed. "clone" runs it on every node without that.`;
   throw refused("not-promotable", text);
 }
 
-/** The name of a resource's agent, as people write it. */
+/** `class:provider:type` */
 export function agentOf({ attributes }: Element): string {
   const { class: kind, provider, type } = attributes;
   return [kind, provider, type].filter((part) => part !== undefined).join(":");

@@ -1,4 +1,4 @@
-// The other end of the control API, for the CLI, the live view and tests.
+// The client side of the control API: the `Connection` interface, and its implementation on a Unix socket.
 
 import { type Stats, statSync } from "node:fs";
 import { connect, type Socket } from "node:net";
@@ -26,22 +26,18 @@ import {
 import { narrow, shapeOf } from "../protocol/control/shape.ts";
 import { thisUser } from "./caller.ts";
 
-/** A node that hangs says nothing; a node that is merely busy answers within this. */
+/** A busy node responds within this; a hung one never does. */
 const DEFAULT_HELLO_TIMEOUT_MS = 5_000;
 
-/** The group may write to the file. */
 const FOR_GROUP = 0o020;
 
 export type ApiClient = Connection;
 
 /** A connection to one node: its control socket, or anything else that answers the control API. */
 export interface Connection {
-  /** Who is at the other end. */
+  /** The identity and release of the node. */
   readonly hello: Hello;
-  /**
-   * Asks, and waits for the answer.
-   * @throws SystoleError with the server's code and sentence, `no-answer` after `timeoutMs`, `connection-lost`.
-   */
+  /** @throws SystoleError with the node's code and message; `no-answer` after `timeoutMs`; `connection-lost` */
   call<Method extends ApiMethod>(
     method: Method,
     params: ApiParams<Method>,
@@ -53,16 +49,13 @@ export interface Connection {
     onPush: (push: Push) => void,
     signal?: AbortSignal,
   ): Promise<ApiResult<"subscribe">["events"]>;
-  /** Resolves when the connection has ended, with the cause in words. */
+  /** Resolves to the cause when the connection has closed. */
   readonly closed: Promise<string>;
-  /** Ends the connection. May be called twice. */
+  /** Idempotent. */
   close(): void;
 }
 
-/**
- * Connects to the node whose control socket is at `path`.
- * @throws SystoleError `not-running` (no socket, or one that a dead node left), `socket-permission`, `no-answer`, `api-version`.
- */
+/** @throws SystoleError `not-running` (no socket, or a stale one), `socket-permission`, `no-answer`, `api-version` */
 export async function connectApi(path: string, options: { readonly timeoutMs?: number } = {}): Promise<Connection> {
   const timeoutMs = options.timeoutMs ?? DEFAULT_HELLO_TIMEOUT_MS;
   const socket = await openSocket(path, timeoutMs);
@@ -111,7 +104,6 @@ function connectError(path: string, error: Error): SystoleError {
   }
 }
 
-/** Who may open the socket, and how to become one of them. */
 function notLetIn(path: string): string {
   const facts = statOf(path);
   if (facts === undefined || (facts.mode & FOR_GROUP) === 0)
@@ -184,7 +176,7 @@ class SocketConnection implements Connection {
       this.#finish = resolve;
     });
     socket.on("data", (bytes) => this.#receive(bytes));
-    // Whatever the system calls it, the other end is gone.
+    // Any socket error means that the node is gone.
     socket.on("error", () => this.#lost());
     socket.on("close", () => this.#lost());
   }
@@ -244,7 +236,7 @@ class SocketConnection implements Connection {
         resolve: (result) => {
           done();
           if (isResult(validator, result)) return resolve(result);
-          // A newer node says more than this release knows.
+          // A newer node may send members that this release does not know.
           const known = narrow(shapeOf(API[method].result), result);
           if (isResult(validator, known)) resolve(known);
           else {
@@ -329,7 +321,7 @@ class SocketConnection implements Connection {
     this.#socket.destroy();
   }
 
-  /** The server will not talk to this client, whatever it asks. */
+  /** The node has rejected the connection as a whole. */
   #refused({ code, message }: { readonly code: string; readonly message: string }): void {
     this.#ended(message, isErrorCode(code) ? code : "connection-lost");
     this.#socket.destroy();

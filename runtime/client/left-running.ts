@@ -1,4 +1,4 @@
-// The services that keep running when their node or the whole cluster stops, because the cluster does not manage them.
+// Finds the unmanaged services that keep running when their node or the whole cluster stops.
 
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
@@ -16,7 +16,6 @@ export interface LeftRunning {
   readonly resources: readonly string[];
 }
 
-/** One entry for each node that has such services. */
 export function leftRunning(cib: Element): LeftRunning[] {
   const configuration = configurationAt(cib, momentAt(Date.now(), localZone));
   return childrenNamed(childNamed(cib, "status"), "node_state").flatMap((state) => {
@@ -26,7 +25,6 @@ export function leftRunning(cib: Element): LeftRunning[] {
   });
 }
 
-/** Whether this primitive is left running on this node. */
 export function isLeftOn(left: readonly LeftRunning[], resource: string, node: string): boolean {
   return left.some((one) => one.node === node && one.resources.includes(resource));
 }

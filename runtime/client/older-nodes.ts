@@ -1,4 +1,4 @@
-// Refuses commands that a node of the first release would accept and then never carry out. Requests that it does not know, it refuses itself.
+// Refuses operations that an older node would accept and then never carry out. Unknown requests it refuses itself.
 
 import type { Element } from "../kernel/cib/element.ts";
 import type { Problem } from "../model/validate.ts";
@@ -9,12 +9,12 @@ import { QUERY_TIMEOUT_MS } from "./timeouts.ts";
 
 const FIRST_LEVEL = 1;
 
-/** The members that run the first release, by name. */
+/** The names of the members with feature level 1. */
 export function firstReleaseMembers(connection: Connection): Promise<string[]> {
   return membersBelow(connection, FIRST_LEVEL + 1);
 }
 
-/** The members with a lower feature level, by name. */
+/** The names of the members with a lower feature level. */
 export async function membersBelow(connection: Connection, level: number): Promise<string[]> {
   const { node, nodes, standing } = await connection.call("status", {}, { timeoutMs: QUERY_TIMEOUT_MS });
   const old = (standing?.view.members ?? [node]).filter(({ featureLevel }) => featureLevel < level);
@@ -29,7 +29,7 @@ export function refuseOlderNodes(names: readonly string[], what: string, remedy:
   throw new SystoleError("node-too-old", text);
 }
 
-/** The first release cannot check a configuration, and runs only plugins: no OCF, LSB or systemd resource and no `fence_*` agent. */
+/** Feature level 1 cannot check a configuration, and runs only plugins: no OCF, LSB or systemd resource and no `fence_*` agent. */
 export function problemsOnFirstRelease(each: Element, node: string): Problem[] {
   const { id = "", class: agentClass, provider, type = "" } = each.attributes;
   if (each.name !== "primitive" && each.name !== "template")

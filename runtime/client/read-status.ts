@@ -1,4 +1,4 @@
-// How the cluster is, for whoever does not need the CIB itself: of a large cluster, that is more than ten times as long.
+// Reads the cluster status without the CIB, which in a large cluster is more than ten times as long.
 
 import type { ClusterStatus } from "../model/status/schema.ts";
 import { SystoleError } from "../os/errors.ts";
@@ -8,13 +8,13 @@ import { statusOfReport } from "./status-of-report.ts";
 /** A node answers from memory. By default, its peers give it up after a third of this. */
 const TIMEOUT_MS = 10_000;
 
-/** Without events: `subscribe` tells them. @throws SystoleError as `call` does */
+/** Has no events: `subscribe` delivers those. */
 export async function readStatus(connection: Connection, timeoutMs = TIMEOUT_MS): Promise<ClusterStatus> {
   try {
     return await connection.call("overview", {}, { timeoutMs });
   } catch (error) {
     if (!(error instanceof SystoleError) || error.code !== "node-too-old") throw error;
-    // After an upgrade of the package, the node of the release before runs on.
+    // After a package upgrade, the node of the previous release is still running.
     return statusOfReport(await connection.call("status", {}, { timeoutMs }));
   }
 }

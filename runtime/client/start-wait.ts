@@ -1,10 +1,10 @@
-// Whether a node is in the ordinary wait for the others after its start. The reason of its view then ends with the steps for a disaster,
-// which nobody should read at every boot.
+// Detects that a node is in the normal wait for its peers after a start. Its quorum reason then ends with disaster recovery steps,
+// which the status should not show at every boot.
 
 import { advisesRecoveryAtStart } from "../kernel/quorum/recovery.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 
-/** Servers that were switched on together are up within this time of each other. It decides only what the status says. */
+/** Servers that are powered on together come up within this time of each other. It affects only the status text. */
 export const ORDINARY_START_MS = 5 * 60_000;
 
 /** The names of the missing voters; undefined when the wait is abnormally long, or an operator has begun a recovery. */

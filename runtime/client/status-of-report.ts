@@ -1,4 +1,4 @@
-// The facts that a node reports -> how the cluster is.
+// Derives the cluster status from a node's report.
 
 import { given } from "../kernel/objects.ts";
 import { momentAt } from "../model/cib/moment.ts";
@@ -10,15 +10,15 @@ import type { StatusReport } from "../protocol/control/schema.ts";
 import { sharedPlugs, unfenceableNodes } from "../services/fence-coverage.ts";
 import { awaitedAtStart } from "./start-wait.ts";
 
-/** A link that is silent for so much longer than another of the same peer is told as lost. */
+/** A link counts as lost when it has been silent this much longer than another link to the same peer. */
 const LOST_LINK_MS = 5_000;
 
-/** The status as the node behind the report sees it; `events` are told apart from it by `subscribe`. */
+/** The report has no events: they come from `subscribe`. */
 export function statusOfReport(report: StatusReport, events: readonly StatusEvent[] = []): ClusterStatus {
   return atOnce(stepsOfReport(report, events));
 }
 
-/** The same, for the node itself. */
+/** Incremental, so that a node can compute it without blocking. */
 export function* stepsOfReport(report: StatusReport, events: readonly StatusEvent[] = []): Steps<ClusterStatus> {
   const names = report.nodes.map(({ name }) => name);
   const moment = momentAt(report.epochMs, localZone);
@@ -76,7 +76,7 @@ function arbiterOf({ arbiter, nodes }: StatusReport): Pick<StatusExtras, "arbite
   };
 }
 
-/** As long as a node could not be fenced, that stands at the top with what to do: however old the event is, and while it is tried again. */
+/** A failed fence is reported for as long as the node is unclean, however old the event is and during retries. */
 export function failedFences(status: ClusterStatus): string[] {
   return status.nodes.flatMap(({ name, state }) => {
     const last = status.fencingHistory.findLast((record) => record.target === name && record.state !== "pending");
@@ -87,20 +87,20 @@ export function failedFences(status: ClusterStatus): string[] {
   });
 }
 
-/** What is under way is told by the services; a plugin that does not come back is told by the host. */
+/** The services report pending operations; only the plugin host knows of a call that hangs. */
 function hanging(call: StatusReport["inFlight"][number]): InFlight {
   const what = `${call.verb} of ${call.subject} is overdue: the plugin ${call.plugin} hangs`;
   return { what, sinceMs: call.ageMs };
 }
 
-/** While one link carries on, nothing else shows that another is lost; the second loss would be a failure. */
+/** While one link works, nothing else shows that another is lost. Losing the second would cause a failover. */
 function lostLinks(report: StatusReport, peer: StatusReport["transport"]["peers"][number]): string[] {
   const upMs = report.epochMs - report.node.startedEpochMs;
   const silences = peer.links.map((link) => link.silenceMs ?? upMs);
   const freshestMs = Math.min(...silences);
   return peer.links.flatMap((link, index) => {
     const silenceMs = silences[index] ?? 0;
-    // This node's own link is down, which is said once.
+    // A local link that is down is reported once, not for each peer.
     if (report.transport.downLinks?.includes(report.transport.links[index] ?? "")) return [];
     if (silenceMs - freshestMs < LOST_LINK_MS) return [];
     const since = link.silenceMs === undefined ? "yet" : `for ${Math.round(silenceMs / 1_000)} s`;
@@ -110,7 +110,7 @@ function lostLinks(report: StatusReport, peer: StatusReport["transport"]["peers"
   });
 }
 
-/** As long as it is so, however old the event is. What the recipients of alerts say of their plugin is not said again. */
+/** Reported for as long as they last, except those that an alert problem already mentions. */
 function pluginProblems({ node, plugins, alertProblems = [] }: StatusReport): string[] {
   const toldAlready = (problem = ""): boolean => problem !== "" && alertProblems.some((one) => one.includes(problem));
   const refused = plugins.used.filter(({ state, problem }) => state === "refused" && !toldAlready(problem));

@@ -1,4 +1,4 @@
-// `systole config …`: the whole configuration as a TypeScript file.
+// Defines `systole config`: the whole configuration as a TypeScript file.
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
@@ -8,7 +8,6 @@ import type { ApplyFlags } from "./handlers.ts";
 
 const FILE = "a configuration in TypeScript, as systole config export writes it";
 
-/** The commands. */
 export function configCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
   const plan = nodeVerb(

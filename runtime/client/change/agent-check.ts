@@ -1,4 +1,5 @@
-// Before a configuration is applied, the node that is asked looks whether its plugins can run it.
+// Asks the connected node whether its agents can run a configuration. Current nodes enforce the same rules on each change;
+// the client needs them for previews, warnings and older nodes.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibChange } from "../../kernel/messages.ts";
@@ -10,25 +11,20 @@ import type { Connection } from "../connection.ts";
 import { problemsOnFirstRelease } from "../older-nodes.ts";
 import type { Check } from "./change.ts";
 
-/** Plugins that do not run yet are started for it. */
+/** The node has to start the plugins that are not running yet. */
 const CHECK_TIMEOUT_MS = 60_000;
 
 const OF_CLONES: ReadonlySet<string> = new Set(["clone-meta", "exclusive-cloned"]);
 
-/** How strictly to look, and how to say what is found. */
 interface CheckOptions {
-  /** All is let through. */
+  /** Turns all problems into warnings. */
   readonly force: boolean;
-  /** A command has made the difference, so that also a warning about it is refused, and an old one is none of its business. */
+  /** The change edits single elements: likely typos are refused, and existing warnings are not repeated. */
   readonly isTargeted?: boolean;
-  /** How a problem is told. */
   readonly format?: (problem: Problem) => string;
 }
 
-/**
- * Warnings in words.
- * @throws SystoleError with what would stop something, or never start it; what was wrong before is let through.
- */
+/** Returns the warnings. @throws SystoleError for new problems that would stop a resource or keep it from starting */
 export async function refuseUnusable(
   connection: Connection,
   next: Element,
@@ -57,7 +53,6 @@ export async function refuseUnusable(
   );
 }
 
-/** The same for the change that a command has made; warnings are added to `warnings`. */
 export function checkAgents(connection: Connection, force: boolean): Check {
   return async (now, next) => {
     const [running, configuration] = [now, next].map((cib) => childNamed(cib, "configuration"));
@@ -67,7 +62,7 @@ export function checkAgents(connection: Connection, force: boolean): Check {
   };
 }
 
-/** For commands that only rearrange resources: the paths of their other problems change, and those are not new. */
+/** For changes that only rearrange resources: the paths of their other problems change, but those are not new. */
 export function checkClones(connection: Connection): Check {
   return async (now, next) => {
     const ofClones = async (cib: Element): Promise<readonly Problem[]> => {
@@ -100,7 +95,7 @@ function resourceIds(element: Element): string[] {
   ];
 }
 
-/** Who took the file from a report, or may only look, has no passwords in it. To apply them would lose those that run. */
+/** A file from a report or from a read-only user has no passwords. Applying it would overwrite the real ones. */
 export function refuseRedacted(changes: readonly CibChange[], file: string): void {
   // Also inside a value, as in `--password ******`. A longer row of asterisks is the user's own text.
   const isRedacted = (value = ""): boolean => value.split(/[^*]+/).includes(BLOT);

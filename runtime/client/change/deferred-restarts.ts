@@ -1,4 +1,4 @@
-// Restarts that the cluster would put off, because it does not manage the service now. They are refused or announced, never silent.
+// Finds restarts that the cluster would defer because the service is unmanaged. They are refused or announced, never silent.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -15,9 +15,9 @@ export interface Unmanaged {
   readonly resource: string;
   /** "the cluster is in maintenance" */
   readonly cause: string;
-  /** What ends it, as an instruction: `Run "systole maintenance off"`. */
+  /** `Run "systole maintenance off"` */
   readonly remedy: string;
-  /** The same as a time: `after "systole maintenance off"`. */
+  /** `after "systole maintenance off"` */
   readonly when: string;
 }
 

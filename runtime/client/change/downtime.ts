@@ -1,29 +1,26 @@
-// How long people will miss a service: as long as its last stops and starts took. Where nothing is recorded, nothing is said.
+// Estimates the downtime of a plan from the durations of recent stops and starts. Services without a record get no estimate.
 
 import { baseId } from "../../model/cib/resources.ts";
 import type { PlannedAction } from "../../services/scheduler/result.ts";
 import type { Connection } from "../connection.ts";
 
-/** How far back the history is asked. */
 const SINCE_MS = 90 * 86_400_000;
-/** Of the last ones, the one in the middle counts. */
+/** The estimate is the median of this many recent operations. */
 const LAST = 5;
 const EVENTS = 500;
 /** The node waits for the events of the others no longer than half of this. */
 const TIMEOUT_MS = 15_000;
-/** What stops a service and starts it again. */
+/** Actions that stop a service and start it again. */
 const INTERRUPTING: ReadonlySet<string> = new Set(["Move", "Restart", "Recover"]);
 
-/** A service that is away for a while. */
 export interface Interruption {
   readonly resource: string;
   readonly durationMs: number;
-  /** How many stops and starts the figure comes from. */
+  /** The sample sizes. */
   readonly stops: number;
   readonly starts: number;
 }
 
-/** Of what a plan interrupts, for how long. */
 export async function estimateDowntime(
   connection: Connection,
   actions: readonly PlannedAction[],

@@ -1,5 +1,5 @@
-// The part of a plan that is only a guess. The scheduler takes a resource for stopped until its probe is in, as after a cleanup, so it plans a start and
-// the restart of all that depends on it. The coordinator does neither if the probe finds the resource running.
+// Finds the speculative actions of a plan. The scheduler assumes that an unprobed resource is stopped, as after a cleanup, so it plans a start and
+// the restart of all dependents. The coordinator does neither if the probe finds the resource running.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
@@ -7,7 +7,7 @@ import { Related } from "../../services/controller/planning/related.ts";
 import { isProbe } from "../../services/controller/transition/operations.ts";
 import type { PlannedAction, Schedule } from "../../services/scheduler/result.ts";
 
-/** The actions of a CIB's plan that wait for such probes. A resource that is only started is left out: that misleads nobody. */
+/** Plain starts are left out, because they mislead nobody. */
 export function guessedActions(cib: Element, { graph, summary }: Schedule): PlannedAction[] {
   const probed = new Set(
     graph.synapses.flatMap(({ action }) => (isProbe(action) ? baseId(action.primitive?.id ?? "") : [])),

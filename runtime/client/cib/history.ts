@@ -36,12 +36,12 @@ export async function onlyRecordsChangedSince(
     ({ version }) => version.adminEpoch === base.adminEpoch && version.epoch === base.epoch + 1,
   );
   if (next === undefined) return false;
-  // A change that was too long to be remembered hides what was before it.
+  // A change that was too large for the history hides the versions before it.
   const then = await readDocument(connection, next.number - 1).catch(() => undefined);
   return then !== undefined && differsOnlyInRecords(then, now);
 }
 
-/** A change and the documents around it. */
+/** A history entry, with the CIB before and after it. */
 export async function readChange(
   connection: Connection,
   number: number,

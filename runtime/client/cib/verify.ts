@@ -51,7 +51,7 @@ function missingService(agentClass: string, type: string, exists: Exists): strin
 
 function missingProgram(attributes: Element["attributes"], exists: Exists): string | undefined {
   const { class: agentClass = "", type = "" } = attributes;
-  // Those have a problem of their own.
+  // Other checks report these.
   if ((serviceNameProblem(attributes) ?? needsPacemaker(attributes) ?? agentRefusal(type)) !== undefined)
     return undefined;
   if (["lsb", "systemd", "service"].includes(agentClass)) return missingService(agentClass, type, exists);

@@ -1,5 +1,5 @@
-// Makes one closed module of a configuration and the files that it imports. Nothing but `systole/config` and files below its own folder goes in, so
-// the module says the same wherever it is read. The source map leads from the module back to the author's lines.
+// Bundles a configuration file and its imports into one module, with a source map. Only `systole/config` and files below the file's directory
+// are allowed, so the result is the same on every machine.
 
 import { existsSync, realpathSync } from "node:fs";
 import { SourceMap } from "node:module";
@@ -13,22 +13,18 @@ import { releaseModule } from "../../plugin-host/package/release-module.ts";
 const CONFIG = "systole/config";
 const READING = "systole/reading";
 
-/** The file cannot be read, or it says something that cannot be. The message begins with the place. */
+/** The file is unreadable or invalid. The message begins with the source position. */
 export class ConfigurationFault extends Error {
   override readonly name = "ConfigurationFault";
 }
 
-/** A module, and the way back to its files. */
 export interface BundledConfiguration {
   readonly source: string;
-  /** `cluster.ts:12:3` for a place in the module, such as `70:14`; undefined where it is none of the author's. */
+  /** Maps a position in the module, such as `70:14`, to `cluster.ts:12:3`. Undefined outside the user's files. */
   readonly placeOf: (at: string) => string | undefined;
 }
 
-/**
- * Bundles a file.
- * @throws ConfigurationFault
- */
+/** @throws ConfigurationFault */
 export async function bundleConfiguration(file: string): Promise<BundledConfiguration> {
   const path = resolve(file);
   if (!existsSync(path)) throw new ConfigurationFault(`${file} is not there. Name the file that you mean.`);
@@ -58,7 +54,7 @@ export default { kind: "configuration", api: 1, spec: said };`;
       logLevel: "silent",
       sourcemap: "external",
       outfile: "configuration.js",
-      // Settings of folders above would make another module on another machine.
+      // A tsconfig.json in a parent directory would make the result depend on the machine.
       tsconfigRaw: {},
     })
     .catch((error: unknown) => {

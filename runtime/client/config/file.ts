@@ -66,7 +66,7 @@ function asFailure(error: unknown): never {
   throw error instanceof ConfigurationFault ? invalidData("invalid", error.message) : error;
 }
 
-/** Where each resource stands in the file. */
+/** The source position of each resource, by id. */
 function placesOf({ document, located }: ReadConfiguration): ReadonlyMap<string, string> {
   const places = new Map<string, string>();
   const collect = (part: Part): void => {

@@ -1,4 +1,4 @@
-// What the cluster knows of the agents and devices that a configuration uses.
+// Looks up the metadata of the agents and fence devices that a configuration uses.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { type AgentAttributes, agentNamed, deviceNamed, shortName } from "../../model/agent-names.ts";
@@ -8,7 +8,6 @@ import { withPasswordTypes } from "../../model/as-code/kept-secrets.ts";
 import { findAgent, findDevice } from "../agents.ts";
 import type { Connection } from "../connection.ts";
 
-/** The agents that a file names. */
 export function agentsOfParts(parts: readonly Part[]): AgentAttributes[] {
   return parts.flatMap((part) => {
     if (part.kind === "element") return agentsOfParts(part.children);
@@ -18,7 +17,6 @@ export function agentsOfParts(parts: readonly Part[]): AgentAttributes[] {
   });
 }
 
-/** The agents below an element of the CIB. */
 export function agentsBelow(element: Element): AgentAttributes[] {
   const { class: kind, provider, type } = element.attributes;
   const own = kind === undefined || type === undefined ? [] : [{ class: kind, type, ...(provider && { provider }) }];
@@ -27,7 +25,7 @@ export function agentsBelow(element: Element): AgentAttributes[] {
 
 const keyOf = ({ class: kind, provider, type }: AgentAttributes): string => `${kind}:${provider}:${type}`;
 
-/** Asks the cluster about each of them once. */
+/** Queries each agent once. */
 export async function knownAgents(connection: Connection, used: readonly AgentAttributes[]): Promise<Agents> {
   const known = new Map<string, KnownAgent>();
   for (const attributes of used) {

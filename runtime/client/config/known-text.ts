@@ -1,16 +1,15 @@
-// What the editor is to know of agents, devices and options: TypeScript, written from what they say of themselves.
+// Generates TypeScript declarations for agents, fence devices and options from their metadata.
 
 import { CLUSTER_PROPERTIES, RESOURCE_META } from "../../model/validate/options.ts";
 import type { ParameterDescription } from "../../plugin-host/catalogue/description.ts";
 
-/** An agent or a device, by the name that a file uses. */
 export interface NamedAgent {
   readonly name: string;
   readonly summary: string;
   readonly parameters: readonly ParameterDescription[];
 }
 
-/** What a person may write for each type of parameter. */
+/** The TypeScript type for each parameter type. */
 const TYPES: Readonly<Record<string, string>> = {
   integer: "Numeric",
   number: "Numeric",
@@ -32,7 +31,7 @@ function comment(text: string, margin: string): string[] {
   return words === "" ? [] : [`${margin}/** ${words} */`];
 }
 
-/** A name without quotes where that is possible, as formatters have it. */
+/** Quotes a property name only where needed, as formatters do. */
 function label(name: string): string {
   return /^[A-Za-z_$][\w$]*$/.test(name) ? name : JSON.stringify(name);
 }

@@ -1,4 +1,4 @@
-// Reads a configuration in TypeScript: bundled, run in the sandbox without any right, and checked. What is wrong is said with its place in the file.
+// Evaluates a TypeScript configuration in the sandbox, without any permission, and validates it. Errors name their source position.
 
 import { inflateSync } from "node:zlib";
 import { isRecord } from "../../kernel/objects.ts";
@@ -10,19 +10,15 @@ import { type BundledConfiguration, bundleConfiguration, ConfigurationFault } fr
 /** More than a CIB may have. */
 const LARGEST_BYTES = 64 * 1024 * 1024;
 
-/** What a file says. */
 export interface ReadConfiguration {
   readonly document: ClusterDocument;
-  /** `cluster.ts:12:3` for a place that the document names. */
+  /** Maps a position in the document to `cluster.ts:12:3`. */
   readonly located: (at: string | undefined) => string | undefined;
-  /** What people should know: what the file has written to `console`, and whether there was a sandbox. */
+  /** The file's console output, and a warning if there was no sandbox. */
   readonly notes: readonly string[];
 }
 
-/**
- * Reads a file.
- * @throws ConfigurationFault
- */
+/** @throws ConfigurationFault */
 export async function readConfigurationFile(file: string): Promise<ReadConfiguration> {
   const bundle = await bundleConfiguration(file);
   const located = (at: string | undefined): string | undefined => (at === undefined ? undefined : bundle.placeOf(at));
@@ -44,7 +40,7 @@ export async function readConfigurationFile(file: string): Promise<ReadConfigura
   }
 }
 
-/** The JSON that the file comes to. */
+/** The JSON that the file evaluates to. */
 function textOf(spec: unknown, { placeOf }: BundledConfiguration): string {
   if (isRecord(spec) && typeof spec["text"] === "string") return spec["text"];
   if (isRecord(spec) && typeof spec["packed"] === "string")

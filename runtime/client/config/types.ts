@@ -1,4 +1,4 @@
-// `config types`: all that an editor must know, in one file. It needs no package beside the configuration, and has the agents that this cluster has.
+// Builds one self-contained declaration file for `systole/config`, with the agents of this cluster, so that an editor needs no package.
 
 import { existsSync, readFileSync } from "node:fs";
 import { shortName } from "../../model/agent-names.ts";
@@ -15,7 +15,7 @@ import { knownText, type NamedAgent } from "./known-text.ts";
 function ownDeclarations(): string {
   const file = releaseFile("dist/types/config/mod.d.ts", "types/config/mod.d.ts");
   if (!existsSync(file)) throw refused("not-found", "This build of Systole has no types. Take a released package.");
-  // What they import is what follows.
+  // The generated declarations replace these imports.
   return readFileSync(file, "utf8").replace(/^(import|export) (type )?\{[^}]*\} from .*\n/gm, "");
 }
 

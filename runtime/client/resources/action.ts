@@ -64,7 +64,7 @@ export async function runAction(session: Session, id: string, name: string, opti
   throw new SystoleError({ relayed: code }, text, { category: code === "node-too-old" ? "unavailable" : "failed" });
 }
 
-/** The node of a resource that can have only one instance. Of a clone, the one that runs may well be the primary, and not the one that is meant. */
+/** Refuses clones: their one running instance may well be the primary, which is not the one that is meant. */
 function onlyInstance(cib: Element, id: string): string {
   const { nodes, resources } = clusterStatus(cib);
   const isCloned = resourcePlaces(cib)

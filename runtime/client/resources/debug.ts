@@ -27,7 +27,7 @@ export async function checkDebugStart(connection: Connection, id: string) {
   return { resource, plugin, hasFailed: await requireStopped(connection, resource) };
 }
 
-/** Whether it has failures. @throws SystoleError unless it is stopped everywhere, and the cluster may start it */
+/** Returns whether it has failures. @throws SystoleError unless it is stopped everywhere, and the cluster may start it */
 async function requireStopped(connection: Connection, id: string): Promise<boolean> {
   const { resources, maintenance, failures, failedOperations } = await readStatus(connection);
   const status = findStatus(resources, id);

@@ -47,7 +47,7 @@ export async function deleteResources(
   });
 }
 
-/** Names what `stopIfActive` has disabled, because that stays. */
+/** Names the resources that `stopIfActive` has disabled, because they stay so. */
 function notDeletedText(before: Element, chosen: readonly string[]): string {
   const disabled = chosen.flatMap((id) => {
     const [whole, stop] = [wholeOf(before, id), stopIfActive(before, id)];

@@ -1,4 +1,4 @@
-// Everything about one resource, as data: what `resource show --json` prints. Timeouts and on-fail come from the scheduler's own reader.
+// Collects the effective configuration and state of a resource, as `resource show --json` prints it. Timeouts and on-fail come from the scheduler.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -24,7 +24,7 @@ export interface OperationDetails {
   readonly intervalMs: number;
   readonly role?: string;
   readonly timeoutMs: number;
-  /** operation: set for it; agent: advised; default: of all operations; built-in: nothing says it. */
+  /** operation: set explicitly; agent: advised by the agent; default: from the operation defaults; built-in: not configured. */
   readonly timeoutFrom: "operation" | "agent" | "default" | "built-in";
   readonly onFail: string;
   /** Its other options and parameters. */
@@ -36,7 +36,7 @@ export interface ResourceConfiguration extends ParameterSets {
   readonly kind: string;
   readonly agent?: string;
   readonly description?: string;
-  /** With what it inherits, and the defaults. */
+  /** Includes inherited values and defaults. */
   readonly meta: Values;
   readonly utilization: Values;
   readonly operations: readonly OperationDetails[];
@@ -54,7 +54,7 @@ export interface ResourceDetails extends ResourceConfiguration {
   readonly failedOperations: readonly FailedOperation[];
 }
 
-/** Three readings of one CIB. */
+/** Three views of the same CIB. */
 export interface Readings {
   readonly cib: Element;
   readonly cluster: Cluster;

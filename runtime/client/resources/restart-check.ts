@@ -1,4 +1,4 @@
-// Preconditions of `resource restart`: it happens now, and is not known to end with a service that cannot start.
+// Preconditions of a restart: it is not deferred, and not known to end with a service that cannot start.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
@@ -37,7 +37,7 @@ function refuseDeferred(now: Element, after: Snapshot, ids: readonly string[]): 
   }
 }
 
-/** What its agent could not reload, it usually cannot start with. */
+/** A configuration that failed to reload usually fails to start, too. */
 function refuseFailedReload(after: Snapshot, id: string): void {
   const nodes = after.running(id).filter(hasFailedReload);
   if (nodes.length === 0) return;

@@ -54,7 +54,7 @@ function chosen(cib: Element, id: string | undefined, of: "resources" | "devices
   return all.flatMap(withMembers).filter((one) => one.id === place.element.attributes["id"]);
 }
 
-/** What the agents call secret. Of a plugin that cannot be asked, every parameter could be one. */
+/** The parameters that agents declare secret. If a plugin cannot be queried, all of its parameters count. */
 async function secretNames(
   connection: Connection,
   cib: Element,

@@ -1,4 +1,4 @@
-// The operations that have failed since a change. The status keeps only the last failure of an instance, so they are collected.
+// Collects the operations that have failed since a change. The status keeps only the last failure of each instance.
 
 import { baseId } from "../../model/cib/resources.ts";
 import { failedReloads, isReload } from "../../model/failed-reload.ts";
@@ -11,13 +11,12 @@ export interface Failure {
   readonly operation: string;
   readonly intervalMs: number;
   readonly error: string;
-  /** Tells one attempt from the next. */
+  /** Identifies the attempt. */
   readonly attempt: string;
   /** A reload that has failed while the service kept running. The cluster does not recover it. */
   readonly keepsRunning?: true;
 }
 
-/** All that the CIB has on record. */
 export function failuresIn({ cib, status }: Snapshot): Failure[] {
   const operations = status.failedOperations.map(
     ({ resource, node, operation, intervalMs, result, reason, epochSeconds, execTimeMs }): Failure => ({
@@ -77,7 +76,7 @@ export class FailureLog {
     return added;
   }
 
-  /** The history has a failed reload as a start, or after a timeout as a probe. Only the plan tells them apart. */
+  /** The history records a failed reload as a start, or after a timeout as a probe. Only the plan distinguishes them. */
   #isReload({ resource, node, operation }: Failure): boolean {
     if (operation !== "start" && operation !== "probe") return false;
     if (this.of(resource).some((one) => one.node === node)) return false;

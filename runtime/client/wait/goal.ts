@@ -1,10 +1,10 @@
-// What a command asks for, as data, and whether the cluster is in that state.
+// The goals that operations wait for, and their evaluation against the cluster's state.
 
 import { isRestartDue } from "../../model/edits/restart.ts";
 import type { Activity } from "../../model/status/schema.ts";
 import type { ErrorCode } from "../../os/errors.ts";
-import { isLeftOn, type LeftRunning } from "../left-running.ts";
 import { reportOn } from "../explain.ts";
+import { isLeftOn, type LeftRunning } from "../left-running.ts";
 import { isRunning, type Snapshot } from "./snapshot.ts";
 
 export interface MoveGoal {
@@ -22,7 +22,7 @@ export type Goal = (
   | { readonly kind: "running" | "restarted"; readonly resources: readonly string[] }
   | { readonly kind: "stopped"; readonly resources: readonly string[]; readonly left?: readonly LeftRunning[] }
   | /** Nothing runs on the node. */ { readonly kind: "vacated"; readonly node: string }
-  | /** The node that answers has ended. */ { readonly kind: "shut-down"; readonly node: string }
+  | /** The connected node has exited. */ { readonly kind: "shut-down"; readonly node: string }
   | MoveGoal
 ) & {
   /** What holds if the goal is not reached, as a sentence. By default: the change stays in force. */
@@ -38,7 +38,7 @@ export interface Problem {
   readonly isExplained?: true;
 }
 
-/** The primitives that the command names. */
+/** The primitives that the goal names. */
 export function namedBy(goal: Goal, now: Snapshot): string[] {
   if (goal.kind === "moved") return now.partsOf([goal.resource]);
   return "resources" in goal ? now.partsOf(goal.resources) : [];
@@ -109,7 +109,6 @@ function notMoved(goal: MoveGoal, now: Snapshot): Problem[] {
   return [{ resource: missing, text: `"${resource}" ${what}${because}.${next}`, isExplained: true }];
 }
 
-/** The last line of a command that has reached its goal. */
 export function reachedText(goal: Goal, now: Snapshot): string {
   const where = nodesText(namedBy(goal, now).flatMap((id) => now.running(id)));
   switch (goal.kind) {
@@ -144,7 +143,7 @@ export function otherwiseText(goal: Goal): string {
   return "The change stays in force.";
 }
 
-/** The error code of a command that has stopped waiting. */
+/** The error code when the wait ends early. */
 export const UNFINISHED: Readonly<Record<Goal["kind"], ErrorCode>> = {
   settled: "still-working",
   vacated: "still-working",

@@ -1,4 +1,4 @@
-// The primitives that a command answers for. One that was failing before, and that the change does not affect, is none of them.
+// Determines the primitives that a wait is responsible for. One that was failing before, and that the change does not affect, is out of scope.
 
 import { baseId } from "../../model/cib/resources.ts";
 import { Related } from "../../services/controller/planning/related.ts";
@@ -7,7 +7,7 @@ import { type Goal, namedBy } from "./goal.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 export interface Scope {
-  /** The command waits for these, and fails if they do. */
+  /** The wait covers these, and fails if they do. */
   readonly judged: readonly string[];
   /** Work on these may still lead to the goal. Includes `judged`. */
   readonly watched: readonly string[];

@@ -1,4 +1,4 @@
-// What every change has to achieve, whatever the command: compares an idle cluster with the plan that followed from the change.
+// Checks the postconditions of every change, by comparing the idle cluster with the plan that followed from the change.
 
 import type { ConfiguredResource } from "../../model/cib/resources.ts";
 import { isPromotable } from "../../model/status/resources.ts";
@@ -7,10 +7,10 @@ import type { Failure } from "./failures.ts";
 import { notRunning, notStopped, type Problem } from "./goal.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-/** One primitive that a command answers for. */
+/** One primitive in the scope of a wait. */
 export interface Subject {
   readonly id: string;
-  /** The command asks by name that it runs. */
+  /** The goal names it as one that has to run. */
   readonly isRequested: boolean;
   /** `Scope.enabled` has it. */
   readonly isEnabled: boolean;

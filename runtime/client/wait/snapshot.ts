@@ -1,4 +1,4 @@
-// The cluster at one moment, as a waiting command sees it: what runs where, and what the scheduler would do next.
+// A snapshot of the cluster for waiting: what runs where, and what the scheduler would do next.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -94,7 +94,7 @@ export class Snapshot {
     return this.#explained.filter(({ resource }) => stripInstance(resource) === primitive);
   }
 
-  /** Who may change something sees the secrets, so a restart for a new password is planned, too. */
+  /** A caller who may change the CIB sees its secrets, so a restart for a new password is planned, too. */
   #schedule(explain: boolean): Schedule {
     const { nowEpochSeconds } = this.moment;
     return schedule(this.cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone, explain });

@@ -1,4 +1,4 @@
-// The verdict of every command that waits. Snapshots of the cluster go in; it does no I/O and has no clock.
+// Decides from successive snapshots whether a wait has succeeded, has failed or goes on. It has no I/O and no clock.
 
 import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
@@ -61,7 +61,7 @@ export class Verdict {
     if (this.#scope.judged.some((id) => isActivating(this.#after, id))) this.#observationMs = STABLE_MS;
   }
 
-  /** What has gone wrong since the last call, also if the cluster recovers from it. */
+  /** The incidents since the last call, including those that the cluster recovers from. */
   takeNotices(): string[] {
     return this.#notices.splice(0);
   }
@@ -93,7 +93,7 @@ export class Verdict {
     return untilIdleFor(ELECTION_MS, `Waiting for the promotion of ${electing}.`) ?? this.#failed(problems);
   }
 
-  /** The node that answers has ended. After a failed stop that was a fence, not a shutdown. */
+  /** The connected node is gone. After a failed stop, that was a fence and not a shutdown. */
   disconnected(): Result {
     const failure = this.#failures.all.find(({ operation }) => operation === "stop");
     if (failure === undefined) return { state: "reached", text: reachedText(this.#goal, this.#last) };
@@ -102,14 +102,14 @@ export class Verdict {
     ]);
   }
 
-  /** For a command that stops waiting. */
+  /** The error for a timeout or an abort. */
   unfinished(): SystoleError {
     const text = `The cluster has not finished, and this command has stopped waiting. "systole status" shows the progress.`;
     const details = [...this.#failures.all.map((one) => `Failed: ${failureText(one)}`), otherwiseText(this.#goal)];
     return new SystoleError(UNFINISHED[this.#goal.kind], text, { details });
   }
 
-  /** Who asks for a reload expects no interruption, so the restarts after a failed one are named. */
+  /** A reload is expected to cause no interruption, so the restarts after a failed one are reported. */
   #reached(now: Snapshot): Result {
     const reloaded = this.#failures.all
       .filter(({ operation }) => operation === "reload")
@@ -131,7 +131,7 @@ export class Verdict {
     return waiting(text);
   }
 
-  /** The coordinator has confirmed the change, but the node that answers may not have committed it yet. */
+  /** The coordinator has confirmed the change, but the connected node may not have committed it yet. */
   #isBehind({ cib }: Snapshot): boolean {
     const [old, next] = [this.#before, this.#after].map((one) => childNamed(one.cib, "configuration"));
     if (compareVersions({ ...versionOf(cib), numUpdates: 0 }, versionOf(this.#before.cib)) > 0) return false;
@@ -160,7 +160,7 @@ export class Verdict {
     }
   }
 
-  /** What the cluster does not recover from by itself, although it stays busy. */
+  /** A problem that the cluster does not recover from by itself, although it stays busy. */
   #finalProblem(now: Snapshot): Problem | undefined {
     const { repeated, all } = this.#failures;
     if (repeated !== undefined) {

@@ -1,4 +1,4 @@
-// `systole alert …`: who is told of what happens in the cluster.
+// Defines `systole alert`: notifications about cluster events.
 
 import { type Command, Option } from "commander";
 import { ALERT_KINDS } from "../../../model/edits/alert.ts";
@@ -8,7 +8,6 @@ import { collect } from "../../pairs.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 import type { AlertFlags } from "./handlers.ts";
 
-/** The commands. */
 export function alertCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
   return family("alert", "alerts: who is told of what happens", [

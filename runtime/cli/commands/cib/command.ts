@@ -1,4 +1,4 @@
-// `systole cib …`: the configuration as a document.
+// Defines `systole cib`: the configuration as an XML document, and its history.
 
 import { type Command, Option } from "commander";
 import type { CliIo } from "../../io.ts";
@@ -10,7 +10,6 @@ import type { UndoFlags } from "./history.ts";
 const FILE = "a CIB in XML; - reads standard input";
 const NUMBER = "its number, as systole cib history shows it";
 
-/** The commands. */
 export function cibCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
   const history = () => import("./history.ts");

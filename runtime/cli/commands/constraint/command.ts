@@ -1,4 +1,4 @@
-// `systole constraint …`: where resources run, together and in which order, in words.
+// Defines `systole constraint`: location, colocation and order constraints, written as sentences.
 
 import type { Command } from "commander";
 import { FORMS } from "../../../model/constraint-forms.ts";
@@ -7,7 +7,6 @@ import { family, nodeVerb, waitVerb } from "../../options.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 import type { AddFlags } from "./handlers.ts";
 
-/** The commands. */
 export function constraintCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
   const forms = FORMS.map(([form]) => `systole constraint add ${form}`);

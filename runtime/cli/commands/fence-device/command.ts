@@ -1,4 +1,4 @@
-// `systole fence-device …` and `systole fence level …`: what switches nodes off, and in which order it is tried.
+// Defines `systole fence-device` and `systole fence level`.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
@@ -10,7 +10,6 @@ import type { CreateFlags, DeleteFlags, UpdateFlags } from "../resource/edit.ts"
 
 const PARAM = "a parameter of the device; may be given several times";
 
-/** fence-device show, create, update, delete. */
 export function deviceCommand(io: CliIo): Command {
   const show = nodeVerb("show", "show the configuration, levels, state and failures of fence devices", [
     "systole fence-device show",
@@ -59,7 +58,6 @@ export function deviceCommand(io: CliIo): Command {
   ]);
 }
 
-/** fence level add, remove, list. */
 export function levelCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
   return family("level", "the order in which the fence devices of a node are tried", [

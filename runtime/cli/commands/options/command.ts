@@ -1,4 +1,4 @@
-// `systole property …` and `systole defaults …`: options of the cluster, and what holds for all resources and operations.
+// Defines `systole property` and `systole defaults`: cluster properties, and defaults for resources and operations.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
@@ -10,7 +10,6 @@ const work = () => import("./handlers.ts");
 const ONE = "only this one; its value alone is printed";
 const ANY_NAME = "also an unknown name";
 
-/** property list, get, set, delete. */
 export function propertyCommand(io: CliIo): Command {
   return family("property", "properties of the whole cluster", [
     nodeVerb("list", "show all properties: what they mean, what they can be, and what holds now", [
@@ -42,7 +41,6 @@ export function propertyCommand(io: CliIo): Command {
   ]);
 }
 
-/** defaults list, get, set, delete. */
 export function defaultsCommand(io: CliIo): Command {
   const withOperations = (verb: Command): Command =>
     verb.option("--operations", "defaults of operations (start, stop, monitor) instead of resources");

@@ -1,11 +1,10 @@
-// `systole resource action` and `reinit`: what an agent offers to operators.
+// Defines `systole resource action` and `reinit`: the custom actions of agents.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
 import { nodeVerb } from "../../options.ts";
 import type { ActionFlags } from "./action.ts";
 
-/** action and reinit. */
 export function actionVerbs(io: CliIo): Command[] {
   const work = () => import("./action.ts");
   const withFlags = (command: Command): Command =>

@@ -1,4 +1,4 @@
-// `systole resource …`: what people do with resources.
+// Defines `systole resource`.
 
 import { type Command, Option } from "commander";
 import type { CliIo } from "../../io.ts";
@@ -11,7 +11,6 @@ import type { ManyFlags, MoveFlags } from "./handlers.ts";
 
 const work = () => import("./handlers.ts");
 
-/** The commands. */
 export function resourceCommand(io: CliIo): Command {
   return family("resource", "add, change, start, stop, move and explain resources", [
     nodeVerb("list", "show all resources and where they run", ["systole resource list"]).action(

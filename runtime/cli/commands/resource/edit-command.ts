@@ -1,4 +1,4 @@
-// `systole resource create, delete, update, restart, group, clone …`: what changes a resource itself.
+// Defines the `systole resource` commands that edit a resource: create, delete, update, group, clone and others.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
@@ -15,7 +15,6 @@ const control = () => import("./handlers.ts");
 
 const ID = "its id";
 
-/** create and delete. */
 export function lifecycleVerbs(io: CliIo): Command[] {
   return [
     withOperations(
@@ -59,7 +58,6 @@ export function lifecycleVerbs(io: CliIo): Command[] {
   ];
 }
 
-/** update, restart, manage, and where a resource stands. */
 export function editVerbs(io: CliIo): Command[] {
   return [
     withOperationChanges(

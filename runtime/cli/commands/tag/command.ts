@@ -1,11 +1,10 @@
-// `systole tag …`: one name for several resources.
+// Defines `systole tag`: named sets of resources.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
 import { family, nodeVerb, planVerb } from "../../options.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 
-/** The commands. */
 export function tagCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
   return family("tag", "tags: one name for several resources, for constraints and commands", [

@@ -1,4 +1,4 @@
-// `systole ticket …`: which of several sites runs what only one of them may run.
+// Defines `systole ticket`: the right of one site to run certain resources.
 
 import type { Command } from "commander";
 import type { TicketWish } from "../../../model/edits/ticket.ts";
@@ -6,7 +6,6 @@ import type { CliIo } from "../../io.ts";
 import { family, nodeVerb, waitVerb } from "../../options.ts";
 import type { ChangeOptions, SessionOptions } from "../../session.ts";
 
-/** The commands. */
 export function ticketCommand(io: CliIo): Command {
   const work = () => import("./handlers.ts");
   const verb = (wish: TicketWish, description: string) =>
