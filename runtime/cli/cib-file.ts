@@ -7,19 +7,14 @@ import { parseXml, XmlError } from "../compat/xml.ts";
 import { type Element, element } from "../kernel/cib/element.ts";
 import { type Problem, problemText, validateCib } from "../model/validate.ts";
 import { readFileBounded, TooLargeError } from "../os/bounded-read.ts";
-import { EXIT, errorText, systemCode } from "../os/errors.ts";
-import { CliFailure } from "./failure.ts";
+import { errorText, invalidData, refused, systemCode } from "../os/errors.ts";
 import type { CliIo } from "./io.ts";
 
 /** Twice the limit of a CIB, which leaves room for indentation and comments. */
 export const MAX_CIB_FILE_BYTES = 64 * 1024 * 1024;
 
-function called(file: string): string {
+function displayName(file: string): string {
   return file === "-" ? "The standard input" : file;
-}
-
-function dataFailure(code: string, message: string, details: readonly string[] = []): CliFailure {
-  return new CliFailure(code, EXIT.data, message, details);
 }
 
 export interface CibDocument {
@@ -38,9 +33,9 @@ export async function readCibDocument(io: CliIo, file: string): Promise<CibDocum
   const root = parse(text, file);
   if (root.name === "configuration") return { cib: element("cib", {}, [root]), text };
   if (root.name === "cib") return { cib: root, text };
-  throw dataFailure(
+  throw invalidData(
     "not-a-cib",
-    `${called(file)} is a <${root.name.slice(0, 80)}> and no CIB. Give a <cib> or a <configuration>, as "systole cib query" prints it.`,
+    `${displayName(file)} is a <${root.name.slice(0, 80)}> and no CIB. Give a <cib> or a <configuration>, as "systole cib query" prints it.`,
   );
 }
 
@@ -54,11 +49,11 @@ async function cibInReport(tar: string, file: string): Promise<string> {
     if (entry?.bytes !== undefined) return decode(entry.bytes, file);
   } catch (error) {
     if (!(error instanceof PluginError)) throw error;
-    throw dataFailure("packed-unreadable", `${called(file)} is damaged. Take another copy.`);
+    throw invalidData("packed-unreadable", `${displayName(file)} is damaged. Take another copy.`);
   }
-  throw dataFailure(
+  throw invalidData(
     "not-a-cib",
-    `${called(file)} is an archive without a CIB. Give a file that "systole report" wrote.`,
+    `${displayName(file)} is an archive without a CIB. Give a file that "systole report" wrote.`,
   );
 }
 
@@ -68,18 +63,14 @@ export async function readInput(io: CliIo, file: string): Promise<Uint8Array> {
     return file === "-" ? await io.readStdin(MAX_CIB_FILE_BYTES) : readFileBounded(file, MAX_CIB_FILE_BYTES);
   } catch (error) {
     if (error instanceof TooLargeError) {
-      const text = `${called(file)} has more than ${MAX_CIB_FILE_BYTES} bytes, so it was not read. A CIB is much smaller: check what it is.`;
-      throw dataFailure("too-large", text);
+      const text = `${displayName(file)} has more than ${MAX_CIB_FILE_BYTES} bytes, so it was not read. A CIB is much smaller: check what it is.`;
+      throw invalidData("too-large", text);
     }
     const remedy =
       systemCode(error) === "ENOENT"
         ? "Name the file that you mean, or - for standard input."
         : "Check the file and its permissions.";
-    throw new CliFailure(
-      "file-unreadable",
-      EXIT.failed,
-      `${called(file)} cannot be read (${errorText(error)}). ${remedy}`,
-    );
+    throw refused("file-unreadable", `${displayName(file)} cannot be read (${errorText(error)}). ${remedy}`);
   }
 }
 
@@ -87,7 +78,7 @@ function decode(bytes: Uint8Array, file: string): string {
   try {
     return readText(bytes, MAX_CIB_FILE_BYTES);
   } catch (error) {
-    if (error instanceof TextError) throw dataFailure(error.code, `${called(file)} ${error.message}`);
+    if (error instanceof TextError) throw invalidData({ relayed: error.code }, `${displayName(file)} ${error.message}`);
     throw error;
   }
 }
@@ -98,8 +89,8 @@ function parse(text: string, file: string): Element {
   } catch (error) {
     if (!(error instanceof XmlError)) throw error;
     const foreign = foreignFile(text);
-    if (foreign !== undefined) throw dataFailure("not-a-cib", `${called(file)} is ${foreign}.`);
-    throw dataFailure(error.code, `${called(file)}, ${error.message}`);
+    if (foreign !== undefined) throw invalidData("not-a-cib", `${displayName(file)} is ${foreign}.`);
+    throw invalidData({ relayed: error.code }, `${displayName(file)}, ${error.message}`);
   }
 }
 
@@ -116,9 +107,9 @@ export function refuse(problems: readonly Problem[], file: string): void {
   if (errors.length === 0) return;
   const [first] = errors;
   const count = errors.length === 1 ? "an error" : `${errors.length} errors`;
-  throw dataFailure(
-    first?.code ?? "invalid",
-    `${called(file)} has ${count}, so nothing of it was taken:`,
+  throw invalidData(
+    { relayed: first?.code ?? "invalid" },
+    `${displayName(file)} has ${count}, so nothing of it was taken:`,
     errors.map(problemText),
   );
 }

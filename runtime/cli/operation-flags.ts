@@ -2,8 +2,7 @@
 
 import type { Command } from "commander";
 import { type OperationSpec, readOperations } from "../model/edits/operation-words.ts";
-import { EXIT } from "../os/errors.ts";
-import { CliFailure } from "./failure.ts";
+import { SystoleError } from "../os/errors.ts";
 
 export interface OperationFlags {
   readonly op?: readonly string[];
@@ -29,6 +28,6 @@ export function withOperationChanges(command: Command): Command {
 
 export function operationSpecs(texts: readonly string[] = []): OperationSpec[] {
   const specs = readOperations(texts);
-  if ("refused" in specs) throw new CliFailure("usage", EXIT.usage, `${specs.refused} Nothing was changed.`);
+  if ("refused" in specs) throw new SystoleError("usage", `${specs.refused} Nothing was changed.`);
   return specs;
 }

@@ -2,8 +2,7 @@
 
 import { INTERVAL } from "../model/validate/values.ts";
 import { parseIntervalMs } from "../model/values/duration.ts";
-import { EXIT } from "../os/errors.ts";
-import { CliFailure } from "./failure.ts";
+import { SystoleError } from "../os/errors.ts";
 
 /** Accumulates a repeatable option. */
 export const collect = (value: string, list: readonly string[] = []): readonly string[] => [...list, value];
@@ -13,7 +12,7 @@ export function readPairs(option: string, pairs: readonly string[] = []): (reado
     const at = pair.indexOf("=");
     if (at > 0) return [pair.slice(0, at), pair.slice(at + 1)];
     const text = `"${pair}" is not NAME=VALUE, so nothing was changed. Write ${option} name=value, or ${option} name= to delete it.`;
-    throw new CliFailure("usage", EXIT.usage, text);
+    throw new SystoleError("usage", text);
   });
 }
 
@@ -23,5 +22,5 @@ export function readInterval(interval: string | boolean | undefined): string | f
   if (typeof interval !== "string") return undefined;
   if (INTERVAL.accepts(interval) && parseIntervalMs(interval) > 0) return interval;
   const text = `The interval of --monitor must be ${INTERVAL.wanted}; "${interval}" is none. Nothing was changed.`;
-  throw new CliFailure("usage", EXIT.usage, text);
+  throw new SystoleError("usage", text);
 }

@@ -2,16 +2,28 @@
 
 import { DEFAULT_SOCKET } from "../os/paths.ts";
 import * as alerts from "./alerts.ts";
+import { backup } from "./backup.ts";
 import { thisUser } from "./caller.ts";
 import * as document from "./cib/document.ts";
 import * as history from "./cib/history.ts";
+import { startCluster } from "./cluster/start.ts";
+import { stopCluster } from "./cluster/stop.ts";
 import * as configFile from "./config/file.ts";
 import { configurationTypes } from "./config/types.ts";
 import { type Connection, connectApi } from "./connection.ts";
 import * as constraints from "./constraints.ts";
+import { checkHealth } from "./diagnostics/doctor.ts";
+import { queryEvents } from "./diagnostics/events.ts";
+import { checkStatus, watchStatus } from "./diagnostics/status.ts";
 import { explainResource } from "./explain.ts";
 import * as devices from "./fence-devices.ts";
+import * as fencing from "./fencing.ts";
+import * as members from "./members.ts";
+import * as nodes from "./nodes/nodes.ts";
+import { stopNode } from "./nodes/stop.ts";
 import * as options from "./options.ts";
+import { findPlugin, listPlugins } from "./plugins/catalogue.ts";
+import * as plugins from "./plugins/install.ts";
 import { readStatus } from "./read-status.ts";
 import { listActions, runAction } from "./resources/action.ts";
 import * as control from "./resources/control.ts";
@@ -27,10 +39,14 @@ import * as tickets from "./tickets.ts";
 export type { ClusterStatus } from "../model/status/schema.ts";
 export { type ErrorCode, hasCode, SystoleError } from "../os/errors.ts";
 export type { Pairs, Selector } from "./arguments.ts";
+export { restore } from "./backup.ts";
 export type { Change } from "./change/change.ts";
 export type { Applied, ApplyOptions, Impact, Preview, PreviewOptions, Progress, WaitOptions } from "./change/types.ts";
 export { verifyCib } from "./cib/verify.ts";
+export { initCluster, joinCluster } from "./cluster/setup.ts";
 export type { Connection } from "./connection.ts";
+export { bundlePlugin, readSignatures } from "./plugins/bundle.ts";
+export { type Review, ReviewError } from "./plugins/review.ts";
 export type { CreateOptions } from "./resources/create.ts";
 export type { UpdateOptions } from "./resources/update.ts";
 
@@ -57,7 +73,11 @@ function bindOperations(session: Session) {
     connection: session,
     close: session.close,
     status: readStatus.bind(null, session),
+    start: startCluster.bind(null, session),
+    stop: stopCluster.bind(null, session),
+    backup: backup.bind(null, session),
     ...resourceOperations(session),
+    ...nodeOperations(session),
     ...configurationOperations(session),
   };
 }
@@ -105,6 +125,50 @@ function resourceOperations(session: Session) {
     tickets: {
       list: tickets.listTickets.bind(null, session),
       change: tickets.changeTicket.bind(null, session),
+    },
+  };
+}
+
+function nodeOperations(session: Session) {
+  return {
+    nodes: {
+      get: nodes.getNode.bind(null, session),
+      standby: nodes.standby.bind(null, session),
+      online: nodes.online.bind(null, session),
+      setMaintenance: nodes.setMaintenance.bind(null, session),
+      setAttribute: nodes.setAttribute.bind(null, session),
+      setTransientAttribute: nodes.setTransientAttribute.bind(null, session),
+      getUtilization: nodes.getUtilization.bind(null, session),
+      setUtilization: nodes.setUtilization.bind(null, session),
+      stop: stopNode.bind(null, session),
+    },
+    members: {
+      list: members.listMembers.bind(null, session),
+      add: members.addMember.bind(null, session),
+      remove: members.removeMember.bind(null, session),
+      invite: members.invite.bind(null, session),
+      rotateKey: members.rotateKey.bind(null, session),
+    },
+    fencing: {
+      status: fencing.fencingStatus.bind(null, session),
+      fence: fencing.fence.bind(null, session),
+      confirm: fencing.confirmFenced.bind(null, session),
+    },
+    plugins: {
+      list: listPlugins.bind(null, session),
+      get: findPlugin.bind(null, session),
+      add: plugins.addPlugin.bind(null, session),
+      update: plugins.updatePlugin.bind(null, session),
+      approve: plugins.approvePlugin.bind(null, session),
+      rollback: plugins.rollbackPlugin.bind(null, session),
+      remove: plugins.removePlugin.bind(null, session),
+      verify: plugins.verifyPlugins.bind(null, session),
+    },
+    diagnostics: {
+      checkHealth: checkHealth.bind(null, session),
+      checkStatus: checkStatus.bind(null, session),
+      watchStatus: watchStatus.bind(null, session),
+      events: queryEvents.bind(null, session),
     },
   };
 }

@@ -1,3 +1,0 @@
-// Moved.
-
-export * from "../../../client/plugins/catalogue.ts";
