@@ -1,4 +1,4 @@
-// How commands fail: with a code, a sentence and an exit code. The table of exit codes that --help shows is made here.
+// Converts errors to failure reports, and formats the table of exit codes for --help.
 
 import { EXIT, type ExitCode, SystoleError } from "../os/errors.ts";
 
@@ -26,7 +26,6 @@ export function refused(code: string, message: string): CliFailure {
   return new CliFailure(code, EXIT.failed, message);
 }
 
-/** What a failure of any kind says. */
 export interface FailureReport {
   readonly code: string;
   readonly message: string;
@@ -34,7 +33,7 @@ export interface FailureReport {
   readonly details: readonly string[];
 }
 
-/** Takes an expected failure apart; undefined for anything else, which is a bug. */
+/** Undefined for an unexpected error, which is a bug. */
 export function reportOf(error: unknown): FailureReport | undefined {
   if (error instanceof CliFailure || error instanceof SystoleError) {
     const { message, exitCode, details } = error;
@@ -61,7 +60,6 @@ const EXIT_WORDS: Readonly<Record<keyof typeof EXIT, string>> = {
 const EXIT_NAMES = ["ok", "failed", "usage", "data", "unavailable", "bug", "system"] as const;
 const MORE_EXIT_NAMES = ["cannotCreate", "io", "inUse", "permission", "config"] as const;
 
-/** The table of exit codes, for --help. */
 export function exitCodesText(): string {
   const names = [...EXIT_NAMES, ...MORE_EXIT_NAMES];
   return ["Exit codes:", ...names.map((name) => `  ${`${EXIT[name]}`.padStart(2)}  ${EXIT_WORDS[name]}`)].join("\n");

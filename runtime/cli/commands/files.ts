@@ -1,4 +1,4 @@
-// Commands about files: the daemon itself, keys, backups.
+// Defines `systole node`, `backup`, `restore` and `key`.
 
 import type { Command } from "commander";
 import type { CliIo } from "../io.ts";
@@ -6,7 +6,6 @@ import { family, nodeVerb, verb } from "../options.ts";
 import type { SessionOptions } from "../session.ts";
 import type { RestoreFlags } from "./backup/handlers.ts";
 
-/** node. */
 export function nodeCommand(io: CliIo): Command {
   return verb("node", "run a node in this process until it is stopped (SIGTERM, or systole stop)", [
     "systole node /etc/systole/node1.json",
@@ -26,15 +25,14 @@ export function nodeCommand(io: CliIo): Command {
     });
 }
 
-/** backup, restore. */
 export function backupCommands(io: CliIo): Command[] {
-  const work = () => import("./backup/handlers.ts");
+  const handlers = () => import("./backup/handlers.ts");
   return [
     nodeVerb("backup", "back up the configuration and its history to a file", ["systole backup cluster.backup"])
       .argument("<file>", "where to write it; it has secrets, so only its owner may read it")
       .option("--overwrite", "also when there is such a file already")
       .action(async (file: string, options: SessionOptions & { overwrite?: true }) =>
-        (await work()).runBackup(io, options, file),
+        (await handlers()).runBackup(io, options, file),
       ),
     verb("restore", "restore a backup to a stopped node, for a new cluster", [
       "systole restore cluster.backup /etc/systole/node1.json",
@@ -44,12 +42,11 @@ export function backupCommands(io: CliIo): Command[] {
       .option("--overwrite", "also when the node has data already; the old data is moved aside")
       .option("--other-cluster", "also when the backup is of a cluster of another name")
       .action(async (file: string, config: string, options: RestoreFlags) =>
-        (await work()).runRestore(io, options, file, config),
+        (await handlers()).runRestore(io, options, file, config),
       ),
   ];
 }
 
-/** key new. */
 export function keyCommand(io: CliIo): Command {
   return family("key", "cluster keys, with which nodes recognise each other", [
     verb("new", "make a new key in a file that only its owner may read; copy it to every node", [

@@ -1,4 +1,4 @@
-// Commands that make a project and keep its SDK up to date.
+// Defines `systole new` and `vendor`, which create a project and update its SDK.
 
 import { resolve } from "node:path";
 import { Argument, type Command, Option } from "commander";
@@ -25,7 +25,6 @@ function templatesText(): string {
   return `\nTemplates:\n${lines.join("\n")}`;
 }
 
-/** new. */
 export function newCommand(io: CliIo): Command {
   return verb(
     "new",
@@ -57,7 +56,6 @@ export function newCommand(io: CliIo): Command {
     });
 }
 
-/** vendor. */
 export function vendorCommand(io: CliIo): Command {
   return verb("vendor", "copy this release of Systole into a project, for its tests and types, as after an upgrade", [
     "systole vendor my-agent",

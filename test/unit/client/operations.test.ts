@@ -130,7 +130,7 @@ test("diagnostics return data", async (t) => {
   assert.deepEqual(codes, ["view"]);
 });
 
-test("a backup does not overwrite a file unless told to", async (t) => {
+test("a backup does not overwrite a file without `overwrite`", async (t) => {
   const { session, directory } = await connect(t);
   const file = join(directory, "backup");
   assert.equal((await backup(session, file)).cluster, "shop");

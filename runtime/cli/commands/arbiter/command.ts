@@ -1,11 +1,10 @@
-// `systole arbiter`: a third place to ask, for clusters that can be cut into halves.
+// Defines `systole arbiter`, the tie-breaker for clusters that can split into equal partitions.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
 import { verb } from "../../options.ts";
 import type { ArbiterFlags } from "./handlers.ts";
 
-/** The command. */
 export function arbiterCommand(io: CliIo): Command {
   return verb("arbiter", "run an arbiter, which gives the deciding vote to clusters with an even number of nodes", [
     "systole arbiter --listen 192.0.2.9:7800 --dir /var/lib/systole-arbiter",

@@ -1,4 +1,4 @@
-// Runs the arbiter's server until somebody ends it.
+// Runs the arbiter's server until it receives a signal.
 
 import { existsSync } from "node:fs";
 import { isIP, isIPv6 } from "node:net";
@@ -24,11 +24,11 @@ export interface ArbiterFlags {
 const TOKEN_FILE = "token";
 const LOOPBACK = /^(127\.|::1$)/;
 
-/** Runs until SIGINT, SIGTERM or a broken disk; the exit code. */
+/** Runs until SIGINT, SIGTERM or a disk failure, and returns the exit code. */
 export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<number> {
-  const { address, port } = listenAt(options.listen);
-  const tls = tlsOf(options);
-  const directory = takeFolder(options.dir);
+  const { address, port } = parseListenAddress(options.listen);
+  const tls = readTlsFiles(options);
+  const directory = lockDirectory(options.dir);
   try {
     const tokenFile = options.tokenFile ?? join(options.dir, TOKEN_FILE);
     if (options.tokenFile === undefined && !existsSync(tokenFile)) createKeyFile(tokenFile);
@@ -54,7 +54,7 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
       io.err(
         "systole: The connection is not encrypted: who reads the network traffic reads the token. Give --cert and --key.\n",
       );
-    await ended(io, broken.signal);
+    await untilStopped(io, broken.signal);
     await server.close();
     return broken.signal.aborted ? EXIT.io : EXIT.ok;
   } finally {
@@ -62,7 +62,7 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
   }
 }
 
-function ended(io: CliIo, broken: AbortSignal): Promise<void> {
+function untilStopped(io: CliIo, broken: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     process.once("SIGTERM", () => resolve());
     io.interrupted().addEventListener("abort", () => resolve());
@@ -70,7 +70,7 @@ function ended(io: CliIo, broken: AbortSignal): Promise<void> {
   });
 }
 
-function listenAt(text: string): { readonly address: string; readonly port: number } {
+function parseListenAddress(text: string): { readonly address: string; readonly port: number } {
   const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(text);
   const address = match?.[1] ?? match?.[2] ?? "";
   const port = Number(match?.[3] ?? -1);
@@ -81,7 +81,7 @@ function listenAt(text: string): { readonly address: string; readonly port: numb
   );
 }
 
-function tlsOf({ cert, key }: ArbiterFlags): { readonly cert: string; readonly key: string } | undefined {
+function readTlsFiles({ cert, key }: ArbiterFlags): { readonly cert: string; readonly key: string } | undefined {
   if (cert === undefined && key === undefined) return undefined;
   if (cert === undefined || key === undefined)
     throw new SystoleError("request-invalid", "--cert and --key belong together: give both, or none for plain HTTP.");
@@ -94,8 +94,8 @@ function tlsOf({ cert, key }: ArbiterFlags): { readonly cert: string; readonly k
   }
 }
 
-/** One process at a time, as for a node's state; only its name is another thing. */
-function takeFolder(path: string) {
+/** Locks the directory like a node's state directory, and rewords the errors for the arbiter. */
+function lockDirectory(path: string) {
   try {
     return takeStateDirectory(path, epochMs());
   } catch (error) {

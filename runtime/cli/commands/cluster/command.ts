@@ -1,4 +1,4 @@
-// `systole cluster …`: what concerns all nodes at once.
+// Defines the `systole cluster` commands.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
@@ -6,7 +6,6 @@ import { family, planVerb, previewVerb } from "../../options.ts";
 import type { StartFlags, StopFlags } from "./handlers.ts";
 import { setupVerbs } from "./setup-command.ts";
 
-/** The commands. */
 export function clusterCommand(io: CliIo): Command {
   return family("cluster", "set up a cluster, stop and start everything", [
     ...setupVerbs(io),

@@ -1,4 +1,4 @@
-// `systole cluster init`, `join` and `invite`: from machines without any file to a running cluster.
+// Defines `systole cluster init`, `join` and `invite`.
 
 import type { Command } from "commander";
 import { DEFAULT_FOLDER } from "../../../os/paths.ts";
@@ -8,8 +8,7 @@ import { collect } from "../../pairs.ts";
 import type { SessionOptions } from "../../session.ts";
 import type { InitFlags, JoinFlags } from "./setup.ts";
 
-/** How long a token counts, if nobody says it. */
-const TOKEN_TIME = "1h";
+const DEFAULT_TOKEN_LIFETIME = "1h";
 
 function machineOptions(command: Command): Command {
   return command
@@ -20,9 +19,8 @@ function machineOptions(command: Command): Command {
     .option("--no-start", "only write the files");
 }
 
-/** The commands. */
 export function setupVerbs(io: CliIo): readonly Command[] {
-  const work = () => import("./setup.ts");
+  const handlers = () => import("./setup.ts");
   return [
     machineOptions(
       verb("init", "begin a new cluster on this machine, and show how others join it", [
@@ -36,7 +34,7 @@ export function setupVerbs(io: CliIo): readonly Command[] {
         .option("--arbiter-token-file <file>", "the file with the arbiter's token")
         .option("--arbiter-fingerprint <sha256>", "the fingerprint of the arbiter's certificate")
         .option("--detection-timeout <duration>", "a node that is silent for this long has failed; 1s by default"),
-    ).action(async (cluster: string, options: InitFlags) => (await work()).runInit(io, options, cluster)),
+    ).action(async (cluster: string, options: InitFlags) => (await handlers()).runInit(io, options, cluster)),
     machineOptions(
       verb("join", "add this machine to a cluster: it gets the key and the configuration, and starts", [
         "systole cluster join TOKEN",
@@ -44,9 +42,9 @@ export function setupVerbs(io: CliIo): readonly Command[] {
       ])
         .argument("[token]", `what "systole cluster init" or "systole cluster invite" showed; "-" reads it from stdin`)
         .option("--token-file <file>", "read the token from this file, so that it is not in the list of processes"),
-    ).action(async (token: string | undefined, options: JoinFlags) => (await work()).runJoin(io, options, token)),
+    ).action(async (token: string | undefined, options: JoinFlags) => (await handlers()).runJoin(io, options, token)),
     nodeVerb("invite", "make a token with which further machines can join", ["systole cluster invite --for 10min"])
-      .option("--for <duration>", "how long it counts", TOKEN_TIME)
-      .action(async (options: SessionOptions & { for: string }) => (await work()).runInvite(io, options)),
+      .option("--for <duration>", "how long it counts", DEFAULT_TOKEN_LIFETIME)
+      .action(async (options: SessionOptions & { for: string }) => (await handlers()).runInvite(io, options)),
   ];
 }

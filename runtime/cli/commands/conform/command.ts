@@ -1,10 +1,9 @@
-// `systole conform FILE`: whether a plugin keeps the rules of its kind.
+// Defines `systole conform`, the conformance check for plugins.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
 import { verb } from "../../options.ts";
 
-/** The command. */
 export function conformCommand(io: CliIo): Command {
   return verb("conform", "check whether a plugin keeps the rules, without a cluster", [
     "systole conform my-agent/my-agent.ts",

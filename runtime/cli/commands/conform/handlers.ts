@@ -1,4 +1,4 @@
-// What `systole conform` does: it has a process of its own load the file, so that a plugin that never lets go can be ended, and shows the reports.
+// Runs the conformance kit in a child process, so that a plugin that blocks can be terminated, and prints the reports.
 
 import { fork } from "node:child_process";
 import { statSync } from "node:fs";
@@ -36,15 +36,15 @@ const Report = Type.Object({
   verdicts: Type.Array(Verdict),
   advice: Type.Optional(Type.Array(Type.String())),
 });
-const Answer = Type.Union([
+const KitResult = Type.Union([
   Type.Object({ reports: Type.Array(Report), note: Type.Optional(Type.String()) }),
   Type.Object({ problem: Type.String() }),
 ]);
 
 type Report = Static<typeof Report>;
-type Answer = Static<typeof Answer>;
+type KitResult = Static<typeof KitResult>;
 
-/** Checks one file and shows what came of it. The exit code is 1 when a rule is broken. */
+/** Sets the exit code to 1 if a rule is broken. */
 export async function conform(
   io: CliIo,
   { json, fullTrust }: { readonly json?: true } & TrustFlags,
@@ -55,19 +55,19 @@ export async function conform(
     const text = `Plugin ${file} asks for full trust, so the kit cannot keep it from running real commands. It was not checked. With --full-trust it runs here with your rights.`;
     throw new SystoleError("plugin-trust", text);
   }
-  const answer = await ask(path);
-  if ("problem" in answer) throw new SystoleError("plugin-invalid", answer.problem);
-  const isGood = answer.reports.every(({ verdicts }) => verdicts.every(({ is }) => is === "kept"));
-  if (json) io.out(`${JSON.stringify({ ok: isGood, reports: answer.reports })}\n`);
+  const result = await runKit(path);
+  if ("problem" in result) throw new SystoleError("plugin-invalid", result.problem);
+  const isGood = result.reports.every(({ verdicts }) => verdicts.every(({ is }) => is === "kept"));
+  if (json) io.out(`${JSON.stringify({ ok: isGood, reports: result.reports })}\n`);
   else {
-    const note = isGood || answer.note === undefined ? [] : [answer.note];
-    const advice = answer.reports.flatMap((report) => report.advice ?? []).map((text) => `Advice: ${text}`);
-    io.out(`${[...answer.reports.map(reportText), ...new Set(advice), ...note].join("\n\n")}\n`);
+    const note = isGood || result.note === undefined ? [] : [result.note];
+    const advice = result.reports.flatMap((report) => report.advice ?? []).map((text) => `Advice: ${text}`);
+    io.out(`${[...result.reports.map(formatReport), ...new Set(advice), ...note].join("\n\n")}\n`);
   }
   if (!isGood) process.exitCode = EXIT.failed;
 }
 
-/** The file itself, or that of a project folder. */
+/** The file itself, or the entry point of a project directory. */
 async function entryOf(path: string): Promise<string> {
   const facts = statSync(path, { throwIfNoEntry: false });
   if (facts === undefined) throw new SystoleError("not-found", `There is no file ${path}.`);
@@ -76,41 +76,41 @@ async function entryOf(path: string): Promise<string> {
   return join(folder, entry);
 }
 
-/** Loads it in a process of its own, as its tests would be. */
-async function ask(path: string): Promise<Answer> {
+/** Loads the plugin the way its tests would. */
+async function runKit(path: string): Promise<KitResult> {
   const program = releaseFile("sdk/testing/conformance/program.ts", "conform.mjs");
   const home = pathToFileURL(releaseFile("package.json", "../package.json")).href;
   const loader = pathToFileURL(createRequire(home).resolve("tsx")).href;
   const child = fork(program, [path, home], {
-    // Of the tests in the file, none is marked with `only`.
+    // Skips the file's own tests: none is marked `only`.
     execArgv: ["--import", loader, "--test-only"],
     stdio: ["ignore", "ignore", "pipe", "ipc"],
   });
-  let said = "";
+  let stderr = "";
   child.stderr?.setEncoding("utf8").on("data", (text: string) => {
-    said += text;
+    stderr += text;
   });
-  let answer: unknown;
+  let result: unknown;
   child.once("message", (message) => {
-    answer = message;
+    result = message;
   });
   await new Promise((done) => child.once("close", done));
-  if (Value.Check(Answer, answer)) return answer;
-  const endless = findingIn(said);
-  if (endless !== undefined)
-    return { reports: [{ plugin: path, verdicts: [{ rule: endless.rule, is: "broken", finding: endless }] }] };
-  return { problem: said.trim() === "" ? `${path} ended before its rules were checked.` : said.trim() };
+  if (Value.Check(KitResult, result)) return result;
+  const blocked = parseWatchdogFinding(stderr);
+  if (blocked !== undefined)
+    return { reports: [{ plugin: path, verdicts: [{ rule: blocked.rule, is: "broken", finding: blocked }] }] };
+  return { problem: stderr.trim() === "" ? `${path} ended before its rules were checked.` : stderr.trim() };
 }
 
-/** Of a plugin that never let go, this is all that could be said: sdk/testing/conformance/watchdog.ts. */
-function findingIn(said: string): Finding | undefined {
+/** Parses the finding that the kit's watchdog writes to stderr when a plugin blocks. */
+function parseWatchdogFinding(stderr: string): Finding | undefined {
   const [, rule, law, seen, at, why] =
-    /^(\S+): (.+)\n {2}seen: (.+)\n(?: {2}at: {3}(.+)\n)? {2}why: {2}(.+)$/m.exec(said) ?? [];
+    /^(\S+): (.+)\n {2}seen: (.+)\n(?: {2}at: {3}(.+)\n)? {2}why: {2}(.+)$/m.exec(stderr) ?? [];
   if (rule === undefined || law === undefined || seen === undefined || why === undefined) return undefined;
   return { rule, law, seen, why, ...(at === undefined ? {} : { at }) };
 }
 
-function reportText({ plugin, verdicts }: Report): string {
+function formatReport({ plugin, verdicts }: Report): string {
   const findings = verdicts.flatMap((verdict) => (verdict.is === "broken" ? [verdict.finding] : []));
   const kept = verdicts.filter(({ is }) => is === "kept").length;
   if (kept === verdicts.length) return `${plugin} keeps all ${kept} rules.`;

@@ -1,24 +1,23 @@
-// The calls of a plugin under `systole dev`: what the node asked of it, everything that it did, and what came of it.
+// Prints a live trace of a plugin's calls for `systole dev`: verb, capability calls, log lines and result.
 
-import type { ApiClient } from "../../../client/connection.ts";
+import type { Connection } from "../../../client/connection.ts";
 import { given } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { SANDBOXED_KINDS } from "../../../model/plugin-kinds.ts";
-import { errorText, SystoleError } from "../../../os/errors.ts";
+import { errorText, hasCode } from "../../../os/errors.ts";
 import type { ApiResult } from "../../../protocol/control/schema.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { line, type Span, span } from "../../render/text.ts";
 
 type Call = ApiResult<"plugin-calls">["calls"][number];
 
-/** Milliseconds before a deed stand in so many columns. */
 const TIME_COLUMNS = 10;
 const LEVEL_TONES = { debug: "dim", info: "dim", warn: "warn", error: "bad" } as const;
 
-/** Shows each call until the connection ends; with `resource`, only those for it. Never rejects. */
+/** Prints calls until the connection closes; with `resource`, only that resource's. Never rejects. */
 export async function showCalls(
   io: CliIo,
-  client: ApiClient,
+  connection: Connection,
   plugin: { readonly kind: string; readonly name: string },
   resource?: string,
 ): Promise<void> {
@@ -26,27 +25,26 @@ export async function showCalls(
   if (kind === undefined) return;
   try {
     for (let after: number | undefined; ; ) {
-      const { calls, last } = await client.call("plugin-calls", { kind, name: plugin.name, ...given({ after }) });
+      const { calls, last } = await connection.call("plugin-calls", { kind, name: plugin.name, ...given({ after }) });
       after = last;
       for (const call of calls)
-        if (resource === undefined || baseId(call.subject) === resource) io.out(textOf(io, call));
+        if (resource === undefined || baseId(call.subject) === resource) io.out(formatCall(io, call));
     }
   } catch (error) {
-    const isOver = error instanceof SystoleError && error.code === "connection-lost";
-    if (!isOver) io.err(`Calls of ${plugin.name} cannot be shown: ${errorText(error)}\n`);
+    if (!hasCode(error, "connection-lost")) io.err(`Calls of ${plugin.name} cannot be shown: ${errorText(error)}\n`);
   }
 }
 
-function textOf(io: CliIo, { subject, verb, tookMs, outcome, reason, good, deeds, more, log = [] }: Call): string {
+function formatCall(io: CliIo, { subject, verb, tookMs, outcome, reason, good, deeds, more, log = [] }: Call): string {
   const time = (ms: number): Span => span(`${ms.toFixed(0)} ms  `.padStart(TIME_COLUMNS), "dim");
   const indent = span(" ".repeat(TIME_COLUMNS));
   const logged = (count: number): Span[][] =>
     log
       .filter(({ afterDeeds }) => afterDeeds === count)
       .map(({ level, text }) => [span(`${level}  `.padStart(TIME_COLUMNS), "dim"), span(text, LEVEL_TONES[level])]);
-  const lines: Span[][] = deeds.flatMap(({ text, tookMs: deedMs, result, failure }, at) => [
+  const lines: Span[][] = deeds.flatMap(({ text, tookMs: callMs, result, failure }, at) => [
     ...logged(at),
-    [time(deedMs), span(text)],
+    [time(callMs), span(text)],
     ...(result === undefined ? [] : [[indent, span(`= ${result}`, "dim")]]),
     ...(failure === undefined
       ? []

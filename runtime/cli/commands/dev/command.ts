@@ -1,11 +1,10 @@
-// `systole dev PACKAGE`: the plugin as it is being written, live in a running cluster.
+// Defines `systole dev`, which live-reloads a plugin in a running cluster.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
 import { changeVerb } from "../../options.ts";
 import type { DevFlags } from "./handlers.ts";
 
-/** The command. */
 export function devCommand(io: CliIo): Command {
   return changeVerb("dev", "load each change of a plugin into a running cluster, until Ctrl-C", [
     "systole dev ./my-agent",

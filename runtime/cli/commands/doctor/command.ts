@@ -1,11 +1,10 @@
-// `systole doctor`: what is wrong with the machines of the cluster, before it fails.
+// Defines `systole doctor`, the health check of the cluster's machines.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
 import { nodeVerb } from "../../options.ts";
 import type { DoctorOptions } from "./handlers.ts";
 
-/** The command. */
 export function doctorCommand(io: CliIo): Command {
   return nodeVerb("doctor", "look for what is wrong with the machines of the cluster, and say what mends it", [
     "systole doctor",

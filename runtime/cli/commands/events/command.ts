@@ -1,11 +1,10 @@
-// `systole events`: what happened, and why.
+// Defines `systole events`.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
 import { nodeVerb } from "../../options.ts";
 import type { EventOptions } from "./handlers.ts";
 
-/** The command. */
 export function eventsCommand(io: CliIo): Command {
   return nodeVerb("events", "show what happened on all nodes, and why", [
     "systole events --resource web --since 12h",

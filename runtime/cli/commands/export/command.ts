@@ -1,4 +1,4 @@
-// `systole export …`: what of Systole can be used elsewhere.
+// Defines the `systole export` commands, which write plugins as agents for Pacemaker.
 
 import { type Command, Option } from "commander";
 import type { CliIo } from "../../io.ts";
@@ -10,7 +10,6 @@ import type { ExportFlags } from "./file.ts";
 const nodeOption = (): Option =>
   new Option("--node <path>", "the Node.js that starts it").default(process.execPath, "the one that runs this command");
 
-/** The commands. */
 export function exportCommand(io: CliIo): Command {
   return family("export", "write parts of Systole for use elsewhere", [
     verb("fence", "write a fence device as a fence agent for Pacemaker: one file, which needs only Node.js", [
@@ -23,8 +22,8 @@ export function exportCommand(io: CliIo): Command {
       .option("--as <name>", "its name; with that of a known agent, it takes the options of that agent")
       .addOption(nodeOption())
       .option("--overwrite", "also when there is such a file already")
-      .action(async (device: string, folder: string, options: ExportFenceFlags) =>
-        (await import("./fence.ts")).exportFence(io, options, device, folder),
+      .action(async (device: string, directory: string, options: ExportFenceFlags) =>
+        (await import("./fence.ts")).exportFence(io, options, device, directory),
       ),
     verb("ocf", "write a resource agent as an OCF agent for Pacemaker: one file, which needs only Node.js", [
       "systole export ocf process /usr/lib/ocf/resource.d/systole",
@@ -34,8 +33,8 @@ export function exportCommand(io: CliIo): Command {
       .argument("<folder>", "where to write it; its name is that of the agent")
       .addOption(nodeOption())
       .option("--overwrite", "also when there is such a file already")
-      .action(async (agent: string, folder: string, options: ExportFlags) =>
-        (await import("./ocf.ts")).exportOcf(io, options, agent, folder),
+      .action(async (agent: string, directory: string, options: ExportFlags) =>
+        (await import("./ocf.ts")).exportOcf(io, options, agent, directory),
       ),
   ]);
 }

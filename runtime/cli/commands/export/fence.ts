@@ -1,38 +1,39 @@
-// What `systole export fence` does: bundles a fence device, puts the program around it, and writes both as one file.
+// Exports a fence device plugin as a single-file fence agent.
 
-import { AgentError } from "../../../../sdk/mod.ts";
 import { SYSTOLE_VERSION } from "../../../kernel/release.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import type { Manifest } from "../../../plugin-host/catalogue/manifest.ts";
 import { digestOf } from "../../../plugin-host/package/bundler.ts";
 import { standaloneScript } from "../../../plugin-host/package/standalone.ts";
-import { PluginError } from "../../../plugin-host/plugin-error.ts";
 import { loadDevice } from "../../../standalone/fence-agent/device.ts";
 import { ownFace } from "../../../standalone/fence-agent/face.ts";
 import { FACES } from "../../../standalone/fence-agent/faces/all.ts";
 import type { runAgent } from "../../../standalone/fence-agent/main.ts";
 import type { CliIo } from "../../io.ts";
-import { bundleOf, type ExportFlags, writeProgram } from "./file.ts";
+import { bundleOf, type ExportFlags, throwAsInvalid, writeProgram } from "./file.ts";
 
-/** Its options. */
 export interface ExportFenceFlags extends ExportFlags {
   readonly as?: string;
 }
 
 const NAME = /^fence_[a-z0-9_]+$/;
-/** What only a node has. */
-const OF_A_NODE = ["daemon", "attributes"] as const;
+/** Permissions that only a node can provide. */
+const NODE_ONLY_PERMISSIONS = ["daemon", "attributes"] as const;
 
-/** systole export fence */
-export async function exportFence(io: CliIo, options: ExportFenceFlags, device: string, folder: string): Promise<void> {
+export async function exportFence(
+  io: CliIo,
+  options: ExportFenceFlags,
+  device: string,
+  directory: string,
+): Promise<void> {
   const bytes = await bundleOf("fence-device", device);
   const bundle = Buffer.from(bytes).toString("base64");
-  const manifest = await manifestOf(device, bundle);
+  const { manifest } = await loadDevice(device, bundle).catch(throwAsInvalid);
   const name = agentName(options.as, manifest);
   const about = `// ${name}: the fence device ${manifest.name} of Systole ${SYSTOLE_VERSION}, ${digestOf(bytes)}. To change it, export it again.`;
   const exported: Parameters<typeof runAgent>[0] = { name, version: SYSTOLE_VERSION, device: bundle };
   const script = await standaloneScript("fence-agent", exported);
-  const file = writeProgram(folder, name, [about, script], options);
+  const file = writeProgram(directory, name, [about, script], options);
   if (options.json) io.out(`${JSON.stringify({ ok: true, file, device: manifest.name })}\n`);
   else {
     const whose = options.as === undefined || faceOf(name) !== undefined ? "" : ` of the device ${manifest.name}`;
@@ -40,20 +41,10 @@ export async function exportFence(io: CliIo, options: ExportFenceFlags, device: 
   }
 }
 
-async function manifestOf(device: string, bundle: string): Promise<Manifest> {
-  try {
-    return (await loadDevice(device, bundle)).manifest;
-  } catch (error) {
-    if (error instanceof PluginError || error instanceof AgentError)
-      throw new SystoleError("request-invalid", error.message);
-    throw error;
-  }
-}
-
 const faceOf = (name: string) => FACES.find(({ names }) => names.includes(name));
 
 function agentName(wanted: string | undefined, manifest: Manifest): string {
-  const needs = OF_A_NODE.find((kind) => manifest.permissions[kind] !== undefined);
+  const needs = NODE_ONLY_PERMISSIONS.find((kind) => manifest.permissions[kind] !== undefined);
   if (needs !== undefined)
     throw new SystoleError(
       "request-invalid",

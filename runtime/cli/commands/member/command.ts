@@ -1,4 +1,4 @@
-// `systole member …`: which machines belong to the cluster.
+// Defines the `systole member` commands.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
@@ -7,12 +7,11 @@ import { collect } from "../../pairs.ts";
 import type { SessionOptions } from "../../session.ts";
 import type { AddFlags } from "./handlers.ts";
 
-/** member list, add, remove. */
 export function memberCommand(io: CliIo): Command {
-  const work = () => import("./handlers.ts");
+  const handlers = () => import("./handlers.ts");
   return family("member", "the nodes of the cluster: list, add and remove them while services run", [
     nodeVerb("list", "show all nodes with their addresses and votes", ["systole member list"]).action(
-      async (options: SessionOptions) => (await work()).runList(io, options),
+      async (options: SessionOptions) => (await handlers()).runList(io, options),
     ),
     nodeVerb("add", "add a node: all nodes take it into their configuration files and listen to it at once", [
       "systole member add n4 --address 192.0.2.4",
@@ -25,9 +24,9 @@ export function memberCommand(io: CliIo): Command {
         collect,
       )
       .option("--votes <number>", "its votes; 1 if you do not say it")
-      .action(async (node: string, options: AddFlags) => (await work()).runAdd(io, options, node)),
+      .action(async (node: string, options: AddFlags) => (await handlers()).runAdd(io, options, node)),
     nodeVerb("remove", "remove a node that has stopped: no node listens to it any more", ["systole member remove n4"])
       .argument("<node>", "its name")
-      .action(async (node: string, options: SessionOptions) => (await work()).runRemove(io, options, node)),
+      .action(async (node: string, options: SessionOptions) => (await handlers()).runRemove(io, options, node)),
   ]);
 }

@@ -1,5 +1,4 @@
-// Commands about nodes and the whole cluster: standby, online, maintenance, attributes, properties, defaults, constraints, fencing,
-// stopping.
+// Defines `systole standby`, `online`, `maintenance`, `stop`, `attribute` and `fence`.
 
 import { type Command, Option } from "commander";
 import type { CliIo } from "../../io.ts";
@@ -9,19 +8,20 @@ import { levelCommand } from "../fence-device/command.ts";
 import type { FenceFlags } from "../fencing/handlers.ts";
 import type { AttributeFlags, StopNodeFlags } from "./handlers.ts";
 
-const work = () => import("./handlers.ts");
+const handlers = () => import("./handlers.ts");
 
-/** standby, online, maintenance, stop. */
 export function nodeCommands(io: CliIo): Command[] {
   return [
     waitVerb("standby", "move everything off a node and keep it empty", ["systole standby node2"])
       .argument("[node]", "name of the node; by default the one that answers")
       .action(async (node: string | undefined, options: SessionOptions) =>
-        (await work()).runStandby(io, options, node),
+        (await handlers()).runStandby(io, options, node),
       ),
     waitVerb("online", "let a node run resources again", ["systole online node2"])
       .argument("[node]", "name of the node; by default the one that answers")
-      .action(async (node: string | undefined, options: SessionOptions) => (await work()).runOnline(io, options, node)),
+      .action(async (node: string | undefined, options: SessionOptions) =>
+        (await handlers()).runOnline(io, options, node),
+      ),
     waitVerb("maintenance", "neither start, stop nor monitor resources, on a node or everywhere", [
       "systole maintenance on",
       "systole maintenance off --node node2",
@@ -29,7 +29,7 @@ export function nodeCommands(io: CliIo): Command[] {
       .argument("<on|off>", "what shall hold")
       .option("--node <node>", "only this node; without it, the whole cluster")
       .action(async (state: string, options: SessionOptions & { node?: string }) =>
-        (await work()).runMaintenance(io, options, state),
+        (await handlers()).runMaintenance(io, options, state),
       ),
     nodeVerb("stop", "stop the node that answers: its resources move away, then its process ends", [
       "systole stop",
@@ -45,11 +45,10 @@ export function nodeCommands(io: CliIo): Command[] {
         ).implies({ forceSwitchover: true }),
       )
       .setOptionValue("forceFlag", "--force")
-      .action(async (options: StopNodeFlags) => (await work()).runStop(io, options)),
+      .action(async (options: StopNodeFlags) => (await handlers()).runStop(io, options)),
   ];
 }
 
-/** attribute get, set, delete. */
 export function attributeCommand(io: CliIo): Command {
   const transient = (): Option =>
     new Option("--transient", "a transient attribute, which is deleted when the node leaves");
@@ -68,7 +67,7 @@ export function attributeCommand(io: CliIo): Command {
       .argument("[name]", "only this one; its value alone is printed")
       .addOption(utilization())
       .action(async (node: string, name: string | undefined, options: AttributeFlags) =>
-        (await work()).runGetAttribute(io, options, node, name),
+        (await handlers()).runGetAttribute(io, options, node, name),
       ),
     planVerb("set", "set an attribute of a node", [
       "systole attribute set node1 rack r7",
@@ -81,7 +80,7 @@ export function attributeCommand(io: CliIo): Command {
       .addOption(dampening())
       .addOption(utilization())
       .action(async (node: string, name: string, value: string, options: AttributeFlags) =>
-        (await work()).runSetAttribute(io, options, node, name, value),
+        (await handlers()).runSetAttribute(io, options, node, name, value),
       ),
     planVerb("delete", "delete an attribute of a node", ["systole attribute delete node1 rack"])
       .argument("<node>", "its name")
@@ -90,12 +89,11 @@ export function attributeCommand(io: CliIo): Command {
       .addOption(dampening())
       .addOption(utilization())
       .action(async (node: string, name: string, options: AttributeFlags) =>
-        (await work()).runSetAttribute(io, options, node, name, undefined),
+        (await handlers()).runSetAttribute(io, options, node, name, undefined),
       ),
   ]);
 }
 
-/** fence, and fence confirm. */
 export function fenceCommand(io: CliIo): Command {
   const confirm = nodeVerb("confirm", "confirm that you have seen a node without power, when no fence device can", [
     "systole fence confirm node3",

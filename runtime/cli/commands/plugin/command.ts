@@ -1,4 +1,4 @@
-// `systole plugin …`: which plugins a node has, what one takes and may do, and which ones the cluster agrees on.
+// Defines the `systole plugin` commands.
 
 import type { Command } from "commander";
 import { PLUGIN_KINDS } from "../../../model/plugin-kinds.ts";
@@ -16,12 +16,11 @@ const KIND = `where several plugins have the name: ${PLUGIN_KINDS.join(", ")}`;
 const OLDER_NODES = "also when it may use what nodes of an older release lack; they may be fenced for it";
 const BUNDLED = "the package is a bundle already (systole plugin bundle): take its bytes as they are";
 
-/** The commands. */
 export function pluginCommand(io: CliIo): Command {
   return family("plugin", "install, update and check plugins", [
     listCommand(io),
     describeCommand(io),
-    ...changingCommands(io),
+    ...installCommands(io),
     approveCommand(io),
     verifyCommand(io),
     permissionsCommand(io),
@@ -34,9 +33,9 @@ function listCommand(io: CliIo): Command {
     async (options: SessionOptions) => {
       const { withClient } = await import("../../session.ts");
       const { listPlugins } = await import("../../../client/plugins/catalogue.ts");
-      const { listText } = await import("./format.ts");
+      const { listLines } = await import("./format.ts");
       const plugins = await withClient(io, options, listPlugins);
-      io.out(`${options.json ? JSON.stringify(plugins) : listText(plugins, renderOptions(io)).join("\n")}\n`);
+      io.out(`${options.json ? JSON.stringify(plugins) : listLines(plugins, renderOptions(io)).join("\n")}\n`);
     },
   );
 }
@@ -53,24 +52,23 @@ function describeCommand(io: CliIo): Command {
     .option("--full-trust", "load a file or folder that asks for full trust; its code runs with your rights")
     .action(async (name: string, options: SessionOptions & { kind?: string; fullTrust?: true }) => {
       const { findPlugin } = await import("../../../client/plugins/catalogue.ts");
-      const { describeText } = await import("./format.ts");
+      const { descriptionLines } = await import("./format.ts");
       const { describeFile, isPluginPath } = await import("./file.ts");
       if (isPluginPath(name)) {
         const described = await describeFile(name, options);
         if (options.json) io.out(`${JSON.stringify({ ...described, origin: "file" })}\n`);
-        else io.out(`${describeText(described, renderOptions(io), name).join("\n")}\n`);
+        else io.out(`${descriptionLines(described, renderOptions(io), name).join("\n")}\n`);
         return;
       }
       const { withClient } = await import("../../session.ts");
       const found = await withClient(io, options, (client) => findPlugin(client, name, options.kind));
       if (options.json) io.out(`${JSON.stringify(found)}\n`);
-      else io.out(`${describeText(found, renderOptions(io)).join("\n")}\n`);
+      else io.out(`${descriptionLines(found, renderOptions(io)).join("\n")}\n`);
     });
 }
 
-/** Those that change what the cluster agrees on. */
-function changingCommands(io: CliIo): Command[] {
-  const work = () => import("./install.ts");
+function installCommands(io: CliIo): Command[] {
+  const handlers = () => import("./install.ts");
   const withPackage = (command: Command): Command =>
     command
       .argument("<package>", PACKAGE)
@@ -86,7 +84,7 @@ function changingCommands(io: CliIo): Command[] {
       ]),
     )
       .option("--pending", "add it without approval; it runs when somebody has approved of it")
-      .action(async (spec: string, options: PluginFlags) => (await work()).runAdd(io, options, spec)),
+      .action(async (spec: string, options: PluginFlags) => (await handlers()).runAdd(io, options, spec)),
     withPackage(
       changeVerb("update", "update a plugin; no resource is stopped for it", [
         "systole plugin update ./my-agent",
@@ -96,16 +94,16 @@ function changingCommands(io: CliIo): Command[] {
       .option("--force", "also when the new version fails the test; a node whose stop then fails is fenced")
       .option("--canary", "first run the new version beside the present one on this node, and compare")
       .option("--for <duration>", "how long to watch", "30s")
-      .action(async (spec: string, options: PluginFlags) => (await work()).runUpdate(io, options, spec)),
+      .action(async (spec: string, options: PluginFlags) => (await handlers()).runUpdate(io, options, spec)),
     changeVerb("rollback", "go back to the version before the last update", ["systole plugin rollback my-agent"])
       .argument("<name>", NAME)
       .option("--kind <kind>", KIND)
       .option("--force", "without testing that it accepts the parameters; a node whose stop then fails is fenced")
-      .action(async (name: string, options: PluginFlags) => (await work()).runRollback(io, options, name)),
+      .action(async (name: string, options: PluginFlags) => (await handlers()).runRollback(io, options, name)),
     changeVerb("remove", "remove a plugin from the cluster", ["systole plugin remove my-agent"])
       .argument("<name>", NAME)
       .option("--kind <kind>", KIND)
-      .action(async (name: string, options: PluginFlags) => (await work()).runRemove(io, options, name)),
+      .action(async (name: string, options: PluginFlags) => (await handlers()).runRemove(io, options, name)),
   ];
 }
 
@@ -136,9 +134,8 @@ function verifyCommand(io: CliIo): Command {
     );
 }
 
-/** Those for authors, who need no running node. */
 function authorCommands(io: CliIo): Command[] {
-  const work = () => import("./authoring.ts");
+  const handlers = () => import("./authoring.ts");
   return [
     verb("bundle", "write the bundle of a package to a file, to look at it or to carry it to another machine", [
       "systole plugin bundle ./my-agent my-agent.mjs",
@@ -146,7 +143,7 @@ function authorCommands(io: CliIo): Command[] {
       .argument("<package>", PACKAGE)
       .argument("<file>", "where to write it")
       .action(async (spec: string, file: string, options: { json?: true }) =>
-        (await work()).writeBundle(io, options, spec, file),
+        (await handlers()).writeBundle(io, options, spec, file),
       ),
     verb("sign", "sign the bundle of a package with an Ed25519 key, for plugin add --signature", [
       "systole plugin sign ./my-agent --key release-key.pem --out my-agent.sig",
@@ -155,6 +152,6 @@ function authorCommands(io: CliIo): Command[] {
       .requiredOption("--key <file>", "the private key in PEM form")
       .option("--out <file>", "where to write the signature; without it, it is printed")
       .option("--bundled", BUNDLED)
-      .action(async (spec: string, options: SignFlags) => (await work()).signPlugin(io, options, spec)),
+      .action(async (spec: string, options: SignFlags) => (await handlers()).signPlugin(io, options, spec)),
   ];
 }

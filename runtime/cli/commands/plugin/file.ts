@@ -1,4 +1,4 @@
-// A plugin that is no plugin of a node yet: what lies in a file or folder, or one of the release, as the module that would run.
+// Loads a plugin from a local path or from the built-in ones, without a node, for the authoring tools.
 
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,24 +19,23 @@ import { describeInSandbox } from "../../../plugin-host/sandbox/describe.ts";
 
 export { orPluginFailure };
 
-/** The module of a plugin, and a name for it before it was looked at. */
+/** `name` is derived from the file name, because the manifest has not been read yet. */
 export interface PluginModule {
   readonly name: string;
   readonly source: PluginSource;
 }
 
-/** What the person at the command line has allowed. */
 export interface TrustFlags {
-  /** A plugin that asks for full trust gets it, with the rights of that person. */
+  /** Runs a plugin that requests full trust, with the user's privileges. */
   readonly fullTrust?: true;
 }
 
-/** The module of a file or folder. Nothing is fetched from anywhere. */
+/** Never downloads anything. */
 async function sourceOfFile(file: string, flags: TrustFlags): Promise<PluginModule> {
   return (await trustedModule(file, flags)) ?? moduleOf(file, (await bundlePlugin(resolve(file))).bytes);
 }
 
-/** Undefined for a plugin that does not ask for full trust. */
+/** Undefined if the plugin does not request full trust. */
 async function trustedModule(file: string, { fullTrust }: TrustFlags): Promise<PluginModule | undefined> {
   const opened = await orPluginFailure(openPackage(resolve(file), process.cwd()));
   try {
@@ -45,16 +44,16 @@ async function trustedModule(file: string, { fullTrust }: TrustFlags): Promise<P
       const text = `Plugin ${file} asks for full trust: it runs outside the sandbox, so it was not loaded. With --full-trust it runs here with your rights.`;
       throw new SystoleError("plugin-trust", text);
     }
-    const folder = mkdtempSync(join(tmpdir(), "systole-trusted-"));
-    process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
-    const source = await orPluginFailure(trustedSource({ ...opened, shown: file }, folder, { checksOwners: false }));
+    const directory = mkdtempSync(join(tmpdir(), "systole-trusted-"));
+    process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
+    const source = await orPluginFailure(trustedSource({ ...opened, shown: file }, directory, { checksOwners: false }));
     return { name: nameOf(file), source };
   } finally {
     opened.dispose();
   }
 }
 
-/** The same for a debugger, which shows the author's files. */
+/** Adds a source map, so that a debugger shows the author's files. */
 export async function sourceForDebugger(file: string, flags: TrustFlags = {}): Promise<PluginModule> {
   if (!existsSync(file))
     throw new SystoleError(
@@ -80,26 +79,26 @@ function moduleOf(file: string, bytes: Uint8Array): PluginModule {
   };
 }
 
-/** The same, or that of a plugin of the release. */
+/** `spec` is a path, or the name of a built-in plugin. */
 export async function sourceOfPlugin(kind: PluginKind, spec: string, flags: TrustFlags = {}): Promise<PluginModule> {
   if (existsSync(spec)) return await sourceOfFile(spec, flags);
-  const own = bundledFiles(kind);
+  const all = bundledFiles(kind);
   const name = KINDS[kind].prefixes.reduce((bare, prefix) => bare.replace(prefix, ""), spec);
-  const released = own.get(name);
-  if (released === undefined) {
+  const builtIn = all.get(name);
+  if (builtIn === undefined) {
     const text = `There is no file or folder ${spec}, and no ${kind} of the release with this name.`;
-    throw new SystoleError("plugin-not-found", text + didYouMean(name, [...own.keys()]));
+    throw new SystoleError("plugin-not-found", text + didYouMean(name, [...all.keys()]));
   }
   // They are bundles already, unless Systole runs from its source.
-  return released.endsWith(".mjs") ? moduleOf(released, readFileSync(released)) : await sourceOfFile(released, {});
+  return builtIn.endsWith(".mjs") ? moduleOf(builtIn, readFileSync(builtIn)) : await sourceOfFile(builtIn, {});
 }
 
-/** Whether somebody means a file or folder of this machine rather than the name of a plugin. */
+/** Distinguishes a local path from a plugin name. */
 export function isPluginPath(spec: string): boolean {
   return (spec.includes("/") || /\.[cm]?[jt]s$/.test(spec)) && existsSync(spec);
 }
 
-/** What lies in a file or folder, in the form in which a node describes its plugins. */
+/** Describes a local plugin in the format that a node uses. */
 export async function describeFile(spec: string, flags: TrustFlags = {}): Promise<PluginDescription> {
   const { source } = await sourceOfFile(spec, flags);
   const { manifest, trust } = await orPluginFailure(describeInSandbox(source));

@@ -1,34 +1,31 @@
-// What the plugin commands do: ask the node, and describe a plugin in words.
+// Formats the output of `systole plugin list` and `plugin describe`.
 
 import type { ListedPlugin, Plugin } from "../../../client/plugins/catalogue.ts";
 import { columns, line, type RenderOptions, span, wrap } from "../../render/text.ts";
 
-/** What the list points out. */
-const OUTSIDE: ReadonlySet<Plugin["trust"]> = new Set(["not sandboxed", "full trust"]);
+/** Trust levels that the list highlights. */
+const UNSANDBOXED: ReadonlySet<Plugin["trust"]> = new Set(["not sandboxed", "full trust"]);
 
-/** Where the plugin's code runs. */
-function placeOf({ kind, trust, origin }: Plugin): string {
+function formatIsolation({ kind, trust, origin }: Plugin): string {
   if (kind === "transport" || trust === "in-process, trusted") return "inside the node, with all its rights";
   if (trust === "sandboxed") return "in the sandbox";
   if (origin === "installed") return "as a program, with all rights of the node";
   return `in a process of its own, ${trust === "full trust" ? "with all rights of the node" : "outside the sandbox"}`;
 }
 
-/** One line a plugin. */
-export function listText(plugins: readonly ListedPlugin[], options: RenderOptions): string[] {
+export function listLines(plugins: readonly ListedPlugin[], options: RenderOptions): string[] {
   if (plugins.length === 0) return ["This node has no plugins."];
   const rows = plugins.map((plugin) => [
     span(plugin.name, plugin.problem === undefined ? "bold" : "bad"),
     span(plugin.kind, "dim"),
     plugin.problem === undefined
-      ? span(OUTSIDE.has(plugin.trust) ? `${plugin.summary} (${plugin.trust})` : plugin.summary)
-      : span(`${doubt(plugin)}: ${plugin.problem.text}`, plugin.origin === "drop-in" ? "warn" : "bad"),
+      ? span(UNSANDBOXED.has(plugin.trust) ? `${plugin.summary} (${plugin.trust})` : plugin.summary)
+      : span(`${problemLabel(plugin)}: ${plugin.problem.text}`, plugin.origin === "drop-in" ? "warn" : "bad"),
   ]);
   return columns(rows, "  ", options);
 }
 
-/** Something is wrong: nothing of it runs, or an older version than the cluster has agreed on. */
-function doubt(plugin: ListedPlugin): string {
+function problemLabel(plugin: ListedPlugin): string {
   if (plugin.origin === "drop-in") return "drop-in";
   return isUsable(plugin) ? "an older version runs" : "cannot be used";
 }
@@ -37,13 +34,12 @@ function isUsable(plugin: ListedPlugin): boolean {
   return plugin.problem === undefined || plugin.verbs.length > 0;
 }
 
-/** The plugin in words. */
-export function describeText(
+export function descriptionLines(
   plugin: Plugin,
   options: RenderOptions,
   from = `${plugin.file} (${plugin.origin})`,
 ): string[] {
-  if (plugin.problem !== undefined && !isUsable(plugin)) return unusableText(plugin, plugin.problem.text, options);
+  if (plugin.problem !== undefined && !isUsable(plugin)) return unusableLines(plugin, plugin.problem.text, options);
   const permissions = Object.entries(plugin.permissions).map(([name, values]) => [name, values.join(", ")] as const);
   return [
     line([span(plugin.name, "bold"), span(`  ${plugin.kind}`, "dim")], options),
@@ -56,7 +52,7 @@ export function describeText(
         [span("from"), span(from)],
         [span("can"), span(plugin.verbs.join(", "))],
         [span("trust"), span(plugin.trust)],
-        [span("runs"), span(placeOf(plugin))],
+        [span("runs"), span(formatIsolation(plugin))],
       ],
       "  ",
       options,
@@ -87,8 +83,8 @@ function actionLines(actions: NonNullable<Plugin["actions"]>, options: RenderOpt
   return ["", line([span("Actions", "bold")], options), ...lines];
 }
 
-/** What it takes and may do is not known: only what is wrong with it, and the remedy that the text ends with. */
-function unusableText(plugin: Plugin, problem: string, options: RenderOptions): string[] {
+/** Parameters and permissions of an unusable plugin are unknown. */
+function unusableLines(plugin: Plugin, problem: string, options: RenderOptions): string[] {
   const reference = plugin.reference === "" ? [] : [[span("in the CIB"), span(plugin.reference)]];
   return [
     line([span(plugin.name, "bold"), span(`  ${plugin.kind}`, "dim")], options),

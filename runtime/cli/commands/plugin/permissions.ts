@@ -1,10 +1,9 @@
-// `systole plugin permissions FILE`: from what plugins were seen to do, the smallest permissions that allow it.
+// `systole plugin permissions`: derives least-privilege permissions from an audit log.
 
 import type { Command } from "commander";
 import { readFileBounded } from "../../../os/bounded-read.ts";
-import { errorText } from "../../../os/errors.ts";
+import { errorText, refused } from "../../../os/errors.ts";
 import { proposePermissions } from "../../../plugin-host/capabilities/audit.ts";
-import { refused } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
 import { verb } from "../../options.ts";
 
@@ -21,7 +20,6 @@ function readAudit(file: string): string {
   }
 }
 
-/** The command. */
 export function permissionsCommand(io: CliIo): Command {
   return verb("permissions", "propose the smallest permissions that plugins need, from an audit file", [
     "systole plugin permissions audit.jsonl",

@@ -1,11 +1,10 @@
-// `systole quorum`: whether the cluster may act, and which nodes are there.
+// Defines `systole quorum`.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
 import { nodeVerb } from "../../options.ts";
 import type { SessionOptions } from "../../session.ts";
 
-/** The command. */
 export function quorumCommand(io: CliIo): Command {
   return nodeVerb("quorum", "show the votes, and whether the cluster has quorum", ["systole quorum"]).action(
     async (options: SessionOptions) => (await import("./handlers.ts")).showQuorum(io, options),

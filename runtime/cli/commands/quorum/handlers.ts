@@ -1,4 +1,4 @@
-// Prints the part of the status that is about quorum.
+// Prints the quorum state and the members.
 
 import { readStatus } from "../../../client/read-status.ts";
 import { quorumWords } from "../../../model/status/words.ts";

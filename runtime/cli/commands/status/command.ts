@@ -1,11 +1,10 @@
-// `systole status`: how the cluster is.
+// Defines `systole status`.
 
 import type { Command } from "commander";
 import type { CliIo } from "../../io.ts";
 import { nodeVerb } from "../../options.ts";
 import type { SessionOptions } from "../../session.ts";
 
-/** The command. */
 export function statusCommand(io: CliIo): Command {
   return nodeVerb("status", "show nodes, quorum, resources, failures and what happened last", [
     "systole status",
