@@ -54,7 +54,7 @@ export async function restore(
   const config = loadConfig(configFile);
   const taken = await readBackup(file);
   if (taken.cluster !== config.cluster && !otherCluster) {
-    const text = `${file} is of cluster ${taken.cluster} and this node is of ${config.cluster}, so nothing was restored. To restore it all the same, add --other-cluster.`;
+    const text = `${file} is of cluster ${taken.cluster} and this node is of ${config.cluster}, so nothing was restored. To restore it anyway, add --other-cluster.`;
     throw refused("other-cluster", text);
   }
   const { aside } = await restoreBackup(config.stateDirectory, taken, overwrite, listOf(config.nodes));

@@ -30,7 +30,7 @@ export function backupCommands(io: CliIo): Command[] {
   return [
     nodeVerb("backup", "back up the configuration and its history to a file", ["systole backup cluster.backup"])
       .argument("<file>", "where to write it; it has secrets, so only its owner may read it")
-      .option("--overwrite", "also when there is such a file already")
+      .option("--overwrite", "replace an existing file")
       .action(async (file: string, options: SessionOptions & { overwrite?: true }) =>
         (await handlers()).runBackup(io, options, file),
       ),
@@ -39,8 +39,8 @@ export function backupCommands(io: CliIo): Command[] {
     ])
       .argument("<file>", "what systole backup wrote")
       .argument("<config>", "the node's configuration, as for systole node")
-      .option("--overwrite", "also when the node has data already; the old data is moved aside")
-      .option("--other-cluster", "also when the backup is of a cluster of another name")
+      .option("--overwrite", "restore even if the node has data; the old data is moved aside")
+      .option("--other-cluster", "restore even if the backup is from a cluster with another name")
       .action(async (file: string, config: string, options: RestoreFlags) =>
         (await handlers()).runRestore(io, options, file, config),
       ),
@@ -48,8 +48,8 @@ export function backupCommands(io: CliIo): Command[] {
 }
 
 export function keyCommand(io: CliIo): Command {
-  return family("key", "cluster keys, with which nodes recognise each other", [
-    verb("new", "make a new key in a file that only its owner may read; copy it to every node", [
+  return family("key", "cluster keys, which authenticate and encrypt the traffic between nodes", [
+    verb("new", "create a new key in a file that only its owner may read; copy it to every node", [
       "systole key new /etc/systole/cluster.key",
     ])
       .argument("<file>", "where to write it; must not exist yet")
@@ -62,7 +62,7 @@ export function keyCommand(io: CliIo): Command {
             `${file} has a new key, fingerprint ${fingerprint}. Copy it to every node of the cluster, readable by its owner only.\n`,
           );
       }),
-    nodeVerb("change", "give all nodes of the running cluster a new key; nothing stops", [
+    nodeVerb("change", "rotate the key on all nodes of the running cluster, without downtime", [
       "systole key change",
       "systole key change --fingerprint 1f0c0ffee123",
     ])

@@ -26,21 +26,17 @@ function templatesText(): string {
 }
 
 export function newCommand(io: CliIo): Command {
-  return verb(
-    "new",
-    "make a project of your own from a template that works, with its test: a plugin, or a cluster's configuration",
-    [
-      "systole new resource-agent my-agent",
-      "systole new resource-agent my-pool --template command",
-      "systole new resource-agent my-database --template promotable",
-      "systole new fence-device my-cloud --template rest",
-      "systole new resource-agent my-redis --from ocf:heartbeat:redis",
-      "cd my-agent && npm test",
-      "systole new cluster my-cluster",
-    ],
-  )
+  return verb("new", "create a project with tests from a working template: a plugin, or a cluster's configuration", [
+    "systole new resource-agent my-agent",
+    "systole new resource-agent my-pool --template command",
+    "systole new resource-agent my-database --template promotable",
+    "systole new fence-device my-cloud --template rest",
+    "systole new resource-agent my-redis --from ocf:heartbeat:redis",
+    "cd my-agent && npm test",
+    "systole new cluster my-cluster",
+  ])
     .addArgument(new Argument("<kind>", "what it is for").choices([...PROJECT_KINDS]))
-    .argument("<name>", "its name: lower-case words with hyphens between")
+    .argument("<name>", "its name: lower-case words joined by hyphens")
     .option("--directory <path>", "where to put it", ".")
     .addOption(new Option("--template <name>", "begin with a realistic example, not the minimal one").conflicts("from"))
     .option("--from <agent>", "for a resource-agent: take the parameters of an OCF agent that is installed here")

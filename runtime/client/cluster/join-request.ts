@@ -30,7 +30,7 @@ export async function requestJoin(token: Token, request: JoinWish): Promise<Excl
   const answer: unknown = text === "" ? undefined : JSON.parse(text);
   if (!responseValidator.Check(answer)) {
     const how = "Install the release of the other nodes on this machine, and try again.";
-    throw new SystoleError("reply-invalid", `The answer of ${address} cannot be understood. ${how}`);
+    throw new SystoleError("reply-invalid", `The response of ${address} cannot be parsed. ${how}`);
   }
   if ("refused" in answer) throw new SystoleError("members-refused", answer.refused);
   return answer;
@@ -40,9 +40,9 @@ export async function requestJoin(token: Token, request: JoinWish): Promise<Excl
 function formatFailure(error: unknown, where: string): string {
   const code = systemCode(error);
   if (code.startsWith("ERR_SSL"))
-    return `The node at ${where} does not know this token. Copy the whole word, or make a new one there: systole cluster invite`;
+    return `The node at ${where} does not know this token. Copy the whole token, or create a new one there: systole cluster invite`;
   if (code === "ECONNREFUSED")
-    return `Nobody waits for new machines at ${where}: the token has expired, or a newer invitation or a new key has ended it. Make a new one: systole cluster invite`;
+    return `No node accepts joins at ${where}: the token has expired, or a newer invitation or a new key has revoked it. Create a new one: systole cluster invite`;
   return `The node at ${where} cannot be reached over TCP (${errorText(error)}). Check the network and the firewall.`;
 }
 
@@ -62,7 +62,7 @@ function exchange({ address, port, secret }: Token, request: string): Promise<st
     socket.once("secureConnect", () => socket.write(request));
     socket.on("data", (part: string) => {
       response += part;
-      if (response.length > MAX_JOIN_CHARACTERS) socket.destroy(new Error("the answer does not end"));
+      if (response.length > MAX_JOIN_CHARACTERS) socket.destroy(new Error("the response is too long"));
     });
     socket.once("timeout", () => socket.destroy(new Error("no answer in time")));
     socket.once("error", reject);

@@ -71,7 +71,7 @@ function checkedLinks({ links = [] }: MachineOptions): Link[] {
   const foreign = links.find((link) => !own.check(link.address, familyOf(link.address)));
   if (foreign === undefined) return [...links];
   const has = all.filter(({ internal }) => !internal).map((each) => each.address);
-  const text = `${foreign.address} is no address of this machine, so nothing was changed. It has ${has.join(", ")}.`;
+  const text = `${foreign.address} is not an address of this machine, so nothing was changed. It has ${has.join(", ")}.`;
   throw new SystoleError("usage", text);
 }
 
@@ -88,7 +88,7 @@ function ownLinks(options: MachineOptions): Required<Link>[] {
   const [only] = found;
   if (only !== undefined && found.length === 1) return [{ address: only, port: DEFAULT_PORT }];
   const has = found.length === 0 ? "no IPv4 address" : `several addresses: ${found.join(", ")}`;
-  const text = `This machine has ${has}. Say with --address at which one the other nodes reach it, once for each network between them. Nothing was changed.`;
+  const text = `This machine has ${has}. Use --address to name the one that the other nodes reach, once for each network between them. Nothing was changed.`;
   throw new SystoleError("usage", text);
 }
 
@@ -146,7 +146,7 @@ export async function joinCluster(
   const { settings = [] } = options;
   const token = readToken(tokenText);
   if (token === undefined)
-    throw new SystoleError("usage", "This is no token. Copy the whole word that the first node showed.");
+    throw new SystoleError("usage", "This is not a token. Copy the whole token that the first node printed.");
   refuseClusterWide(settings);
   const file = newConfigPath(options);
   const node = nameOf(options);
@@ -159,7 +159,7 @@ export async function joinCluster(
       notes: omitted.map((what) => `Not copied from the inviting node: ${what}. If needed here, set it in ${file}.`),
     };
   } catch (error) {
-    const text = `${errorText(error)} The cluster expects ${node} all the same. Correct this and run the command again, or run "systole member remove ${node}" on another node.`;
+    const text = `${errorText(error)} The cluster still expects ${node}. Correct this and run the command again, or run "systole member remove ${node}" on another node.`;
     throw refused("file-unwritable", text);
   }
 }

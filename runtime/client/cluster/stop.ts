@@ -80,7 +80,7 @@ export async function stopCluster(session: Session, options: StopOptions = {}): 
         const subject = left.length === 0 ? "They" : "Stopped services";
         return { nodes: [], summary: `${stopped} ${subject} start again with "systole cluster start".` };
       }
-      onProgress?.({ kind: "step", text: `${stopped} Now the nodes end.` });
+      onProgress?.({ kind: "step", text: `${stopped} Now the nodes stop.` });
       return {
         nodes: await stopNodes(session, forced),
         summary: formatNodesStopped(session.hello.node, left, startAgain),
@@ -99,12 +99,12 @@ function formatStopped(stopped: readonly string[], left: readonly LeftRunning[])
 function formatNodesStopped(node: string, left: readonly LeftRunning[], startAgain: boolean): string {
   const power =
     left.length === 0
-      ? "You can switch the machines off."
-      : `Before you switch the machines off, stop these services by hand: ${leftRunningText(left)}.`;
+      ? "You can power off the machines."
+      : `Before you power off the machines, stop these services by hand: ${leftRunningText(left)}.`;
   const back = startAgain
-    ? "The services start by themselves when all nodes are back."
+    ? "The services start automatically when all nodes are back."
     : 'When the nodes are back, "systole cluster start" starts the services where they were.';
-  return `${node} has ended, and all other nodes end as well. ${power} ${back}`;
+  return `${node} has stopped, and all other nodes are stopping. ${power} ${back}`;
 }
 
 /** Whether any part is active or failed where the cluster can stop it. Fence devices do not count. */
@@ -148,6 +148,9 @@ async function stopNodes(session: Session, options: ApplyOptions): Promise<reado
   const { nodes } = await readStatus(session);
   await new Change(session, { edit: endNodesEdits }).apply(options);
   if ((await Promise.race([session.closed, sleep(EXIT_TIMEOUT_MS, undefined, { ref: false })])) === undefined)
-    throw new SystoleError("still-stopping", 'This node has not ended yet. "systole status" shows what it waits for.');
+    throw new SystoleError(
+      "still-stopping",
+      'This node has not stopped yet. "systole status" shows what it waits for.',
+    );
   return nodes.filter(({ state }) => state === "online").map(({ name }) => name);
 }

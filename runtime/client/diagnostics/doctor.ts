@@ -111,7 +111,7 @@ function absentNodes({ nodes, standing, transport }: StatusReport): NodeFinding[
 
 function nodeFindings({ node, answer }: HealthReports[number], local: StatusReport["node"]): NodeFinding[] {
   if (answer === undefined) {
-    const text = "The node did not answer. It is busy, or its release does not know this command. Ask there.";
+    const text = "The node did not respond. It is busy, or its release lacks this command. Run it on that node.";
     return [{ node, topic: "version", text, command: "systole --version" }];
   }
   const { version, clockAheadMs, findings } = answer;
@@ -122,7 +122,7 @@ function nodeFindings({ node, answer }: HealthReports[number], local: StatusRepo
   }
   if (Math.abs(clockAheadMs) > CLOCK_TOLERANCE_MS) {
     const seconds = (Math.abs(clockAheadMs) / 1_000).toFixed(1);
-    const text = `The clock is ${seconds} s ${clockAheadMs > 0 ? "ahead of" : "behind"} that of ${local.name}. Let both follow a time server.`;
+    const text = `The clock is ${seconds} s ${clockAheadMs > 0 ? "ahead of" : "behind"} that of ${local.name}. Synchronize both with a time server.`;
     found.push({ node, topic: "clock", text, command: "timedatectl set-ntp true" });
   }
   return found;

@@ -60,7 +60,7 @@ async function unmanageServices(session: Session, { force = false, onProgress }:
   const older = (await firstReleaseMembers(session)).filter((name) => name === node);
   refuseOlderNodes(
     older,
-    "end while its services run on",
+    "stop while its services keep running",
     'Use "systole stop": the services then move to other nodes first.',
   );
   const warn = (text: string): void => onProgress?.({ kind: "warning", text: `Warning: ${text}` });
@@ -74,7 +74,7 @@ async function unmanageServices(session: Session, { force = false, onProgress }:
   const body = { request: "attribute", node, name: "maintenance", value: "true", dampeningMs: 0 } as const;
   const outcome = await session.call("request", { request: { ...body, id: randomUUID(), who: session.who } });
   if (outcome.outcome === "refused")
-    throw refused({ relayed: outcome.code }, `The node runs on as before: ${outcome.reason}`);
+    throw refused({ relayed: outcome.code }, `The node keeps running: ${outcome.reason}`);
 }
 
 /** The CIB as it will be once the node has requested its shutdown. */

@@ -45,7 +45,7 @@ export async function findPlugin(connection: Connection, name: string, kind?: st
   }
   if (same.length > 1) {
     const kinds = same.map((plugin) => plugin.kind).join(" and ");
-    throw refused("ambiguous", `There are several plugins "${name}": ${kinds}. Say which with --kind.`);
+    throw refused("ambiguous", `There are several plugins "${name}": ${kinds}. Choose one with --kind.`);
   }
   return first;
 }

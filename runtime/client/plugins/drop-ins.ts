@@ -26,7 +26,7 @@ export async function findDropIn(
   const all = await listDropIns(connection);
   const named = all.filter((one) => one.name === name && (kind === undefined || one.kind === kind));
   if (new Set(named.map((one) => one.kind)).size > 1)
-    throw refused("ambiguous", `There are several drop-ins "${name}". Say which with --kind.`);
+    throw refused("ambiguous", `There are several drop-ins "${name}". Choose one with --kind.`);
   const byFile = all.find((one) => one.name === undefined && nameOfDropIn(one) === name);
   return named.find(({ state }) => state === "refused") ?? named[0] ?? byFile;
 }

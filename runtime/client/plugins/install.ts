@@ -201,8 +201,5 @@ export async function verifyPlugins(
   const { plugins } = await connection.call("plugin-verify", {}, { timeoutMs: TRIAL_TIMEOUT_MS });
   const selected = plugins.filter((plugin) => name === undefined || plugin.name === name);
   if (name === undefined || selected.length > 0) return selected;
-  throw refused(
-    "not-found",
-    `The cluster has agreed on no plugin "${name}". "systole plugin list" names those that there are.`,
-  );
+  throw refused("not-found", `The cluster has no plugin "${name}". "systole plugin list" shows all plugins.`);
 }

@@ -20,7 +20,7 @@ export async function offerBundle(connection: Connection, { bundle, signatures }
   if (!isLockable(kind)) {
     throw refused(
       "plugin-kind",
-      `${name} is a ${kind}, and those run inside the pulse of a node, not in a sandbox. Name it under "plugins" in the configuration of each node if you trust it.`,
+      `${name} is a ${kind}, and those run in a node's network thread, not in a sandbox. Name it under "plugins" in the configuration of each node if you trust it.`,
     );
   }
   if (offered.signature.policy === "require" && offered.signature.problem !== undefined) {
@@ -35,7 +35,7 @@ export async function refuseTakenName(connection: Connection, { plugin }: Offer)
   const sameName = plugins.filter((one) => one.kind === plugin.kind && one.name === plugin.name);
   const isTrusted = sameName.some(({ trust }) => trust === "full trust");
   if (!isTrusted && !sameName.some(({ origin }) => origin === "bundled")) return;
-  const owner = isTrusted ? `${connection.hello.node} has, with full trust,` : "The release itself has";
+  const owner = isTrusted ? `${connection.hello.node} has, with full trust,` : "Systole already includes";
   throw refused(
     "plugin-duplicate",
     `${owner} a ${plugin.kind} ${plugin.name}, so nothing was changed. Give this one another name.`,

@@ -10,8 +10,8 @@ export function arbiterCommand(io: CliIo): Command {
     "systole arbiter --listen 192.0.2.9:7800 --dir /var/lib/systole-arbiter",
   ])
     .requiredOption("--listen <address:port>", "where to listen")
-    .requiredOption("--dir <path>", "folder for the registers; it must survive a power loss")
-    .option("--token-file <file>", "file with the token that nodes must send; by default a new one in the folder")
+    .requiredOption("--dir <path>", "directory for the registers; it must survive a power loss")
+    .option("--token-file <file>", "file with the token that nodes must send; by default a new one in the directory")
     .option("--cert <file>", "certificate in PEM, for HTTPS")
     .option("--key <file>", "its key in PEM")
     .action(async (options: ArbiterFlags) => {

@@ -52,7 +52,7 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
     );
     if (tls === undefined && !LOOPBACK.test(address))
       io.err(
-        "systole: The connection is not encrypted: who reads the network traffic reads the token. Give --cert and --key.\n",
+        "systole: The connection is not encrypted: anyone who can read the network traffic can read the token. Give --cert and --key.\n",
       );
     await untilStopped(io, broken.signal);
     await server.close();
@@ -103,7 +103,7 @@ function lockDirectory(path: string) {
     const text = error.message
       .replaceAll("the node does not start", "the arbiter does not start")
       .replaceAll("the node", "the arbiter")
-      .replaceAll("The state directory", "The folder")
+      .replaceAll("The state directory", "The directory")
       .replaceAll('Set "stateDirectory" to', "Give --dir");
     throw new SystoleError(error.code, text, { cause: error });
   }

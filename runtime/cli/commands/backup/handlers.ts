@@ -13,7 +13,7 @@ export async function runBackup(
 ): Promise<void> {
   const result = await withClient(io, options, (client) => backup(client, file, options));
   const { node, cluster, version, changes, primary } = result;
-  const warning = `${node} is in no primary view: newer changes may exist elsewhere. Take another backup where "systole status" shows quorum.`;
+  const warning = `${node} has no quorum: newer changes may exist elsewhere. Take another backup where "systole status" shows quorum.`;
   const text = `${file} has configuration ${formatVersion(version)} of cluster ${cluster} and ${formatChanges(changes)}. It has secrets: keep it as you keep the cluster key.`;
   tell(io, options, { file, ...result }, text, primary ? [] : [warning]);
 }
@@ -28,7 +28,7 @@ export async function runRestore(io: CliIo, options: RestoreFlags, file: string,
   const when = formatInstant(Math.floor(result.takenEpochMs / 1000));
   const lines = [
     `${restoredNode} has configuration ${formatVersion(version)} of cluster ${cluster} as of ${when}, and ${formatChanges(changes)}.`,
-    ...(aside === undefined ? [] : [`What was there before is in ${aside}.`]),
+    ...(aside === undefined ? [] : [`The previous data is in ${aside}.`]),
   ];
   const next = `Restore it on all other nodes too before you start any: a node that keeps an old store can undo the restore.`;
   tell(io, options, result, next, lines);

@@ -19,9 +19,9 @@ function stopVerb(io: CliIo): Command {
     "systole cluster stop",
     "systole cluster stop --keep-nodes",
   ])
-    .option("--keep-nodes", "stop only the services; the nodes run on")
-    .option("--start-again", "the services start by themselves when all nodes are back")
-    .option("--force", "also when a service is not managed, and so runs on")
+    .option("--keep-nodes", "stop only the services; the nodes keep running")
+    .option("--start-again", "start the services automatically when all nodes are back")
+    .option("--force", "stop even if unmanaged services keep running")
     .action(async (options: StopFlags) => (await import("./handlers.ts")).runStop(io, options));
 }
 

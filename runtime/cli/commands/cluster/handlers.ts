@@ -19,7 +19,7 @@ export async function runStop(io: CliIo, flags: StopFlags): Promise<void> {
     if (flags.plan) return printPreview(io, { ...flags, forceSwitchover: true }, stop.hold);
     const { services, leftRunning } = stop;
     const { cluster } = session.hello;
-    const effect = `${services.length} services of the cluster ${cluster} stop${flags.keepNodes ? "" : ", and all nodes end"}.`;
+    const effect = `${services.length} services of the cluster ${cluster} stop${flags.keepNodes ? "" : ", and then all nodes"}.`;
     if (!flags.yes) await askForName(io, "the cluster's name", cluster, effect, "nothing was stopped");
     const { nodes, summary } = await stop.apply(applyOptions(io, flags));
     tell(io, flags, { services, leftRunning, nodes }, summary);

@@ -12,9 +12,9 @@ const DEFAULT_TOKEN_LIFETIME = "1h";
 
 function machineOptions(command: Command): Command {
   return command
-    .option("--node <name>", "the name of this machine in the cluster; its host name if you do not say it")
+    .option("--node <name>", "the name of this machine in the cluster; by default its host name")
     .option("--address <address>", "an address of this machine, one for each network between the nodes", collect)
-    .option("--dir <folder>", "where to write the files", DEFAULT_FOLDER)
+    .option("--dir <directory>", "where to write the files", DEFAULT_FOLDER)
     .option("--set <key=value>", "a key of the node's configuration file, such as persistTimeoutMs=10000", collect)
     .option("--no-start", "only write the files");
 }
@@ -23,7 +23,7 @@ export function setupVerbs(io: CliIo): readonly Command[] {
   const handlers = () => import("./setup.ts");
   return [
     machineOptions(
-      verb("init", "begin a new cluster on this machine, and show how others join it", [
+      verb("init", "create a new cluster on this machine, and print the command to join it", [
         "systole cluster init shop",
         "systole cluster init shop --address 192.0.2.1 --address 198.51.100.1",
         "systole cluster init shop --two-node --detection-timeout 3s",
@@ -33,7 +33,10 @@ export function setupVerbs(io: CliIo): readonly Command[] {
         .option("--arbiter <url>", "the register of the arbiter that breaks a tie; instead of --two-node")
         .option("--arbiter-token-file <file>", "the file with the arbiter's token")
         .option("--arbiter-fingerprint <sha256>", "the fingerprint of the arbiter's certificate")
-        .option("--detection-timeout <duration>", "a node that is silent for this long has failed; 1s by default"),
+        .option(
+          "--detection-timeout <duration>",
+          "a node that sends no heartbeat for this long has failed; 1s by default",
+        ),
     ).action(async (cluster: string, options: InitFlags) => (await handlers()).runInit(io, options, cluster)),
     machineOptions(
       verb("join", "add this machine to a cluster: it gets the key and the configuration, and starts", [
@@ -41,10 +44,10 @@ export function setupVerbs(io: CliIo): readonly Command[] {
         "systole cluster join --token-file token.txt",
       ])
         .argument("[token]", `what "systole cluster init" or "systole cluster invite" showed; "-" reads it from stdin`)
-        .option("--token-file <file>", "read the token from this file, so that it is not in the list of processes"),
+        .option("--token-file <file>", "read the token from this file, so that it does not appear in the process list"),
     ).action(async (token: string | undefined, options: JoinFlags) => (await handlers()).runJoin(io, options, token)),
-    nodeVerb("invite", "make a token with which further machines can join", ["systole cluster invite --for 10min"])
-      .option("--for <duration>", "how long it counts", DEFAULT_TOKEN_LIFETIME)
+    nodeVerb("invite", "create a token with which more machines can join", ["systole cluster invite --for 10min"])
+      .option("--for <duration>", "how long the token is valid", DEFAULT_TOKEN_LIFETIME)
       .action(async (options: SessionOptions & { for: string }) => (await handlers()).runInvite(io, options)),
   ];
 }

@@ -59,7 +59,7 @@ export async function runJoin(io: CliIo, options: JoinFlags, argument: string | 
 export async function runInvite(io: CliIo, options: SessionOptions & { readonly for: string }): Promise<void> {
   const forMs = parseMilliseconds(options.for);
   if (forMs === undefined || forMs <= 0)
-    throw new SystoleError("usage", `"${options.for}" is no duration. Write one such as 10min or 2h.`);
+    throw new SystoleError("usage", `"${options.for}" is not a duration. Write one such as 10min or 2h.`);
   const done = await withClient(io, options, (session) => invite(session, forMs));
   const until = new Date(done.untilEpochMs).toISOString().replace("T", " ").slice(0, 16);
   tell(io, options, done, `Run this on each new machine, until ${until} UTC:\n  systole cluster join ${done.token}`);

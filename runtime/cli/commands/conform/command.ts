@@ -5,12 +5,12 @@ import type { CliIo } from "../../io.ts";
 import { verb } from "../../options.ts";
 
 export function conformCommand(io: CliIo): Command {
-  return verb("conform", "check whether a plugin keeps the rules, without a cluster", [
+  return verb("conform", "run the conformance checks on a plugin, without a cluster", [
     "systole conform my-agent/my-agent.ts",
   ])
     .argument(
       "<file>",
-      "the file of the plugin, or its folder; parameters and world come from the test beside it (my-agent.test.ts)",
+      "the plugin's file or directory; parameters and fake world come from the test beside it (my-agent.test.ts)",
     )
     .option("--full-trust", "check a plugin that asks for full trust; its code runs with your rights")
     .action(async (file: string, options: { json?: true; fullTrust?: true }) => {

@@ -152,12 +152,12 @@ async function redeploy(
     if (await Promise.race([nextEvent.then(() => true), sleep(TAKEOVER_WAIT_MS, false, { ref: false })])) return;
     const tookMs = Math.round(performance.now() - startMs);
     io.out(
-      `Not running here after ${tookMs} ms. You will be told when it starts. "systole plugin verify" shows what is missing.\n`,
+      `Not running here after ${tookMs} ms. A message follows when it starts. "systole plugin verify" shows what is missing.\n`,
     );
   } catch (error) {
     const message = reportOf(error)?.message ?? errorText(error);
     io.err(
-      `${basename(spec)}: ${message} The version before keeps running.\n${frameOf(message, await directoryOf(spec))}`,
+      `${basename(spec)}: ${message} The previous version keeps running.\n${frameOf(message, await directoryOf(spec))}`,
     );
   } finally {
     events.release();

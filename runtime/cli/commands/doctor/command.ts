@@ -6,11 +6,11 @@ import { nodeVerb } from "../../options.ts";
 import type { DoctorOptions } from "./handlers.ts";
 
 export function doctorCommand(io: CliIo): Command {
-  return nodeVerb("doctor", "look for what is wrong with the machines of the cluster, and say what mends it", [
+  return nodeVerb("doctor", "check the health of the cluster's machines, and suggest fixes", [
     "systole doctor",
     "systole doctor --json | jq .findings",
   ])
-    .option("--config <file>", "the configuration to look at where no node runs", "/etc/systole/node.json")
+    .option("--config <file>", "the configuration to check if no node is running", "/etc/systole/node.json")
     .action(async (options: DoctorOptions) => {
       const { runDoctor } = await import("./handlers.ts");
       await runDoctor(io, options);

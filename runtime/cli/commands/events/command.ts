@@ -13,9 +13,9 @@ export function eventsCommand(io: CliIo): Command {
   ])
     .option("--resource <id>", "only events of this resource and of its members")
     .option("--node <name>", "only events of this node")
-    .option("--text <words>", "only events with these words")
+    .option("--text <text>", "only events that contain this text")
     .option("--since <time>", "from this time on: a date, or how long ago", "24h")
     .option("--until <time>", "only until then")
-    .option("--limit <number>", "how many, counted from the last", "100")
+    .option("--limit <number>", "show at most this many of the newest events", "100")
     .action(async (options: EventOptions) => (await import("./handlers.ts")).showEvents(io, options));
 }

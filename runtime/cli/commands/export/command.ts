@@ -11,17 +11,17 @@ const nodeOption = (): Option =>
   new Option("--node <path>", "the Node.js that starts it").default(process.execPath, "the one that runs this command");
 
 export function exportCommand(io: CliIo): Command {
-  return family("export", "write parts of Systole for use elsewhere", [
+  return family("export", "export plugins as agents for Pacemaker", [
     verb("fence", "write a fence device as a fence agent for Pacemaker: one file, which needs only Node.js", [
       "systole export fence ipmi /usr/local/sbin",
       "systole export fence ipmi /usr/local/sbin --as fence_ipmilan",
       "systole export fence ./my-switch /usr/local/sbin",
     ])
-      .argument("<device>", "a fence device of the release, or a file or folder with one of yours")
-      .argument("<folder>", "where to write it")
+      .argument("<device>", "a built-in fence device, or the file or directory of your own")
+      .argument("<directory>", "where to write it")
       .option("--as <name>", "its name; with that of a known agent, it takes the options of that agent")
       .addOption(nodeOption())
-      .option("--overwrite", "also when there is such a file already")
+      .option("--overwrite", "replace an existing file")
       .action(async (device: string, directory: string, options: ExportFenceFlags) =>
         (await import("./fence.ts")).exportFence(io, options, device, directory),
       ),
@@ -29,10 +29,10 @@ export function exportCommand(io: CliIo): Command {
       "systole export ocf process /usr/lib/ocf/resource.d/systole",
       "systole export ocf ./my-agent /usr/lib/ocf/resource.d/my-company",
     ])
-      .argument("<agent>", "an agent of the release, or a file or folder with one of yours")
-      .argument("<folder>", "where to write it; its name is that of the agent")
+      .argument("<agent>", "a built-in agent, or the file or directory of your own")
+      .argument("<directory>", "where to write it; its name is that of the agent")
       .addOption(nodeOption())
-      .option("--overwrite", "also when there is such a file already")
+      .option("--overwrite", "replace an existing file")
       .action(async (agent: string, directory: string, options: ExportFlags) =>
         (await import("./ocf.ts")).exportOcf(io, options, agent, directory),
       ),

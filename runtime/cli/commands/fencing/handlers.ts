@@ -67,7 +67,7 @@ function statusLines({ nodes, readers, silent }: FencingStatus): string[] {
     }).map((line) => `  ${line}`),
   ]);
   const missing =
-    silent.length === 0 ? [] : [`No answer from ${silent.join(", ")}: what can be fenced from there is not known.`];
+    silent.length === 0 ? [] : [`No answer from ${silent.join(", ")}: it is unknown what they can fence.`];
   return [
     ...lines,
     "",
@@ -82,7 +82,7 @@ function nodeLines(
   devices: readonly DeviceStatus[],
   { hasReader, isOnline }: { readonly hasReader: boolean; readonly isOnline: boolean },
 ): string[] {
-  if (!hasReader) return ["No other node is here that could fence it."];
+  if (!hasReader) return ["No other node is online that could fence it."];
   if (devices.length === 0)
     return ["No fence device can switch it. Add one, or correct its pcmk_host_map or pcmk_host_list."];
   const bmcOnly = devices.every(({ type }) => BMC_TYPES.test(type))

@@ -19,7 +19,7 @@ export function readAddress(written: string): { readonly address: string; readon
   const address = bracketed ?? plain;
   const number = port === undefined ? undefined : Number(port);
   if (isIP(address) === 0 || (number !== undefined && (number < 1 || number > 65_535))) {
-    const text = `"${written}" is no address, so nothing was changed. Write an IP address, such as 192.0.2.4, or one with a port, such as 192.0.2.4:7405.`;
+    const text = `"${written}" is not an address, so nothing was changed. Write an IP address, such as 192.0.2.4, or one with a port, such as 192.0.2.4:7405.`;
     throw new SystoleError("usage", text);
   }
   return { address, ...given({ port: number }) };
@@ -39,16 +39,19 @@ export async function runList(io: CliIo, options: SessionOptions): Promise<void>
 
 function absentLines(absent: readonly string[]): string[] {
   if (absent.length === 0) return [];
-  return [`${absent.join(", ")}: not here now, and will take the new list when it comes.`];
+  return [`${absent.join(", ")}: offline; gets the new member list on return.`];
 }
 
 export async function runAdd(io: CliIo, options: AddFlags, name: string): Promise<void> {
   const votes = options.votes === undefined ? undefined : Number(options.votes);
   if (votes !== undefined && !(Number.isInteger(votes) && votes >= 0 && votes <= 100))
-    throw new SystoleError("usage", `"${options.votes}" is no number of votes from 0 to 100, so nothing was changed.`);
+    throw new SystoleError(
+      "usage",
+      `"${options.votes}" is not a number of votes from 0 to 100, so nothing was changed.`,
+    );
   const node = { name, links: options.address.map(readAddress), ...given({ votes }) };
   const done = await withClient(io, options, (session) => addMember(session, node));
-  const next = `${name} belongs to the cluster now, with the id ${done.id}. Start it with the same configuration file, but for "node", and the same key.`;
+  const next = `${name} belongs to the cluster now, with the id ${done.id}. Start it with the same configuration file, except for "node", and the same key.`;
   tell(io, options, done, next, absentLines(done.absent));
 }
 
@@ -60,6 +63,6 @@ export async function runRemove(io: CliIo, options: SessionOptions, node: string
 
 export async function changeKey(io: CliIo, options: SessionOptions & { readonly fingerprint?: string }): Promise<void> {
   const done = await withClient(io, options, (session) => rotateKey(session, options.fingerprint));
-  const text = `${done.nodes.join(", ")} have a new key, fingerprint ${done.fingerprint}. The old one is worth nothing now.`;
+  const text = `${done.nodes.join(", ")} have a new key, fingerprint ${done.fingerprint}. The old key is no longer valid.`;
   tell(io, options, done, text);
 }

@@ -13,12 +13,12 @@ const handlers = () => import("./handlers.ts");
 export function nodeCommands(io: CliIo): Command[] {
   return [
     waitVerb("standby", "move everything off a node and keep it empty", ["systole standby node2"])
-      .argument("[node]", "name of the node; by default the one that answers")
+      .argument("[node]", "name of the node; by default the local node")
       .action(async (node: string | undefined, options: SessionOptions) =>
         (await handlers()).runStandby(io, options, node),
       ),
     waitVerb("online", "let a node run resources again", ["systole online node2"])
-      .argument("[node]", "name of the node; by default the one that answers")
+      .argument("[node]", "name of the node; by default the local node")
       .action(async (node: string | undefined, options: SessionOptions) =>
         (await handlers()).runOnline(io, options, node),
       ),
@@ -26,18 +26,18 @@ export function nodeCommands(io: CliIo): Command[] {
       "systole maintenance on",
       "systole maintenance off --node node2",
     ])
-      .argument("<on|off>", "what shall hold")
+      .argument("<on|off>", "whether maintenance is on")
       .option("--node <node>", "only this node; without it, the whole cluster")
       .action(async (state: string, options: SessionOptions & { node?: string }) =>
         (await handlers()).runMaintenance(io, options, state),
       ),
-    nodeVerb("stop", "stop the node that answers: its resources move away, then its process ends", [
+    nodeVerb("stop", "stop the local node: its resources move away, then its process exits", [
       "systole stop",
       "systole stop --keep-services",
     ])
-      .option("--keep-services", "the services run on, and nobody manages them until the node is back")
+      .option("--keep-services", "the services keep running, unmanaged, until the node is back")
       .addOption(forceSwitchover().hideHelp())
-      .option("--no-wait", "return at once instead of when the process has ended")
+      .option("--no-wait", "return at once instead of when the process has exited")
       .addOption(
         new Option(
           "--force",
@@ -58,7 +58,7 @@ export function attributeCommand(io: CliIo): Command {
       "with --transient: wait this long, so that changes of several nodes count at once",
     );
   const utilization = (): Option => new Option("--utilization", "a capacity of the node instead of an attribute");
-  return family("attribute", "attributes of nodes, which rules and constraints may ask about", [
+  return family("attribute", "attributes of nodes, for use in rules and constraints", [
     nodeVerb("get", "show the attributes of a node", [
       "systole attribute get node1",
       "systole attribute get node1 rack",
@@ -95,7 +95,7 @@ export function attributeCommand(io: CliIo): Command {
 }
 
 export function fenceCommand(io: CliIo): Command {
-  const confirm = nodeVerb("confirm", "confirm that you have seen a node without power, when no fence device can", [
+  const confirm = nodeVerb("confirm", "confirm manually that a node is powered off, when no fence device can", [
     "systole fence confirm node3",
   ])
     .argument("<node>", "its name")
@@ -103,7 +103,7 @@ export function fenceCommand(io: CliIo): Command {
     .action(async (node: string, _options: object, command: Command) =>
       (await import("../fencing/handlers.ts")).runConfirm(io, command.optsWithGlobals<FenceFlags>(), node),
     );
-  return nodeVerb("fence", "fence a node: switch its power off through its fence devices", [
+  return nodeVerb("fence", "fence a node: power it off through its fence devices", [
     "systole fence node3",
     "systole fence node3 --action reboot --yes",
   ])

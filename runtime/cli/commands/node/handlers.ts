@@ -49,7 +49,7 @@ export async function runStop(io: CliIo, flags: StopNodeFlags): Promise<void> {
     const keeps = `${kept.join(", ")} ${kept.length === 1 ? "keeps" : "keep"} running, unmanaged`;
     const stopping = `${node} is stopping${kept.length === 0 ? "" : `; ${keeps}`}.`;
     if (!flags.wait) return tell(io, flags, { node, stopped: false }, stopping);
-    const first = keepServices ? "its services run on" : "its resources move away first";
+    const first = keepServices ? "its services keep running" : "its resources move away first";
     if (!flags.json) io.err(`${keepServices || kept.length === 0 ? `${node} is stopping: ${first}.` : stopping}\n`);
     tell(io, flags, { node, stopped: true }, await settled(options));
   });
@@ -88,17 +88,17 @@ export async function runSetAttribute(
   const { transient, dampening, utilization } = flags;
   if (!transient) {
     if (dampening !== undefined)
-      throw usage("--dampening is about transient attributes. Add --transient, or leave it out.");
+      throw usage("--dampening applies only to transient attributes. Add --transient, or leave it out.");
     return runChange(io, flags, (session) => (utilization ? setUtilization : setAttribute)(session, node, name, value));
   }
   if (flags.plan)
     throw usage(
-      "A transient attribute is no change of the configuration, so --plan cannot show it. Nothing was changed.",
+      "A transient attribute is not part of the configuration, so --plan cannot show it. Nothing was changed.",
     );
   if (utilization) throw usage("A capacity is always permanent. Leave out --transient or --utilization.");
   const dampeningMs = dampening === undefined ? 0 : parseMilliseconds(dampening);
   if (dampeningMs === undefined || dampeningMs < 0)
-    throw usage(`"${dampening}" is not a length of time, so nothing was changed. Give one such as 5s.`);
+    throw usage(`"${dampening}" is not a duration, so nothing was changed. Give one such as 5s.`);
   const summary = await withClient(io, flags, (session) =>
     setTransientAttribute(session, node, name, value, { dampeningMs, signal: io.interrupted() }),
   );

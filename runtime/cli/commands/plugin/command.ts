@@ -10,10 +10,11 @@ import type { SignFlags } from "./authoring.ts";
 import type { PluginFlags } from "./install.ts";
 import { permissionsCommand } from "./permissions.ts";
 
-const PACKAGE = "a file, a folder, a tarball (.tgz) or the name of an npm package";
-const NAME = "as the list has it";
-const KIND = `where several plugins have the name: ${PLUGIN_KINDS.join(", ")}`;
-const OLDER_NODES = "also when it may use what nodes of an older release lack; they may be fenced for it";
+const PACKAGE = "a file, a directory, a tarball (.tgz) or the name of an npm package";
+const NAME = "as shown by plugin list";
+const KIND = `if several plugins have the name: ${PLUGIN_KINDS.join(", ")}`;
+const OLDER_NODES =
+  "continue even if it may use features that nodes of an older release lack; they may be fenced for it";
 const BUNDLED = "the package is a bundle already (systole plugin bundle): take its bytes as they are";
 
 export function pluginCommand(io: CliIo): Command {
@@ -29,7 +30,7 @@ export function pluginCommand(io: CliIo): Command {
 }
 
 function listCommand(io: CliIo): Command {
-  return nodeVerb("list", "list the plugins of the node that answers", ["systole plugin list"]).action(
+  return nodeVerb("list", "list the plugins of the local node", ["systole plugin list"]).action(
     async (options: SessionOptions) => {
       const { withClient } = await import("../../session.ts");
       const { listPlugins } = await import("../../../client/plugins/catalogue.ts");
@@ -47,9 +48,9 @@ function describeCommand(io: CliIo): Command {
     "systole plugin describe ./my-agent",
     "systole plugin describe ocf:heartbeat:IPaddr2",
   ])
-    .argument("<name>", "as the list has it, or as the CIB names it; or a file or folder, which needs no node")
+    .argument("<name>", "a name from plugin list or from the CIB; or a file or directory, which needs no node")
     .option("--kind <kind>", KIND)
-    .option("--full-trust", "load a file or folder that asks for full trust; its code runs with your rights")
+    .option("--full-trust", "load a file or directory that asks for full trust; its code runs with your rights")
     .action(async (name: string, options: SessionOptions & { kind?: string; fullTrust?: true }) => {
       const { findPlugin } = await import("../../../client/plugins/catalogue.ts");
       const { descriptionLines } = await import("./format.ts");
@@ -83,7 +84,7 @@ function installCommands(io: CliIo): Command[] {
         "systole plugin add my-agent-1.2.0.tgz --yes",
       ]),
     )
-      .option("--pending", "add it without approval; it runs when somebody has approved of it")
+      .option("--pending", "add it without approval; it runs once an operator has approved it")
       .action(async (spec: string, options: PluginFlags) => (await handlers()).runAdd(io, options, spec)),
     withPackage(
       changeVerb("update", "update a plugin; no resource is stopped for it", [
@@ -91,7 +92,7 @@ function installCommands(io: CliIo): Command[] {
         "systole plugin update ./my-agent --canary --for 60s",
       ]),
     )
-      .option("--force", "also when the new version fails the test; a node whose stop then fails is fenced")
+      .option("--force", "update even if the new version fails the test; a node whose stop then fails is fenced")
       .option("--canary", "first run the new version beside the present one on this node, and compare")
       .option("--for <duration>", "how long to watch", "30s")
       .action(async (spec: string, options: PluginFlags) => (await handlers()).runUpdate(io, options, spec)),
@@ -117,9 +118,9 @@ function approveCommand(io: CliIo): Command {
     .argument("<name>", NAME)
     .option("--kind <kind>", KIND)
     .option("--without <permission>", "all of a kind (net), or one pattern (KIND:PATTERN); several times", collect)
-    .option("--update", "take this node's drop-in, also when the cluster has another version")
+    .option("--update", "install this node's drop-in, even if the cluster has another version")
     .option("--allow-older-nodes", OLDER_NODES)
-    .option("--yes", "without being asked")
+    .option("--yes", "do not ask for confirmation")
     .action(async (name: string, options: PluginFlags) => (await import("./install.ts")).runApprove(io, options, name));
 }
 
@@ -137,7 +138,7 @@ function verifyCommand(io: CliIo): Command {
 function authorCommands(io: CliIo): Command[] {
   const handlers = () => import("./authoring.ts");
   return [
-    verb("bundle", "write the bundle of a package to a file, to look at it or to carry it to another machine", [
+    verb("bundle", "write the bundle of a package to a file, to inspect it or to copy it to another machine", [
       "systole plugin bundle ./my-agent my-agent.mjs",
     ])
       .argument("<package>", PACKAGE)

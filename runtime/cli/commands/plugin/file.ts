@@ -58,7 +58,7 @@ export async function sourceForDebugger(file: string, flags: TrustFlags = {}): P
   if (!existsSync(file))
     throw new SystoleError(
       "not-found",
-      `There is no file or folder ${file}. A debugger needs the source of the agent.`,
+      `There is no file or directory ${file}. A debugger needs the source of the agent.`,
     );
   const trusted = await trustedModule(file, flags);
   // Its module has a source map already.
@@ -86,7 +86,7 @@ export async function sourceOfPlugin(kind: PluginKind, spec: string, flags: Trus
   const name = KINDS[kind].prefixes.reduce((bare, prefix) => bare.replace(prefix, ""), spec);
   const builtIn = all.get(name);
   if (builtIn === undefined) {
-    const text = `There is no file or folder ${spec}, and no ${kind} of the release with this name.`;
+    const text = `There is no file or directory ${spec}, and no ${kind} of the release with this name.`;
     throw new SystoleError("plugin-not-found", text + didYouMean(name, [...all.keys()]));
   }
   // They are bundles already, unless Systole runs from its source.

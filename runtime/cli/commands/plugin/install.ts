@@ -72,7 +72,7 @@ export async function runVerify(io: CliIo, flags: SessionOptions, name: string |
   io.out(
     `${flags.json ? JSON.stringify({ ok, plugins }) : verificationLines(plugins, renderOptions(io)).join("\n")}\n`,
   );
-  if (!ok) throw refused("plugin-verify", flags.json ? "" : "Something differs from what the cluster agreed on.");
+  if (!ok) throw refused("plugin-verify", flags.json ? "" : "A plugin does not match the cluster's plugin lock.");
 }
 
 async function signedBundle(flags: PluginFlags, spec: string): Promise<SignedBundle> {
@@ -83,7 +83,7 @@ function canaryMsOf({ canary, for: duration = "" }: PluginFlags): number {
   if (!canary) return 0;
   const ms = parseMilliseconds(duration);
   if (ms !== undefined && ms > 0) return ms;
-  throw new SystoleError("usage", `"${duration}" is not a length of time. Say --for 30s.`);
+  throw new SystoleError("usage", `"${duration}" is not a duration. Example: --for 30s.`);
 }
 
 function linesOf(io: CliIo, flags: PluginFlags, review: Review): string[] {
@@ -91,7 +91,7 @@ function linesOf(io: CliIo, flags: PluginFlags, review: Review): string[] {
 }
 
 function defaultQuestion({ name, candidate, installed }: Review): string {
-  return candidate && installed ? `Shall ${name} be updated?` : `May ${name} do this?`;
+  return candidate && installed ? `Update ${name}?` : `May ${name} do this?`;
 }
 
 /** Runs an operation whose approval comes from --yes or from a prompt. */

@@ -12,9 +12,9 @@ export function statusCommand(io: CliIo): Command {
     "systole status --json | jq .quorum",
     "systole status --check",
   ])
-    .option("--watch", "go on showing it as it changes, until Ctrl-C; without a terminal, print events as lines")
+    .option("--watch", "keep showing it as it changes, until Ctrl-C; without a terminal, print events as lines")
     .option("--full", "show all node attributes, and all details of a missing quorum")
-    .option("--check", "one line for monitoring systems; ends with 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN")
+    .option("--check", "one line for monitoring systems; exits with 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN")
     .action(async (options: SessionOptions & { watch?: true; check?: true; full?: true }) => {
       if (options.check) return (await import("./check.ts")).printCheck(io, options);
       const { showStatus, followStatus } = await import("./view.ts");
