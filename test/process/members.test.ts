@@ -59,7 +59,7 @@ test("who was away while a node was added takes the new list when it comes back"
   assert.equal(await field.ended(three), 0, field.log(three));
   await field.together(one, two);
   const said = await does(field, one, "member", "add", "n4", "--address", "127.30.0.4", "--address", "127.40.0.4");
-  assert.match(said, /^n3: not here now/);
+  assert.match(said, /^n3: offline/);
   field.start(four);
   await field.together(one, two, four);
   field.start(three);

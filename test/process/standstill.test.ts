@@ -43,7 +43,7 @@ test("a cluster is stopped with one command, and started with one where it was",
 
   const stopped = await field.systole(n2, "cluster", "stop", "--yes", "--reason", "new power supply");
   assert.equal(stopped.code, 0, stopped.err);
-  assert.match(stopped.out, /All services are stopped\. Now the nodes end\.\nn2 has ended/);
+  assert.match(stopped.out, /All services are stopped\. Now the nodes stop\.\nn2 has stopped/);
   assert.deepEqual(await Promise.all(field.nodes.map((node) => field.ended(node))), [0, 0, 0]);
 
   field.start(n3);

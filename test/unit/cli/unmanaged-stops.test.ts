@@ -116,7 +116,7 @@ test("cluster stop --force does not invite to switch off a machine on which a se
   const { code, out, err } = await node.run("cluster stop --yes --force");
   assert.equal(code, 0, err);
   assert.match(out, /by hand: a on n1; b on n2\./);
-  assert.doesNotMatch(out, /You can switch/);
+  assert.doesNotMatch(out, /You can power off/);
 });
 
 for (const command of ["maintenance on", "maintenance on --node n1", "resource unmanage a"]) {

@@ -157,7 +157,7 @@ async function redeploy(
   } catch (error) {
     const message = reportOf(error)?.message ?? errorText(error);
     io.err(
-      `${basename(spec)}: ${message} The previous version keeps running.\n${frameOf(message, await directoryOf(spec))}`,
+      `${basename(spec)}: ${message} The version before keeps running.\n${frameOf(message, await directoryOf(spec))}`,
     );
   } finally {
     events.release();
