@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
-import { dirname, join, normalize } from "node:path";
+import { dirname, join, normalize, relative } from "node:path";
 import { test } from "node:test";
-import { allPages, type Page, ROOT } from "./pages.ts";
+import { allPages, type Page, ROOT, readPage } from "./pages.ts";
 
 const pages = allPages();
 
@@ -41,9 +41,9 @@ test("each link leads to a file, and to a heading in it", () => {
   assert.deepEqual(broken, []);
 });
 
-test("README.md names every page", () => {
-  const readme = readFileSync(join(ROOT, "README.md"), "utf8");
-  const missing = pages.filter(({ path }) => /^docs\/[\w-]+\.md$/.test(path) && !readme.includes(`](${path})`));
+test("the index links to every page", () => {
+  const index = readPage("docs/README.md");
+  const missing = pages.filter(({ path }) => path !== index.path && !index.text.includes(`](${relative("docs", path)})`));
   assert.deepEqual(
     missing.map(({ path }) => path),
     [],

@@ -14,6 +14,8 @@ import { fileURLToPath } from "node:url";
 /** The folder of the project. */
 export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 
+export const GENERATED = "<!-- Generated. To update it: npm run golden -- --rewrite -->";
+
 /** A block between two lines of ```. */
 export interface Block {
   /** The line of the page on which its text begins, from 1 on. */

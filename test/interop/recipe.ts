@@ -69,6 +69,17 @@ export async function recipeCluster(
   config: FieldOptions["config"] = {},
   install = (_field: Field) => PROGRAM,
 ): Promise<RecipeCluster> {
+  const cluster = await recipeMachines(t, nodes, config);
+  const { field } = cluster;
+  const nodeProgram = install(field);
+  for (const node of field.nodes) field.start(node, {}, nodeProgram);
+  await field.together(...field.nodes);
+  await field.give(field.node("n1"), configuration(field, { resources: "" }));
+  return cluster;
+}
+
+/** The machines and their network, without a running node. */
+export async function recipeMachines(t: Scope, nodes = 3, config: FieldOptions["config"] = {}): Promise<RecipeCluster> {
   const entries = new Map<FieldNode | "client", readonly string[]>();
   const enter: RecipeCluster["enter"] = (where) => entries.get(where) ?? [];
   const machines = (node: FieldNode, command: readonly string[]) => [...enter(node), ...command];
@@ -105,11 +116,6 @@ export async function recipeCluster(
     await sh("client", `ip link set lan${node.id} down`);
     await field.powerOff(node);
   };
-
-  const nodeProgram = install(field);
-  for (const node of field.nodes) field.start(node, {}, nodeProgram);
-  await field.together(...field.nodes);
-  await field.give(field.node("n1"), configuration(field, { resources: "" }));
   return { field, follow, attempt, sh, enter, powerOff };
 }
 

@@ -1,0 +1,34 @@
+// docs/errors.md and docs/control-api.md match the source. `npm run golden -- --rewrite` regenerates them.
+
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { ERROR_CODES } from "../../runtime/os/errors.ts";
+import { controlApiPage } from "./control-api-page.ts";
+import { errorsPage } from "./errors-page.ts";
+import { ROOT, readPage } from "./pages.ts";
+
+for (const [path, generate] of Object.entries({ "docs/errors.md": errorsPage, "docs/control-api.md": controlApiPage })) {
+  test(`${path} is up to date`, () => {
+    const file = join(ROOT, path);
+    if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, generate());
+    assert.equal(readFileSync(file, "utf8"), generate(), 'regenerate it with "npm run golden -- --rewrite"');
+  });
+}
+
+test("every error code has a row", () => {
+  const rows = [...errorsPage().matchAll(/^\| `([\w-]+)` \|/gm)].map(([, code]) => code);
+  assert.deepEqual(rows, Object.keys(ERROR_CODES));
+});
+
+test("the error codes in the troubleshooting guide exist", () => {
+  const section = readPage("docs/troubleshooting.md").text.split("\n## A command fails\n")[1]?.split("\n## ")[0] ?? "";
+  const cells = [...section.matchAll(/^\| (`.+?) \|/gm)].map(([, cell = ""]) => cell);
+  const codes = cells.flatMap((cell) => cell.replaceAll("`", "").split(", "));
+  assert.ok(codes.length > 5);
+  assert.deepEqual(
+    codes.filter((code) => !Object.hasOwn(ERROR_CODES, code)),
+    [],
+  );
+});

@@ -1,0 +1,81 @@
+// Runs docs/tutorial.md on three machines in namespaces, with simulated BMCs. A block is run where its comment says:
+//
+//   <!-- not run: tutorial, on n1 n2 n3 -->
+//
+// The package is not installed, and no systemd runs. The BMCs record their commands, but do not cut any power.
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { readPage } from "../docs/pages.ts";
+import { sameShape } from "../docs/shape.ts";
+import { eventually } from "../eventually.ts";
+import { LAB, missing } from "./fence-bench.ts";
+import { type RecipeCluster, recipeMachines, recipesMissing } from "./recipe.ts";
+
+const skip =
+  recipesMissing() || missing({ python3: "python3", nginx: "nginx-light", curl: "curl", arping: "iputils-arping" });
+
+/** The IPMI command Chassis Control with the argument "power down". */
+const POWER_OFF = /netfn 00 cmd 02 data 00/;
+
+/** Starts one BMC for each node. Returns a function that reads a BMC's log. */
+async function startBmcs(t: TestContext, { field, sh }: RecipeCluster): Promise<(node: string) => string> {
+  const directory = mkdtempSync(join(tmpdir(), "systole-tutorial-"));
+  const simulator = join(LAB, "bmc-sim");
+  t.after(() => {
+    for (const { name } of field.nodes)
+      spawnSync(simulator, ["stop", name], { env: { ...process.env, LAB_DIR: directory } });
+    rmSync(directory, { recursive: true, force: true });
+  });
+  for (const { id, name } of field.nodes) {
+    const address = `192.0.2.${100 + id}`;
+    const options = `--engine py --addr ${address} --port 623 --user fencing --password my-password`;
+    await sh("client", `ip link set lo up; ip address add ${address}/24 dev lan`);
+    await sh("client", `LAB_DIR=${directory} ${simulator} start ${name} ${options}`);
+  }
+  return (node) => readFileSync(join(directory, "bmc", node, "log"), "utf8");
+}
+
+/** Runs a script with the host name of that machine and the default control socket. */
+function runOn({ field, sh }: RecipeCluster, machine: string, script: string): Promise<string> {
+  if (machine === "client") return sh("client", script);
+  const node = field.node(machine);
+  const quoted = `'${`hostname ${machine}\n${script}`.replaceAll("'", `'\\''`)}'`;
+  // The variable lets the harness find and kill the node when the test ends.
+  const environment = `env -u SYSTOLE_SOCKET SYSTOLE_POWER_DOMAIN=${field.directory}/${machine}`;
+  return sh(node, `${environment} unshare --uts bash -euo pipefail -c ${quoted}`);
+}
+
+test("the tutorial leads from empty machines to a failover that a client sees", { skip }, async (t) => {
+  const machines = await recipeMachines(t);
+  const bmcLog = await startBmcs(t, machines);
+  const responses: string[] = [];
+  let token = "";
+
+  for (const { note, language, text } of readPage("docs/tutorial.md").blocks) {
+    for (const machine of /^tutorial, on (.+)/.exec(note?.value ?? "")?.[1]?.split(" ") ?? []) {
+      if (language === "sh") {
+        const output = await runOn(machines, machine, text.replace("TOKEN", token));
+        token = /systole cluster join (\S+)/.exec(output)?.[1] ?? token;
+        continue;
+      }
+      const [command = "", ...shown] = text.replace("$ ", "").split("\n");
+      const output = await eventually(async () => {
+        const printed = await runOn(machines, machine, command);
+        assert.ok(sameShape(shown, printed.split("\n")), printed);
+        return printed;
+      }, command);
+      if (machine === "client") responses.push(output);
+    }
+  }
+
+  assert.match(responses.join(", "), /^Served by n2, Served by n[13]$/);
+  assert.deepEqual(
+    ["n1", "n2", "n3"].filter((node) => POWER_OFF.test(bmcLog(node))),
+    ["n2"],
+  );
+});
