@@ -41,10 +41,10 @@ function code(text: string): string {
 
 /** What stands for a type where the description does not say it. */
 const TYPES: Readonly<Record<string, string>> = {
-  duration: "a time, such as `20s`",
-  integer: "a whole number",
+  duration: "a duration, such as `20s`",
+  integer: "an integer",
   boolean: "`true` or `false`",
-  words: "words with blanks between them",
+  words: "a space-separated list",
   secret: "a secret",
 };
 
@@ -55,38 +55,38 @@ function parameterTable(manifest: Manifest): string {
     return `| \`${name}\` | ${what} | ${required ? "**required**" : code(preset ?? "")} |`;
   });
   if (rows.length === 0) return "It has no parameters.";
-  return ["| parameter | what it is | default |", "|---|---|---|", ...rows].join("\n");
+  return ["| parameter | description | default |", "|---|---|---|", ...rows].join("\n");
 }
 
-/** Permissions in the words of somebody who has to decide about them. */
-const DEEDS: Readonly<Record<string, string>> = {
+/** Permissions as an operator reads them. */
+const PERMISSIONS: Readonly<Record<string, string>> = {
   run: "run a program",
-  daemon: "start a program that goes on running",
-  env: "set a variable for programs",
+  daemon: "start a daemon",
+  env: "set an environment variable",
   user: "run programs as this user",
   net: "connect to",
   read: "read a file",
   write: "write a file",
   attributes: "set and read this node attribute",
-  processes: "see and kill processes with this mark",
-  promotionScore: "say how well a node suits for promotion",
-  cluster: "see the nodes, and where its other instances run",
-  record: "keep a record that its instances share",
-  schedule: "ask for an earlier monitor",
+  processes: "find and kill processes with this marker",
+  promotionScore: "set the promotion score",
+  cluster: "list the nodes and its other instances",
+  record: "use the shared record",
+  schedule: "request an earlier monitor",
 };
 
 function permissionTable({ permissions }: Manifest): string {
   const rows = Object.entries(permissions).flatMap(([kind, patterns]) => {
-    const deed = DEEDS[kind];
-    if (deed === undefined) throw new Error(`the permission ${kind} has no words`);
-    return Array.isArray(patterns) ? patterns.map((one) => `| ${deed} | ${code(String(one))} |`) : [`| ${deed} | |`];
+    const label = PERMISSIONS[kind];
+    if (label === undefined) throw new Error(`the permission ${kind} has no label`);
+    return Array.isArray(patterns) ? patterns.map((one) => `| ${label} | ${code(String(one))} |`) : [`| ${label} | |`];
   });
   return rows.length === 0 ? "It needs none." : ["| it may | |", "|---|---|", ...rows].join("\n");
 }
 
 function timeoutText({ timeouts }: Manifest): string {
   const words = Object.entries(timeouts ?? {}).map(([operation, time]) => `\`${operation}\` ${time}`);
-  return `Times that suit most services (\`timeout\` of the operations): ${words.join(", ")}.`;
+  return `Recommended timeouts: ${words.join(", ")}.`;
 }
 
 /** The written part of the agent's page. */

@@ -9,15 +9,15 @@ import {
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../../runtime/model/validate/options.ts";
 import type { ValueKind } from "../../runtime/model/validate/values.ts";
 
-const OPENING = `# Options in the configuration
+const OPENING = `# Cluster and resource options
 
 <!-- Written by the program. After a change of its options: npm run golden -- --rewrite -->
 
-These options hold for the whole cluster, for resources or for operations. They stand in the CIB, which all nodes share. The keys of a node's own file are in
+These options apply to the whole cluster, for resources or for operations. They are stored in the CIB, which all nodes share. The keys of a node's own file are in
 [configuration](configuration.md).
 
-- \`systole property list\` and \`systole defaults list\` show the same with the values that hold now.
-- A wrong value is refused, and the message says what is allowed.
+- \`systole property list\` and \`systole defaults list\` show the same with the current values.
+- An invalid value is refused, and the message says what is allowed.
 - A length of time is a number with a unit, such as \`20s\`, \`500ms\` or \`5min\`, or ISO 8601 (\`PT1H\`). A number without a unit means seconds.
 - A score is a whole number. \`INFINITY\` (1,000,000) outweighs everything, and \`-INFINITY\` forbids.`;
 
@@ -37,9 +37,9 @@ function section(
   return [
     `## ${title}`,
     text,
-    ["| option | can be | default | meaning |", "|---|---|---|---|", ...rows].join("\n"),
-    ...(others.length === 0 ? [] : [`Other names: ${others.join(", ")}.`]),
-    ...(ignored.length === 0 ? [] : [`These are accepted and do nothing here: ${ignored.join(", ")}.`]),
+    ["| option | values | default | meaning |", "|---|---|---|---|", ...rows].join("\n"),
+    ...(others.length === 0 ? [] : [`Aliases: ${others.join(", ")}.`]),
+    ...(ignored.length === 0 ? [] : [`Accepted, but without effect: ${ignored.join(", ")}.`]),
   ].join("\n\n");
 }
 

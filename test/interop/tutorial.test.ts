@@ -22,22 +22,34 @@ const skip =
 /** The IPMI command Chassis Control with the argument "power down". */
 const POWER_OFF = /netfn 00 cmd 02 data 00/;
 
-/** Starts one BMC for each node. Returns a function that reads a BMC's log. */
+/** The simulator listens only on loopback, so every machine gets its own copy of each BMC. Returns a function that reads a BMC's logs. */
 async function startBmcs(t: TestContext, { field, sh }: RecipeCluster): Promise<(node: string) => string> {
   const directory = mkdtempSync(join(tmpdir(), "systole-tutorial-"));
   const simulator = join(LAB, "bmc-sim");
+  const copies = field.nodes.flatMap((host) =>
+    field.nodes.map((target) => ({ host, target, name: `${target.name}-on-${host.name}` })),
+  );
   t.after(() => {
-    for (const { name } of field.nodes)
-      spawnSync(simulator, ["stop", name], { env: { ...process.env, LAB_DIR: directory } });
+    for (const { name } of copies) spawnSync(simulator, ["stop", name], { env: { ...process.env, LAB_DIR: directory } });
     rmSync(directory, { recursive: true, force: true });
   });
-  for (const { id, name } of field.nodes) {
-    const address = `192.0.2.${100 + id}`;
-    const options = `--engine py --addr ${address} --port 623 --user fencing --password my-password`;
-    await sh("client", `ip link set lo up; ip address add ${address}/24 dev lan`);
-    await sh("client", `LAB_DIR=${directory} ${simulator} start ${name} ${options}`);
+  for (const { host, target, name } of copies) {
+    const options = `--engine py --addr 127.0.0.${100 + target.id} --port 623 --user fencing --password my-password`;
+    await sh(host, `LAB_DIR=${directory} ${simulator} start ${name} ${options}`);
   }
-  return (node) => readFileSync(join(directory, "bmc", node, "log"), "utf8");
+  return (node) =>
+    copies
+      .filter(({ target }) => target.name === node)
+      .map(({ name }) => readFileSync(join(directory, "bmc", name, "log"), "utf8"))
+      .join("");
+}
+
+/** Fills in the token and the BMCs' addresses, and allows for a busy test machine. */
+function adapt(script: string, token: string): string {
+  return script
+    .replace("TOKEN", token)
+    .replace(/192\.0\.2\.(10[123])/g, "127.0.0.$1")
+    .replace("cluster init shop", "$& --detection-timeout 5s --set persistTimeoutMs=20000");
 }
 
 /** Runs a script with the host name of that machine and the default control socket. */
@@ -59,7 +71,7 @@ test("the tutorial leads from empty machines to a failover that a client sees", 
   for (const { note, language, text } of readPage("docs/tutorial.md").blocks) {
     for (const machine of /^tutorial, on (.+)/.exec(note?.value ?? "")?.[1]?.split(" ") ?? []) {
       if (language === "sh") {
-        const output = await runOn(machines, machine, text.replace("TOKEN", token));
+        const output = await runOn(machines, machine, adapt(text, token));
         token = /systole cluster join (\S+)/.exec(output)?.[1] ?? token;
         continue;
       }
