@@ -118,7 +118,11 @@ export function controlApiPage(): string {
   const sections = methods.flatMap(([method, { params, result }]) => {
     assert.ok(described.has(method), `${method} has no doc comment`);
     const types = codeBlock({ Params: params, Result: result });
-    return [`### ${method}`, `${described.get(method)?.replace(/(?<= )<\w+>/g, "`$&`")} Access: ${access(method)}.`, types];
+    return [
+      `### ${method}`,
+      `${described.get(method)?.replace(/(?<= )<\w+>/g, "`$&`")} Access: ${access(method)}.`,
+      types,
+    ];
   });
   return `${[
     INTRODUCTION,

@@ -43,7 +43,9 @@ test("each link leads to a file, and to a heading in it", () => {
 
 test("the index links to every page", () => {
   const index = readPage("docs/README.md");
-  const missing = pages.filter(({ path }) => path !== index.path && !index.text.includes(`](${relative("docs", path)})`));
+  const missing = pages.filter(
+    ({ path }) => path !== index.path && !index.text.includes(`](${relative("docs", path)})`),
+  );
   assert.deepEqual(
     missing.map(({ path }) => path),
     [],

@@ -9,7 +9,10 @@ import { controlApiPage } from "./control-api-page.ts";
 import { errorsPage } from "./errors-page.ts";
 import { ROOT, readPage } from "./pages.ts";
 
-for (const [path, generate] of Object.entries({ "docs/errors.md": errorsPage, "docs/control-api.md": controlApiPage })) {
+for (const [path, generate] of Object.entries({
+  "docs/errors.md": errorsPage,
+  "docs/control-api.md": controlApiPage,
+})) {
   test(`${path} is up to date`, () => {
     const file = join(ROOT, path);
     if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, generate());

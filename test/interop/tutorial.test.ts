@@ -30,7 +30,8 @@ async function startBmcs(t: TestContext, { field, sh }: RecipeCluster): Promise<
     field.nodes.map((target) => ({ host, target, name: `${target.name}-on-${host.name}` })),
   );
   t.after(() => {
-    for (const { name } of copies) spawnSync(simulator, ["stop", name], { env: { ...process.env, LAB_DIR: directory } });
+    for (const { name } of copies)
+      spawnSync(simulator, ["stop", name], { env: { ...process.env, LAB_DIR: directory } });
     rmSync(directory, { recursive: true, force: true });
   });
   for (const { host, target, name } of copies) {
