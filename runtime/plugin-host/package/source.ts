@@ -1,5 +1,5 @@
-// From what an operator names (a file, a folder, a tarball, an npm package) to a folder with an entry file. A package from
-// elsewhere is unpacked into a folder of its own that goes away afterwards; nothing of it is run.
+// Opens a plugin package from a file, directory, tarball or npm name, and finds its entry file. Archives are unpacked into a temporary directory. No code of
+// the package runs.
 
 import { execFile } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
@@ -12,39 +12,34 @@ import { errorText } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
 import { unpackTarball } from "./tarball.ts";
 
-/** A package that can be bundled. */
 export interface PackageSource {
-  /** Everything that goes into the bundle is below this folder; a real path. */
+  /** A real path that contains all inputs of the bundle. */
   readonly folder: string;
-  /** Where the plugin is defined, relative to `folder`. */
   readonly entry: string;
   /** As the operator named it. */
   readonly shown: string;
-  /** Of its package.json, where it says so. */
+  /** From its package.json. */
   readonly version?: string;
   /** Its package.json says `"systole": { "fullTrust": true }`. That is known without running any of its code. */
   readonly asksFullTrust?: boolean;
   /** `folder` is temporary: it was unpacked from a tarball. */
   readonly isUnpacked?: boolean;
-  /** Removes what was made for it. May be called twice. */
+  /** Removes temporary files. Idempotent. */
   dispose(): void;
 }
 
-/** Names of the npm registry only: a folder, an address or a git repository has characters that are missing here. */
+/** Registry names only: no path, URL or git repository matches. */
 const NPM_NAME = /^(@[a-z0-9][a-z0-9._~-]*\/)?[a-z0-9][a-z0-9._~-]*(@[A-Za-z0-9.^~*+_-]{1,64})?$/;
 /** Enough for one package over a slow link. This only ends an npm that hangs. */
 const NPM_TIMEOUT_MS = 120_000;
-/** So much of what npm says about a failure is repeated. */
+/** Lines of npm's error output to quote. */
 const NPM_LINES = 3;
 const NPM_OUTPUT_BYTES = 4 * 1024 * 1024;
 const MAXIMUM_SETTINGS_BYTES = 1024 * 1024;
 const CODE = /\.[cm]?[jt]s$/;
 const TARBALL = /\.(tgz|tar\.gz)$/;
 
-/**
- * Opens what `spec` names; relative paths count from `base`. To be disposed of by the caller. `shown`: what messages call it.
- * Throws PluginError `plugin-unreadable` (there is none), `plugin-package` (it is no package that can be used).
- */
+/** The caller must dispose of the result. `shown`: its name in messages. Throws PluginError `plugin-unreadable` (missing) or `plugin-package` (invalid). */
 export async function openPackage(spec: string, base: string, shown = spec): Promise<PackageSource> {
   const path = resolve(base, spec);
   const isPath = isAbsolute(spec) || spec.startsWith("./") || spec.startsWith("../") || existsSync(path);
@@ -67,7 +62,7 @@ function openPath(spec: string, path: string): PackageSource | Promise<PackageSo
     throw new PluginError("plugin-unreadable", `Plugin ${spec} cannot be loaded: there is no such file.`);
   }
   if (kind.isDirectory()) return folderSource(path, spec, () => undefined);
-  if (TARBALL.test(path)) return inScratch(async (scratch) => unpacked(path, spec, scratch));
+  if (TARBALL.test(path)) return inScratch((scratch) => unpacked(path, spec, scratch));
   if (!CODE.test(path)) {
     throw new PluginError(
       "plugin-package",
@@ -102,7 +97,7 @@ async function inScratch(make: (scratch: string) => Promise<PackageSource>): Pro
   }
 }
 
-/** The tarball of an npm package. Only fetched: with --ignore-scripts npm runs nothing of it. */
+/** Downloads the tarball. With --ignore-scripts, npm runs none of its code. */
 async function npmPack(name: string, scratch: string): Promise<string> {
   const args = ["pack", "--ignore-scripts", "--loglevel=error", "--pack-destination", scratch, "--", name];
   try {
@@ -118,10 +113,10 @@ async function npmPack(name: string, scratch: string): Promise<string> {
   return join(scratch, tarball);
 }
 
-function unpacked(tarball: string, spec: string, scratch: string): PackageSource {
+async function unpacked(tarball: string, spec: string, scratch: string): Promise<PackageSource> {
   const folder = join(scratch, "unpacked");
-  unpackTarball(tarball, folder);
-  // npm puts everything below one folder, which most call "package".
+  await unpackTarball(tarball, folder);
+  // npm puts everything below one directory, usually "package".
   const [only, ...more] = existsSync(folder) ? readdirSync(folder) : [];
   const top =
     only !== undefined && more.length === 0 && !existsSync(join(folder, "package.json")) ? join(folder, only) : folder;
@@ -162,7 +157,7 @@ function packageSettings(folder: string, spec: string): Record<string, unknown> 
   throw new PluginError("plugin-package", `The package.json of plugin ${spec} is not an object.`);
 }
 
-/** Conditions within conditions; beyond it nothing is found. */
+/** Maximum nesting of export conditions. */
 const MAXIMUM_CONDITIONS = 8;
 
 /** What `exports` names for an import of the package itself. */

@@ -15,18 +15,18 @@ after(() => rmSync(scratch, { recursive: true, force: true }));
 let count = 0;
 
 /** Unpacks these bytes; the folder. */
-function unpack(bytes: Uint8Array): string {
+async function unpack(bytes: Uint8Array): Promise<string> {
   count += 1;
   const folder = join(scratch, `${count}`, "out");
   writeFileSync(join(scratch, `${count}.tgz`), bytes);
-  unpackTarball(join(scratch, `${count}.tgz`), folder);
+  await unpackTarball(join(scratch, `${count}.tgz`), folder);
   return folder;
 }
 
 /** The message of the refusal; nothing may have been written. */
-function refusal(bytes: Uint8Array): string {
+async function refusal(bytes: Uint8Array): Promise<string> {
   try {
-    unpack(bytes);
+    await unpack(bytes);
   } catch (error) {
     assert.ok(!existsSync(join(scratch, `${count}`)), "nothing is written before all is known to be good");
     return String(error);
@@ -36,11 +36,11 @@ function refusal(bytes: Uint8Array): string {
 
 const GOOD: TarEntry = { path: "package/package.json", text: "{}" };
 
-test("files and folders, long names of both forms", () => {
+test("files and folders, long names of both forms", async () => {
   const long = `package/${"a".repeat(60)}/${"b".repeat(60)}.ts`;
   const record = ` path=${long}\n`;
   const pax = `${record.length + 3}${record}`;
-  const folder = unpack(
+  const folder = await unpack(
     tarball([
       { path: "package/", type: "5" },
       GOOD,
@@ -71,19 +71,19 @@ const BAD: Readonly<Record<string, readonly [TarEntry, RegExp]>> = {
 };
 
 for (const [name, [entry, message]] of Object.entries(BAD)) {
-  test(`refused: ${name}`, () => {
-    const text = refusal(tarball([GOOD, entry, { path: "package/last", text: "x" }]));
+  test(`refused: ${name}`, async () => {
+    const text = await refusal(tarball([GOOD, entry, { path: "package/last", text: "x" }]));
     assert.match(text, message);
     assert.match(text, /refused, nothing of it was used/);
   });
 }
 
-test("refused: what is no tarball, is cut off, or is too large", () => {
-  assert.match(refusal(Buffer.from("hello")), /cannot be read/);
-  assert.match(refusal(gzipSync(Buffer.alloc(1024, "x"))), /byte 0 begins no valid header/);
+test("refused: what is no tarball, is cut off, or is too large", async () => {
+  assert.match(await refusal(Buffer.from("hello")), /cannot be read/);
+  assert.match(await refusal(gzipSync(Buffer.alloc(1024, "x"))), /it is damaged/);
   const whole = Buffer.concat([Buffer.from(tarball([GOOD]))]);
-  assert.match(refusal(whole.subarray(0, whole.length - 8)), /cannot be read/);
-  assert.match(refusal(gzipSync(Buffer.alloc(TARBALL_LIMITS.unpackedBytes + 1))), /more than 67108864 bytes/);
+  assert.match(await refusal(whole.subarray(0, whole.length - 8)), /cannot be read/);
+  assert.match(await refusal(gzipSync(Buffer.alloc(TARBALL_LIMITS.unpackedBytes + 1))), /more than 67108864 bytes/);
   const many = Array.from({ length: TARBALL_LIMITS.entries + 1 }, (_, at) => ({ path: `p/${at}`, text: "" }));
-  assert.match(refusal(tarball(many)), /more than 5000 entries/);
+  assert.match(await refusal(tarball(many)), /more than 5000 entries/);
 });
