@@ -1,4 +1,4 @@
-// The plugin host of a node: joins loader, instances and calls, and is what the node's driver talks to.
+// Assembles a node's plugin host from the loader, the sandbox processes and the call planners.
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -48,12 +48,12 @@ import type { PluginHost, PluginHostOptions } from "./types.ts";
 
 /** How long `close` waits for plugins to notice that their calls are over. */
 const CLOSE_GRACE_MS = 200;
-/** What the first request needs is loaded ahead of it, but not while the node starts: it takes the main thread's time. */
+/** The HTTP client is preloaded, but not during the node's startup, because that blocks the main thread. */
 const WARM_AFTER_MS = 10_000;
 /** How long `close` waits for daemons that are to be stopped. */
 const STOP_DAEMONS_MS = 15_000;
 
-/** Whether a plugin is what somebody calls `ocf:systole:NAME`, `systole:NAME` or NAME. */
+/** Matches `ocf:systole:NAME`, `systole:NAME` or NAME. */
 function isMeant(name: string, { name: own, kind }: Pick<FoundPlugin, "kind" | "name">): boolean {
   return name === own || (kind !== undefined && KINDS[kind].prefixes.some((prefix) => name === `${prefix}${own}`));
 }
@@ -69,7 +69,7 @@ function tellProblems(found: readonly FoundPlugin[], onEvent: PluginHostOptions[
 
 let isWarming = false;
 
-/** Only where a plugin may need it: it takes memory. */
+/** Called only if a plugin may need the HTTP client, which costs memory. */
 function warmSoon(log: PluginHostOptions["log"]): void {
   if (isWarming) return;
   isWarming = true;
@@ -77,7 +77,7 @@ function warmSoon(log: PluginHostOptions["log"]): void {
   setTimeout(() => void warmFetch().catch(fail), WARM_AFTER_MS).unref();
 }
 
-/** What a plugin of this node says of itself; it is started for that. */
+/** Starts the plugin to read its manifest. */
 function lookupIn(plugins: Pick<Residents, "load">): Lookup {
   return async ({ kind, name }) => {
     try {
@@ -89,7 +89,6 @@ function lookupIn(plugins: Pick<Residents, "load">): Lookup {
   };
 }
 
-/** The part of a host's options that its instances need. */
 export type SurroundingsOptions = Pick<
   PluginHostOptions,
   | "nodeName"
@@ -103,7 +102,7 @@ export type SurroundingsOptions = Pick<
   | "onRecheck"
 >;
 
-/** What all instances of plugins on a node have around them. */
+/** Opens the dependencies that all plugin instances of a node share. */
 export function openSurroundings(options: SurroundingsOptions, folder: string) {
   const { nodeName, log, onEvent, onAttribute, cluster, replaceRecord, onRecheck } = options;
   const childEnvironment = { ...options.childEnvironment, SYSTOLE_NODE: nodeName };
@@ -126,10 +125,10 @@ export function openSurroundings(options: SurroundingsOptions, folder: string) {
   return { around, daemons };
 }
 
-/** In which a fence agent says what it is. */
+/** Timeout for reading a fence agent's metadata. */
 const ASK_AGENT_MS = 10_000;
 
-/** Plugins and fence agents of others are used in the same way. */
+/** Routes device calls to plugins or installed fence agents. */
 function openDevices(agents: FenceAgents, plugins: Pick<Residents, "load">, around: InstanceSurroundings) {
   const bmcs = new Bmcs(plugins);
   const { childEnvironment } = around;
@@ -151,7 +150,7 @@ function openAlerts(options: PluginHostOptions, plugins: Pick<Residents, "load">
   return new AlertCalls(plugins, around, { folders, version, nobody: sandbox.uid ?? NOBODY });
 }
 
-/** Plugins and scripts are called in the same way, and know what the others have started. `onPlugin` hears of the calls of plugins. */
+/** Routes agent calls to plugins or built-in classes, which share the start records. `onPlugin` receives the calls of plugins. */
 function agentPlanner(
   plugins: Pick<Residents, "load">,
   kinds: Readonly<Record<string, ScriptKind>>,
@@ -169,7 +168,7 @@ function agentPlanner(
   };
 }
 
-/** Plugins of that name; or the installed agent that is called so. */
+/** Describes the plugins of that name, or else the installed agent. */
 async function describeNamed(
   name: string,
   plugins: Pick<Residents, "all">,
@@ -181,7 +180,7 @@ async function describeNamed(
   return [...(await describeInstalled(name, installed)), ...(await describeFenceAgent(name, fenceAgent))];
 }
 
-/** " Did you mean …?" for a name that no plugin has. A prefix narrows it to the kinds that have it. No plugin of the release is loaded. */
+/** " Did you mean …?" for an unknown name, among the kinds that its prefix allows. Loads no bundled plugin. */
 async function hintFor(reference: string, plugins: Pick<Residents, "all">): Promise<string> {
   const name = reference.slice(reference.lastIndexOf(":") + 1);
   const names: string[] = [];
@@ -210,7 +209,7 @@ function withDropIns(status: PluginsStatus, dropIns: DropIn[]): PluginsStatus {
   return dropIns.length === 0 ? status : { ...status, dropIns };
 }
 
-/** The watch for `systole dev`, and the options with a log that it hears. */
+/** Creates the recorder for `systole dev`, and copies the log to it. */
 function withWatch(options: PluginHostOptions): { readonly options: PluginHostOptions; readonly watch: CallWatch } {
   const watch = new CallWatch();
   const log: PluginHostOptions["log"] = (line) => {
@@ -220,7 +219,7 @@ function withWatch(options: PluginHostOptions): { readonly options: PluginHostOp
   return { options: { ...options, log }, watch };
 }
 
-/** The surroundings of real calls: their uses of `ctx` can be watched, and their reports are published. */
+/** Adds tracing and report publishing, which real calls have and update tests do not. */
 function watched(around: InstanceSurroundings, watch: CallWatch, reports: ReportPublisher): InstanceSurroundings {
   return {
     ...around,
@@ -230,10 +229,7 @@ function watched(around: InstanceSurroundings, watch: CallWatch, reports: Report
   };
 }
 
-/**
- * Opens the plugin host. Plugins that the configuration names are looked at in the background from now on, so that the log
- * tells what is wrong with them.
- */
+/** Evaluates the configured plugins in the background, and reports their problems as events. */
 export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const { options, watch } = withWatch(settings);
   const folder = join(options.stateDirectory, "plugins");

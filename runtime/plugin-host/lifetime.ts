@@ -1,16 +1,13 @@
-// The time in which a call, or one attempt at it, is wanted. An AbortSignal says the same, but in Node.js 20 it is slow to make and to fire. So a signal is
-// only made for who waits with it.
+// A cheap cancellation token for calls and attempts. It creates an AbortSignal only on demand, because those are slow to create and abort in Node.js 20.
 
 import { setMaxListeners } from "node:events";
 
-/** It ends once. */
 export class Lifetime {
   #isOver = false;
   #reason: unknown;
   #controller: AbortController | undefined;
   #listeners: (() => void)[] = [];
 
-  /** Until the signal fires. */
   static until(signal: AbortSignal): Lifetime {
     const lifetime = new Lifetime();
     if (signal.aborted) lifetime.end(signal.reason);
@@ -26,7 +23,6 @@ export class Lifetime {
     return this.#reason;
   }
 
-  /** Fires at the end. */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       const controller = new AbortController();
@@ -42,13 +38,13 @@ export class Lifetime {
     if (this.#isOver) throw this.#reason;
   }
 
-  /** At once, if it is over. */
+  /** Calls the listener at once if it has already ended. */
   onEnd(listener: () => void): void {
     if (this.#isOver) listener();
     else this.#listeners.push(listener);
   }
 
-  /** One that ends with this one at the latest. */
+  /** A child that ends no later than this one. */
   part(): Lifetime {
     const part = new Lifetime();
     this.onEnd(() => part.end(this.#reason));

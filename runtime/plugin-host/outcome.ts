@@ -1,9 +1,9 @@
-// The calls of plugins that the node machine asks for, and their outcomes as its inputs.
+// Performs the node machine's plugin calls, and returns their outcomes as its inputs.
 
 import type { CalledKind, PluginCall, PluginOutcome } from "../services/calls.ts";
 import type { PluginHost } from "./types.ts";
 
-/** Makes the call that the machine asks for. The reason goes on into the CIB, alerts and events, so it is redacted here. */
+/** Redacts the reason, because it goes into the CIB, alerts and events. */
 export async function outcomeOf<Kind extends CalledKind>(
   plugins: PluginHost,
   { kind, call }: PluginCall<Kind>,

@@ -1,4 +1,4 @@
-// One resource agent at work without a node and without a cluster: the same process, permissions and checks, and the same memory of what was started.
+// Runs one resource agent without a node, with the same sandbox, permissions, checks and start records.
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -18,9 +18,8 @@ import { openResidents } from "./sandbox/residents.ts";
 /** How long `close` waits for the agent to notice that its call is over. */
 const CLOSE_GRACE_MS = 200;
 
-/** What it has around it. */
 export interface LoneAgentOptions extends Omit<SurroundingsOptions, "audit" | "childEnvironment"> {
-  /** A folder of its own, where it is remembered what was started. */
+  /** Holds the start records. */
   readonly stateDirectory: string;
   readonly onWish: (wish: PluginWish) => void;
   readonly onReport: NonNullable<InstanceSurroundings["onReport"]>;
@@ -28,18 +27,17 @@ export interface LoneAgentOptions extends Omit<SurroundingsOptions, "audit" | "c
   readonly debugging?: Debugging;
 }
 
-/** An agent in its process. */
 export interface LoneAgent {
   readonly manifest: Manifest;
   /** Whether the resource was started or found here, and not stopped since. */
   mayRun(resource: string): boolean;
-  /** Never rejects, and takes no longer than the call's time. */
+  /** Never rejects, and resolves by the call's deadline. */
   call(call: AgentCall): Promise<AgentOutcome>;
-  /** Ends the process of the agent. The services that it has started go on. */
+  /** Terminates the agent's process. Its services keep running. */
   close(): Promise<void>;
 }
 
-/** Starts the agent. Rejects with PluginError. */
+/** Rejects with PluginError. */
 export async function openLoneAgent(source: PluginSource, options: LoneAgentOptions): Promise<LoneAgent> {
   const folder = join(options.stateDirectory, "plugins");
   mkdirSync(folder, { recursive: true, mode: 0o700 });

@@ -1,4 +1,4 @@
-// One operation of a resource from beginning to end where there is no executor: its own steps, each with a call of the agent.
+// Runs one resource operation to completion without an executor.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { nowMs as hostNowMs } from "../os/clock.ts";
@@ -7,7 +7,6 @@ import { type Ending, endingOf } from "../services/executor/ocf.ts";
 import { agentCall, Run } from "../services/executor/run.ts";
 import type { Operation } from "../services/messages.ts";
 
-/** Takes the steps until the operation has ended. `nowMs`: the clock by which its time is counted. */
 export async function carryOut(
   operation: Operation,
   wasPromoted: boolean,
@@ -26,7 +25,7 @@ export async function carryOut(
     }
     calls += 1;
     const outcome = await perform(agentCall(calls, operation, next.verb, next.timeoutMs));
-    // The cluster goes on after a failed notification or reload. Who calls an agent alone wants to know.
+    // The cluster ignores a failed notification or reload, but a user who runs the agent alone needs to see it.
     if (next.verb === "notify" || next.verb === "reload") return endingOf(outcome, false);
     next = run.outcome(outcome, nowMs());
   }

@@ -1,4 +1,4 @@
-// Opens the transport of a node, in the pulse's thread. Transports of the release are trusted, but they too get only a ctx.
+// Opens a node's transport in the network thread. Bundled transports are trusted, but still use a `ctx`.
 
 import { join } from "node:path";
 import { createInstance, ownContext } from "./calls/instance.ts";
@@ -10,7 +10,6 @@ import { openCorosync } from "./corosync/client.ts";
 import { Lifetime } from "./lifetime.ts";
 import type { OpenedTransport, OpenTransportOptions } from "./types.ts";
 
-/** Finds transports as the pulse does. */
 export function transportLoader(
   options: Pick<OpenTransportOptions, "plugins" | "trustedPlugins" | "pluginsBase" | "stateDirectory">,
 ): Loader {
@@ -20,15 +19,12 @@ export function transportLoader(
     trustedPlugins,
     pluginsBase,
     bundleFolder: join(stateDirectory, "plugins", "bundles"),
-    // The sandbox is a lot of code, and a node without transports of its own needs none of it in this thread.
+    // Loaded lazily: a node without custom transports needs no sandbox code in this thread.
     evaluate: async (source) => (await import("./sandbox/describe.ts")).describeInSandbox(source),
   });
 }
 
-/**
- * Opens it. Throws PluginError (no such transport, wrong settings), or what the transport says: an AgentError whose
- * `cause` is the system's error (EADDRINUSE, ...), where there was one.
- */
+/** Throws PluginError (unknown transport, invalid settings), or the transport's AgentError, whose `cause` may be a system error such as EADDRINUSE. */
 export async function openTransport(options: OpenTransportOptions): Promise<OpenedTransport> {
   const folder = join(options.stateDirectory, "plugins");
   const found = await transportLoader(options).find("transport", options.name);

@@ -1,4 +1,4 @@
-// Which function of an agent is behind a verb, and what its answer means to the executor. A node and `testCluster` both call agents through this.
+// Maps verbs to an agent's functions, and their return values to executor outcomes. Shared by the node and `testCluster`.
 
 import { actionPath } from "../../../sdk/agent-traits.ts";
 import { type ReportContent, readMonitorAnswer } from "../../../sdk/monitor-answer.ts";
@@ -12,16 +12,15 @@ import { describeParameters } from "../catalogue/parameters.ts";
 const MAX_DEGRADED_LENGTH = 600;
 const MAX_DETAIL_LENGTH = 100;
 
-/** What came of a verb. */
 export interface VerbResult {
   readonly outcome: AgentOutcome;
-  /** Of a monitor: bounded, and without secrets. */
+  /** Monitors only. Truncated and redacted. */
   readonly report?: ReportContent;
-  /** What was wrong with the report, as a sentence for the agent's author. */
+  /** A sentence for the agent's author if the report was invalid. */
   readonly reportProblem?: string;
 }
 
-/** An agent, ready to be called for one instance. */
+/** An agent bound to one instance. */
 export interface CallableAgent {
   readonly manifest: Manifest;
   /** Calls the function at that path, with the context before the arguments. */
@@ -29,7 +28,7 @@ export interface CallableAgent {
   redact(text: string): string;
 }
 
-/** The function behind a verb, its arguments besides the context, and what an agent without it lacks. */
+/** The function for a verb, its arguments besides the context, and its name in an "unimplemented" message. */
 function functionOf(call: AgentCall): {
   readonly path: string;
   readonly args: readonly unknown[];
@@ -59,7 +58,7 @@ function functionOf(call: AgentCall): {
   }
 }
 
-/** Secrets go first: one that was cut in half would no longer be recognised. */
+/** Redacts before truncating: a truncated secret would not be recognised. */
 function line(agent: CallableAgent, text: string, limit?: number): string {
   return oneLine(agent.redact(text), limit);
 }
@@ -70,7 +69,7 @@ function nonsense(agent: CallableAgent, verb: string, answer: unknown, wanted: s
   return { outcome: "unknown", reason };
 }
 
-/** An answer that a monitor may not give is no observation. A flawed report still says the state. */
+/** An invalid return value gives the outcome `unknown`. An invalid report does not invalidate the state. */
 function monitorResult(agent: CallableAgent, answer: unknown): VerbResult {
   const { name, functions } = agent.manifest;
   const read = readMonitorAnswer(answer);
@@ -96,7 +95,7 @@ function vetoOutcome(agent: CallableAgent, answer: unknown): AgentOutcome {
   return { outcome: "error", code: "generic", reason: line(agent, answer) };
 }
 
-/** Why a resource with these parameters, as the CIB has them, may not be a clone of several instances; undefined if it may. */
+/** The reason why a resource with these CIB parameters must not have several clone instances, if any. */
 function cloneRefusal(
   { exclusive, parameters: schema }: Manifest,
   parameters: Readonly<Record<string, string>>,
@@ -110,7 +109,7 @@ function cloneRefusal(
   return isExempt ? undefined : exclusive.reason;
 }
 
-/** The refusal to make an exclusive resource active as one of several instances; undefined for any other call. */
+/** Refuses to activate an exclusive resource as one of several instances. Undefined for any other call. */
 export function exclusiveRefusal(manifest: Manifest, call: AgentCall): AgentOutcome | undefined {
   const { verb, meta, parameters, resource } = call;
   if ((verb !== "start" && verb !== "migrateFrom") || !(Number(meta["clone_max"]) > 1)) return undefined;
@@ -120,7 +119,7 @@ export function exclusiveRefusal(manifest: Manifest, call: AgentCall): AgentOutc
   return { outcome: "error", code: "not-configured", reason };
 }
 
-/** Calls the verb; rejects as the agent does. What the agent lacks is unimplemented, except for a notification and a veto, which are optional. */
+/** Rejects as the agent does. A missing function is `unimplemented`, except for the optional notify and veto. */
 export async function performVerb(agent: CallableAgent, call: AgentCall): Promise<VerbResult> {
   const { verb } = call;
   const { name, functions } = agent.manifest;

@@ -1,7 +1,7 @@
-// Performs AgentCalls: finds the agent, reads the parameters, calls the verb, and says what came of it in the executor's terms.
+// Performs calls of resource agent plugins, and maps their results to executor outcomes.
 //
-// What runs here is looked at and stopped as it was started: with that agent, those parameters and permissions, whatever the configuration says
-// by now (started.ts). Only a start takes what is configured.
+// A running resource is monitored and stopped with the agent, parameters and permissions of its start (started.ts). Only a start uses the current
+// configuration.
 
 import { isDeepStrictEqual } from "node:util";
 import { type AgentErrorCode, isAgentError, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
@@ -22,7 +22,7 @@ import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings, promotionAttribute } from "./instance.ts";
 import { type RunsAs, type StartedResource, StartedResources } from "./started.ts";
 
-/** Where the agents are. A node has each in a process of its own. */
+/** Loads agents. On a node, each has its own process. */
 export interface AgentSource {
   load(
     kind: "resource-agent",
@@ -44,7 +44,7 @@ function isDenial({ code }: PluginError): boolean {
   return code === "permission-denied" || code === "permission-withheld";
 }
 
-/** What went wrong, as the executor wants it. A plugin that is gone leaves nobody who knows how far it came. */
+/** Maps an error to an outcome. If the plugin's process has exited, its progress is unknown. */
 function failure(error: unknown): AgentOutcome {
   if (error instanceof GuestGone) return { outcome: "unknown", reason: oneLine(error.message) };
   if (error instanceof GuestFailure) {
@@ -62,7 +62,7 @@ function failure(error: unknown): AgentOutcome {
   return { outcome: "error", code: "generic", reason: oneLine(errorText(error)) };
 }
 
-/** The failure of a call whose agent could not be asked. The scheduler reads a probe's `not-installed` as "stopped", and would start a second copy. */
+/** Adjusts the failure of an agent that could not be loaded. The scheduler reads a probe's `not-installed` as "stopped", and would start a second copy. */
 function withoutAgent(outcome: AgentOutcome, started: StartedResource): AgentOutcome {
   if (outcome.outcome !== "error" || outcome.code !== "not-installed" || !started.mayRunInThisBoot()) return outcome;
   return {
@@ -72,12 +72,11 @@ function withoutAgent(outcome: AgentOutcome, started: StartedResource): AgentOut
   };
 }
 
-/** Verbs that make something active: they take what is configured now. */
+/** Verbs that activate a resource. They use the current configuration. */
 const STARTING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["start", "migrateFrom"]);
-/** Verbs that have to work whatever the parameters have become. */
+/** Verbs that must work even if the parameters have become invalid. */
 const ENDING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["stop", "demote", "migrateTo"]);
 
-/** An instance and what it was made of. */
 interface MadeInstance {
   readonly instance: Instance;
   readonly manifest: Manifest;
@@ -86,12 +85,12 @@ interface MadeInstance {
   readonly problem?: string;
 }
 
-/** Where a call stands: an agent that was never asked has neither failed nor done anything. */
+/** An agent that was never invoked has neither failed nor changed anything. */
 interface Progress {
   asked: boolean;
 }
 
-/** What was granted at the start, and what is granted now. */
+/** The union of the permissions at the start and the current ones. */
 function withPermissions(manifest: Manifest, { permissions }: RunsAs): Manifest {
   const all: Record<string, readonly string[] | true> = { ...manifest.permissions };
   for (const [kind, granted] of Object.entries(permissions)) {
@@ -101,26 +100,25 @@ function withPermissions(manifest: Manifest, { permissions }: RunsAs): Manifest 
   return isDeepStrictEqual(all, manifest.permissions) ? manifest : { ...manifest, permissions: all };
 }
 
-/** What can reload takes any change without a restart. */
+/** An agent that can reload applies any change without a restart. */
 function withNotes(outcome: AgentOutcome, reloads: boolean): AgentOutcome {
   return reloads ? { notes: { restart: [] }, ...outcome } : outcome;
 }
 
-/** Refused for good, rather than tried in vain. */
+/** A permanent refusal, as opposed to a failed attempt. */
 function isRefusal(outcome: AgentOutcome): boolean {
   return outcome.outcome === "error" && outcome.code !== "generic";
 }
 
-/** Makes the plans of agent calls. */
 export class AgentCalls {
   readonly #plugins: AgentSource;
   readonly #around: InstanceSurroundings;
   readonly #started: StartedResources;
-  /** The last instance of each resource: one for each monitor would cost more than the monitor. */
+  /** The last instance of each resource: creating one costs more than a monitor. */
   readonly #made = new Map<string, MadeInstance>();
-  /** Told to stop or demote, and not yet read as such: what is looked at then is the end of that, not how it fits the configuration. */
+  /** Stops and demotions that no probe has confirmed yet. Such a probe checks their result, not the fit with the configuration. */
   readonly #ending = new Map<string, { readonly verb: "stop" | "demote"; readonly as: RunsAs }>();
-  /** Resources whose flawed report has been an event: the next monitor would repeat it. */
+  /** Resources whose invalid report has been emitted as an event, so that later monitors do not repeat it. */
   readonly #warnedOfReport = new Set<string>();
 
   constructor(
@@ -151,7 +149,7 @@ export class AgentCalls {
     };
   }
 
-  /** The host's own word for a stop that was not possible where nothing was ever started. */
+  /** Reports success for an impossible stop of a resource that was never started here. */
   #nothingToStop({ verb, resource }: AgentCall, why: string): AgentOutcome | undefined {
     if (verb !== "stop" || this.#started.of(resource.id).mayRun) return undefined;
     this.#ending.delete(resource.id);
@@ -201,7 +199,7 @@ export class AgentCalls {
       outcome = progress.asked ? failure(error) : withoutAgent(failure(error), started);
     }
     if (!lifetime.isOver) this.#report(call, outcome === result?.outcome ? result : undefined);
-    // What could do nothing in the world has started nothing.
+    // A failed start without a side effect has started nothing.
     if (STARTING.has(verb) && outcome.outcome !== "done" && !started.mayRun && (instance?.deeds() ?? 0) === 0)
       started.end();
     const answer = clean(this.#refused(call, started, outcome), instance);
@@ -217,7 +215,7 @@ export class AgentCalls {
     started.found({ ...as, by: "start", failedReload: { parameters: { ...parameters }, reason } });
   }
 
-  /** A report lasts until the next monitor or stop, however that ends. */
+  /** A report lasts until the next monitor or stop, whatever its outcome. */
   #report({ verb, resource: { id } }: AgentCall, result: VerbResult | undefined): void {
     if (verb !== "monitor" && verb !== "stop") return;
     const { failedReload } = this.#started.of(id).as ?? {};
@@ -230,7 +228,7 @@ export class AgentCalls {
     this.#around.onEvent({ kind: "plugin", code: "plugin-report", text, severity: "warning", resource: id });
   }
 
-  /** As what this call concerns the resource. */
+  /** Chooses between the configured and the recorded agent and parameters. */
   #runsAs({ resource, parameters, verb, intervalMs }: AgentCall, { as }: StartedResource): RunsAs {
     const configured: RunsAs = { type: resource.type, parameters, permissions: {}, by: "start" };
     if (STARTING.has(verb) || verb === "reload") return configured;
@@ -242,7 +240,7 @@ export class AgentCalls {
   #instance(call: AgentCall, as: RunsAs, manifest: Manifest): Instance {
     const { id } = call.resource;
     const last = this.#made.get(id);
-    // A start counts its deeds from the beginning.
+    // A start needs a new instance, to count its side effects from zero.
     const isSame = last?.manifest === manifest && (last.as === as || isDeepStrictEqual(last.as, as));
     if (isSame && !STARTING.has(call.verb)) return last.instance;
     const make = (read: typeof readParameters): Instance =>
@@ -252,12 +250,12 @@ export class AgentCalls {
     return made.instance;
   }
 
-  /** Whether wrong parameters are no reason to refuse: what runs, or may, has to be stopped and looked at. */
+  /** Invalid parameters must not prevent stopping or monitoring a resource that may be running. */
   #mustWork({ verb, resource }: AgentCall, as: RunsAs): boolean {
     return ENDING.has(verb) || as === this.#ending.get(resource.id)?.as || as === this.#started.of(resource.id).as;
   }
 
-  /** What a single look at the resource means; undefined: it has to be looked at again, as what is configured now. */
+  /** Interprets a probe. Undefined: it must be repeated with the current configuration. */
   #seen(
     { resource, parameters }: AgentCall,
     started: StartedResource,
@@ -282,7 +280,7 @@ export class AgentCalls {
       return { outcome: "state", state: "failed", reason, outdated };
     }
     if (isRecorded || ending !== undefined || isDeepStrictEqual(started.as?.parameters, parameters)) return outcome;
-    // One that was only found is probed as it is configured now, but a change since then is still to be applied.
+    // A resource that was found running is probed with the current configuration, but a change since then must still be applied.
     const found = outcome.state !== "failed" && started.as?.type === as.type ? started.as : undefined;
     if (found && started.mayRunInThisBoot() && changeSince(as, instance, manifest, as.type, found.parameters))
       return { ...outcome, outdated: { parameters: found.parameters } };
@@ -290,7 +288,6 @@ export class AgentCalls {
     return outcome;
   }
 
-  /** After a verb that has done what it should. */
   #done({ verb, resource }: AgentCall, as: RunsAs, manifest: Manifest): void {
     if (verb === "reload") {
       const started = this.#started.of(resource.id);
@@ -302,9 +299,9 @@ export class AgentCalls {
       this.#around.onAttribute(promotionAttribute(resource.id), null);
   }
 
-  /** A refusal where nothing was ever started: nothing runs there. In OCF's words, `arguments` of a probe says so, and keeps the resource away. */
+  /** Maps a refusal for a resource that was never started to "not running". In OCF, `arguments` from a probe means that, and bans it from the node. */
   #refused(call: AgentCall, { mayRun }: StartedResource, outcome: AgentOutcome): AgentOutcome {
-    // An agent that lacks a parameter can fail in any way, also in the monitor after the stop. That must not cost the node its power.
+    // An agent that lacks a parameter can fail in any way, also in the monitor after the stop. That must not get the node fenced.
     const problem = this.#made.get(call.resource.id)?.problem;
     const stopped = problem === undefined ? undefined : this.#nothingToStop(call, problem);
     if (stopped !== undefined) return stopped;
@@ -315,7 +312,7 @@ export class AgentCalls {
   }
 }
 
-/** With the parameters as they are, or with those of them that can be used. */
+/** Uses all parameters if they are valid, otherwise only the valid ones. */
 function either(make: (read: typeof readParameters) => Instance): Pick<MadeInstance, "instance" | "problem"> {
   try {
     return { instance: make(readParameters) };
@@ -325,7 +322,7 @@ function either(make: (read: typeof readParameters) => Instance): Pick<MadeInsta
   }
 }
 
-/** What is configured otherwise than it was started, as a clause; undefined if nothing is, or nobody can tell. */
+/** A clause about what has changed in the configuration since the start. Undefined if nothing has, or it is unknown. */
 function changeSince(
   as: RunsAs,
   { params }: Instance,
@@ -346,7 +343,6 @@ function changeSince(
   }
 }
 
-/** Without the instance's secrets. */
 function clean(outcome: AgentOutcome, instance: Instance | undefined): AgentOutcome {
   if (!("reason" in outcome) || outcome.reason === undefined || instance === undefined) return outcome;
   return { ...outcome, reason: instance.redact(outcome.reason) };

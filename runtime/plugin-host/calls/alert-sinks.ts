@@ -1,5 +1,4 @@
-// Performs AlertCalls: hands an alert to a plugin in its process or to a program, or only looks whether that could be done here.
-// Queues, pauses and what is given up are the service's business (runtime/services/alerts/).
+// Delivers an alert to a plugin or a program, or checks that it could. Queues, backoff and dropping are in runtime/services/alerts/.
 
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
@@ -19,10 +18,8 @@ import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
 
 const PREFIX = "systole:";
-/** Recipients whose instances are kept; the oldest give way. */
 const REMEMBERED = 256;
 
-/** An instance and what it was made of. */
 interface ValidInstance {
   readonly instance: Instance;
   readonly manifest: Manifest;
@@ -30,10 +27,10 @@ interface ValidInstance {
   readonly settings: string;
 }
 
-/** Of these, the next attempt may hear nothing: no code, an ordinary failure, bytes that are on their way, too much in a short time. */
+/** Error codes that are worth a retry: none, an ordinary failure, a bundle still being fetched, a rate limit. */
 const PASSING = new Set(["", "generic", "plugin-missing", "plugin-excess"]);
 
-/** What is wrong with a plugin as it stands stays wrong; what happened to its process, or on the way to the recipient, may pass. */
+/** A defect of the plugin is permanent. A failure of its process or of the delivery may be transient. */
 function failure(error: unknown): AlertOutcome {
   const reason = oneLine(errorText(error));
   const code = error instanceof PluginError || error instanceof GuestFailure || isAgentError(error) ? error.code : "";
@@ -48,7 +45,7 @@ const notDeliveredSchema = Compile(
   ]),
 );
 
-/** What a sink says when it neither delivered nor failed; undefined for everything else. */
+/** Parses a sink's "retry later" or "gone" result. Undefined for anything else. */
 function notDelivered(answer: unknown, instance: Instance): AlertOutcome | undefined {
   if (!notDeliveredSchema.Check(answer)) return undefined;
   const reason = oneLine(instance.redact(answer.reason));
@@ -57,12 +54,11 @@ function notDelivered(answer: unknown, instance: Instance): AlertOutcome | undef
     : { outcome: "error", reason, retryAfterMs: answer.retryAfterMs };
 }
 
-/** Makes the plans of alert calls. */
 export class AlertCalls {
   readonly #plugins: Pick<Residents, "load">;
   readonly #around: InstanceSurroundings;
   readonly #programs: AlertPrograms;
-  /** By the sink's id: an instance counts its denials, so it lasts as long as it stays the same. */
+  /** By sink id. An instance throttles its denials, so it is kept while its settings are unchanged. */
   readonly #instances = new Map<string, ValidInstance>();
 
   constructor(plugins: Pick<Residents, "load">, around: InstanceSurroundings, programs: AlertPrograms) {

@@ -1,5 +1,4 @@
-// Performs calls of the arbiter: one plugin with the parameters of this node's configuration. Whatever is no clear answer is an error,
-// which the kernel takes for "perhaps done".
+// Calls the arbiter plugin with this node's parameters. Any unclear result is an error, which the kernel treats as "possibly applied".
 
 import type { ArbiterCall, ArbiterOutcome } from "../../kernel/messages.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
@@ -11,11 +10,10 @@ import type { ArbiterSetting } from "../types.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
 
-/** Longer ones are refused: they go into each replacement. */
+/** Longer tags are refused, because every replacement carries one. */
 const MAX_TAG_CHARACTERS = 1_024;
 const SUBJECT = "arbiter";
 
-/** Makes the plans of calls of the arbiter. */
 export class ArbiterCalls {
   readonly #setting: ArbiterSetting | undefined;
   readonly #plugins: Pick<Residents, "load">;

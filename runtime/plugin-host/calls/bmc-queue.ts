@@ -1,7 +1,7 @@
-// One call at a time for each BMC, across all fence devices of this node. Many BMCs refuse a second session, or mix it up with the first.
+// Serializes calls per BMC across this node's fence devices. Many BMCs refuse a second session, or confuse it with the first.
 //
-// A more urgent call aborts a less urgent one: a fence never waits for a monitor, nor an "off" for an "on". What was aborted waits and runs
-// again. Monitors also keep off the BMCs that a fence on another node has reserved.
+// A more urgent call preempts a less urgent one, which is queued again: a fence never waits for a monitor, nor an "off" for an "on". Monitors also avoid the
+// BMCs that a fence on another node has reserved.
 
 import { Lifetime } from "../lifetime.ts";
 
@@ -9,12 +9,12 @@ import { Lifetime } from "../lifetime.ts";
 const URGENCIES = ["monitor", "power-on", "fence"] as const;
 export type Urgency = (typeof URGENCIES)[number];
 
-/** An aborted call that does not come back holds its BMC no longer than this. */
+/** An aborted call that does not return holds its BMC no longer than this. */
 export const ABORT_GRACE_MS = 500;
 /** A monitor that had to wait is skipped after this share of its timeout, so that the wait never shows as a failure of the device. */
 const MONITOR_SHARE = 0.9;
 
-/** The monitor has not run to its end, because other calls needed the BMC. */
+/** The monitor did not complete, because other calls needed the BMC. */
 export const SKIPPED = Symbol("skipped");
 
 export interface QueuedCall {
@@ -45,7 +45,7 @@ export class BmcQueue {
   readonly #entries = new Set<Entry>();
   readonly #reserved = new Map<NodeJS.Timeout, readonly string[]>();
 
-  /** Replaces the reservations before. */
+  /** Replaces all earlier reservations. */
   reserve(reservations: readonly Reservation[]): void {
     for (const timer of this.#reserved.keys()) clearTimeout(timer);
     this.#reserved.clear();
@@ -60,7 +60,7 @@ export class BmcQueue {
     this.#schedule();
   }
 
-  /** Runs `work` when its BMCs are free, and again if it had to give way. Rejects when the call ends while it waits. */
+  /** Runs `work` when its BMCs are free, and again if it was preempted. Rejects if the call ends while it waits. */
   async run<Result>(call: QueuedCall, work: (attempt: Lifetime) => Promise<Result>): Promise<Result | typeof SKIPPED> {
     const entry: Entry = { call, attempt: undefined, admit: undefined };
     const wanted = call.lifetime.part();
@@ -101,7 +101,7 @@ export class BmcQueue {
     });
   }
 
-  /** Admits every call that has nothing before it, and aborts what stands in the way of a more urgent one. */
+  /** Admits every call that is first in line, and preempts calls that block a more urgent one. */
   #schedule(): void {
     const entries = [...this.#entries].sort((one, other) => rank(other) - rank(one));
     const reserved = [...this.#reserved.values()].flat();
@@ -122,7 +122,7 @@ export class BmcQueue {
   }
 }
 
-/** Undefined if the attempt was aborted: when the work has come back, or after the grace time. */
+/** Resolves to undefined if the attempt was aborted, once the work has returned or the grace period is over. */
 async function finishing<Result>(
   attempt: Lifetime,
   work: (attempt: Lifetime) => Promise<Result>,

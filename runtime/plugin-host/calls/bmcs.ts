@@ -1,4 +1,4 @@
-// Which BMCs a device call occupies, and its turn at them (bmc-queue.ts). Plugins declare theirs; fence agents have them in `ip`.
+// Finds the BMCs that a device call uses, and queues it for them (bmc-queue.ts). Plugins declare their BMC; fence agents have it in `ip`.
 
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
@@ -11,7 +11,7 @@ import { BmcQueue, SKIPPED, type Urgency } from "./bmc-queue.ts";
 import type { CallPlan } from "./calls.ts";
 import { PREFIX } from "./devices.ts";
 
-/** The reason of a reading that was skipped. It says nothing against the device. */
+/** The reason for a skipped reading. It is not a failure of the device. */
 export const BMC_BUSY = "It was not read: the device is busy with other calls. Ask again.";
 
 /** Names of the address among the parameters of fence agents, the current one first. */
@@ -43,12 +43,11 @@ function urgencyOf({ verb, want, isMonitor }: DeviceCall): Urgency {
   return want === "on" ? "power-on" : "fence";
 }
 
-/** A monitor that was skipped leaves the resource as it was: one that had failed would not be monitored. */
+/** A skipped monitor counts as passed: a device that had failed would not be monitored. */
 function skipped({ verb }: DeviceCall): DeviceOutcome {
   return verb === "check" ? { outcome: "done" } : { outcome: "error", reason: BMC_BUSY };
 }
 
-/** The BMCs that the devices of this node talk to. */
 export class Bmcs {
   readonly #plugins: Pick<Residents, "load">;
   readonly #queue = new BmcQueue();
@@ -58,7 +57,7 @@ export class Bmcs {
     this.#plugins = plugins;
   }
 
-  /** The same call, made in its turn. */
+  /** Wraps a plan so that it waits for its BMCs. */
   inTurn(call: DeviceCall, plan: CallPlan<DeviceOutcome>): CallPlan<DeviceOutcome> {
     const perform = async (lifetime: Lifetime): Promise<DeviceOutcome> => {
       const endsMs = performance.now() + call.timeoutMs;
@@ -71,14 +70,14 @@ export class Bmcs {
     return { ...plan, perform };
   }
 
-  /** Keeps monitors off the BMCs of these devices, instead of those before. */
+  /** Keeps monitors off the BMCs of these devices. Replaces earlier reservations. */
   async reserve(uses: readonly DeviceUse[]): Promise<void> {
     this.#latest = uses;
     const reservations = await Promise.all(uses.map(async (use) => ({ bmcs: await this.#of(use), forMs: use.forMs })));
     if (this.#latest === uses) this.#queue.reserve(reservations);
   }
 
-  /** None for a plugin that cannot be loaded: the call itself reports that. */
+  /** Empty if the plugin cannot be loaded: the call itself reports that. */
   async #of(call: Addressed, lifetime?: Lifetime): Promise<readonly string[]> {
     const { type } = call.device;
     if (isFenceAgent(type)) return bmcsOfAgent(call.device);

@@ -1,6 +1,5 @@
-// One call of a plugin from beginning to answer. The answer never waits for the plugin: at the deadline, or when the call is
-// no longer wanted, it is given at once, and what the plugin does afterwards changes nothing, since its `ctx` is dead.
-// A plugin that does not come back even so hangs, and its call is shown by name until it does.
+// Tracks plugin calls and enforces their deadlines. At the deadline or on abort, the outcome is reported at once; the plugin's `ctx` is revoked, so it can have
+// no further effect. A call whose plugin still does not return is listed as hung.
 
 import { KINDS } from "../../model/plugin-kinds.ts";
 import { runClock } from "../../os/clock.ts";
@@ -8,39 +7,35 @@ import type { CalledKind, CallId, PluginCalls } from "../../services/calls.ts";
 import { Lifetime } from "../lifetime.ts";
 import type { CallInFlight } from "../types.ts";
 
-/** A plugin that has not come back this long after its call was answered is reported. */
+/** A plugin that has not returned this long after the outcome of its call is reported as hung. */
 const HANG_REPORT_MS = 2_000;
 /**
- * With so many hung calls of one resource, the next one waits until one of them has come back. It is not refused: it may be a stop, whose
- * failure costs a node, and a process in which calls hang is ended (sandbox/session.ts), which brings them back.
+ * With this many hung calls of a resource, the next waits for one to return. It is not refused, because a failed stop gets the node fenced, and
+ * sandbox/session.ts kills a process with hung calls, which makes them return.
  */
 const MAXIMUM_HUNG_CALLS = 8;
-/** A timer holds no more. */
+/** The limit of `setTimeout`. */
 const LONGEST_TIMER_MS = 2_147_483_647;
 const CLOSE_LOOK_MS = 5;
-/** Made once: an error takes a trace of the stack, and every call ends. */
+/** Shared, because creating an error captures a stack trace and every call ends. */
 const ENDED = new Error("The call has ended.");
 
-/** How a call is made, and how each of its ends reads as an outcome. */
+/** The work of a call, and the outcome for each way in which it can end. */
 export interface CallPlan<Outcome> {
   readonly subject: string;
   readonly plugin: string;
-  /** Does the work, as long as it is wanted. */
   perform(lifetime: Lifetime): Promise<Outcome>;
-  /** It threw. */
   failed(error: unknown): Outcome;
-  /** Its deadline has passed. `reason`: a sentence. */
   late(reason: string): Outcome;
-  /** It was aborted, or could not be made. `reason`: a sentence. */
+  /** The call was aborted, or could not be made. */
   givenUp(reason: string): Outcome;
 }
 
-/** Who plans the calls of each kind of plugin. */
 export type Planners = {
   readonly [Kind in CalledKind]: (call: PluginCalls[Kind]["call"]) => CallPlan<PluginCalls[Kind]["outcome"]>;
 };
 
-/** The calls under way. */
+/** The calls in flight. */
 export interface Calls {
   /** Never rejects, and resolves no later than the deadline. */
   make<Kind extends CalledKind>(
@@ -54,9 +49,8 @@ export interface Calls {
   close(graceMs: number): Promise<void>;
 }
 
-/** What all calls have. */
 interface Asked {
-  /** Of the calls that were made on this node. */
+  /** Sequence number on this node. */
   readonly number: number;
   readonly kind: CalledKind;
   readonly id: CallId;
@@ -64,12 +58,11 @@ interface Asked {
   readonly timeoutMs: number;
 }
 
-/** A call as it is kept: it is answered once, and it is over when the plugin has come back. */
+/** One call. It resolves its outcome once, and stays listed until the plugin has returned. */
 class Call<Outcome> {
   readonly asked: Asked;
   readonly plan: CallPlan<Outcome>;
   readonly startedMs = performance.now();
-  /** What the caller waits for. */
   readonly outcome: Promise<Outcome>;
   answered = false;
   readonly #lifetime = new Lifetime();
@@ -94,13 +87,13 @@ class Call<Outcome> {
     return `${this.plan.subject} ${this.asked.verb} (${this.plan.plugin})`;
   }
 
-  /** Resolves when the plugin has come back, which may be long after the answer. */
+  /** Resolves when the plugin has returned, which may be long after the outcome. */
   async run(): Promise<void> {
     const { plan } = this;
     this.#watchDeadline(runClock.nowMs() + this.asked.timeoutMs);
     let outcome: Outcome;
     try {
-      // Also without a wait, the work begins after the step that has asked for it.
+      // Always yields, so that the work begins after the step that requested it.
       await this.#hung.roomFor(plan.subject, this.#lifetime);
       this.#lifetime.throwIfOver();
       outcome = await plan.perform(this.#lifetime);
@@ -112,7 +105,7 @@ class Call<Outcome> {
     this.#answer(outcome, ENDED);
   }
 
-  /** Counts the time in which this node could run: what it did not notice is not the plugin's fault. */
+  /** Counts only time in which this node could run: a stall of the node is not the plugin's fault. */
   #watchDeadline(deadlineMs: number): void {
     const leftMs = deadlineMs - runClock.nowMs();
     if (leftMs <= 0) {
@@ -128,7 +121,6 @@ class Call<Outcome> {
     if (!this.answered) this.#giveUp(this.plan.givenUp(`${this.#name} was aborted: ${why}.`), why);
   }
 
-  /** No longer asks whether the plugin hangs. */
   forget(): void {
     clearTimeout(this.#hangTimer);
   }
@@ -151,7 +143,7 @@ class Call<Outcome> {
 
 type HangListener = (subject: string, text: string) => void;
 
-/** Counts the calls of each resource that were answered and have not come back. */
+/** Counts, per resource, the calls that have an outcome but have not returned. */
 class HungCalls {
   readonly onHang: HangListener;
   readonly #counts = new Map<string, number>();
@@ -171,7 +163,7 @@ class HungCalls {
     for (const look of this.#waiting.splice(0)) look();
   }
 
-  /** Resolves when another call may begin, or is no longer wanted. */
+  /** Resolves when another call may begin, or the lifetime has ended. */
   async roomFor(subject: string, lifetime: Lifetime): Promise<void> {
     while (this.#countOf(subject) >= MAXIMUM_HUNG_CALLS && !lifetime.isOver) {
       await new Promise<void>((resolve) => {
@@ -186,7 +178,7 @@ class HungCalls {
   }
 }
 
-/** Keeps the calls of a node. `onHang` is told of a plugin that does not come back. */
+/** `onHang` is notified of a plugin that does not return. */
 export function createCalls(onHang: HangListener): Calls {
   const calls = new Set<Call<unknown>>();
   const hung = new HungCalls(onHang);

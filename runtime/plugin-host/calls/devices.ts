@@ -1,4 +1,4 @@
-// Performs DeviceCalls: finds the fence device's plugin, reads its parameters, reads or switches, and says what came of it.
+// Performs calls of fence device plugins: reads or sets the power state, and maps the result to an outcome.
 
 import { given, isRecord } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
@@ -11,11 +11,10 @@ import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings } from "./instance.ts";
 
-/** Of the types of plugins. */
+/** Prefix of device types that are plugins. */
 export const PREFIX = "systole:";
 const LONGEST_NAME = 255;
 
-/** The plan of a device call. */
 export function planDeviceCall(
   call: DeviceCall,
   plugins: Pick<Residents, "load">,
@@ -25,7 +24,7 @@ export function planDeviceCall(
   return devicePlan(call, (lifetime) => performDeviceCall(call, plugins, around, lifetime, endsMs));
 }
 
-/** What becomes of a device call that fails, is late or is given up, whoever performs it. */
+/** Outcomes of failed, timed-out and aborted device calls, for plugins and fence agents alike. */
 export function devicePlan(
   call: DeviceCall,
   perform: (lifetime: Lifetime) => Promise<DeviceOutcome>,
@@ -38,12 +37,11 @@ export function devicePlan(
     perform,
     failed: (thrown) => error(errorText(thrown)),
     late: cutShort,
-    // The fencer reads the power after an error, and must not after a switch that was cut short.
+    // The fencer reads the power state after an error, but must not after an interrupted `setPower`.
     givenUp: call.verb === "setPower" ? cutShort : error,
   };
 }
 
-/** What a device does not know is left out. */
 function identityIn(said: unknown): DeviceOutcome {
   const { uuid, hostName } = isRecord(said) ? said : {};
   const word = (value: unknown): string | undefined =>
@@ -98,7 +96,7 @@ async function performDeviceCall(
     };
   } catch (error) {
     const reason = instance?.redact(errorText(error)) ?? errorText(error);
-    // A plugin that dies in the middle of a switch was cut short like one that is aborted.
+    // A plugin that exits during `setPower` was interrupted, like one that is aborted.
     if (error instanceof GuestGone && call.verb === "setPower") return { outcome: "timeout", reason };
     const isPermanent = error instanceof GuestFailure && error.code === "unimplemented";
     return { outcome: "error", reason, ...(isPermanent ? { isPermanent } : {}) };

@@ -1,4 +1,4 @@
-// A plugin at work for one resource or device: parameters read, grants made, log marked, secrets kept out of every text.
+// Binds a plugin to one resource or device: its parameters, grants, tagged log and redaction.
 
 import { exactLine, type GrantRequest } from "../../../sdk/grants/requests.ts";
 import type { Log, PluginKind } from "../../../sdk/mod.ts";
@@ -22,7 +22,7 @@ import type { Lifetime } from "../lifetime.ts";
 import type { PluginError } from "../plugin-error.ts";
 import type { ClusterView, PluginEvent, PluginHostOptions, PluginLogLine } from "../types.ts";
 
-/** What all instances of a node share. */
+/** Dependencies that all instances of a node share. */
 export interface InstanceSurroundings extends Pick<PluginHostOptions, "replaceRecord" | "onRecheck"> {
   readonly nodeName: string;
   readonly states: StateStore;
@@ -33,27 +33,24 @@ export interface InstanceSurroundings extends Pick<PluginHostOptions, "replaceRe
   readonly onEvent: (event: PluginEvent) => void;
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
   readonly cluster?: ClusterView;
-  /** Hears the report of an instance after each monitor; undefined: it has none any more. */
+  /** Receives an instance's report after each monitor. Undefined withdraws it. */
   readonly onReport?: (resource: string, report: Report | undefined) => void;
-  /** Hears of everything that a plugin asks for, and what came of it, where that is wanted. */
+  /** Receives each capability call with its result. */
   readonly onWish?: (wish: PluginWish) => void;
-  /** Whether somebody hears it now; always, if not given. */
+  /** False while nobody reads the trace. Default: always true. */
   readonly looksOn?: () => boolean;
-  /** Hears that an instance may ask for URLs. */
+  /** Called for an instance that may make HTTP requests. */
   readonly onNetworkUser?: () => void;
-  /** Hears of every use of a permission, where that is wanted. */
+  /** Receives each permission check. */
   readonly onUse?: (use: PluginUse) => void;
 }
 
-/** A plugin with the parameters of one resource. */
 export interface Instance {
-  /** The parameters as the plugin gets them. */
   readonly params: Readonly<Record<string, unknown>>;
-  /** For a plugin in a process of its own. `endsMs`: when the call is over, by `performance.now()`; `intervalMs`: of a recurring monitor. */
+  /** `endsMs`: the deadline, by `performance.now()`. `intervalMs`: of a recurring monitor. */
   readonly caller: (lifetime: Lifetime, endsMs?: number, intervalMs?: number) => Caller;
-  /** How often it was allowed to do something in the world. What was allowed nothing has started nothing. */
+  /** The number of allowed requests with side effects. At zero, the instance has started nothing. */
   readonly deeds: () => number;
-  /** Blots this instance's secrets out of a text. */
   readonly redact: (text: string) => string;
 }
 
@@ -78,12 +75,12 @@ function markedLog(
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }
 
-/** The node attribute of a promotion score: clone instances share one, by the resource's plain name. */
+/** The node attribute of a promotion score. Clone instances share it. */
 export function promotionAttribute(resource: string): string {
   return `master-${baseId(resource)}`;
 }
 
-/** Tells the cluster an attribute of this node. Monitors say the same again and again: what stands already costs nothing, and counts for no limit. */
+/** Sets attributes of this node. Monitors repeat themselves, so an unchanged value is skipped and does not count against the limit. */
 function teller(around: InstanceSurroundings, limits: InstanceLimits): InstanceSurroundings["onAttribute"] {
   const told = new Map<string, string | null>();
   return (name, value, dampeningMs) => {
@@ -95,7 +92,7 @@ function teller(around: InstanceSurroundings, limits: InstanceLimits): InstanceS
   };
 }
 
-/** Permissions to change something. A request over the network may start what it likes. */
+/** Permissions with side effects. A network request may start anything. */
 const DEEDS: ReadonlySet<string> = new Set<GrantRequest["kind"]>([
   "run",
   "shell",
@@ -106,14 +103,14 @@ const DEEDS: ReadonlySet<string> = new Set<GrantRequest["kind"]>([
   "processes",
 ]);
 
-/** Of what was asked for, so much is written to the audit. */
+/** Longer requests are truncated in the audit log. */
 const LONGEST_LINE = 4_096;
 
-/** Denials of one instance that are told in a time; what is more is counted, and told with the next one. */
+/** Denials reported per instance and window. Further ones are counted, and reported with the next. */
 const MAXIMUM_DENIALS = 10;
 const DENIALS_WINDOW_MS = 10_000;
 
-/** Tells of denials, but not of each when there are many: a plugin in a loop would drown everything else. */
+/** Throttles denial events, so that a plugin in a loop cannot flood the log. */
 function limitedDenials(tell: (text: string, code: PluginError["code"]) => void): (error: PluginError) => void {
   let startedMs = Number.NEGATIVE_INFINITY;
   let count = 0;
@@ -130,10 +127,7 @@ function limitedDenials(tell: (text: string, code: PluginError["code"]) => void)
   };
 }
 
-/**
- * Makes an instance. `resource`: its id; `more`: built-in placeholders besides node and resource; `read`: how its parameters are read.
- * Throws PluginError `plugin-parameters`.
- */
+/** `more`: built-in placeholders besides node and resource. Throws PluginError `plugin-parameters`. */
 export function createInstance(
   plugin: Manifest,
   resource: string,
@@ -146,7 +140,7 @@ export function createInstance(
   if (permissions.net?.some((line) => !/\/(udp|tcp)$/.test(line))) around.onNetworkUser?.();
   const path = pluginPath(plugin.kind, name);
   const who = `${resource} (${referenceOf(plugin.kind, name)})`;
-  // Whoever reads what can be used refuses nothing.
+  // The lenient reader also tolerates missing secrets.
   const resolved = resolveSecrets(parameters, read === readParameters ? who : undefined);
   const { values, secrets: marked } = read(plugin.parameters, resolved.given, who);
   const secrets = [...marked, ...resolved.secrets];

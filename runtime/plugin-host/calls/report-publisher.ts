@@ -3,12 +3,11 @@
 
 import { type Report, reportAttribute, reportText } from "../../model/records/resource-report.ts";
 
-/** The least time between two writes of one attribute. */
+/** The minimum time between two writes of one attribute. */
 const MIN_GAP_MS = 1_000;
 /** The same, if only figures have changed: those of a busy database differ in every monitor. */
 const FIGURES_GAP_MS = 5_000;
 
-/** The attributes of this node. */
 export interface OwnAttributes {
   get(name: string): string | undefined;
   set(name: string, value: string | null): void;
@@ -43,7 +42,7 @@ export class ReportPublisher {
     this.#flush(name, slot);
   }
 
-  /** An attribute survives a restart that keeps the services. Asked once only: most monitors never report, and must not pay for a lookup. */
+  /** An attribute survives a restart that keeps the services. Checked only once: most monitors never report, and must not pay for a lookup. */
   #isLeftOver(name: string): boolean {
     if (this.#checked.has(name)) return false;
     this.#checked.add(name);

@@ -1,5 +1,5 @@
-// With what each resource was started on this node: which agent, which parameters, which permissions. What stops a resource must be able to
-// do what its start could, also when it was configured otherwise or deleted since, and in the node's next life.
+// Records the agent, parameters and permissions with which each resource was started on this node. A stop needs them even after the resource was reconfigured
+// or deleted, or the node was restarted.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -9,28 +9,26 @@ import { bootId } from "../../os/processes/proc.ts";
 import { type AgentCall, DELETED_PROBE } from "../../services/calls.ts";
 import type { InstanceState, StateStore } from "../capabilities/state.ts";
 
-/** In an instance's state: since when it may run here. Releases before `host:started-as` know only this. */
+/** State key for the start time. Releases before `host:started-as` know only this. */
 const SINCE_KEY = "host:started";
 const RECORD_KEY = "host:started-as";
 /** The boot id of the machine when the record was written. Earlier releases do not write it. */
 const BOOT_KEY = "host:started-boot";
 
 const recordSchema = Type.Object({
-  /** Name of its agent. */
+  /** The agent's name. */
   type: Type.String(),
   parameters: Type.Record(Type.String(), Type.String()),
-  /** What the agent was granted then. */
   permissions: Type.Record(Type.String(), Type.Union([Type.Array(Type.String()), Type.Literal(true)])),
-  /** By this node's Systole; or it ran already when it was first looked at. */
+  /** `found`: it was already running at the first probe. */
   by: Type.Enum(["start", "found"]),
-  /** The last reload, if it failed: the parameters that it was to take, and the error. */
+  /** The last reload, if it failed: its parameters and error. */
   failedReload: Type.Optional(
     Type.Object({ parameters: Type.Record(Type.String(), Type.String()), reason: Type.String() }),
   ),
 });
 const record = Compile(recordSchema);
 
-/** What a resource runs as. */
 export interface RunsAs {
   readonly type: string;
   readonly parameters: Readonly<Record<string, string>>;
@@ -39,19 +37,17 @@ export interface RunsAs {
   readonly failedReload?: NonNullable<Static<typeof recordSchema>["failedReload"]>;
 }
 
-/** What may run here of one resource. */
+/** The start record of one resource. */
 export interface StartedResource {
-  /** Undefined: nothing, or it was started by a release that did not write it down. */
+  /** Undefined if it was not started, or by a release that kept no record. */
   readonly as: RunsAs | undefined;
-  /** Whether something may run here at all. */
   readonly mayRun: boolean;
-  /** Whether it may run, and the machine has not been restarted since. */
+  /** Like `mayRun`, but false after a reboot. */
   mayRunInThisBoot(): boolean;
-  /** To be written down before anything is started: who cannot write cannot start. Throws AgentError `generic`. */
+  /** Must be called before the start, and prevents it if the record cannot be written. Throws AgentError `generic`. */
   begin(as: RunsAs): void;
-  /** It runs already. That this cannot be written down is no reason to call it failed. */
+  /** Records a resource that is already running. A write error is ignored: it is no failure of the resource. */
   found(as: RunsAs): void;
-  /** Nothing runs here any more. */
   end(): void;
 }
 
@@ -68,10 +64,9 @@ export function withStartParameters(call: AgentCall, started: StartedResources):
   return { ...call, parameters: started.of(call.resource.id).as?.parameters ?? call.parameters };
 }
 
-/** What may run on this node. */
 export class StartedResources {
   readonly #states: StateStore;
-  /** Read once: each monitor asks. */
+  /** Cached, because every monitor reads it. */
   readonly #known = new Map<string, RunsAs | undefined>();
 
   constructor(states: StateStore) {
@@ -107,7 +102,7 @@ export class StartedResources {
         try {
           write(next);
         } catch {
-          // This life of the node knows it.
+          // The cache has it until the node restarts.
         }
       },
       end: () => {

@@ -1,5 +1,5 @@
-// Keeps the start of a plugin's sandbox out of an operation's timeout. A call whose plugin is still starting is answered as not begun; the executor
-// then extends the deadline and repeats the call (services/executor/run.ts).
+// Keeps a sandbox's startup time out of an operation's timeout. A call whose plugin is still starting is reported as not begun; the executor then extends the
+// deadline and retries (services/executor/run.ts).
 
 import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome, StillStarting } from "../../services/calls.ts";
 import type { Residents } from "../sandbox/residents.ts";
@@ -8,14 +8,14 @@ import { PREFIX } from "./devices.ts";
 
 /** Longer than a sandbox takes to start on an ordinary machine, where calls are therefore not repeated. */
 const MAX_WAIT_MS = 1_000;
-/** The answer has to arrive well before the call's deadline. */
+/** The outcome must arrive well before the call's deadline. */
 const WAIT_SHARE = 0.25;
 /** With less time left, the call waits for its plugin until the deadline. */
 const MIN_TIMEOUT_MS = 200;
 
 type Plugins = Pick<Residents, "load">;
 
-/** Whether `work` is still pending after `waitMs`. Its failure is left to whoever awaits it next. */
+/** A rejection of `work` is left to whoever awaits it next. */
 function isPendingAfter(work: Promise<unknown>, waitMs: number): Promise<boolean> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, waitMs, true);
@@ -44,7 +44,7 @@ function deferred<Outcome>(
   };
 }
 
-/** For the calls of operations. An operator's request has no executor's run that would repeat it. */
+/** Operations only: no executor would retry an operator's request. */
 function deferAgentCall(call: AgentCall, plan: CallPlan<AgentOutcome>, plugins: Plugins): CallPlan<AgentOutcome> {
   const { resource, verb, timeoutMs } = call;
   const isPlugin = resource.class === "ocf" && resource.provider === "systole";
@@ -62,7 +62,7 @@ function deferDeviceCall(
   return deferred(plan, timeoutMs, () => plugins.load("fence-device", device.type.slice(PREFIX.length)));
 }
 
-/** The same planners, whose calls for operations do not wait long for a sandbox. */
+/** Wraps planners so that operations do not wait long for a sandbox. */
 export function deferringStartup(planners: Planners, plugins: Plugins): Planners {
   return {
     ...planners,

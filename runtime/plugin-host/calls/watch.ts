@@ -1,19 +1,18 @@
-// Calls of a plugin with everything that it did in them, for its author: `systole dev` asks for them. Nothing is kept when nobody has asked lately.
+// Records plugin calls with their capability calls and log lines for `systole dev`. Nothing is recorded unless a client has polled recently.
 
 import { KINDS, referenceOf, type SandboxedKind } from "../../model/plugin-kinds.ts";
 import { type PluginWish, written } from "../capabilities/call-trace.ts";
 
-/** Who has not asked for so long looks no longer. */
+/** Recording stops this long after the last poll. */
 const LOOKS_ON_MS = 20_000;
-/** A question without news is answered after this time. */
+/** A long poll returns empty after this time. */
 const NO_NEWS_MS = 5_000;
-/** Calls that are kept for the next question, and deeds of one call. */
 const MAXIMUM_CALLS = 100;
 const MAXIMUM_DEEDS = 100;
 const MAXIMUM_LOG_LINES = 200;
 const LONGEST_TEXT = 1_000;
 
-/** One use of `ctx`, as the author would write it. */
+/** One capability call, formatted as source code. */
 export interface SeenDeed {
   readonly text: string;
   readonly tookMs: number;
@@ -25,14 +24,13 @@ export interface SeenDeed {
 export interface SeenLogLine {
   readonly level: "debug" | "info" | "warn" | "error";
   readonly text: string;
-  /** How many deeds of the call came before it. */
+  /** The number of capability calls before it. */
   readonly afterDeeds: number;
 }
 
-/** A line of the node's log. That of a plugin's `console` has no resource, and names the plugin as messages do. */
+/** A line of the node's log. One from `console` has no resource, and names the plugin as messages do. */
 type LogLine = Omit<SeenLogLine, "afterDeeds"> & { readonly plugin?: string; readonly resource?: string };
 
-/** One call of a plugin. */
 export interface SeenCall {
   readonly subject: string;
   readonly verb: string;
@@ -42,7 +40,7 @@ export interface SeenCall {
   readonly reason?: string;
   readonly good: boolean;
   readonly deeds: readonly SeenDeed[];
-  /** Deeds that were too many. */
+  /** The number of omitted capability calls. */
   readonly more: number;
   /** Absent if it is empty. */
   readonly log?: readonly SeenLogLine[];
@@ -63,7 +61,7 @@ interface Kept {
   readonly call: SeenCall;
 }
 
-/** What a question is answered with. `last`: from there on the next question asks. */
+/** The response to a poll. `last` is the cursor for the next one. */
 export interface CallNews {
   readonly calls: readonly SeenCall[];
   readonly last: number;
@@ -80,7 +78,6 @@ function shownName(kind: SandboxedKind, plugin: string): string {
   return `Plugin ${referenceOf(kind, plugin.slice(prefix.length))}`;
 }
 
-/** What a call came to, whatever the kind of plugin. */
 function endOf(outcome: object): Pick<SeenCall, "outcome" | "reason" | "good"> {
   const said: unknown =
     Reflect.get(outcome, "state") ?? Reflect.get(outcome, "power") ?? Reflect.get(outcome, "outcome");
@@ -92,23 +89,21 @@ function endOf(outcome: object): Pick<SeenCall, "outcome" | "reason" | "good"> {
   };
 }
 
-/** The calls of one node. */
 export class CallWatch {
   #askedMs = Number.NEGATIVE_INFINITY;
   #last = 0;
   #kept: Kept[] = [];
-  /** Of the calls under way, by what they are for. */
+  /** Calls in flight, by subject. */
   readonly #underWay = new Map<string, UnderWay>();
-  /** By plugin: what it has written to `console` between its calls. The next call shows it. */
+  /** By plugin: `console` output between calls. The next call shows it. */
   readonly #between = new Map<string, SeenLogLine[]>();
   readonly #waiting = new Set<() => void>();
 
-  /** Whether somebody looks on. */
   get looksOn(): boolean {
     return performance.now() - this.#askedMs < LOOKS_ON_MS;
   }
 
-  /** A call begins; gives back its outcome. */
+  /** Records a call, and passes its outcome through. */
   follow<Outcome extends object>(
     kind: SandboxedKind,
     verb: string,
@@ -130,7 +125,6 @@ export class CallWatch {
     return outcome;
   }
 
-  /** A plugin has done something, or was not allowed to. */
   wish({ resource, name, args, tookMs, result, failure }: PluginWish): void {
     const call = this.#underWay.get(resource);
     if (call === undefined) return;
@@ -146,7 +140,7 @@ export class CallWatch {
     });
   }
 
-  /** A line of the log. One of `console` belongs to no call, and goes to the plugin's newest. */
+  /** A line from `console` belongs to no call, and is attached to the plugin's newest. */
   log({ level, text, plugin, resource }: LogLine): void {
     if (plugin === undefined || !this.looksOn) return;
     const call =
@@ -159,7 +153,7 @@ export class CallWatch {
     if (lines.length < MAXIMUM_LOG_LINES) lines.push({ level, text: short(text), afterDeeds: call?.deeds.length ?? 0 });
   }
 
-  /** The calls of a plugin after that number; waits a while for one. Without a number: from now on. */
+  /** Long poll for a plugin's calls after the cursor. Without a cursor, it returns the current one. */
   async after(kind: SandboxedKind, name: string, after?: number): Promise<CallNews> {
     this.#askedMs = performance.now();
     if (after === undefined) return { calls: [], last: this.#last };

@@ -1,4 +1,4 @@
-// Node attributes for plugins: read on every node, set on this one. A plugin must not steer the cluster by them.
+// `ctx.attributes`: reads node attributes of any node, and sets those of this one. Attributes that control the cluster are refused.
 
 import { AgentError, type Attributes } from "../../../sdk/mod.ts";
 import { plainText } from "../../model/one-line.ts";
@@ -7,25 +7,22 @@ import { type Guard, viewOrRefuse } from "./cluster.ts";
 import type { Grants } from "./grants.ts";
 import type { InstanceLimits } from "./limits.ts";
 
-/** What an attribute's name may be: it becomes an XML attribute's value, part of an id, and a name in tables of whoever reads it. */
+/** A name becomes an XML attribute value, part of an id, and a key in objects. */
 const ATTRIBUTE_NAME = /^(?!__proto__$)[A-Za-z_][\w.#-]{0,127}$/;
-/** Names by which the cluster itself steers nodes and resources. */
+/** Attributes that control nodes and resources. */
 const STEERING =
   /^(standby|maintenance|terminate|shutdown|probe_complete|resource-discovery-enabled|(master|promotion|fail-count|last-failure|systole-report)-.*)$/i;
 const ATTRIBUTE_VALUE_LIMIT = 4_096;
 
-/** What attributes of one instance need of their surroundings. */
 export interface AttributeParts {
-  /** The own node. */
   readonly node: string;
   readonly view: ClusterView | undefined;
   readonly grants: Grants;
   readonly limits: InstanceLimits;
-  /** Sets one of this node; null takes it back. */
+  /** Sets an attribute of this node. Null deletes it. */
   readonly tell: (name: string, value: string | null, dampeningMs?: number) => void;
 }
 
-/** `ctx.attributes` of one instance. */
 export function grantedAttributes({ node: own, view, grants, limits, tell }: AttributeParts, guard: Guard): Attributes {
   const named = (name: string): string => {
     if (!ATTRIBUTE_NAME.test(name))

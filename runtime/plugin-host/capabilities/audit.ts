@@ -1,6 +1,5 @@
-// What plugins and people were seen to do: each use of a permission and each request as one JSON line, allowed or not; and from the lines of
-// plugins the smallest manifest that allows what was seen. Parameters are written by their names, so that the proposal holds for other
-// instances too, and secrets are not written at all.
+// The audit log: one JSON line per permission check and per control request, allowed or not. Also derives the smallest manifest that allows what was logged.
+// Parameters appear as placeholders, so that the proposal fits other instances too. Secrets are never written.
 
 import { createWriteStream, type WriteStream } from "node:fs";
 import { finished } from "node:stream/promises";
@@ -12,7 +11,6 @@ type AuditedKind = GrantRequest["kind"];
 
 const AUDITED_KINDS: readonly AuditedKind[] = [...PERMISSION_KINDS, "shell"];
 
-/** One use of a permission. */
 export interface PluginUse {
   /** ISO 8601. */
   readonly time: string;
@@ -21,7 +19,7 @@ export interface PluginUse {
   readonly plugin: string;
   readonly resource: string;
   readonly permission: AuditedKind;
-  /** What was asked for, without secrets. */
+  /** The request, redacted. */
   readonly asked: string;
   /** The line of a manifest that allows exactly this, with parameters as placeholders. */
   readonly line: string;
@@ -36,29 +34,28 @@ export interface AuditedCall {
   /** `ann@n1`, and its number. */
   readonly user: string;
   readonly uid: number;
-  /** As the control API calls it: `cib-change`. */
+  /** The API method: `cib-change`. */
   readonly call: string;
-  /** What it was about: ids and names, no values. */
+  /** Ids and names, no values. */
   readonly object: string;
-  /** "done", or the code of what speaks against it. */
+  /** "done", or the error code. */
   readonly outcome: string;
 }
 
-/** Where uses and requests are written. */
 export interface Audit {
   write(line: PluginUse | AuditedCall): void;
-  /** Begins the file anew under its name, after somebody has renamed it. */
+  /** Opens the file again after log rotation. */
   reopen(): void;
   /** Resolves when everything is written. */
   close(): Promise<void>;
 }
 
-/** Lines that the disk has not taken yet; beyond it they are counted instead. */
+/** Beyond this backlog, lines are dropped. */
 const MAXIMUM_BACKLOG_BYTES = 4 * 1024 * 1024;
-/** A value this short stands everywhere, and means nothing. */
+/** A shorter value would match anywhere. */
 const SHORTEST_VALUE = 2;
 
-/** Opens the file, to which is appended. `warn` hears of what cannot be written. */
+/** Opens the file for appending. `warn` receives write errors. */
 export function openAudit(file: string, warn: (text: string) => void): Audit {
   const open = (): WriteStream => {
     const opened = createWriteStream(file, { flags: "a", mode: 0o600 });
@@ -67,7 +64,7 @@ export function openAudit(file: string, warn: (text: string) => void): Audit {
     );
     return opened;
   };
-  /** Resolves when what waits is written, or cannot be. */
+  /** Resolves when the stream is flushed or has failed. */
   const end = async (ended: WriteStream): Promise<void> => {
     ended.end();
     await finished(ended).catch(() => undefined);
@@ -97,7 +94,7 @@ export function openAudit(file: string, warn: (text: string) => void): Audit {
   };
 }
 
-/** Characters at which a value may begin and end to be meant. */
+/** Characters that delimit a value. */
 const EDGE = /[\s/:=,?&@[\]]/;
 
 function isWhole(text: string, at: number, length: number): boolean {
@@ -106,7 +103,7 @@ function isWhole(text: string, at: number, length: number): boolean {
   return (before === "" || EDGE.test(before)) && (after === "" || EDGE.test(after));
 }
 
-/** Puts placeholders where the values of parameters stand, the longest values first. */
+/** Replaces parameter values by placeholders, the longest first. */
 export function withPlaceholders(line: string, values: Readonly<Record<string, unknown>>): string {
   const known = Object.entries(values)
     .flatMap(([name, value]) =>
@@ -125,7 +122,7 @@ export function withPlaceholders(line: string, values: Readonly<Record<string, u
   return general;
 }
 
-/** The manifest line for a use. `asked`: its exact pattern, without secrets. */
+/** The manifest line that allows a request. `asked`: its exact pattern, redacted. */
 export function proposedLine(request: GrantRequest, asked: string, values: Readonly<Record<string, unknown>>): string {
   if (request.kind === "shell") return "true";
   // These stars are meant as wildcards.
@@ -137,7 +134,7 @@ function isKind(value: unknown): value is AuditedKind {
   return AUDITED_KINDS.some((kind) => kind === value);
 }
 
-/** What one line of an audit says of a plugin; "call" if it is about somebody's request, undefined if it is no such line. */
+/** Parses an audit line. "call" for a control request, undefined for an invalid line. */
 function readUse(line: string): Pick<PluginUse, "plugin" | "permission" | "line"> | "call" | undefined {
   let use: unknown;
   try {
@@ -153,16 +150,12 @@ function readUse(line: string): Pick<PluginUse, "plugin" | "permission" | "line"
   return { plugin, permission, line: manifestLine };
 }
 
-/** What an audit amounts to. */
 export interface Proposal {
   readonly plugin: string;
   readonly permissions: Permissions;
 }
 
-/**
- * The smallest permissions for what was asked for, by plugin; denied things too, since the audit was made to see what is needed.
- * `unreadable`: lines that are none of an audit.
- */
+/** The smallest permissions per plugin that allow all logged requests, including denied ones. `unreadable` counts invalid lines. */
 export function proposePermissions(text: string): {
   readonly proposals: readonly Proposal[];
   readonly unreadable: number;

@@ -1,29 +1,28 @@
-// Each wish of a plugin with what came of it, for authors who look at their plugin at work.
+// Traces a plugin's capability calls and their results, for plugin authors.
 
 import { isAgentError } from "../../../sdk/errors.ts";
 import { errorText } from "../../os/errors.ts";
 import type { Lifetime } from "../lifetime.ts";
 import { PluginError } from "../plugin-error.ts";
 
-/** One use of `ctx`. Secrets are blotted out. */
+/** One use of `ctx`, redacted. */
 export interface PluginWish {
   readonly resource: string;
   /** Without `ctx.`: `run`, `daemon.start`. */
   readonly name: string;
   readonly args: readonly unknown[];
   readonly tookMs: number;
-  /** What the plugin got. */
   readonly result?: unknown;
-  /** Why it was refused, or failed. `denied`: a permission is missing. */
+  /** `denied`: a permission is missing. */
   readonly failure?: { readonly denied: boolean; readonly text: string };
-  /** Its call ended first, and that is its `failure`. */
+  /** The plugin call ended first, which is the `failure`. */
   readonly cutOff?: true;
 }
 
 /** Members of TLS options and sessions: a key need not be a secret parameter, and a certificate fills the screen. */
 const TLS_MATERIAL: ReadonlySet<string> = new Set(["key", "passphrase", "cert", "ca", "certificate"]);
 
-/** The same value with other texts in it, and without TLS material. */
+/** Maps all strings in a value, and hides TLS material. */
 function mapTexts(value: unknown, change: (text: string) => string): unknown {
   if (typeof value === "string") return change(value);
   if (Array.isArray(value)) return value.map((one) => mapTexts(one, change));
@@ -33,10 +32,9 @@ function mapTexts(value: unknown, change: (text: string) => string): unknown {
   );
 }
 
-/** Reports a capability request when it is answered. `call`: the one that it belongs to. */
+/** Reports a capability call when it settles. `call`: the plugin call that made it. */
 export type TellWish = (name: string, args: readonly unknown[], answer: Promise<unknown>, call: Lifetime) => void;
 
-/** For one resource. `redact`: blots its secrets out of a text. */
 export function wishTeller(
   resource: string,
   redact: (text: string) => string,
@@ -67,7 +65,7 @@ export function wishTeller(
   };
 }
 
-/** A value as it would stand in the plugin. */
+/** Formats a value as source code. */
 export function written(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(written).join(", ")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value) ?? "undefined";

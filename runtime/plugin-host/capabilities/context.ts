@@ -1,6 +1,5 @@
-// Makes the `ctx` of one call: exactly the capabilities that the manifest declares, each of them asking the grants first,
-// each of them dead once the call's deadline has passed. A plugin in its own process reaches it through sandbox/host-calls.ts;
-// a transport, which runs in this process, gets it as it is.
+// Builds the `ctx` of one call. It has only the declared capabilities; each checks the grants first, and is revoked at the deadline. Sandboxed plugins reach it
+// through sandbox/host-calls.ts, and transports get it directly.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { httpRequests } from "../../../sdk/grants/requests.ts";
@@ -41,46 +40,43 @@ import { grantedRecord } from "./record.ts";
 import { stopSignal } from "./signals.ts";
 import { HOST_KEYS, type InstanceState } from "./state.ts";
 
-/** A context as the host holds it: which capabilities there are depends on the manifest. */
+/** The host's side of `ctx`. The manifest decides which capabilities exist. */
 export interface HostContext extends Omit<BaseContext<Readonly<Record<string, unknown>>>, "signal"> {
   readonly lifetime: Lifetime;
-  /** Blots this instance's secrets out of a text. */
   readonly redact: (text: string) => string;
   readonly run?: Run;
   readonly daemon?: Daemon;
   readonly fetch?: Fetch;
   readonly udp?: Required<Udp>;
   readonly attributes?: Attributes;
-  /** Files and streams, made on first use. They are always there, and deny what is not granted. */
+  /** Files and streams, created on first use. They always exist, and deny what is not granted. */
   readonly io: () => HostIo;
   readonly processes?: Processes;
   readonly cluster?: Cluster;
   readonly record?: SharedRecord;
   readonly schedule?: Schedule;
   readonly promotionScore?: (score: number | undefined) => Promise<void>;
-  /** Throws PluginError for a kind that is not here: withheld, or not declared, with the line that allows `example`. */
+  /** Throws PluginError for a withheld or undeclared kind, with the manifest line that allows `example`. */
   readonly refuseWithheld: (kind: keyof Permissions, example?: string) => void;
-  /** Hears of each wish, where somebody looks on. */
   readonly tellWish?: TellWish | undefined;
 }
 
-/** Who has a function of a plugin called. Each attempt gets a context of its own. */
+/** The origin of a plugin call. Each attempt gets its own context. */
 export interface Caller {
   readonly lifetime: Lifetime;
   readonly contextOf: (attempt: Lifetime) => HostContext;
 }
 
-/** What differs from call to call. */
 export interface CallParts {
   readonly lifetime: Lifetime;
-  /** When the call is over, by `performance.now()`, where that is known. */
+  /** The deadline, by `performance.now()`. */
   readonly endsMs?: number | undefined;
   /** Of a recurring monitor. */
   readonly intervalMs?: number | undefined;
   readonly tellWish?: TellWish | undefined;
 }
 
-/** What all contexts of an instance are made of. */
+/** The parts that all contexts of an instance share. */
 export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | "onRecheck"> {
   readonly node: string;
   readonly resource: string;
@@ -93,11 +89,11 @@ export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | 
   readonly daemons: Daemons;
   readonly limits: InstanceLimits;
   readonly childEnvironment: Readonly<Record<string, string>>;
-  /** Absent where nothing is known of the cluster: in a transport. */
+  /** Absent in a transport. */
   readonly cluster?: ClusterView;
-  /** Sets an attribute of this node; null takes it back. */
+  /** Sets an attribute of this node. Null deletes it. */
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
-  /** Says the promotion score to the cluster; null takes it back. Both throw PluginError when an instance says too much. */
+  /** Null deletes the score. Both setters throw PluginError at the rate limit. */
   readonly onPromotionScore: (score: number | null) => void;
 }
 
@@ -105,7 +101,6 @@ export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | 
 const HIGHEST_SCORE = 1_000_000;
 const MIN_RECHECK_MS = 100;
 
-/** The context of one call. */
 export function createContext(parts: ContextParts, call: CallParts): HostContext {
   const { permissions, grants, limits, node, resource, cluster: view } = parts;
   const { lifetime, endsMs = Number.POSITIVE_INFINITY } = call;
@@ -170,7 +165,7 @@ function grantedFetch({ grants, limits }: ContextParts, lifetime: Lifetime): Fet
   };
 }
 
-/** The instance's state without what the host keeps there. */
+/** The instance's state without the host's keys. */
 function ownState(state: InstanceState, limits: InstanceLimits, guard: Guard): BaseContext<unknown>["state"] {
   const ownKey = (key: string): string => {
     if (key.startsWith(HOST_KEYS)) throw new AgentError("generic", `Keys of ctx.state may not begin with ${HOST_KEYS}`);
@@ -217,7 +212,7 @@ function grantedDaemon(parts: ContextParts, { lifetime, endsMs }: CallParts, gua
   };
 }
 
-/** A service has to stop: what is no signal for that is told, and the usual one sent. */
+/** A stop must not fail over an invalid signal: it warns, and sends SIGTERM. */
 function withSignal(options: DaemonStop, log: Log): DaemonStop {
   if (options.signal === undefined) return options;
   const signal = stopSignal(options.signal);
@@ -226,22 +221,19 @@ function withSignal(options: DaemonStop, log: Log): DaemonStop {
   return { ...options, signal: signal ?? "SIGTERM" };
 }
 
-/** Without any wish, as sdk/context.ts says. */
+/** The default that sdk/context.ts documents. */
 const USUAL_GRACE_MS = 5_000;
-/** Of the call's time, what is kept for killing a daemon and seeing it gone. */
+/** Share of the call's time that is reserved for killing a daemon and confirming its exit. */
 const KILL_SHARE = 0.2;
 
-/**
- * A daemon that does not end by itself is killed while the call still has time to see it gone, however long the parameters would wait:
- * else its node is fenced for a service that one signal would have ended.
- */
+/** Caps the grace period so that SIGKILL comes before the deadline. Otherwise the node would be fenced for a service that one signal could stop. */
 function inTime(options: DaemonStop, endsMs: number | undefined): DaemonStop {
   if (endsMs === undefined) return options;
   const mostMs = Math.max(0, Math.floor((endsMs - performance.now()) * (1 - KILL_SHARE)));
   return { ...options, graceMs: Math.min(options.graceMs ?? USUAL_GRACE_MS, mostMs) };
 }
 
-/** Sees and kills processes with a granted marker only: what may be killed is what `find` has shown to this very call. */
+/** `ctx.processes`. Only processes that this call has found by a granted marker can be killed. */
 function grantedProcesses(grants: Grants, limits: InstanceLimits, guard: Guard): Processes {
   const shown = new Set<string>();
   const key = ({ pid, startTicks, bootId: boot }: ProcessIdentity): string => `${pid} ${startTicks} ${boot}`;

@@ -1,8 +1,7 @@
-// What daemons print goes to files, so that they need nobody who reads. A program that prints without end must not fill the disk: a file
-// that has grown too long is cut to its end. This is safe while the daemon writes, because it always appends.
+// Bounds the log files of daemons. Output goes to files so that it needs no reader. A file that grows too long is truncated to its tail, which is safe because
+// the daemon only appends.
 //
-// The system says when a file changes; then it is looked at, and again after short pauses while it grows. A file that somebody has
-// renamed or deleted is still written to, so it is found through the daemon itself.
+// A file is watched while idle, and polled while it grows. A renamed or deleted file is found through the daemon's descriptors.
 
 import {
   closeSync,
@@ -23,26 +22,24 @@ import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
 
 const MEBIBYTE = 1024 * 1024;
-/** The longest file that the host keeps by itself. */
+/** Limit of a file that the host manages. */
 const LONGEST_OWN_BYTES = MEBIBYTE;
-/** A file that the operator chose is his, and is cut only when it is longer than this and the disk has less than this share left. */
+/** A file that the operator chose is truncated only above this size, and when less than `FREE_SHARE` of the disk is free. */
 const LONGEST_NAMED_BYTES = 64 * MEBIBYTE;
 const FREE_SHARE = 0.1;
-/** What stays of a file that is cut. */
 const KEPT_BYTES = 64 * 1024;
-/** Pauses between looks at a file that grows, and at one of which the system does not tell. */
+/** Poll intervals for a growing file, and for one that cannot be watched. */
 const GROWING_LOOK_MS = 50;
 const QUIET_LOOK_MS = 1_000;
-/** Of the output, in a message. */
 const QUOTED_CHARACTERS = 400;
 /** More is read and redacted first: a secret that the cut divides would not be recognized. */
 const REDACTED_BYTES = 16_384;
 
-/** No link is followed, and nobody waits for the other end of a pipe: this is the node's main thread. */
+/** Follows no link and never blocks on a FIFO: this is the node's main thread. */
 const CAREFULLY = constants.O_NOFOLLOW | constants.O_NONBLOCK;
 const APPENDING = constants.O_APPEND | CAREFULLY;
 
-/** An opened file: which one it is, whatever its name will be. */
+/** An open file. `file` is its device and inode. */
 export interface Output {
   readonly descriptor: number;
   readonly file: string;
@@ -53,7 +50,7 @@ function identityOf(descriptor: number): string {
   return `${dev}:${ino}`;
 }
 
-/** Opens a file for a daemon's output: always appending, so that it can be cut while the daemon writes. */
+/** Opens in append mode, so that the file can be truncated while the daemon writes. */
 export function openOutput(path: string, fresh: boolean): Output {
   let descriptor: number | undefined;
   try {
@@ -72,7 +69,7 @@ export function openOutput(path: string, fresh: boolean): Output {
   }
 }
 
-/** The end of what a daemon printed, for a message. */
+/** The tail of a daemon's output, for a message. */
 export function lastOutput(path: string, redact: (text: string) => string): string {
   let descriptor: number | undefined;
   try {
@@ -93,17 +90,16 @@ function endOf(descriptor: number, bytes: number): Buffer {
   return buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, Math.max(0, size - buffer.length)));
 }
 
-/** The file that a daemon prints to. */
 export interface PrintedFile {
   readonly path: string;
-  /** Which file it is (Output.file); unknown for daemons that an earlier release has started. */
+  /** Device and inode. Unknown for daemons that an earlier release has started. */
   readonly file?: string | undefined;
   readonly pid: number;
-  /** The operator has chosen it; the host keeps the others. */
+  /** The operator chose the path. */
   readonly named: boolean;
 }
 
-/** Opens it for cutting: by its name, or as what the daemon has open when the name means another file now. */
+/** Opens the file by name, or through the daemon's descriptors if the name now refers to another file. */
 function reopen({ path, file, pid }: PrintedFile): number | undefined {
   const ways = [
     { path, flags: APPENDING | constants.O_RDWR },
@@ -122,20 +118,19 @@ function reopen({ path, file, pid }: PrintedFile): number | undefined {
       if (facts.isFile() && facts.nlink <= 1 && (file === undefined || identityOf(descriptor) === file))
         return descriptor;
     } catch {
-      // Gone, or not for us.
+      // Missing, or not accessible.
     }
     if (descriptor !== undefined) closeSync(descriptor);
   }
   return undefined;
 }
 
-/** Which part of a disk can still be written to. */
 function freeShareOf(folder: string): number {
   const { bavail, blocks } = statfsSync(folder);
   return blocks === 0 ? 1 : bavail / blocks;
 }
 
-/** Cuts the file to its end when it is too long; its size then, undefined when there is no such file any more. */
+/** Truncates the file to its tail if it is too long. Returns the size, or undefined if the file is gone. */
 export function cutOutput(printed: PrintedFile, freeShare = freeShareOf): number | undefined {
   const descriptor = reopen(printed);
   if (descriptor === undefined) return undefined;
@@ -154,7 +149,7 @@ export function cutOutput(printed: PrintedFile, freeShare = freeShareOf): number
   }
 }
 
-/** Looks after one file: while it grows by pauses, else when the system says that it has changed. */
+/** Polls one file while it grows, and watches it otherwise. */
 class GuardedFile {
   readonly #printed: PrintedFile;
   #watcher: FSWatcher | undefined;
@@ -174,7 +169,7 @@ class GuardedFile {
   #look(): void {
     const before = this.#size;
     const size = cutOutput(this.#printed);
-    // What is no file, or is gone together with its daemon, cannot grow.
+    // Not a regular file, or gone with its daemon: it cannot grow.
     if (size === undefined) return;
     this.#size = size;
     if (size !== before) this.#lookIn(GROWING_LOOK_MS);
@@ -188,14 +183,14 @@ class GuardedFile {
     this.#timer = setTimeout(() => this.#look(), pauseMs).unref();
   }
 
-  /** False when the system cannot tell: it watches names, and this one may mean another file now. */
+  /** False if watching is impossible: watches go by name, and the name may refer to another file now. */
   #watch(): boolean {
     const { path, file } = this.#printed;
     try {
       const watcher = watch(path, { persistent: false }, () => this.#lookIn(0));
       this.#watcher = watcher.on("error", () => this.#lookIn(QUIET_LOOK_MS));
       const { dev, ino, size } = statSync(path, { bigint: true });
-      // It may have grown in the moment before.
+      // It may have grown before the watch began.
       if (size !== BigInt(this.#size)) this.#lookIn(0);
       return file === undefined || file === `${dev}:${ino}`;
     } catch {
@@ -204,11 +199,10 @@ class GuardedFile {
   }
 }
 
-/** Keeps the files of daemons from growing without end. */
 export class OutputGuard {
   readonly #files = new Map<string, GuardedFile>();
 
-  /** Guards the file of an instance's daemon from now on, in place of the one before. */
+  /** Replaces the instance's earlier file. */
   guard(instance: string, printed: PrintedFile): void {
     this.release(instance);
     this.#files.set(instance, new GuardedFile(printed));

@@ -1,10 +1,8 @@
-// Long-lived processes that the host starts for an instance and finds again: the services themselves.
+// `ctx.daemon`: starts, adopts and stops the long-lived service processes of instances.
 //
-// They are no part of Systole's life: each has a session of its own, its output goes to a file, and nothing ends it when
-// Systole ends. So a planned restart finds them by the identity in the instance's state, proven against the live process.
-// Each carries SYSTOLE_DAEMON=TOKEN in its environment, and a mark that it cannot lose (process-marks.ts): by these and by its
-// process group, what it leaves behind is found too. Both are written down before it is started, so that a node that dies in
-// the midst of it does not start the same service twice in its next life.
+// A daemon outlives Systole: it has its own session and writes to a file. After a restart it is found by the recorded identity, verified against the live
+// process. Its descendants are found by SYSTOLE_DAEMON=TOKEN in the environment, by a mark that they cannot lose (process-marks.ts) and by the process group.
+// Token and mark are recorded before the start, so that a node that crashes meanwhile does not start the service twice.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -45,20 +43,19 @@ import type { InstanceState, StateStore } from "./state.ts";
 const RECORD_KEY = "host:daemon";
 /** The SDK's documented default of `graceMs`. */
 const DEFAULT_GRACE_MS = 5_000;
-/** A daemon that is being ended is looked at after 1, 2, 4, ... ms, at most this. */
+/** Cap of the backoff with which a stopping daemon is polled. */
 const LONGEST_LOOK_MS = 20;
 
 const recordMembers = {
   token: Type.String(),
-  /** Absent where the system allows none, and in records of the first release. */
+  /** Absent where the system allows none, and in records of feature level 1. */
   mark: Type.Optional(Type.Integer()),
   program: Type.String(),
   logFile: Type.String(),
-  /** Which file that is, whatever its name may be later. */
+  /** Device and inode of the log file. */
   output: Type.Optional(Type.String()),
 };
 
-/** What is remembered of a daemon in the instance's state. */
 const recordSchema = Type.Object({
   identity: Type.Object({ pid: Type.Integer(), startTicks: Type.Integer(), bootId: Type.String() }),
   ...recordMembers,
@@ -66,40 +63,37 @@ const recordSchema = Type.Object({
 type DaemonRecord = Static<typeof recordSchema>;
 const record = Compile(recordSchema);
 
-/** What is remembered before it is started: it may run, and nobody knows as which process. */
+/** Written before the start: the daemon may run, but its pid is unknown. */
 const intentionSchema = Type.Object({ bootId: Type.String(), ...recordMembers });
 type Intention = Static<typeof intentionSchema>;
 const intention = Compile(intentionSchema);
 
 type Redact = (text: string) => string;
 
-/** Daemons of all instances of this node. */
 export interface Daemons {
-  /** The daemon of one instance. `lifetime`: that of the call which asks. `redact` is applied to its quoted output. */
+  /** `lifetime`: of the current call. `redact` is applied to quoted output. */
   of(instance: string, lifetime: Lifetime, redact?: Redact): Daemon;
   /** Whether this instance has a daemon that was started and not stopped. */
   has(instance: string): boolean;
-  /** Ends those of all instances. */
   stopAll(signal: AbortSignal): Promise<void>;
-  /** Lets go: daemons go on without Systole. */
+  /** Leaves the daemons running. */
   close(): void;
 }
 
-/** What daemons need to know of their surroundings. */
 export interface DaemonSurroundings {
   readonly states: StateStore;
-  /** Folder for the output that the host keeps. */
+  /** Directory for the log files that the host manages. */
   readonly outputFolder: string;
   readonly childEnvironment: Readonly<Record<string, string>>;
 }
 
-/** How children of this process end: for each instance the last one, and what is heard of its end. */
+/** By instance: the last child of this process, and its exit status. */
 type Endings = Map<string, { readonly pid: number; readonly how: Promise<string> }>;
 
-/** The news of an end comes a moment after the end itself shows in /proc. */
+/** The exit event arrives slightly after /proc shows the exit. */
 const NEWS_OF_END_MS = 50;
 
-/** Each monitor asks. */
+/** Cached, because every monitor reads the record. */
 const lastRead = new WeakMap<InstanceState, { readonly written: string; readonly read: DaemonRecord | Intention }>();
 
 function readRecord(state: InstanceState): DaemonRecord | Intention | undefined {
@@ -117,14 +111,14 @@ function signsOf({ token, mark }: DaemonRecord | Intention): ServiceSigns {
   return { token, mark };
 }
 
-/** The daemon that was started and not stopped; one of which only the intention is known is looked for among all processes. */
+/** The daemon that was started and not stopped. If only the intent was recorded, all processes are searched. */
 async function knownDaemon(state: InstanceState): Promise<DaemonRecord | undefined> {
   const written = readRecord(state);
   if (written === undefined) return undefined;
   if ("identity" in written) return written.mark === undefined ? await withMark(state, written) : written;
   const { bootId: boot, ...members } = written;
   const identity = boot === bootId() ? await findService(signsOf(written)) : undefined;
-  // It was never started, or it ended without a trace.
+  // It never started, or has exited without descendants.
   if (identity === undefined) {
     state.remove(RECORD_KEY);
     return undefined;
@@ -173,12 +167,12 @@ async function adopt(
 
 const oneAtATime = turns(1);
 
-/** A start takes milliseconds in which this thread does nothing else. When there are many, all other work gets its turn in between. */
+/** A spawn blocks this thread for milliseconds, so other work gets a turn between two. */
 function ownTurn(): Promise<void> {
   return oneAtATime(() => new Promise((resolve) => setImmediate(resolve)));
 }
 
-/** Writes down that it will be started, starts it, and writes down who it is: there is no moment in which it runs unknown. */
+/** Records the intent, spawns, then records the identity, so that the daemon never runs unrecorded. */
 function launch(
   program: string,
   args: readonly string[],
@@ -212,7 +206,7 @@ function launch(
         }),
       ),
     );
-    // Until the next turn even a program that has ended already is there, as a zombie: it is not reaped before.
+    // Until the next event loop turn, even a program that has exited is still there as a zombie.
     const facts = child.pid === undefined ? undefined : processFacts(child.pid);
     if (facts === undefined) {
       state.remove(RECORD_KEY);
@@ -240,7 +234,7 @@ function signalDaemon(record: DaemonRecord, left: readonly ProcessIdentity[], si
   try {
     process.kill(-record.identity.pid, signal);
   } catch {
-    // The program left its own group: then the process alone.
+    // The program has left its process group.
     signalProcess(record.identity, signal);
   }
 }
@@ -255,7 +249,7 @@ async function stopDaemon(record: DaemonRecord, options: DaemonStop, abort: Abor
   const signal = readSignal(options.signal ?? "SIGTERM");
   const startedMs = performance.now();
   let killing = graceMs === 0;
-  // Once the leader has ended by itself, what it left behind gets the signal.
+  // Once the leader has exited, its descendants get the signal.
   let toLeader = options.to === "leader" && !killing && signalProcess(record.identity, signal);
   if (!toLeader) signalDaemon(record, (await remaining()).left, killing ? "SIGKILL" : signal);
   for (let pauseMs = 1; ; pauseMs = Math.min(pauseMs * 2, LONGEST_LOOK_MS)) {
@@ -284,7 +278,6 @@ function readSignal(name: string): NodeJS.Signals {
   return found;
 }
 
-/** A signal for the process that was started, alone. */
 function tellLeader(signal: string, { identity, ended }: DaemonState): void {
   if (identity !== undefined && signalProcess(identity, readSignal(signal))) return;
   throw new AgentError(
@@ -293,14 +286,12 @@ function tellLeader(signal: string, { identity, ended }: DaemonState): void {
   );
 }
 
-/** How it ends, as a clause. */
 function endOf(child: ChildProcess): Promise<string> {
   return new Promise((resolve) => {
     child.once("exit", (code, by) => resolve(by === null ? `with exit code ${code}` : `by ${by}`));
   });
 }
 
-/** Opens the daemons of a node. */
 export function openDaemons(surroundings: DaemonSurroundings): Daemons {
   const { states, outputFolder } = surroundings;
   const endings: Endings = new Map();

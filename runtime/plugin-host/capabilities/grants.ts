@@ -1,6 +1,4 @@
-// The one place where a plugin's wish meets what it may do. Every capability asks `check` before it acts; nothing else
-// decides. A plugin in its sandbox asks for everything over its pipe, and the host's side of the pipe
-// asks here. The matcher is in sdk/grants/.
+// Permission checks for plugins. Every capability calls `check` before it acts, and no other code decides. The matcher is in sdk/grants/.
 
 import { findGrant, placeholders, writtenOutPart } from "../../../sdk/grants/matcher.ts";
 import { allowedBy, describeRequest, type GrantRequest, type PathRequest } from "../../../sdk/grants/requests.ts";
@@ -8,52 +6,40 @@ import type { PermissionFlag, PermissionKind, Permissions } from "../../../sdk/p
 import { PERMISSION_FLAGS, PERMISSION_KINDS } from "../../../sdk/permissions.ts";
 import { PluginError } from "../plugin-error.ts";
 
-/** What one instance of a plugin may do. */
+/** The permissions of one instance. */
 export interface Grants {
-  /**
-   * Throws PluginError `permission-denied`, which names the manifest line that would allow it, or `permission-withheld`, when
-   * the manifest has that line and the operator withheld it.
-   */
+  /** Throws PluginError `permission-denied` with the manifest line that would allow it, or `permission-withheld` if the operator withheld that line. */
   check(request: GrantRequest): void;
 }
 
-/** The same, for who opens paths. */
 export interface PathGrants extends Grants {
-  /**
-   * The longest beginning of a granted path that the manifest or a parameter names: what is a link in there is meant to be one. What
-   * stands for a star is not: a link there leads to where nobody allowed.
-   */
+  /** The longest prefix of a granted path that the manifest or a parameter names literally. Links in it are intended; links under a wildcard are not. */
   writtenOut(request: PathRequest): string;
   /** What `check` would decide, without an event or a line in the audit. */
   allows(request: GrantRequest): boolean;
 }
 
-/** The same with the question whether there is anything at all. */
 export interface InstanceGrants extends PathGrants {
-  /**
-   * Throws when nothing of this kind was granted: `permission-withheld` where the manifest asks for it, else `permission-denied` with the line that
-   * allows `example`.
-   */
+  /** Throws if nothing of this kind is granted: `permission-withheld` if the manifest requests it, else `permission-denied` with a line for `example`. */
   checkKind(kind: keyof Permissions, example?: string): void;
 }
 
-/** Of each kind a manifest may have so many patterns, of so many characters: each may be held against a long text, often. */
+/** Bounds the cost of matching: each pattern may often be tried on long texts. */
 const MAXIMUM_PATTERNS = 256;
 const LONGEST_PATTERN = 1_024;
 
-/** Whether a kind of permission is there or not, without patterns. */
+/** Whether this kind of permission is a boolean rather than a list of patterns. */
 export function isFlag(kind: string): kind is PermissionFlag {
   return PERMISSION_FLAGS.some((flag) => flag === kind);
 }
 
-/** `["a", "b"]` without the brackets, or what stands for none. */
 function listed(patterns: readonly string[]): string {
   return patterns.length === 0 ? "nothing" : patterns.map((one) => JSON.stringify(one)).join(", ");
 }
 
 /**
- * Grants of one instance. `plugin` and `resource` begin the sentence of a denial; `values` are the parameters and the
- * built-in placeholders; `asked` is what the manifest asks for, of which `permissions` may be a part; `onDenied` hears of every denial, `onUse` of every question and its answer.
+ * `plugin` and `resource` begin a denial's message. `values`: parameters and built-in placeholders. `asked`: what the manifest requests, of which
+ * `permissions` may be a subset. `onUse` receives every check.
  */
 export function createGrants(
   plugin: string,
@@ -103,7 +89,7 @@ export function createGrants(
   };
 }
 
-/** What is wrong with the permissions of a manifest, or undefined. `known`: names that a placeholder may have. */
+/** Validates a manifest's permissions. `known`: the allowed placeholder names. */
 export function permissionProblem(permissions: unknown, known: ReadonlySet<string>): string | undefined {
   if (typeof permissions !== "object" || permissions === null || Array.isArray(permissions))
     return "permissions must be an object";
@@ -135,7 +121,7 @@ function patternProblem(kind: string, pattern: unknown, known: ReadonlySet<strin
   return undefined;
 }
 
-/** The patterns of a manifest by kind, for people. */
+/** A manifest's patterns by kind, for display. */
 export function describePermissions(permissions: Permissions): Readonly<Record<string, readonly string[]>> {
   const described: Record<string, readonly string[]> = {};
   for (const kind of PERMISSION_KINDS satisfies readonly PermissionKind[]) {

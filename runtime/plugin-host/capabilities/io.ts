@@ -1,4 +1,4 @@
-// The files and streams of one call.
+// Assembles the file, process and socket capabilities of one call.
 
 import type { FileReader, FileWriter, Http, Shell, Spawn, TcpClient, TcpServer, UnixClient } from "../../../sdk/mod.ts";
 import type { Lifetime } from "../lifetime.ts";
@@ -9,7 +9,7 @@ import type { InstanceLimits } from "./limits.ts";
 import { grantedTcp, grantedUnix } from "./network/tcp.ts";
 import { grantedPrograms, type ProgramParts } from "./programs.ts";
 
-/** Each asks the grants, whether or not the manifest declares its kind. */
+/** Each checks the grants, whether or not the manifest declares its kind. */
 export interface HostIo {
   readonly fs: FileReader & FileWriter;
   readonly spawn: Spawn;
@@ -19,7 +19,7 @@ export interface HostIo {
   readonly unix: UnixClient;
 }
 
-/** Nothing may act after its deadline: neither begin, nor hand a result to a plugin that goes on. */
+/** After the deadline, a capability neither starts nor returns a result. */
 export function whileWanted(lifetime: Lifetime): Guard {
   return (perform) =>
     async (...args) => {
@@ -30,7 +30,6 @@ export function whileWanted(lifetime: Lifetime): Guard {
     };
 }
 
-/** The same capabilities, each behind the guard. */
 export function guardedIo({ fs, spawn, shell, http, tcp, unix }: HostIo, guard: Guard): HostIo {
   return {
     fs: {
@@ -58,7 +57,7 @@ export function grantedIo(parts: ProgramParts & { readonly limits: InstanceLimit
   const { grants } = parts;
   const scope = new CallScope(lifetime, parts.limits);
   const { spawn, shell } = grantedPrograms(parts, scope);
-  // Loaded late: a node whose plugins do not use it needs no HTTP client in memory.
+  // Loaded lazily, to keep the HTTP client out of memory where no plugin uses it.
   const http: Http = {
     request: async (url, options) =>
       (await import("./network/http-request.ts")).requestHttp(grants, scope, url, options),

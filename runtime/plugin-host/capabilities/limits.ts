@@ -1,11 +1,10 @@
-// How much of a thing one instance of a plugin may ask for, where the grants say only whether it may. What costs the cluster (a
-// change of an attribute is agreed on by every node) or the node's main thread is counted in a time, what costs the machine
-// (programs, requests) is counted while it is under way. What is beyond is refused, and said once.
+// Rate and concurrency limits per plugin instance. Work for the cluster (attribute changes are replicated) or for the main thread is rate-limited; programs and
+// requests are limited in concurrency. Excess is refused, and reported once.
 
 import { PluginError } from "../plugin-error.ts";
 import type { PluginEvent } from "../types.ts";
 
-/** Counted in a time. An honest monitor says a few things each time it runs. */
+/** Per window. A normal monitor needs only a few. */
 const IN_A_TIME = {
   attributes: { most: 100, what: "changes of node attributes and scores" },
   state: { most: 200, what: "changes of ctx.state" },
@@ -15,44 +14,41 @@ const IN_A_TIME = {
 } as const;
 const WINDOW_MS = 10_000;
 
-/** Counted while under way. */
 const AT_ONCE = {
   run: { most: 16, what: "programs" },
   fetch: { most: 64, what: "requests" },
   connections: { most: 128, what: "outgoing connections" },
-  // Counted apart, so that strangers who connect cannot use up the outgoing ones.
+  // Counted apart, so that incoming connections cannot use up the outgoing ones.
   accepted: { most: 128, what: "incoming connections" },
   listeners: { most: 8, what: "listeners" },
   processes: { most: 4, what: "searches through all processes" },
 } as const;
 
-/** A node attribute is kept by every node; so many names may one instance set before Systole is started again. */
+/** Per instance, until Systole restarts. Every node stores each attribute. */
 const MAXIMUM_ATTRIBUTE_NAMES = 64;
-/** What is beyond is an event at first, and again after this. */
+/** Minimum time between two events about one limit. */
 const TOLD_AGAIN_MS = 600_000;
 
-/** What is counted while it is under way. */
 export type Concurrent = keyof typeof AT_ONCE;
 
-/** The limits of one instance. */
 export interface InstanceLimits {
-  /** Counts one more. Throws PluginError `plugin-excess` when there were too many of late. */
+  /** Throws PluginError `plugin-excess` at the rate limit. */
   count(kind: keyof typeof IN_A_TIME): void;
-  /** Counts a name that is set. Throws PluginError `plugin-excess` when there are too many. */
+  /** Counts a distinct attribute name. Throws PluginError `plugin-excess` at the limit. */
   countName(name: string): void;
-  /** Does the work. Rejects with PluginError `plugin-excess`, and does nothing, when too much such work is under way. */
+  /** Rejects with PluginError `plugin-excess`, without running `work`, at the concurrency limit. */
   during<Result>(kind: Concurrent, work: () => Promise<Result>): Promise<Result>;
   /** Counts one more until the returned function is called, once. Throws like `during`. */
   acquire(kind: Concurrent): () => void;
 }
 
-/** The limits of all instances of a node: a fence device is a new instance for each call, but has one count. */
+/** The limits of all instances. They outlive instances, because a fence device gets a new one for each call. */
 export interface Limits {
-  /** `plugin`: how messages call it; `resource`: the instance. */
+  /** `plugin`: its name in messages. */
   of(plugin: string, resource: string): InstanceLimits;
 }
 
-/** Opens the limits of a node. `onEvent` hears of an excess once; `nowMs`: a clock that never goes back. */
+/** `nowMs`: a monotonic clock. */
 export function openLimits(onEvent: (event: PluginEvent) => void, nowMs = (): number => performance.now()): Limits {
   const known = new Map<string, InstanceLimits>();
   return {

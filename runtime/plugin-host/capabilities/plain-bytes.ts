@@ -1,6 +1,6 @@
-// Bytes for a plugin. Node's Buffer is not quite a Uint8Array (its `slice` makes no copy), and a plugin in the sandbox never gets one.
+// Converts Buffers to plain byte arrays. A Buffer's `slice` does not copy, and sandboxed plugins never get one.
 
-/** The same bytes, not copied. */
+/** Does not copy. */
 export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

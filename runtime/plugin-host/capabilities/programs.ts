@@ -23,18 +23,16 @@ import type { PathGrants } from "./grants.ts";
 import { StreamReader } from "./stream-reader.ts";
 import { endStream, writeTo } from "./stream-writer.ts";
 
-/** More than a pipe holds: all that a program wrote before its end is kept, however late it is read. */
+/** More than a pipe holds, so that all output of an exited program is kept until it is read. */
 const REST_OF_OUTPUT_BYTES = 1024 * 1024;
 const BASH = "/bin/bash";
 
-/** What the programs of an instance need. */
 export interface ProgramParts {
   readonly params: Readonly<Record<string, unknown>>;
   readonly grants: PathGrants;
   readonly childEnvironment: Readonly<Record<string, string>>;
 }
 
-/** Checks what a program is started with besides its command. */
 export async function checkProgramOptions({ params, grants }: ProgramParts, options: ProgramOptions): Promise<void> {
   for (const request of programRequests(options)) grants.check(request);
   const { directory = "/" } = options;
@@ -52,7 +50,7 @@ function terminate(child: ChildProcessWithoutNullStreams): void {
     try {
       process.kill(-pid, "SIGKILL");
     } catch {
-      // The leader was the last.
+      // The group is already empty.
     }
   });
 }
@@ -138,7 +136,6 @@ async function start(
   }
 }
 
-/** `ctx.spawn` and `ctx.shell` of one call. */
 export function grantedPrograms(
   parts: ProgramParts,
   scope: CallScope,
@@ -146,7 +143,7 @@ export function grantedPrograms(
   const { grants } = parts;
   return {
     async spawn(program, args = [], options = {}) {
-      // Each of the others gets its line in the audit when it is started itself.
+      // The other programs of the pipeline are audited when they start.
       for (const other of pipelineRequests(options.pipeline)) if (!grants.allows(other)) grants.check(other);
       grants.check({ kind: "run", program, args });
       return await start(parts, scope, program, args, options);

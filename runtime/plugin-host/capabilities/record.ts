@@ -1,4 +1,4 @@
-// `ctx.record`: the text that the instances of a resource share. The node keeps it; here it is bounded, and its failures become an agent's errors.
+// `ctx.record`: a text that the instances of a resource share. Enforces its bounds, and converts the node's errors.
 
 import { AgentError, type SharedRecord } from "../../../sdk/mod.ts";
 import { checkRecordValue } from "../../../sdk/record.ts";
@@ -7,14 +7,12 @@ import type { PluginHostOptions } from "../types.ts";
 import { type Guard, viewOrRefuse } from "./cluster.ts";
 import type { InstanceLimits } from "./limits.ts";
 
-/** Where records are kept. */
 export type RecordStore = Pick<PluginHostOptions, "cluster" | "replaceRecord">;
 
 function noRecordHere(): AgentError {
   return new AgentError("unimplemented", "No shared record is kept here.");
 }
 
-/** `ctx.record` of one instance. */
 export function grantedRecord(
   { cluster, replaceRecord }: RecordStore,
   resource: string,
@@ -38,7 +36,7 @@ export function grantedRecord(
   };
 }
 
-/** A store that reads like the given one, and keeps changes to itself. */
+/** A copy-on-write view of the store. */
 export function privateRecords({ cluster }: RecordStore): RecordStore {
   const written = new Map<string, string>();
   const record = (resource: string): string | undefined => written.get(resource) ?? cluster?.record?.(resource);

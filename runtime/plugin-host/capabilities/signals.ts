@@ -1,9 +1,9 @@
-// Names of signals, from whatever an administrator or a plugin calls them: 15, TERM, sigterm.
+// Parses signal names and numbers: 15, TERM, sigterm.
 
 import { constants } from "node:os";
 import { STOP_SIGNALS } from "../../../sdk/parameters.ts";
 
-/** The name of a signal that can stop a program; undefined if it is none. */
+/** Undefined unless it is a signal that stops a program. */
 export function stopSignal(written: string): (typeof STOP_SIGNALS)[number] | undefined {
   const name = written.trim().toUpperCase();
   return STOP_SIGNALS.find(

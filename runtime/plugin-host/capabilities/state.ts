@@ -1,6 +1,5 @@
-// What an instance of a plugin remembers on this node: one small JSON file each, written in one step. What the host keeps there need not reach the
-// disk: a crash of the machine ends everything that it could speak of. What a plugin keeps may speak of its data, so it is sent to the disk at once. Nobody waits
-// for that: a disk that hangs must not hold up a failover.
+// Persistent per-instance state on this node: one small JSON file each, written atomically. The host's keys need no fsync, because a crash of the machine ends
+// what they describe. A plugin's keys may describe its data, so they are synced, but in the background: a hung disk must not delay a failover.
 
 import {
   close,
@@ -22,25 +21,23 @@ import { AgentError } from "../../../sdk/errors.ts";
 import { systemCode } from "../../os/errors.ts";
 import { turns } from "../../os/turns.ts";
 
-/** All values that a plugin keeps for an instance. */
+/** For all of a plugin's values of one instance. */
 const STATE_LIMIT_BYTES = 64 * 1024;
 
-/** Values of one instance: the plugin's own, and those that the host keeps beside them under `host:` names. */
+/** The plugin's values, and the host's under `host:` keys. */
 export interface InstanceState {
   get(key: string): string | undefined;
   /** Throws AgentError `generic` when the plugin would hold too much, or the file cannot be written. `more` is written with it. */
   set(key: string, value: string, more?: Readonly<Record<string, string>>): void;
   /** Never throws. */
   remove(...keys: readonly string[]): void;
-  /** Removes what a plugin has written, not what is the host's. A state that is not kept needs no such thing. */
+  /** Removes the plugin's keys, and keeps the host's. Only persistent states need it. */
   forgetPlugin?(): void;
 }
 
-/** Keys that begin so are the host's own. */
 export const HOST_KEYS = "host:";
 const OWNER_KEY = `${HOST_KEYS}owner`;
 
-/** The states of all instances. */
 export interface StateStore {
   of(instance: string): InstanceState;
   /** Instances that have a file, sorted. */
@@ -49,7 +46,7 @@ export interface StateStore {
 
 function readRecord(file: string): Map<string, string> {
   const record = new Map<string, string>();
-  // Most resources have none on most nodes, and an error costs more than a question.
+  // Most resources have no file on most nodes, and an exception costs more than this check.
   if (!existsSync(file)) return record;
   try {
     const parsed: unknown = JSON.parse(readFileSync(file, "utf8"));
@@ -57,7 +54,7 @@ function readRecord(file: string): Map<string, string> {
       for (const [key, value] of Object.entries(parsed)) if (typeof value === "string") record.set(key, value);
     }
   } catch {
-    // No file yet, or not one of ours: the instance remembers nothing, and its monitor finds the truth.
+    // A missing or invalid file is an empty state. The monitor finds out what runs.
   }
   return record;
 }
@@ -65,7 +62,7 @@ function readRecord(file: string): Map<string, string> {
 const oneAtATime = turns(1);
 const unsynced = new Set<string>();
 
-/** One at a time, because the store needs the same few threads. */
+/** One at a time, because the store shares the thread pool. */
 function syncSoon(path: string): void {
   if (unsynced.has(path)) return;
   unsynced.add(path);
@@ -74,7 +71,7 @@ function syncSoon(path: string): void {
     const handle = await openFile(path);
     await handle.sync().finally(() => handle.close());
   }).catch(() => {
-    // It was removed meanwhile. Of a broken disk, the store tells.
+    // It was removed meanwhile. The store reports a broken disk.
   });
 }
 
@@ -82,13 +79,13 @@ function syncSoon(path: string): void {
 let leaving = 0;
 const MOST_LEAVING = 256;
 
-/** The name goes at once. A file system frees the blocks at the last close, and may wait for the disk then: so another thread closes it. */
+/** Unlinks at once, and closes in the background: the file system frees blocks at the last close, which may wait for the disk. */
 function removeFile(file: string): void {
   let descriptor: number | undefined;
   try {
     if (leaving < MOST_LEAVING) descriptor = openSync(file, "r");
   } catch {
-    // No descriptor is left: then this thread waits.
+    // Out of descriptors: the removal may block this thread.
   }
   try {
     rmSync(file, { force: true });
@@ -107,10 +104,7 @@ function written(record: Iterable<readonly [string, string]>): string {
   return JSON.stringify(Object.fromEntries([...record].sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
-/**
- * The state of an instance as one plugin sees it. A resource whose agent was changed has a new one, which neither reads nor keeps what the
- * former one wrote; what was written before there were owners belongs to who comes first.
- */
+/** Scopes the state to one plugin. After a change of agent, the former one's keys are hidden and dropped. State without an owner goes to the first writer. */
 export function ownedState(state: InstanceState, plugin: string): InstanceState {
   const isForeign = (): boolean => (state.get(OWNER_KEY) ?? plugin) !== plugin;
   const take = (): void => {
@@ -129,13 +123,10 @@ export function ownedState(state: InstanceState, plugin: string): InstanceState 
   };
 }
 
-/** The end of a process cannot tear a write of so many bytes. */
+/** A process exit cannot tear a write of this size. */
 const PAGE_BYTES = 4_096;
 
-/**
- * Writes over a short file, with blanks for the rest of the old text. False when that was not done. If a new file took its place, ext4 would send
- * that to the disk at once, and the next change of it would wait for the disk.
- */
+/** Overwrites a short file in place, padded with spaces. False on failure. After a rename, ext4 would flush the file, and the next change would block. */
 function overwrite(file: string, text: string): boolean {
   let descriptor: number | undefined;
   try {
@@ -162,7 +153,7 @@ function openInstance(folder: string, instance: string): InstanceState {
         `The state of ${instance} would exceed ${STATE_LIMIT_BYTES} bytes; nothing was changed. Keep less in ctx.state.`,
       );
     }
-    // A power cut can tear it, so this is not for what a plugin keeps.
+    // A power cut can tear this write, so it is for the host's keys only.
     if (own.length === 0 && record.size > 0 && !record.has(OWNER_KEY) && overwrite(file, text)) return;
     try {
       mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -190,7 +181,7 @@ function openInstance(folder: string, instance: string): InstanceState {
         if (record.size === 0) removeFile(file);
         else write(record);
       } catch {
-        // A full disk must not make a stop fail. What stays in the file is proven against the world by whoever reads it.
+        // A full disk must not fail a stop. Readers verify stale entries against the system.
       }
     },
     forgetPlugin() {
@@ -202,7 +193,7 @@ function openInstance(folder: string, instance: string): InstanceState {
   };
 }
 
-/** Opens the store in a folder, which is made when it is first written to. */
+/** The directory is created on the first write. */
 export function openStateStore(folder: string): StateStore {
   const open = new Map<string, InstanceState>();
   return {

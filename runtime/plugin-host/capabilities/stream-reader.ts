@@ -1,9 +1,9 @@
-// Reads a Node stream on demand. It reads a little ahead; beyond that the sender is held back.
+// Reads a Node stream on demand, with a small read-ahead and backpressure.
 
 import type { Readable } from "node:stream";
 import type { ByteReader } from "../../../sdk/mod.ts";
 
-/** A read brings at most this, and so much is read ahead. One read of each stream of an instance must fit into the queue of its guest. */
+/** Size of a read and of the read-ahead. One read from each stream of an instance must fit into its guest's queue. */
 const READ_LIMIT_BYTES = 32 * 1024;
 
 interface Waiting {
@@ -47,7 +47,6 @@ export class StreamReader implements ByteReader {
       this.#serve();
     });
 
-  /** Reads further ahead from now on. */
   readAhead(bytes: number): void {
     this.#aheadBytes = bytes;
     this.#serve();

@@ -1,9 +1,9 @@
-// Writes to a Node stream by promises.
+// Promise-based writes to a Node stream.
 
 import type { Writable } from "node:stream";
 import { AgentError } from "../../../sdk/errors.ts";
 
-/** A plugin that does not await its writes gets an error when so much is waiting. */
+/** Beyond this backlog, writes fail. Only a plugin that does not await them gets there. */
 const BACKLOG_LIMIT_BYTES = 16 * 1024 * 1024;
 
 /** Resolves when the system has taken the bytes. Rejects with the system's error, or with an AgentError about `name`. */

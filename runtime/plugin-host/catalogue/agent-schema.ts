@@ -1,4 +1,4 @@
-// The parameters of an OCF agent as a schema, as far as its metadata says what a value may be.
+// Validates parameter values of OCF agents against their metadata.
 
 import * as Type from "typebox";
 import type { AgentParameter } from "../../compat/agent-metadata.ts";
@@ -10,11 +10,11 @@ function schemaOf({ type }: AgentParameter): Type.TSchema | undefined {
   return type.includes("|") ? Type.Enum(type.split("|")) : undefined;
 }
 
-/** What is wrong with a value, as a clause; undefined if nothing is known to be. */
+/** A clause about an invalid value. Undefined if no problem is known. */
 export function agentParameterComplaint(parameter: AgentParameter, value: string): string | undefined {
   const { name, default: preset = "" } = parameter;
   const schema = schemaOf(parameter);
-  // For a script, an empty value is none. And some have a default that is not of their own type: then others are not, either.
+  // For scripts, empty means unset. If the default violates the declared type, the type is not enforced.
   if (schema === undefined || value === "") return undefined;
   const complaintOf = (text: string) => parameterComplaint(Type.Object({ [name]: schema }), name, text);
   return preset !== "" && complaintOf(preset) !== undefined ? undefined : complaintOf(value);

@@ -1,30 +1,28 @@
-// Regular expressions with the meaning that they have in JavaScript (with the flag `u`), tried in a bounded number of steps.
+// Matches JavaScript regular expressions (flag `u`) in a bounded number of steps.
 //
-// JavaScript's own engine tries one way through a pattern after the other, which for some patterns takes longer than a node has. This one
-// follows all ways at once: of each part of the pattern it works out where a match can end, for all places where it can begin.
-// So the work grows with the length of pattern and text, and no clock has a say: the same text always gets the same answer.
+// V8 backtracks, which can take exponential time. This engine computes, for each part of the pattern, the set of end positions from the set of start positions.
+// It counts steps, not time, so the result is deterministic.
 
 import { type AST, RegExpParser } from "@eslint-community/regexpp";
 
-/** A place between two characters, and what was captured on the way there, as far as the pattern refers to it. */
+/** A position in the text, with the captures that back references need. */
 interface Place {
   readonly at: number;
   readonly captured: Readonly<Record<string, string>>;
 }
 
-/** Each step looks at one place. Only long counted repetitions and back references can need so many. */
+/** Each step examines one position. Only long counted repetitions and back references need this many. */
 const MOST_STEPS = 1_000_000;
-/** And so many more for each character of the text. */
 const STEPS_A_CHARACTER = 50;
 
 const NOTHING_CAPTURED: Place["captured"] = {};
 
-/** The pattern needs more steps than it may take. */
+/** The step limit was exceeded. */
 export class EndlessPattern extends Error {
   override readonly name = "EndlessPattern";
 }
 
-/** A text that a pattern is tried on. `step`: 1 from left to right, -1 within a look-behind. */
+/** One match against one text. `step`: 1 from left to right, -1 within a look-behind. */
 class Trial {
   readonly #characters: readonly string[];
   readonly #single: (element: Single) => (character: string) => boolean;
@@ -37,7 +35,6 @@ class Trial {
     this.#keepsCaptures = keepsCaptures;
   }
 
-  /** Whether the pattern matches anywhere in the text. */
   matches(pattern: AST.Pattern): boolean {
     const everywhere = Array.from({ length: this.#characters.length + 1 }, (_, at) => place(at, NOTHING_CAPTURED));
     return this.#oneOf(pattern.alternatives, everywhere, 1).length > 0;
@@ -106,7 +103,7 @@ class Trial {
       : [];
   }
 
-  /** Who comes to a place in fewer rounds can do all that others can: only new places are looked at in the next round. */
+  /** Only new positions go into the next round: reaching one in fewer rounds allows everything that more rounds do. */
   #repeat({ element, min, max }: AST.Quantifier, from: readonly Place[], step: 1 | -1): readonly Place[] {
     let places = from;
     for (let round = 0; round < min && places.length > 0; round += 1) places = this.#round(element, places, step);
@@ -171,7 +168,7 @@ function isWord(character: string | undefined): boolean {
   return character !== undefined && /^\w$/.test(character);
 }
 
-/** What one character has to be: JavaScript itself says it, which takes no time for a single one. */
+/** Single characters are tested by V8, which takes constant time. */
 function singleTest(): (element: Single) => (character: string) => boolean {
   const known = new Map<Single, (character: string) => boolean>();
   return (element) => {
@@ -190,10 +187,7 @@ function testOf(element: Single): (character: string) => boolean {
   return (character) => expression.test(character);
 }
 
-/**
- * Reads a pattern; the returned function says whether it matches anywhere in a text, and throws EndlessPattern when that would take
- * too many steps. Throws SyntaxError.
- */
+/** Compiles a pattern, or throws SyntaxError. The result searches a whole text, and throws `StepLimitExceeded` at the limit. */
 export function boundedPattern(source: string): (text: string) => boolean {
   const parser = new RegExpParser({ ecmaVersion: 2024 });
   const pattern = parser.parsePattern(source, 0, source.length, { unicode: true });

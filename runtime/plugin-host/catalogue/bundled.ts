@@ -1,5 +1,4 @@
-// What the plugins of the release say of themselves, for commands that need no running node. They are a part of this program, so
-// they can be looked at in it.
+// Finds the bundled plugins and reads their manifests without a node. They are part of this program, so they need no sandbox.
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -28,7 +27,7 @@ export function bundledFiles(kind: PluginKind): Map<string, string> {
   return files;
 }
 
-/** The manifest of a plugin of the release; of any other, a sentence that says who knows more. */
+/** The manifest of a bundled plugin, or a message if there is no such plugin. */
 export async function bundledManifest({ kind, name }: PluginReference): Promise<Manifest | string> {
   const files = bundledFiles(kind);
   const file = files.get(name);

@@ -1,4 +1,4 @@
-// An OCF agent or fence agent that is installed on this machine, in the words that describe a plugin.
+// Describes installed OCF and fence agents in the same format as plugins.
 
 import type { AgentParameter } from "../../compat/agent-metadata.ts";
 import { given } from "../../kernel/objects.ts";
@@ -12,7 +12,7 @@ import type { FenceAgentLookup } from "./fence-agent-check.ts";
 /** Actions that only tools use. */
 const FOR_TOOLS = new Set(["meta-data", "validate-all", "usage", "help", "methods", "status"]);
 
-/** The agent that is called `ocf:PROVIDER:TYPE`; empty when the name means none. One that cannot run here is described with its problem. */
+/** Describes `ocf:PROVIDER:TYPE`. Empty for any other name. An agent that cannot run is described with its problem. */
 export async function describeInstalled(reference: string, agents: OcfAgents): Promise<PluginDescription[]> {
   const [, provider = "", type = ""] = /^ocf:([^:]+):([^:]+)$/.exec(reference) ?? [];
   if (type === "" || provider === "systole") return [];
@@ -48,7 +48,7 @@ export async function describeInstalled(reference: string, agents: OcfAgents): P
 /** Actions of fence agents that say nothing about the device. */
 const FOR_FENCE_TOOLS = new Set(["metadata", "manpage", "validate-all"]);
 
-/** The agent that is called `fence_NAME` or `stonith:fence_NAME`; empty when the name means none. */
+/** Describes `fence_NAME` or `stonith:fence_NAME`. Empty for any other name. */
 export async function describeFenceAgent(name: string, lookup: FenceAgentLookup): Promise<PluginDescription[]> {
   const type = name.replace(/^stonith:/, "");
   if (!isFenceAgent(type)) return [];

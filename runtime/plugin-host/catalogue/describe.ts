@@ -1,4 +1,4 @@
-// A plugin in words, for `systole plugin list` and `describe`.
+// Describes a plugin for `systole plugin list` and `describe`.
 
 import { given } from "../../kernel/objects.ts";
 import { KINDS, referenceOf } from "../../model/plugin-kinds.ts";
@@ -8,7 +8,7 @@ import type { FoundPlugin } from "./loader.ts";
 import type { Manifest } from "./manifest.ts";
 import { describeParameters } from "./parameters.ts";
 
-/** What the plugin can do: its functions; a group stands for its own, but promotion, which is two verbs. */
+/** Lists a group of functions by its name, except promotion, which is two verbs. */
 function verbsOf({ kind, functions }: Manifest): string[] {
   const { required, optional, groups } = KINDS[kind];
   const grouped = Object.entries(groups).filter(([group]) => functions.some((name) => name.startsWith(`${group}.`)));
@@ -20,7 +20,6 @@ function verbsOf({ kind, functions }: Manifest): string[] {
   ];
 }
 
-/** Describes a plugin that was found. */
 export function describePlugin(found: FoundPlugin): PluginDescription {
   const { manifest, problem } = found;
   const common = {

@@ -1,9 +1,8 @@
-// What people are told of a plugin.
+// Types of plugin descriptions.
 
 import type { AgentTraits } from "../../../sdk/agent-traits.ts";
 import type { PluginKind } from "../../../sdk/mod.ts";
 
-/** One parameter of a plugin, for people. */
 export interface ParameterDescription {
   readonly name: string;
   readonly description: string;
@@ -15,9 +14,8 @@ export interface ParameterDescription {
 }
 
 /**
- * How far a plugin is held. Transports run inside the node; everything else in a process of its own: in Deno without any
- * grant, or where there is no Deno, in Node, which holds nothing back. With full trust, which only the node's configuration
- * file grants, a plugin has all of Node.js and the rights of the node.
+ * A plugin's isolation. Transports run inside the node. Others have their own process: Deno without permissions, or unconfined Node.js where there is no
+ * Deno. Full trust, which only the node's configuration file grants, gives all of Node.js and the node's privileges.
  */
 export type Trust = "in-process, trusted" | "sandboxed" | "not sandboxed" | "full trust";
 
@@ -25,12 +23,11 @@ export type Trust = "in-process, trusted" | "sandboxed" | "not sandboxed" | "ful
 export interface PluginDescription extends AgentTraits {
   readonly kind: PluginKind | "unknown";
   readonly name: string;
-  /** What it is called: `ocf:systole:dummy`, `stonith:systole:dummy`, `systole:webhook`; a transport by its name. */
+  /** `ocf:systole:dummy`, `stonith:systole:dummy`, `systole:webhook`, or a transport's name. */
   readonly reference: string;
   readonly summary: string;
-  /** Where it comes from: a path. */
   readonly file: string;
-  /** bundled: of the release; configured: named by this node's configuration; agreed: by the cluster, by its digest; installed: an OCF agent. */
+  /** bundled: with the release; configured: in this node's configuration; agreed: in the cluster's lock; installed: an OCF or fence agent. */
   readonly origin: "bundled" | "configured" | "agreed" | "installed";
   readonly trust: Trust;
   readonly api?: number;

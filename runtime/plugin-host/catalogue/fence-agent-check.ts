@@ -12,13 +12,13 @@ import { type FenceAgent, objectionTo } from "../classes/installed-fence-agents.
 import { agentParameterComplaint } from "./agent-schema.ts";
 import { type Checking, checkParameters, ownersOf, type Used } from "./parameter-check.ts";
 
-/** The fence agent of that type on this machine, or why it cannot be asked. */
+/** Resolves to the installed fence agent, or to the reason why it is unavailable. */
 export type FenceAgentLookup = (type: string) => Promise<FenceAgent | string>;
 
 /** Parameters that the cluster reads or fills in. */
 const OF_THE_CLUSTER = /^(pcmk_.*|priority|provides|stonith-timeout|action|nodename)$/;
 
-/** Notes the problems of all such devices. An agent that is not installed here may be on the nodes, so that is none. */
+/** An agent that is not installed here is no problem, as the nodes may have it. */
 export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, checking: Checking): Promise<void> {
   const { survey, problems, pace } = checking;
   const agents = new Map<string, FenceAgent | string>();
@@ -65,7 +65,7 @@ class ServedNodes {
     this.#pace = pace;
   }
 
-  /** Two of them in words; undefined if there is at most one. A file may come without its nodes: then the device's lists name them. */
+  /** Names two served nodes. Undefined if there is at most one. If the file lists no nodes, the device's host lists are used. */
   async several(device: FenceDevice): Promise<string | undefined> {
     const { pcmk_host_list: list = "", pcmk_host_map: map = "" } = device.settings;
     const listed = [...list.split(/[\s,;]+/), ...readHostMap(map).plugs.keys()].filter((name) => name !== "");
@@ -112,7 +112,7 @@ function usedAgent({ type, metadata: { parameters } }: FenceAgent, plug: readonl
 }
 
 function complaintAbout(parameter: AgentParameter, value: string): string | undefined {
-  // Only each node knows what a reference to a secret stands for.
+  // Only each node can resolve a reference to a secret.
   if (value.startsWith("secret:")) return undefined;
   const { type } = parameter;
   // Agents compare choices without regard to case.

@@ -1,8 +1,7 @@
-// Finds plugins, has each looked at when it is first needed, and remembers what is wrong with those that cannot be used.
+// Finds plugins, evaluates each on first use, and caches the result or the error.
 //
-// Two sources: those of the release, whose file names are their names, so none is looked at before it is asked for; and
-// those that the node's configuration names, which have to be looked at to learn what they are. A module cannot be looked
-// at without running it: that happens in the sandbox (`evaluate`). Only a transport is then imported into this process.
+// Bundled plugins are named by their files, and load lazily. Configured ones must be evaluated to learn their names. Evaluation runs the module, so it happens
+// in the sandbox. Only transports are then imported into this process.
 
 import { existsSync, realpathSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -22,10 +21,10 @@ import { checkTransport, type Manifest } from "./manifest.ts";
 
 export type { PluginSource };
 
-/** A transport that has not finished loading by then never will, however busy the machine: it awaits something at its top level. */
+/** A transport that is still loading by then, however busy the machine, is stuck in a top-level await. */
 const IMPORT_TIMEOUT_MS = 60_000;
 
-/** A plugin whose process ended or was too slow is looked at again after this, when somebody asks for it. */
+/** After a transient failure, a plugin can be evaluated again this much later. */
 const LOOK_AGAIN_MS = 5_000;
 
 /** A plugin that was found: usable, or with a problem. */
@@ -33,66 +32,55 @@ export interface FoundPlugin {
   readonly origin: "bundled" | "configured" | "agreed";
   readonly file: string;
   readonly kind: PluginKind | undefined;
-  /** What it calls itself; the name of its file where it could not be looked at. */
+  /** Its declared name, or its file name if evaluation failed. */
   readonly name: string;
   readonly trust: Trust;
-  /** The closed module that runs; undefined where there is none. */
   readonly source?: PluginSource;
   readonly manifest?: Manifest;
   readonly problem?: PluginError;
 }
 
-/** Looks at a plugin by running it where it can do no harm. Rejects with PluginError. */
+/** Runs a plugin in the sandbox to get its manifest. Rejects with PluginError. */
 export type Evaluate = (source: PluginSource) => Promise<{ readonly manifest: Manifest; readonly trust: Trust }>;
 
-/** Where to look. */
 export interface LoaderOptions {
-  /** Paths or package names, counted from `pluginsBase`. */
+  /** Paths or package names, relative to `pluginsBase`. */
   readonly plugins: readonly string[];
   /** Likewise; these get full trust if they ask for it. */
   readonly trustedPlugins?: readonly string[];
   readonly pluginsBase: string;
-  /** Where bundles of plugins are kept. */
   readonly bundleFolder: string;
   readonly evaluate: Evaluate;
 }
 
-/** An entry of the configuration. */
 interface ConfiguredEntry {
   readonly entry: string;
   readonly base: string;
-  /** It stands in `trustedPlugins`. */
+  /** It is listed in `trustedPlugins`. */
   readonly isTrusted: boolean;
 }
 
-/** A plugin that can be used. */
 export type UsablePlugin = FoundPlugin & { readonly source: PluginSource; readonly manifest: Manifest };
 
-/** A plugin whose files were read again. */
 export interface Reloaded {
   readonly kind: SandboxedKind;
   readonly name: string;
 }
 
-/** Chooses plugins by what is known without running them. */
+/** Selects plugins without running them. */
 export type PluginFilter = (plugin: Pick<FoundPlugin, "kind" | "name">) => boolean;
 
-/** Finds plugins by kind and name. */
 export interface Loader {
-  /** Throws PluginError: `plugin-not-found`, or what is wrong with the plugin. */
+  /** Throws PluginError: `plugin-not-found`, or the plugin's own problem. */
   find(kind: PluginKind, name: string): Promise<UsablePlugin>;
   /** Every plugin, usable or refused, by kind and name. Of the release's plugins, only those that are `wanted` are loaded. */
   all(wanted?: PluginFilter): Promise<readonly FoundPlugin[]>;
-  /** Those that the node's configuration names. */
   configured(): Promise<readonly FoundPlugin[]>;
-  /**
-   * Reads the entry of `trustedPlugins` that is this file or directory again. Throws PluginError if there is none, or if its present files cannot
-   * replace what was read before; that stays then.
-   */
+  /** Reloads the `trustedPlugins` entry for this path. Throws PluginError, and keeps the old version, if there is none or the new files are unusable. */
   reload(path: string): Promise<Reloaded>;
 }
 
-/** Imports a transport into this process: its host sees only its `ctx`, but nothing holds it back from more. */
+/** Imports a transport into this process, where it is not confined to its `ctx`. */
 export async function importTransport({ shown, module }: PluginSource): Promise<ReturnType<typeof checkTransport>> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
@@ -114,7 +102,7 @@ export async function importTransport({ shown, module }: PluginSource): Promise<
   }
 }
 
-/** A file of the release: it must be what its name says. */
+/** The plugin's kind and name must match its path. */
 async function loadBundled(kind: PluginKind, name: string, file: string, options: LoaderOptions): Promise<FoundPlugin> {
   const shown = `plugins/${KINDS[kind].folder}/${name}`;
   const found = { origin: "bundled", file, kind, name } as const;
@@ -138,13 +126,13 @@ async function loadBundled(kind: PluginKind, name: string, file: string, options
   }
 }
 
-/** A transport of the release is trusted before it is looked at. */
+/** Bundled transports are trusted without a sandbox run. */
 async function importedTransport(source: PluginSource): ReturnType<Evaluate> {
   const { manifest } = await importTransport(source);
   return { manifest, trust: "in-process, trusted" };
 }
 
-/** Transports run in the pulse, wherever they were looked at. */
+/** Transports run in the network thread, wherever they were evaluated. */
 export function trustOf(kind: PluginKind | undefined, trust: Trust): Trust {
   return kind === "transport" && trust !== "full trust" ? "in-process, trusted" : trust;
 }
@@ -155,7 +143,7 @@ function asPluginError(error: unknown, shown: string): PluginError {
     : new PluginError("plugin-import", `${shown} cannot be loaded: ${errorText(error)}.`);
 }
 
-/** What a plugin that says nothing itself is called: by its file, or by the folder when the file is the folder's entry. */
+/** The fallback name: that of the file, or of the directory for an entry file. */
 function nameOfFile(entry: string): string {
   const bare = basename(entry).replace(/\.[cm]?[jt]s$/, "");
   return bare === "mod" || bare === "index" ? basename(dirname(entry)) : bare;
@@ -183,7 +171,7 @@ async function loadConfigured(configured: ConfiguredEntry, options: LoaderOption
   }
 }
 
-/** Two plugins of one kind and name would be a guess: the first one stays, the other is refused. */
+/** Of two plugins with the same kind and name, the second is refused. */
 function refuseDuplicates(
   found: readonly FoundPlugin[],
   bundled: (kind: PluginKind) => Map<string, string>,
@@ -203,7 +191,7 @@ function refuseDuplicates(
   });
 }
 
-/** Each plugin is looked at once; one whose trouble may have passed, again after a while. */
+/** Caches evaluations. A transient failure expires. */
 class Looks {
   readonly #found = new Map<string, Promise<FoundPlugin>>();
 
@@ -224,7 +212,7 @@ class Looks {
   }
 }
 
-/** Bundles a plugin; what that takes is loaded when it is needed. */
+/** Loads the bundler lazily. */
 async function bundleLate(
   { entry, base, isTrusted }: ConfiguredEntry,
   folder: string,
@@ -234,7 +222,7 @@ async function bundleLate(
   return await bundlePlugin(entry, base, folder, { isTrusted, realGlobals });
 }
 
-/** Each entry once. One that stands in both lists is trusted. */
+/** Removes duplicates. An entry in both lists is trusted. */
 function entriesOf({ plugins, trustedPlugins = [], pluginsBase: base }: LoaderOptions): ConfiguredEntry[] {
   const trusted = new Map(trustedPlugins.map((entry) => [resolve(base, entry), entry]));
   const others = [...new Set(plugins)].filter((entry) => !trusted.has(resolve(base, entry)));
@@ -244,7 +232,7 @@ function entriesOf({ plugins, trustedPlugins = [], pluginsBase: base }: LoaderOp
   ];
 }
 
-/** The path only chooses among the entries: what is loaded is what the configuration names. */
+/** The path only selects an entry: only what the configuration names is loaded. */
 function grantedEntry(path: string, options: LoaderOptions): ConfiguredEntry {
   const real = (one: string): string => (existsSync(one) ? realpathSync(one) : one);
   const found = entriesOf(options).find(
@@ -268,13 +256,12 @@ function replacementOf(before: FoundPlugin, { kind, name, file, problem }: Found
   throw new PluginError("plugin-kind", `Plugin ${file} ${what}, so only a restart of the node loads it again.`);
 }
 
-/** Of all that can be used. */
 function namesOf(kind: PluginKind, configured: readonly FoundPlugin[]): string[] {
   const others = configured.filter((one) => one.kind === kind && one.problem === undefined);
   return [...bundledFiles(kind).keys(), ...others.map(({ name }) => name)];
 }
 
-/** A loader over these sources. Nothing is loaded before something is asked for. */
+/** Loads nothing until it is requested. */
 export function createLoader(options: LoaderOptions): Loader {
   const bundled = new Map(PLUGIN_KINDS.map((kind) => [kind, bundledFiles(kind)]));
   const filesOf = (kind: PluginKind): Map<string, string> => bundled.get(kind) ?? new Map();
@@ -297,7 +284,7 @@ export function createLoader(options: LoaderOptions): Loader {
       if (found?.manifest !== undefined && found.source !== undefined)
         return { ...found, manifest: found.manifest, source: found.source };
       if (found?.problem !== undefined) throw found.problem;
-      // Named after its file, it is most likely the one that is meant.
+      // A broken plugin with this file name is probably the one meant.
       const meant = others.find((one) => one.kind === undefined && one.name === name)?.problem;
       if (meant !== undefined) throw meant;
       const broken = others.filter((one) => one.problem !== undefined).map((one) => one.file);

@@ -1,5 +1,4 @@
-// What a plugin says of itself, checked. From here on a plugin is data with a type, its manifest; before, it is whatever
-// somebody wrote, and mostly it was written down by a process that nobody trusts.
+// Validates a plugin's untrusted self-description, and turns it into a typed manifest.
 
 import { type TObject, Object as TypeObject } from "typebox";
 import { type AgentTraits, readAgentTraits } from "../../../sdk/agent-traits.ts";
@@ -16,7 +15,7 @@ import { rebuildParameters } from "./parameter-schema.ts";
 import { readDuration, readParameters } from "./parameters.ts";
 import { summarize } from "./summary.ts";
 
-/** A plugin as data; its functions are called where they live, by their names. */
+/** A plugin as data. Its functions are called by name, in its process. */
 export interface Manifest extends AgentTraits {
   readonly kind: PluginKind;
   readonly api: number;
@@ -24,7 +23,7 @@ export interface Manifest extends AgentTraits {
   readonly summary: string;
   readonly parameters: TObject;
   readonly permissions: Permissions;
-  /** What it asks for, where whoever approved of it withheld a part; `permissions` is what it was granted. */
+  /** The requested permissions, if the operator withheld some. `permissions` are the granted ones. */
   readonly asked?: Permissions;
   readonly timeouts: Readonly<Record<string, string>>;
   /** Of the plugin's process, all instances together. */
@@ -49,14 +48,13 @@ const MOST_MEMORY_LIMIT_MIB = 4_096;
 
 const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 
-/** Whether a name or a text anywhere in it would do something to a terminal; line ends and tabs may be. */
+/** Finds control characters in any key or string. Line breaks and tabs are allowed. */
 function hasNoText(value: unknown): boolean {
   if (typeof value === "string") return plainText(value.replace(/[\n\t]/g, " ")) !== value.replace(/[\n\t]/g, " ");
   if (typeof value !== "object" || value === null) return false;
   return Object.entries(value).some(([name, member]) => hasNoText(name) || hasNoText(member));
 }
 
-/** What is wrong with the functions of a specification. */
 function functionProblem(
   kind: PluginKind,
   spec: Record<string, unknown>,
@@ -77,7 +75,6 @@ function functionProblem(
   return undefined;
 }
 
-/** What is wrong with the timeouts: each must read as a duration. */
 function timeoutProblem(timeouts: unknown): string | undefined {
   if (timeouts === undefined) return undefined;
   if (!isRecord(timeouts)) return "timeouts must be an object";
@@ -88,10 +85,7 @@ function timeoutProblem(timeouts: unknown): string | undefined {
   return undefined;
 }
 
-/**
- * A suggested timeout for a function that there is not, as a sentence. It does no harm, so a plugin that runs goes on with it; whoever brings
- * a new one is told.
- */
+/** A message about a timeout for a function that does not exist. It is harmless, so only new plugins are refused for it. */
 export function strayTimeout({ kind, name, timeouts }: Manifest): string | undefined {
   const { required, optional, groups } = KINDS[kind];
   const grouped = Object.entries(groups).flatMap(([group, names]) => (group === "migration" ? ["migrate"] : names));
@@ -102,7 +96,7 @@ export function strayTimeout({ kind, name, timeouts }: Manifest): string | undef
   return `The ${kind} ${name} has no function "${stray}" that timeouts could be about.${hint}`;
 }
 
-/** What is wrong with the parameters: names that are taken, defaults that the schema itself refuses. */
+/** Finds reserved names, and defaults that violate their schema. */
 function parameterProblem(parameters: TObject): string | undefined {
   const reserved = Object.keys(parameters.properties).find(
     (name) => name.startsWith("pcmk_") || name.startsWith("CRM_meta_"),
@@ -132,7 +126,6 @@ function memoryProblem(limitMiB: unknown): string | undefined {
     : `memoryLimitMiB must be a whole number from ${LEAST_MEMORY_LIMIT_MIB} to ${MOST_MEMORY_LIMIT_MIB}`;
 }
 
-/** What a transport promises. */
 function providesProblem(provides: unknown): string | undefined {
   if (!isRecord(provides)) return "provides must say maxBytes, ordered and views";
   const { maxBytes, ordered, views } = provides;
@@ -143,7 +136,7 @@ function providesProblem(provides: unknown): string | undefined {
   return undefined;
 }
 
-/** What is wrong with a specification, in a clause that names the member; undefined if nothing is. */
+/** A clause that names the invalid member, if any. */
 function specProblem(
   kind: PluginKind,
   spec: Record<string, unknown>,
@@ -157,7 +150,7 @@ function specProblem(
   return wrong ?? (kind === "transport" ? providesProblem(spec["provides"]) : undefined);
 }
 
-/** Parameters and permissions, which name each other. Throws what is wrong, as an error whose message is a clause. */
+/** Reads parameters and permissions, which refer to each other. Throws an error whose message is a clause. */
 function readContract(
   kind: PluginKind,
   spec: Record<string, unknown>,
@@ -177,7 +170,7 @@ function readContract(
   return { parameters, permissions: read };
 }
 
-/** Permissions that were found to be in order, with their type. */
+/** The permissions must have been validated. */
 function readPermissions(permissions: unknown): Permissions {
   const read: Record<string, readonly string[] | true> = {};
   for (const [kind, patterns] of Object.entries(isRecord(permissions) ? permissions : {})) {
@@ -193,7 +186,7 @@ function readTimeouts(timeouts: unknown): Record<string, string> {
   );
 }
 
-/** Throws what is wrong, as an error whose message is a clause. */
+/** Throws an error whose message is a clause. */
 function readDeviceTraits(spec: Record<string, unknown>, parameters: TObject): DeviceTraits {
   const durationMs = (name: string): number => {
     const written = spec[name] ?? "0";
@@ -206,10 +199,7 @@ function readDeviceTraits(spec: Record<string, unknown>, parameters: TObject): D
   return { settleMs: durationMs("settleTime"), minOffMs: durationMs("minOffTime"), ...given({ bmcParameter }) };
 }
 
-/**
- * The manifest in a summary of what a module exports by default. `file` begins each sentence; `apis`: the versions of the API
- * that run here. Throws PluginError `plugin-kind`, `plugin-api` or `plugin-manifest`.
- */
+/** Validates the summary of a module's default export. `file` begins each message. Throws PluginError `plugin-kind`, `plugin-api` or `plugin-manifest`. */
 export function checkManifest(summary: Summary, file: string, apis: readonly number[] = API_VERSIONS): Manifest {
   if (!summary.branded) throw new PluginError("plugin-kind", `${file} exports no plugin by default.`);
   const { kind, api, spec } = summary;
@@ -254,7 +244,7 @@ function isTransport(exported: unknown, manifest: Manifest): exported is Transpo
   return isRecord(exported) && exported["kind"] === "transport" && manifest.kind === "transport";
 }
 
-/** A transport, which runs in this process: its functions and its manifest. Throws PluginError as checkManifest. */
+/** Validates an imported transport. Throws like `checkManifest`. */
 export function checkTransport(exported: unknown, file: string): { plugin: TransportPlugin; manifest: Manifest } {
   const manifest = checkManifest(summarize(exported, PLUGIN_KINDS, API_VERSIONS), file);
   if (!isTransport(exported, manifest)) throw new PluginError("plugin-kind", `${file} is not a transport.`);

@@ -5,7 +5,7 @@ import { didYouMean } from "../../model/nearest.ts";
 import type { Place, Problem, Problems } from "../../model/validate/problem.ts";
 import type { Found, Survey } from "../../model/validate/structure.ts";
 
-/** One check of a configuration. */
+/** State of one configuration check. */
 export interface Checking {
   readonly survey: Survey;
   readonly problems: Problems;
@@ -13,15 +13,14 @@ export interface Checking {
   readonly pace: () => Promise<void>;
 }
 
-/** What is known of the parameters of an agent or device. */
+/** The declared parameters of an agent or device. */
 export interface Used {
   readonly reference: string;
-  /** How bad it is when something is wrong with them. */
   readonly severity: Problem["severity"];
   readonly names: readonly string[];
   /** The name in `names` that another spelling stands for. */
   readonly canonical?: (name: string) => string;
-  /** Not for the agent, or not only. */
+  /** The parameter is also, or only, for the cluster. */
   readonly isOther: (name: string) => boolean;
   readonly complaint: (name: string, value: string) => string | undefined;
   readonly missing: (given: ReadonlySet<string>) => readonly string[];
@@ -33,7 +32,7 @@ export function ownersOf(found: Found, template: Element | undefined, survey: Su
   return inherited === undefined ? [found] : [found, inherited];
 }
 
-/** Sets can be shared, and chosen by rules: each value is looked at by itself, and only what no set gives is missing. */
+/** Sets can be shared and selected by rules. So each value is checked alone, and a parameter is missing only if no set has it. */
 export async function checkParameters(
   { place }: Found,
   owners: readonly Found[],

@@ -1,15 +1,13 @@
-// The parameters' schema of a plugin, rebuilt from plain data: only what the SDK's builders make, bounded in depth and size.
-// What comes out is TypeBox's own, so that defaults and checks work on it.
+// Rebuilds a plugin's parameter schema as TypeBox objects from plain data. Accepts only what the SDK's builders produce, bounded in depth and size.
 
 import * as Type from "typebox";
 import { isRecord } from "../../kernel/objects.ts";
 
-/** Parameters of parameters of parameters are none. */
 const MAXIMUM_DEPTH = 5;
 const MAXIMUM_PROPERTIES = 256;
 const MAXIMUM_PATTERN_LENGTH = 1_000;
 
-/** Members that a schema may have besides those that say its form. */
+/** Allowed keywords besides the structural ones. */
 const OPTIONS: Readonly<Record<string, "string" | "number" | "boolean" | "any">> = {
   title: "string",
   description: "string",
@@ -29,10 +27,9 @@ const OPTIONS: Readonly<Record<string, "string" | "number" | "boolean" | "any">>
   uniqueItems: "boolean",
   additionalProperties: "boolean",
 };
-/** Members that say the form. */
 const FORM = new Set(["type", "enum", "const", "anyOf", "items", "properties", "required"]);
 
-/** What is wrong with a schema: a clause. */
+/** Its message is a clause. */
 export class SchemaProblem extends Error {
   override readonly name = "SchemaProblem";
 }
@@ -48,7 +45,6 @@ function checkPattern(pattern: string, where: string): void {
   }
 }
 
-/** The members besides the form, each of the type that it has to have. */
 function optionsOf(schema: Plain, where: string): Record<string, unknown> {
   const options: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(schema)) {
@@ -69,7 +65,6 @@ function listOf(schema: Plain, name: string, where: string): readonly unknown[] 
   return list;
 }
 
-/** Only numbers, strings, booleans. */
 function constant(value: unknown, where: string): string | number | boolean {
   if (typeof value === "string" || typeof value === "number" || typeof value === "boolean") return value;
   throw new SchemaProblem(`${where} allows a value that is not a string, number or boolean`);
@@ -119,7 +114,7 @@ function objectSchema(schema: Plain, where: string, depth: number): Type.TObject
   return Type.Object(Object.fromEntries(rebuilt), optionsOf(schema, where));
 }
 
-/** Rebuilds the schema of a plugin's parameters. Throws SchemaProblem. */
+/** Throws SchemaProblem. */
 export function rebuildParameters(schema: unknown): Type.TObject {
   if (!isRecord(schema) || schema["type"] !== "object")
     throw new SchemaProblem("parameters must be a Type.Object({ ... })");

@@ -1,5 +1,4 @@
-// From the strings of the CIB to the values that a plugin gets: read by the schema, defaults filled in, validated whole.
-// What is wrong is refused in one sentence that names every parameter at fault.
+// Parses CIB strings into a plugin's typed parameters, applies defaults and validates them. One error names all invalid parameters.
 
 import { Partial as PartialType, type TObject, type TSchema } from "typebox";
 import { Value } from "typebox/value";
@@ -8,7 +7,6 @@ import { PluginError } from "../plugin-error.ts";
 import type { ParameterDescription } from "./description.ts";
 import { withBoundedPatterns } from "./patterns.ts";
 
-/** Parameters as a plugin gets them, and what must never be printed. */
 export interface ReadParameters {
   readonly values: Readonly<Record<string, unknown>>;
   readonly secrets: readonly string[];
@@ -23,7 +21,7 @@ function text(value: unknown): string {
   return typeof value === "string" ? value : "";
 }
 
-/** Milliseconds of `500ms`, `20s`, `5min`, `2h`, `20` (seconds), in the spellings that Pacemaker takes; undefined if it is none. */
+/** Parses `500ms`, `20s`, `5min`, `2h` or `20` (seconds), in Pacemaker's spellings, to milliseconds. */
 export function readDuration(written: string): number | undefined {
   const match = /^\s*(\d{1,10})\s*(ms|msec|us|usec|s|sec|m|min|h|hr)?\s*$/i.exec(written);
   if (match === null) return undefined;
@@ -46,7 +44,6 @@ export function readDuration(written: string): number | undefined {
   }
 }
 
-/** A duration as it would be written. */
 function writeDuration(durationMs: number): string {
   return durationMs % 1_000 === 0 ? `${durationMs / 1_000}s` : `${durationMs}ms`;
 }
@@ -80,7 +77,6 @@ export function readWords(written: string): string[] | undefined {
   return words;
 }
 
-/** A word as it would be written. */
 function writeWord(word: string): string {
   return /^[\w@%+=:,./{}-]+$/.test(word) ? word : `"${word.replace(/(["\\])/g, "\\$1")}"`;
 }
@@ -98,7 +94,7 @@ const BOOLEANS: Readonly<Record<string, boolean>> = {
   "0": false,
 };
 
-/** The value of a written string by its schema; the string itself where it cannot be read, for the validation to name it. */
+/** Parses a string by its schema. Returns it unchanged on failure, for the validation to report. */
 function readValue(schema: TSchema, written: string): unknown {
   const reading = member(schema, "systole");
   if (reading === "duration") return readDuration(written) ?? written;
@@ -122,7 +118,7 @@ function readValue(schema: TSchema, written: string): unknown {
 function expectation(schema: TSchema, value: unknown, fallback: string): string {
   const reading = member(schema, "systole");
   if (reading === "duration") {
-    // One that was read is too short or too long.
+    // A number was parsed, but is out of range.
     const bound = typeof value === "number" ? ` (${fallback})` : "";
     return `must be a length of time such as 500ms, 20s or 5min${bound}`;
   }
@@ -146,8 +142,8 @@ function allowedValues(schema: TSchema): readonly string[] | undefined {
 }
 
 /**
- * Reads the parameters of an instance. `who` begins the sentence of a refusal: `web (ocf:systole:process)`.
- * Values that are no strings (a transport's settings come from JSON) are taken as they are. Throws PluginError `plugin-parameters`.
+ * `who` begins the error message: `web (ocf:systole:process)`. Non-strings, as in a transport's JSON, are not parsed. Throws PluginError
+ * `plugin-parameters`.
  */
 export function readParameters(schema: TObject, given: Readonly<Record<string, unknown>>, who: string): ReadParameters {
   const known = Object.entries(schema.properties);
@@ -175,10 +171,7 @@ export function readParameters(schema: TObject, given: Readonly<Record<string, u
   return { values: Object.freeze({ ...values }), secrets };
 }
 
-/**
- * The same for what has to be stopped, whatever its parameters have become: those that are wrong are left out, and their defaults taken. It never
- * refuses.
- */
+/** Lenient variant for stopping a resource: invalid parameters are replaced by their defaults. Never throws. */
 export function readUsableParameters(schema: TObject, given: Readonly<Record<string, unknown>>): ReadParameters {
   const usable = Object.entries(given).filter(([name, value]) => {
     const property = Object.hasOwn(schema.properties, name) ? schema.properties[name] : undefined;
@@ -188,7 +181,7 @@ export function readUsableParameters(schema: TObject, given: Readonly<Record<str
   return readParameters(PartialType(schema), Object.fromEntries(usable), "");
 }
 
-/** What is wrong with the value of one parameter, as it is written; undefined when nothing is. */
+/** A clause about one invalid value, if it is invalid. */
 export function parameterComplaint(schema: TObject, name: string, written: string): string | undefined {
   const property = schema.properties[name];
   return property === undefined ? undefined : complaintAbout(name, property, readValue(property, written));
@@ -201,18 +194,16 @@ function complaintAbout(name: string, property: TSchema, value: unknown): string
   return `parameter ${name} ${expectation(property, value, error?.message ?? "is not valid")}`;
 }
 
-/** Parameters that somebody has to give, and nobody does. */
 export function missingParameters(schema: TObject, given: ReadonlySet<string>): string[] {
   const hasDefault = (name: string): boolean => member(schema.properties[name] ?? {}, "default") !== undefined;
   return [...requiredNames(schema)].filter((name) => !given.has(name) && !hasDefault(name)).sort();
 }
 
-/** Names of the parameters without which the schema refuses. */
 function requiredNames(schema: TObject): ReadonlySet<string> {
   return new Set(Array.isArray(schema.required) ? schema.required : []);
 }
 
-/** One clause for each parameter at fault. Values are not quoted: one of them may be a secret in the wrong place. */
+/** One clause per invalid parameter. Values are not quoted: one may be a misplaced secret. */
 function complaints(schema: TObject, values: Readonly<Record<string, unknown>>): string[] {
   const required = requiredNames(schema);
   const found: string[] = [];
@@ -227,7 +218,6 @@ function complaints(schema: TObject, values: Readonly<Record<string, unknown>>):
   return found;
 }
 
-/** The parameters of a schema in words. */
 export function describeParameters(schema: TObject): ParameterDescription[] {
   const required = requiredNames(schema);
   return Object.entries(schema.properties).map(([name, property]) => {

@@ -1,17 +1,16 @@
-// The patterns in the schema of a plugin's parameters, made harmless: the pattern is the plugin's, the time is this process's, and a
-// regular expression can take longer than a node has. So each is tried in a bounded number of steps (bounded-pattern.ts).
+// Protects the node from catastrophic backtracking in a plugin's parameter patterns, by matching them with bounded-pattern.ts.
 
 import { Refine, type TSchema } from "typebox";
 import { boundedPattern, EndlessPattern } from "./bounded-pattern.ts";
 
-/** Of a schema, what is known of it; schemas live as long as their plugin's manifest. */
+/** Schemas live as long as their plugin's manifest. */
 const known = new WeakMap<TSchema, TSchema>();
 
 function mapped(value: unknown): unknown {
   return typeof value === "object" && value !== null ? withBoundedPatterns(value) : value;
 }
 
-/** The same schema for checking values: each pattern in it comes to an answer, whatever the value is. */
+/** An equivalent schema whose patterns always terminate quickly. */
 export function withBoundedPatterns(schema: TSchema): TSchema {
   const made = known.get(schema) ?? build(schema);
   known.set(schema, made);

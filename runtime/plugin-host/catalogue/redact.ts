@@ -1,4 +1,4 @@
-// Blots secrets out of texts, also where somebody has written them otherwise: in an address, in a header of a request, in JSON.
+// Redacts secrets from text, also in encoded forms: URL, Base64, hexadecimal, JSON and shell quoting.
 
 import { inspect } from "node:util";
 import { BLOT } from "../../model/secrets.ts";
@@ -6,7 +6,7 @@ import { BLOT } from "../../model/secrets.ts";
 /** Shorter pieces of a Base64 text could be anything. */
 const SHORTEST_PIECE = 6;
 
-/** The characters of a Base64 text that say these bytes, whatever stands before and behind: a name and a colon, as a rule. */
+/** The Base64 characters that encode the secret alone, at each alignment. Usually a user name and a colon precede it. */
 function base64Pieces(secret: string): string[] {
   const bytes = Buffer.from(secret, "utf8");
   return [0, 1, 2].map((before) => {
@@ -20,10 +20,10 @@ function base64Pieces(secret: string): string[] {
   });
 }
 
-/** As percent signs in an address; everything that has to be, and everything that can be. */
+/** Minimal and full percent-encodings. */
 function inAddress(secret: string): string[] {
   const all = Buffer.from(secret, "utf8").toString("hex").replace(/../g, "%$&");
-  // Half a surrogate pair has no form in an address.
+  // A lone surrogate cannot be percent-encoded.
   const usual = encodeURIComponent(secret.replace(/\p{Cs}/gu, "\ufffd"));
   return [
     usual,
@@ -52,7 +52,7 @@ function inScript(secret: string): string[] {
   return [quoted, JSON.stringify(quoted).slice(1, -1)];
 }
 
-/** A longer secret is a file, such as a private key. Nobody puts that into an address, and all its forms would take twenty times its size. */
+/** A longer secret is a file, such as a private key. It does not occur in URLs, and all its encodings would take twenty times its size. */
 const LONGEST_ENCODED = 4_096;
 
 /** As `console.log` prints it within an object. */
@@ -77,9 +77,9 @@ function formsOf(secret: string): string[] {
   return [secret, ...others, ...(hexadecimal.length >= SHORTEST_PIECE ? [hexadecimal, hexadecimal.toUpperCase()] : [])];
 }
 
-/** A long form is looked for in pieces of this length. That bounds the work at each place of a text, and finds a truncated secret, too. */
+/** Long forms are searched in pieces of this length. That bounds the work per position, and also finds a truncated secret. */
 const PIECE = 32;
-/** The characters by which the pieces that may begin at a place are found. */
+/** Length of the prefix by which pieces are indexed. */
 const PREFIX = 4;
 
 function piecesOf(form: string): string[] {
@@ -124,7 +124,7 @@ export class Redactor {
     else this.#lengths.set(prefix, (this.#lengths.get(prefix) ?? 0) | bit);
   }
 
-  /** Secrets that touch or overlap become one blot. */
+  /** Adjacent or overlapping secrets get one placeholder. */
   redact(text: string): string {
     if (this.#pieces.size === 0) return text;
     let redacted = "";
@@ -151,7 +151,6 @@ export class Redactor {
 
 const redactors = new WeakMap<readonly string[], Redactor>();
 
-/** The text without the secrets, in whatever form. */
 export function redact(text: string, secrets: readonly string[]): string {
   if (text === "" || secrets.length === 0) return text;
   let redactor = redactors.get(secrets);

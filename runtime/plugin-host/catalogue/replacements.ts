@@ -1,4 +1,4 @@
-// What to use instead of agents and fence devices of Pacemaker and Heartbeat that cannot run here.
+// Suggests replacements for Pacemaker and Heartbeat agents and fence devices that cannot run here.
 
 import { referenceOf } from "../../model/plugin-kinds.ts";
 
@@ -7,7 +7,7 @@ function table(rows: Readonly<Record<string, string>>): ReadonlyMap<string, stri
   return new Map(Object.entries(rows).flatMap(([names, value]) => names.split(" ").map((name) => [name, value])));
 }
 
-/** Agents of the release that do what an OCF agent does. */
+/** Bundled agents that replace OCF agents. */
 const OWN_AGENTS = table({
   "ocf:heartbeat:IPaddr2 ocf:heartbeat:IPaddr ocf:heartbeat:IPsrcaddr": "ip-address",
   "ocf:heartbeat:Filesystem": "filesystem",
@@ -20,7 +20,7 @@ const OWN_AGENTS = table({
   "ocf:heartbeat:anything": "process",
 });
 
-/** Installed or not, these need what only a cluster of Pacemaker has. By type: vendors ship them under several providers. */
+/** Agents that need Pacemaker itself. By type, because vendors ship them under several providers. */
 const NEED_PACEMAKER = table({
   "controld dlm o2cb clvm clvmd cmirrord lvmlockd":
     "it needs the daemons of Corosync and Pacemaker. Nothing replaces it, so GFS2, OCFS2 and shared volume groups are not available. Use a file system on one node at a time",
@@ -55,7 +55,7 @@ const FENCE_DEVICES = table({
     "It cannot prove that a node is off. Use a device that switches power, or watchdog.",
 });
 
-/** Why the agent cannot run even where it is installed, in sentences; undefined if nothing is known against it. */
+/** A message if the agent cannot run even where it is installed. */
 export function needsPacemaker({
   class: agentClass,
   provider,
@@ -70,7 +70,7 @@ export function needsPacemaker({
   return why === undefined ? undefined : `The agent ${name} cannot run here: ${why}.`;
 }
 
-/** What replaces an agent or a fence device that is not there, in sentences; undefined if nothing is known. */
+/** A message that names the replacement of a missing agent or fence device, if one is known. */
 export function replacementOf(agent: string): string | undefined {
   const own = OWN_AGENTS.get(agent);
   if (own !== undefined) return `${referenceOf("resource-agent", own)} does the same.`;

@@ -1,4 +1,4 @@
-// Which parameters hold secrets: the agents say it. Of an agent that cannot be asked, every parameter could be one.
+// Finds the parameters that agents declare as secret. If an agent is unavailable, all its parameters count as secret.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
@@ -10,7 +10,6 @@ import type { Manifest } from "./manifest.ts";
 import { describeParameters } from "./parameters.ts";
 import type { AgentLookup, Lookup } from "./use-check.ts";
 
-/** Who knows the agents. */
 export interface AgentSources {
   readonly lookup: Lookup;
   readonly installed: AgentLookup;
@@ -43,7 +42,7 @@ export async function secretNames(configuration: Element, sources: AgentSources)
   return names;
 }
 
-/** Undefined when the agent cannot be asked. */
+/** Undefined if the agent is unavailable. */
 async function secretsOf(user: Element, sources: AgentSources): Promise<readonly string[] | undefined> {
   for (const kind of SANDBOXED_KINDS) {
     const name = KINDS[kind].usedBy(user);
@@ -52,7 +51,7 @@ async function secretsOf(user: Element, sources: AgentSources): Promise<readonly
   const { class: agentClass, provider, type } = user.attributes;
   if (agentClass !== "ocf" || provider === undefined || type === undefined) return [];
   const metadata = await sources.installed({ provider, type });
-  // Few agents say more than their names do, so what is missing here takes nothing away.
+  // Few OCF agents declare secrets, so missing metadata loses little.
   return typeof metadata === "string" ? [] : metadata.parameters.flatMap(({ name, secret }) => (secret ? [name] : []));
 }
 
@@ -61,7 +60,7 @@ function secretsIn(manifest: Manifest | string): readonly string[] | undefined {
   return describeParameters(manifest.parameters).flatMap(({ name, type }) => (type === "secret" ? [name] : []));
 }
 
-/** Whether parameters of the same agent can stand elsewhere. */
+/** Whether parameters of the same agent can be defined elsewhere. */
 function isShared({ name, attributes, children }: Element): boolean {
   return name === "template" || attributes["id-ref"] !== undefined || children.some(isShared);
 }
@@ -71,7 +70,7 @@ function parameterNames({ name, children }: Element): string[] {
   return children.flatMap(parameterNames);
 }
 
-/** The arbiter of a node's own configuration without its secrets. */
+/** The node's arbiter setting, redacted. */
 export async function shownArbiter(setting: ArbiterSetting, { lookup }: AgentSources): Promise<ArbiterSetting> {
   const { plugin, parameters } = setting;
   const secrets = secretsIn(await lookup({ kind: "arbiter", name: plugin })) ?? Object.keys(parameters);

@@ -1,5 +1,4 @@
-// Secrets that do not stand in the configuration, but on each node: `secret:file:PATH` and `secret:env:NAME` as the value of a parameter. They are
-// read for each call, so a new one needs no restart.
+// Resolves the parameter values `secret:file:PATH` and `secret:env:NAME` on this node. They are read for each call, so rotation needs no restart.
 
 import { readFileSync, statSync } from "node:fs";
 import { isAbsolute } from "node:path";
@@ -8,21 +7,17 @@ import { markedIn } from "../../model/secret-marks.ts";
 import { isDistinctive } from "../../model/secrets.ts";
 import { systemCode } from "../../os/errors.ts";
 
-/** A path alone is a slip of the hand. */
+/** Also accepts a path without `file:`, a likely typo. */
 const REFERENCE = /^secret:(?:(file|env):|(?=\/))(.+)$/;
 const LONGEST_BYTES = 65_536;
 
-/** Parameters with the secrets in their places. */
 export interface ResolvedParameters<Value> {
   readonly given: Readonly<Record<string, Value | string>>;
-  /** What must never be printed: the referenced values, and the passwords that are marked inside any value. */
+  /** The referenced values, and passwords that are marked inside any value. */
   readonly secrets: readonly string[];
 }
 
-/**
- * `who` begins the sentence of a refusal. Without it nothing is refused, and a parameter whose secret is not there is left out.
- * Throws AgentError `not-installed`: another node may have it.
- */
+/** `who` begins the error message. Without it, unresolvable parameters are omitted. Throws AgentError `not-installed`: another node may have the secret. */
 export function resolveSecrets<Value>(given: Readonly<Record<string, Value>>, who?: string): ResolvedParameters<Value> {
   const values: [string, Value | string][] = [];
   const secrets: string[] = [];
@@ -49,12 +44,12 @@ export function resolveSecrets<Value>(given: Readonly<Record<string, Value>>, wh
 
 type Found = { readonly secret: string } | { readonly problem: string };
 
-/** The line end of an editor does not belong to it. */
+/** Strips one trailing line break. */
 function fromFile(path: string): Found {
   if (!isAbsolute(path)) return { problem: `${path} is not an absolute path. Begin it with "/".` };
   try {
     const facts = statSync(path);
-    // Anything else could keep this node waiting for ever.
+    // Reading anything else could block forever.
     if (!facts.isFile()) return { problem: `${path} is not a regular file.` };
     if (facts.size > LONGEST_BYTES) return { problem: `${path} is too long.` };
     const secret = readFileSync(path, "utf8").replace(/\r?\n$/, "");

@@ -1,13 +1,11 @@
-// What a plugin's module exports, as plain data: the specification without its functions, and where the functions are.
-// Used by the guest for plugins in the sandbox, and by the host for the transports that run inside it.
+// Converts a plugin's export to plain data: its specification and the paths of its functions. Used by the guest, and by the host for transports.
 
 import { isRecord } from "../../kernel/objects.ts";
 import type { Summary } from "../sandbox/wire.ts";
 
-/** Deeper than any specification is. */
 const MAXIMUM_DEPTH = 12;
 
-/** A copy that holds plain data only. Throws when there are circles, or depths without end. */
+/** Throws on cycles and excessive depth. */
 function plain(value: unknown, depth = 0): unknown {
   if (depth > MAXIMUM_DEPTH) throw new Error("its definition is nested too deeply");
   if (typeof value === "function" || typeof value === "symbol" || typeof value === "bigint") return undefined;
@@ -32,7 +30,7 @@ function functionsOf(group: Readonly<Record<string, unknown>>, depth = FUNCTION_
   });
 }
 
-/** Summarizes an export. The specification is only touched when kind and API version are among the given. */
+/** Reads the specification only if the kind and API version are supported. */
 export function summarize(exported: unknown, kinds: readonly string[], apis: readonly number[]): Summary {
   if (!isRecord(exported) || !("kind" in exported)) return { branded: false };
   const { kind, api } = exported;

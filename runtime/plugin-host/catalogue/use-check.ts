@@ -1,5 +1,4 @@
-// Whether a configuration can run with the plugins that are here: before it is applied, because a resource whose parameter is
-// misspelt is stopped everywhere and started nowhere.
+// Checks a configuration against the available agents before it is applied. A resource with a misspelt parameter would stop and start nowhere.
 
 import type { AgentMetadata } from "../../compat/agent-metadata.ts";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
@@ -24,19 +23,19 @@ import { type Checking, checkParameters, ownersOf, type Used } from "./parameter
 import { missingParameters, parameterComplaint } from "./parameters.ts";
 import { needsPacemaker, replacementOf } from "./replacements.ts";
 
-/** What a plugin says of itself, or why there is none, in a sentence. */
+/** Resolves to a plugin's manifest, or to the reason why there is none. */
 export type Lookup = (reference: PluginReference) => Promise<Manifest | string>;
 
-/** What an OCF agent that is installed here says of itself, or why it cannot run, in a sentence. */
+/** Resolves to an installed OCF agent's metadata, or to the reason why it cannot run. */
 export type AgentLookup = (agent: OcfName) => Promise<AgentMetadata | string>;
 
-/** What every agent has, whatever it says of itself, and what Pacemaker's configurations name besides. */
+/** Operations that every agent accepts, including those that Pacemaker configurations name. */
 const OPERATIONS = ["start", "stop", "monitor", "validate-all", "meta-data", "notify", "reload", "reload-agent"];
 const OF_GROUPS = ["promote", "demote", "migrate_to", "migrate_from"];
 
 const REMOTE = "ocf:pacemaker:remote";
 
-/** Elements that are read and planned with, and then nobody does them; and how bad that is. */
+/** Elements that are parsed and planned with, but not implemented. */
 const NOT_DONE: Readonly<Record<string, readonly [severity: Problem["severity"], text: string]>> = {
   bundle: ["error", "Bundles cannot run here: no container is started. Run its service as an ordinary resource."],
   acls: [
@@ -49,7 +48,7 @@ const REMOTE_TEXT = "Remote nodes cannot be used here: nothing connects to them.
 const GUEST_TEXT =
   "Guest nodes cannot be used here: nothing connects to them. Without the meta attribute remote-node, this is an ordinary resource.";
 
-/** All agents, devices, parameters and operations of a <configuration> that cannot run. */
+/** Finds the agents, devices, parameters and operations of a <configuration> that cannot run. */
 export async function checkUse(
   configuration: Element,
   lookup: Lookup,
@@ -106,7 +105,7 @@ async function checkPrimitive(
   }
   const kind = SANDBOXED_KINDS.find((one) => KINDS[one].usedBy(whole) !== undefined);
   if (kind === undefined) {
-    // The nodes do its work themselves.
+    // The nodes implement it themselves.
     if (whole.attributes["type"] === WATCHDOG) {
       checkWatchdog(found, cib, problems);
       return;
@@ -114,7 +113,7 @@ async function checkPrimitive(
     // See checkFenceAgents.
     if (whole.attributes["class"] === "stonith" && isFenceAgent(whole.attributes["type"] ?? "")) return;
     const { class: agentClass, provider, type = "" } = whole.attributes;
-    // Which services its system has, only each node knows.
+    // Only each node knows which services it has.
     if (["systemd", "lsb", "service"].includes(agentClass ?? "")) {
       const objection = serviceNameProblem(whole.attributes);
       if (objection !== undefined) problems.add("error", "service-name", place, objection);
@@ -183,10 +182,7 @@ function checkClone({ element, place }: Found, cib: Element, manifest: Manifest,
   if (refusal !== undefined) problems.add("error", "exclusive-cloned", place, refusal);
 }
 
-/**
- * An agent that others have written. It may do without what it calls required, and ignores what it does not know: a configuration that
- * worked with it goes on working, so all of this is a warning.
- */
+/** Checks an installed OCF agent. All findings are warnings: such agents may do without "required" parameters, and ignore unknown ones. */
 async function checkInstalled(
   found: Found,
   owners: readonly Found[],
@@ -203,7 +199,7 @@ async function checkInstalled(
     return;
   }
   const { parameters, actions } = metadata;
-  // It does not say what it is.
+  // It has no metadata.
   if (parameters.length === 0 && actions.length === 0) return;
   const used: Used = {
     reference: agent,
@@ -240,7 +236,7 @@ function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): U
   };
 }
 
-/** One that nobody knows fails at its first run, and the resource with it. `own`: what an agent of others has besides. */
+/** An unknown operation fails at its first run, and the resource with it. `own`: the extra actions of an installed agent. */
 async function checkOperations(
   { element, place }: Found,
   agent: string,

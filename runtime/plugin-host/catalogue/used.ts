@@ -1,5 +1,4 @@
-// Which plugins a CIB uses. Their processes are started as soon as the CIB says so: when one is needed for the first time, it
-// may be in the midst of a failover.
+// Lists the plugins that a CIB uses. Their processes start early, because the first call may come during a failover.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
@@ -13,12 +12,11 @@ function collect(element: Element, found: Map<string, PluginReference>): void {
   for (const child of element.children) collect(child, found);
 }
 
-/** The resources of a CIB, as one object that stays the same while they do. */
+/** The object's identity is stable while the resources are unchanged. */
 export function resourcesOf(cib: Element): Element | undefined {
   return childNamed(childNamed(cib, "configuration"), "resources");
 }
 
-/** The agents and fence devices that these resources name. */
 export function usedPlugins(resources: Element): readonly PluginReference[] {
   const found = new Map<string, PluginReference>();
   collect(resources, found);

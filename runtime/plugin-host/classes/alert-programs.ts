@@ -1,6 +1,5 @@
-// Alert agents of Pacemaker: programs that are told of an alert by variables of their environment, the instance attributes among them under
-// their own names. They get no argument, and run as a user without rights where this node may choose one.
-// Source of the variables: Pacemaker Administration, "Alert Agents".
+// Runs Pacemaker alert agents. They get the alert and their instance attributes as environment variables, no arguments, and an unprivileged user.
+// Source: Pacemaker Administration, "Alert Agents".
 
 import { readFile } from "node:fs/promises";
 import { type Alert, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
@@ -10,16 +9,14 @@ import type { AlertSink } from "../../services/calls.ts";
 import { statusNumber } from "../../services/executor/history.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 
-/** How programs are run on this node. */
 export interface AlertPrograms {
   readonly folders: readonly string[];
   /** Of Systole. */
   readonly version: string;
-  /** Whom they run as where there is no user of Pacemaker. */
+  /** The uid to use if Pacemaker's user does not exist. */
   readonly nobody: number;
 }
 
-/** As whom Pacemaker runs them. */
 const PACEMAKER_USER = "hacluster";
 const PASSWD = "/etc/passwd";
 
@@ -40,7 +37,6 @@ const EXIT_WORDS: Readonly<Record<number, string>> = {
 
 const STATUS_WORDS = { timeout: "Timed Out", error: "Error", "not-installed": "Not installed" } as const;
 
-/** What each kind of alert says besides. */
 function factsOf(alert: Alert): Record<string, string> {
   switch (alert.kind) {
     case "node":
@@ -77,7 +73,6 @@ function factsOf(alert: Alert): Record<string, string> {
   }
 }
 
-/** The facts of an alert as Pacemaker's alert agents know them. */
 function alertVariables(alert: Alert, version: string): Readonly<Record<string, string>> {
   const { kind, sequence, timestamp, epochMs, recipient } = alert;
   const facts = {
@@ -87,7 +82,7 @@ function alertVariables(alert: Alert, version: string): Readonly<Record<string, 
     timestamp,
     timestamp_epoch: `${Math.floor(epochMs / 1000)}`,
     timestamp_usec: `${epochMs % 1000}`.padStart(3, "0").padEnd(6, "0"),
-    // Set also where there is none: scripts look at it with `set -u`.
+    // Always set, because scripts read it under `set -u`.
     recipient: recipient ?? "",
     ...factsOf(alert),
   };
@@ -99,7 +94,7 @@ function asVariable(text: string): string {
   return text.replaceAll("\0", "\ufffd");
 }
 
-/** Runs the program for an alert; without one, only looks whether it could be. Rejects with what is wrong. */
+/** Without an alert, only checks that the program could run. */
 export async function runAlertProgram(
   { id, path, parameters }: AlertSink,
   alert: Alert | undefined,
@@ -114,7 +109,7 @@ export async function runAlertProgram(
   await runCommand(program, [], { env }, { ...around, ...given({ user }) });
 }
 
-/** Pacemaker's own user, or nobody; undefined where this node is no root and can be nobody else. */
+/** Pacemaker's user, or nobody. Undefined if this node is not root. */
 async function unprivileged(nobody: number): Promise<{ uid: number; gid: number } | undefined> {
   if (process.getuid?.() !== 0) return undefined;
   const users = await readFile(PASSWD, "utf8").catch(() => "");

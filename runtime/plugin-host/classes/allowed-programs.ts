@@ -1,6 +1,5 @@
-// Which programs of others a node starts itself, for agents that exist already: today the alert agents of Pacemaker. A program lies in a folder
-// that the node's configuration allows, and nothing that stands in the CIB decides which code it runs. `runCommand` (run.ts) then
-// starts it without a shell, in a process group of its own, until the call's deadline, with a bound on what it prints.
+// Decides whether the node may run an installed agent or alert program. It must be in a directory that the node's configuration allows, and nothing in the CIB
+// may choose the code that it runs.
 
 import { realpath, stat } from "node:fs/promises";
 import { isAbsolute, sep } from "node:path";
@@ -10,24 +9,23 @@ import { systemCode } from "../../os/errors.ts";
 
 /** A program that the CIB names. */
 export interface WantedProgram {
-  /** Id of what names it, for messages. */
+  /** The id to use in messages. */
   readonly subject: string;
   readonly path: string;
-  /** What the CIB puts into its environment. */
+  /** Environment variables from the CIB. */
   readonly settings: Readonly<Record<string, string>>;
 }
 
-/** Where such programs may lie. */
 export interface AllowedFolders {
   readonly folders: readonly string[];
-  /** A sentence for who is refused: which folders these are, and where they are configured. */
+  /** A sentence for refusals: the allowed directories, and where they are configured. */
   readonly text: string;
 }
 
 const ANYBODY_MAY_WRITE = 0o002;
 const ANYBODY_MAY_EXECUTE = 0o111;
 
-/** The path of the program itself, behind all links. Rejects with an AgentError that says why it may not run. */
+/** Resolves to the program's real path. Rejects with AgentError if it may not run. */
 export async function allowedProgram(wanted: WantedProgram, { folders, text }: AllowedFolders): Promise<string> {
   const { subject, path, settings } = wanted;
   const refuse = (what: string): AgentError => new AgentError("privileges", `${subject}: the program ${path} ${what}`);

@@ -1,8 +1,7 @@
-// Performs DeviceCalls of `stonith:fence_NAME`: runs the fence agent of that name that is installed on this node, as Pacemaker does.
-// It hears its options on stdin and answers with its exit code.
+// The agent class `stonith`: runs installed `fence_NAME` agents as Pacemaker does, with options on stdin and the result as exit code.
 //
-// Some agents switch no power but cut nodes off from their storage. A false "off" of theirs could come about in one more way: the storage has forgotten
-// who may use it, so everybody reads as cut off, and everybody may write. So their word counts only if this node, which asks, reads itself as let in.
+// Storage fencing agents can report a false "off" when the storage has lost its registrations: all nodes then read as cut off, yet all can write. So their
+// "off" counts only if this node reads as "on".
 // Source: fence-agents, FenceAgentAPI.md; Pacemaker Explained, "Fencing".
 
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
@@ -19,27 +18,25 @@ import { resolveSecrets } from "../catalogue/secret-references.ts";
 import { endingWithHost } from "../sandbox/rights.ts";
 import { cutsOff, type FenceAgent, InstalledFenceAgents, objectionTo } from "./installed-fence-agents.ts";
 
-/** Of the cluster, not of the agent. */
+/** Parameters for the cluster, which the agent does not get. */
 const NOT_TOLD = /^(pcmk_.*|priority|provides|stonith-timeout|action)$/;
 const IS_OFF = 2;
 
 /** The same as the bundled devices for outlets declare. */
 const OUTLET_TIMING: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
 
-/** Runs the fence agents in these folders. */
 export class FenceAgents {
   readonly installed: InstalledFenceAgents;
   readonly #nodeName: string;
-  /** Devices, by id, that have let this node in to its storage. */
+  /** Ids of the devices that have unfenced this node. */
   readonly #letIn = new Set<string>();
 
-  /** `nodeName`: of this node. */
   constructor(folders: readonly string[], nodeName: string) {
     this.installed = new InstalledFenceAgents(folders);
     this.#nodeName = nodeName;
   }
 
-  /** Whether the agent switches no power and cuts nodes off from their storage. Rejects if it cannot be asked. */
+  /** Whether the agent fences storage rather than power. Rejects if it is unusable. */
   async cutsOff(type: string, around: RunSurroundings): Promise<boolean> {
     return cutsOff(await this.#usable({ id: type, type, parameters: {} }, around));
   }
@@ -50,14 +47,14 @@ export class FenceAgents {
 
   async #perform(call: DeviceCall, around: RunSurroundings): Promise<DeviceOutcome> {
     const { device: configured, verb, target } = call;
-    // No agent knows which machine it switches.
+    // Fence agents cannot identify the machine.
     if (verb === "identity") return { outcome: "identity" };
     const { given, secrets } = resolveSecrets(configured.parameters, configured.id);
     const device = { ...configured, parameters: given };
     const agent = await this.#usable(device, around);
     const isCutting = cutsOff(agent);
     if (isCutting && verb !== "check") mustBeKnownToCut(device);
-    // Such an agent has nothing to check before. The device is started anew when it has let this node in.
+    // Nothing can be checked before unfencing, after which the device is restarted.
     if (isCutting && verb === "check" && !this.#letIn.has(device.id)) return { outcome: "done" };
     const action = actionOf(call);
     // An "on" that outlives a crash of this node could undo a later fence, such as the one for that crash.
@@ -82,7 +79,7 @@ export class FenceAgents {
     return { outcome: "error", reason };
   }
 
-  /** What the device calls this node; undefined if it is not there for this node. */
+  /** The device's name for this node, if it serves it. */
   #ownPlug({ parameters: settings }: DeviceCall["device"]): string | undefined {
     return canFence({ settings }, this.#nodeName) ? targetName({ settings }, this.#nodeName) : undefined;
   }
@@ -98,24 +95,21 @@ export class FenceAgents {
   }
 }
 
-/** The fencer must know it: it treats who was only cut off in another way than who has no power. */
+/** The fencer must know, because it treats a node that lost only its storage differently from one without power. */
 function mustBeKnownToCut({ id, type, parameters }: DeviceCall["device"]): void {
   if (parameters[PROVIDES] === UNFENCING) return;
   const reason = `${id}: ${type} switches no power. It cuts nodes off from their storage, and the configuration must say so: systole resource update ${id} --meta ${PROVIDES}=${UNFENCING}`;
   throw new AgentError("not-configured", reason);
 }
 
-/** What becomes of `pcmk_off_action` and the like, the fencer has decided. */
+/** The fencer has already applied `pcmk_off_action` and the like. */
 function actionOf({ device, verb, want = "off" }: DeviceCall): string {
   if (verb === "setPower") return want;
   const usual = verb === "power" ? "status" : "monitor";
   return device.parameters[`pcmk_${usual}_action`] ?? usual;
 }
 
-/**
- * An interpreter that cannot read its script ends with 2 as well, and the services of a running node would start elsewhere. So the word is
- * wanted, too.
- */
+/** An interpreter that cannot read its script also exits with 2, which would start a running node's services elsewhere. So "off" must be printed too. */
 function isOff({ code, stdout }: RunResult): boolean {
   return code === IS_OFF && /\boff\b/i.test(stdout);
 }

@@ -1,5 +1,4 @@
-// The fence agents that are installed on this machine, such as /usr/sbin/fence_ipmilan: where they are, their metadata, and which of them
-// cannot prove a fence.
+// Finds installed fence agents such as /usr/sbin/fence_ipmilan, reads their metadata, and refuses those that cannot confirm a fence.
 
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -23,10 +22,9 @@ const NO_AGENTS: ReadonlySet<string> = new Set([
   "fence_virtd",
 ]);
 
-/** An installed fence agent. */
 export interface FenceAgent {
   readonly type: string;
-  /** Not the path behind a link: an agent can have several names, and each of them its own defaults. */
+  /** Links are not resolved: an agent can have several names, each with its own defaults. */
   readonly path: string;
   readonly metadata: AgentMetadata;
 }
@@ -34,7 +32,7 @@ export interface FenceAgent {
 /** Finds fence agents, and caches their metadata until their file changes. */
 export class InstalledFenceAgents {
   readonly #folders: readonly string[];
-  /** By path and time of the last change. */
+  /** By path and mtime. */
   readonly #metadata = new Map<string, Promise<AgentMetadata>>();
 
   constructor(folders: readonly string[]) {
@@ -58,13 +56,13 @@ export class InstalledFenceAgents {
     if (metadata === undefined) {
       metadata = readMetadata(type, path, environment);
       this.#metadata.set(key, metadata);
-      // A failure may pass, and the next fence needs the agent.
+      // The failure may be transient, and the next fence needs the agent.
       metadata.catch(() => this.#metadata.delete(key));
     }
     return { type, path, metadata: await metadata };
   }
 
-  /** The agent, or why it cannot be asked, in a sentence. Never rejects. */
+  /** Like `load`, but resolves to the error message instead of rejecting. */
   look(type: string, environment: RunSurroundings["childEnvironment"] = {}): Promise<FenceAgent | string> {
     return this.load(type, type, environment).catch(errorText);
   }
@@ -85,12 +83,12 @@ async function readMetadata(
   throw new AgentError("unimplemented", `${path} prints no metadata, so it is not a fence agent. Choose another type.`);
 }
 
-/** Whether the agent switches no power, and cuts nodes off from their storage instead. */
+/** Whether the agent fences storage rather than power. */
 export function cutsOff({ metadata }: FenceAgent): boolean {
   return !metadata.actions.some(({ name }) => name === "reboot");
 }
 
-/** Why the agent cannot prove a fence, in sentences; undefined if it can. `statusAction`: `pcmk_status_action` of the device. */
+/** A message if the agent cannot confirm a fence. `statusAction`: the device's `pcmk_status_action`. */
 export function objectionTo(agent: FenceAgent, statusAction = "status"): string | undefined {
   const { type, metadata } = agent;
   // The second is fence_sbd under another name.

@@ -1,5 +1,4 @@
-// The OCF agents that are installed on this machine: scripts in a folder for each provider, such as /usr/lib/ocf/resource.d/heartbeat/IPaddr2.
-// What an agent says of itself is kept until its file changes.
+// Finds installed OCF agents such as /usr/lib/ocf/resource.d/heartbeat/IPaddr2, and caches their metadata until their file changes.
 
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -10,10 +9,9 @@ import { withDeadline } from "../../os/deadline.ts";
 import { type RunSurroundings, runCommand } from "../../os/programs/run.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 
-/** No agent needs so long to print a text. */
+/** Far longer than an agent needs to print its metadata. */
 const METADATA_MS = 10_000;
 
-/** Of an agent that does not say what it is, nothing can be checked. */
 const NOTHING_SAID: AgentMetadata = { summary: "", standard: "1.0", parameters: [], actions: [] };
 
 /** An agent as the CIB names it: `ocf:heartbeat:IPaddr2`. */
@@ -22,23 +20,21 @@ export interface OcfName {
   readonly type: string;
 }
 
-/** Agents of one's own in another folder use the helpers that are installed. */
+/** Custom agents in other directories use the installed helpers. */
 const USUAL_ROOT = "/usr/lib/ocf";
-/** Names of files, which cannot lead out of their folder. */
+/** File names that cannot escape their directory. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,254}$/;
 
-/** An agent that was found. */
 export interface FoundAgent {
   readonly path: string;
-  /** OCF_ROOT, below which agents find their helpers: the folder above `resource.d`. */
+  /** OCF_ROOT, where agents find their helpers: the parent of `resource.d`. */
   readonly root: string;
 }
 
-/** Finds OCF agents, and asks them what they are. */
 export class OcfAgents {
   readonly #folders: readonly string[];
   readonly #childEnvironment: RunSurroundings["childEnvironment"];
-  /** By path and time of the last change. */
+  /** By path and mtime. */
   readonly #known = new Map<string, Promise<AgentMetadata | undefined>>();
 
   constructor(folders: readonly string[], childEnvironment: RunSurroundings["childEnvironment"]) {
@@ -46,7 +42,7 @@ export class OcfAgents {
     this.#childEnvironment = childEnvironment;
   }
 
-  /** Where it is. Rejects with an AgentError that says why it may not run; `subject` begins the sentence. */
+  /** Rejects with AgentError if the agent may not run. `subject` begins the message. */
   async find(subject: string, { provider, type }: OcfName): Promise<FoundAgent> {
     const text = `OCF agents come from ${this.#folders.join(", ") || "nowhere"} ("agentFolders" in this node's configuration).`;
     const folder = NAME.test(provider) && NAME.test(type) ? this.#folderOf({ provider, type }) : undefined;
@@ -60,7 +56,7 @@ export class OcfAgents {
     }
     const path = join(folder, provider, type);
     await allowedProgram({ subject, path, settings: {} }, { folders: this.#folders, text });
-    // Not the path behind a link: an agent can have several names.
+    // Links are not resolved: an agent can have several names.
     const root = dirname(folder);
     return { path, root: existsSync(join(root, "lib")) ? root : USUAL_ROOT };
   }
@@ -69,7 +65,7 @@ export class OcfAgents {
     return this.#folders.find((folder) => isFile(join(folder, provider, type)));
   }
 
-  /** What it says of itself; undefined when it says nothing that can be read. Never rejects. */
+  /** Undefined if the metadata is unreadable. Never rejects. */
   metadata({ path, root }: FoundAgent): Promise<AgentMetadata | undefined> {
     const key = `${path} ${statSync(path, { throwIfNoEntry: false })?.mtimeMs}`;
     let metadata = this.#known.get(key);
@@ -88,12 +84,12 @@ export class OcfAgents {
       );
       return readAgentMetadata(stdout);
     } catch {
-      // It can be called all the same.
+      // An agent without metadata can still be called.
       return undefined;
     }
   }
 
-  /** What it says of itself; or, in a sentence, why it cannot run here. */
+  /** Resolves to the metadata, or to the reason why the agent cannot run. */
   async look(name: OcfName): Promise<AgentMetadata | string> {
     try {
       const found = await this.find(`ocf:${name.provider}:${name.type}`, name);

@@ -1,4 +1,4 @@
-// How an OCF agent is called: the action as its only argument, everything else in its environment.
+// The agent class `ocf`: the action is the script's only argument, and everything else is in its environment.
 // Source: OCF Resource Agent API 1.1, and the environment of agents under Pacemaker 2.1.5.
 
 import type { RunResult } from "../../../sdk/mod.ts";
@@ -11,16 +11,15 @@ import type { OcfAgents } from "./installed-ocf-agents.ts";
 import type { ScriptCommand, ScriptKind } from "./script-agents.ts";
 
 const REASON_PREFIX = "ocf-exit-reason:";
-/** An attribute of the operation, which agents know by its own name. */
+/** An operation attribute that agents get without a prefix. */
 const CHECK_LEVEL = "OCF_CHECK_LEVEL";
 
-/** Of the cluster, not of the agent. */
+/** For the cluster, not the agent. */
 const EXPECTED_RESULT = "op_target_rc";
 
-/** Good answers, which need no reason. */
 const NEED_NO_REASON = new Set([0, 7, 8]);
 
-/** OCF agents. `surroundings`: variables that all of them get. */
+/** `sharedEnvironment`: variables that all agents get. */
 export function ocfScripts(agents: OcfAgents, surroundings: Readonly<Record<string, string>>): ScriptKind {
   return {
     async command(call): Promise<ScriptCommand> {
@@ -41,7 +40,7 @@ function notesOf(metadata: AgentMetadata): ParameterNotes {
   return { secret, ...given({ restart: restartParameters(metadata) }) };
 }
 
-/** What the agent hears of the resource and the operation. A variable ends at a zero byte. */
+/** Zero bytes are replaced, because they would end a variable. */
 function variablesOf({ resource, parameters, meta, timeoutMs, intervalMs }: AgentCall): Record<string, string> {
   const variables: Record<string, string> = {
     OCF_RA_VERSION_MAJOR: "1",
@@ -62,7 +61,7 @@ function variablesOf({ resource, parameters, meta, timeoutMs, intervalMs }: Agen
   return Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, value.replaceAll("\0", "\ufffd")]));
 }
 
-/** The last reason that the agent gives; of one that gives none, the last thing that it has complained about. */
+/** The last exit reason, or else the last line of stderr. */
 function reasonOf({ code, stderr }: RunResult): string {
   const lines = stderr.split("\n").filter((line) => line.trim() !== "");
   const given = lines.findLast((line) => line.includes(REASON_PREFIX));

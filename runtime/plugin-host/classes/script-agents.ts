@@ -1,7 +1,6 @@
-// Performs AgentCalls for agents that are scripts: one program for each call, whose exit code is the answer. Each class of them is a `ScriptKind`.
+// Performs resource agent calls through an `AgentClass`: one program per call, whose exit code is the result.
 //
-// What runs is stopped as it was started, by the same agent with the same parameters, whatever the configuration says by now (started.ts).
-// A probe says when that differs from what is configured.
+// A resource is stopped with the agent and parameters of its start (started.ts). A probe reports if they differ from the configuration.
 
 import { isDeepStrictEqual } from "node:util";
 import { AgentError, isAgentError, type RunResult } from "../../../sdk/mod.ts";
@@ -17,7 +16,6 @@ import type { RunsAs, StartedResource, StartedResources } from "../calls/started
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
 
-/** What is to be run for a call. */
 export interface ScriptCommand {
   readonly path: string;
   readonly words: readonly string[];
@@ -27,34 +25,30 @@ export interface ScriptCommand {
   readonly result?: RunResult;
 }
 
-/** What a call means in OCF's terms: the exit code, and why, as far as the script has said it. */
+/** An OCF exit code, with the script's reason if it gave one. */
 export interface ScriptAnswer {
   readonly code: number;
   readonly reason: string;
 }
 
-/** Runs a program to its end, whatever its exit code is, within the time of the call. */
+/** Runs a program within the call's deadline. Resolves whatever its exit code is. */
 export type RunProgram = (path: string, words: readonly string[]) => Promise<RunResult>;
 
-/** The scripts of one class: how they are found and called, and what their answers mean. */
+/** A built-in class of resource agents, such as `ocf` or `systemd`. */
 export interface ScriptKind {
-  /**
-   * Rejects with an AgentError when the agent cannot be run here. The call's resource and parameters are those to be used. What has to be done before
-   * the script is done with `run`. An answer in place of a command: nothing has to be run to know it.
-   */
+  /** Prepares the call, using `run` if needed. Returns a result directly if nothing has to run. Rejects with AgentError if the agent cannot run here. */
   command(call: AgentCall, run: RunProgram, warn: (text: string) => void): Promise<ScriptCommand | ScriptAnswer>;
   answer(result: RunResult, call: AgentCall): ScriptAnswer;
 }
 
-/** Plugins. */
 const OWN = "ocf:systole:";
-/** Of what a script prints, so much goes to the log. */
+/** Bounds the script output in the log. */
 const LOGGED_LINES = 50;
 const LOGGED_CHARACTERS = 500;
 
 const SUCCESS = 0;
 const NOT_RUNNING = 7;
-/** A monitor of what works, or of what is cleanly stopped. */
+/** Monitor results of a healthy or cleanly stopped service. */
 const IS_STATE = new Set([SUCCESS, NOT_RUNNING, 8, 190, 191]);
 /** A probe that has not found the service: wrong arguments, not installed, not configured, not running. */
 const NOT_FOUND = new Set([2, 5, 6, NOT_RUNNING]);
@@ -62,7 +56,6 @@ const NOT_FOUND = new Set([2, 5, 6, NOT_RUNNING]);
 const STARTING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["start", "migrateFrom"]);
 const ENDING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["stop", "demote", "migrateTo"]);
 
-/** Runs scripts as resource agents. */
 export class ScriptAgents {
   readonly #kinds: Readonly<Record<string, ScriptKind>>;
   readonly #around: Pick<InstanceSurroundings, "childEnvironment" | "log">;
@@ -78,7 +71,7 @@ export class ScriptAgents {
     this.#started = started;
   }
 
-  /** Whether a script answers this call: what runs is looked at and ended by what has started it. */
+  /** Whether a built-in class serves this call. A resource is stopped by the class that started it. */
   answers(call: AgentCall): boolean {
     const { as } = this.#started.of(call.resource.id);
     const name = as !== undefined && ENDING.has(call.verb) ? as.type : nameOf(call.resource);
@@ -106,7 +99,7 @@ export class ScriptAgents {
     if (verb === "veto") return { outcome: "done" };
     if (verb === "action") throw new AgentError("unimplemented", `${nameOf(resource)} has no operator actions.`);
     const started = this.#started.of(resource.id);
-    // Without a record there are no parameters to ask the agent with.
+    // Without a record there are no parameters to probe with.
     if (DELETED_PROBE in call.meta && started.as === undefined) return { outcome: "state", state: "stopped" };
     const as = runsAs(call, started);
     const earlier = this.#earlierStart(call, started, as);
@@ -115,7 +108,7 @@ export class ScriptAgents {
     return outcome;
   }
 
-  /** Of a probe: how a script has started the service in this boot, if that is not what is configured. */
+  /** For a probe: the record of a start in this boot, if it differs from the configuration. */
   #earlierStart({ verb, intervalMs }: AgentCall, started: StartedResource, configured: RunsAs): RunsAs | undefined {
     const { as } = started;
     if (verb !== "monitor" || intervalMs > 0 || as === undefined || !this.#kindOf(as.type)) return undefined;
@@ -169,7 +162,7 @@ export class ScriptAgents {
     return { outcome: "exit", code, reason: oneLine(redact(reason, hidden), 300), ...given({ notes }) };
   }
 
-  /** What the answer says of what runs here. */
+  /** Updates the start record. */
   #remember({ verb, intervalMs }: AgentCall, started: StartedResource, as: RunsAs, code: number): void {
     const isProbe = verb === "monitor" && intervalMs === 0;
     if (verb === "reload" && code === SUCCESS) started.begin(as);
@@ -181,13 +174,12 @@ export class ScriptAgents {
   #failed({ verb, resource }: AgentCall, error: unknown): AgentOutcome {
     const reason = isAgentError(error) ? oneLine(error.message) : oneLine(errorText(error));
     const code = isAgentError(error) ? error.code : "generic";
-    // Where nothing was ever started, nothing has to be stopped.
+    // A resource that was never started needs no stop.
     if (verb === "stop" && code !== "generic" && !this.#started.of(resource.id).mayRun)
       return { outcome: "state", state: "stopped", reason };
     return { outcome: "error", code, reason };
   }
 
-  /** What a script prints is its log. */
   #log({ resource, verb, intervalMs }: AgentCall, result: RunResult, code: number, secrets: readonly string[]): void {
     const isGood = verb === "monitor" ? IS_STATE.has(code) : code === SUCCESS;
     const level = !isGood ? "warn" : intervalMs > 0 ? "debug" : "info";
@@ -210,7 +202,7 @@ function secretValues(parameters: AgentCall["parameters"], notes: ParameterNotes
   );
 }
 
-/** `ocf:heartbeat:IPaddr2`. What is started stands under it; a plugin under its name alone, which has no colon. */
+/** `ocf:heartbeat:IPaddr2`, as in start records. Plugins are recorded by their bare name, which has no colon. */
 function nameOf({ class: agentClass, provider, type }: AgentCall["resource"]): string {
   return [agentClass, provider, type].filter((part) => part !== undefined).join(":");
 }

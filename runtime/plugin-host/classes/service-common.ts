@@ -1,5 +1,5 @@
-// What init scripts and units of systemd have in common: names, the few verbs that they know, and OCF's exit codes.
-// Source of the codes: OCF Resource Agent API 1.1, "Exit status".
+// Verbs, name checks and OCF exit codes that the classes `lsb` and `systemd` share.
+// Source: OCF Resource Agent API 1.1, "Exit status".
 
 import { AgentError, type RunResult } from "../../../sdk/mod.ts";
 import { serviceNameProblem } from "../../model/agent-names.ts";
@@ -10,7 +10,7 @@ export const GENERIC = 1;
 export const NOT_INSTALLED = 5;
 export const NOT_RUNNING = 7;
 
-/** What the verb is called there. Throws AgentError when there is no such word, or the resource's type is no name. */
+/** Translates the verb. Throws AgentError if it is unsupported, or the service name is invalid. */
 export function verbFor({ resource, verb }: AgentCall, verbs: Partial<Record<AgentVerb, string>>): string {
   const word = verbs[verb];
   if (word === undefined)
@@ -20,7 +20,6 @@ export function verbFor({ resource, verb }: AgentCall, verbs: Partial<Record<Age
   return word;
 }
 
-/** The last thing that a program has said. */
 export function lastOf({ stderr, stdout }: RunResult): string {
   const lines = (stderr.trim() || stdout.trim()).split("\n");
   return lines.at(-1)?.trim() ?? "";

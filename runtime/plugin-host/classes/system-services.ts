@@ -1,6 +1,5 @@
-// Services that the machine's own init knows: units of systemd, and init scripts (LSB). As under Pacemaker, the CIB names them by the classes
-// `systemd`, `lsb` and `service`, which is whichever of the two this machine has.
-// Sources: Linux Standard Base, "Init Script Actions".
+// The agent classes `lsb` (init scripts) and `service`, which means `systemd` where that runs and `lsb` elsewhere, as in Pacemaker.
+// Source: Linux Standard Base, "Init Script Actions".
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +8,6 @@ import type { ScriptCommand, ScriptKind } from "./script-agents.ts";
 import { lastOf, NOT_RUNNING, OK, verbFor } from "./service-common.ts";
 import { type SystemdPaths, systemdUnits } from "./systemd-units.ts";
 
-/** Where they are on this machine. */
 export interface SystemPaths extends SystemdPaths {
   readonly initScripts: string;
 }
@@ -20,7 +18,7 @@ export const SYSTEM_PATHS: SystemPaths = {
   systemdMark: "/run/systemd/system",
 };
 
-/** An init script that has been asked for the status says so: dead, with or without a pid file or a lock. */
+/** Exit codes of `status` for a dead service, with or without a pid file or lock. */
 const DEAD = new Set([1, 2, 3]);
 
 export function systemServices(paths: SystemPaths = SYSTEM_PATHS): Record<"lsb" | "systemd" | "service", ScriptKind> {
@@ -42,7 +40,7 @@ function initScripts({ initScripts: folder }: SystemPaths): ScriptKind {
       return { path, words: [word] };
     },
     answer(result, { verb }) {
-      // What is stopped already, a script may call a failure.
+      // A script may report a stopped service as a failure.
       if (verb === "monitor")
         return { code: DEAD.has(result.code) ? NOT_RUNNING : result.code, reason: lastOf(result) };
       const isDone = result.code === OK || (verb === "stop" && result.code === NOT_RUNNING);

@@ -7,17 +7,16 @@ import { type SystemdAccess, SystemdUnit, unitProperty } from "../../../sdk/syst
 import type { ScriptAnswer, ScriptKind } from "./script-agents.ts";
 import { GENERIC, NOT_INSTALLED, NOT_RUNNING, OK, verbFor } from "./service-common.ts";
 
-/** Where it is on this machine. */
 export interface SystemdPaths {
   readonly systemctl: string;
-  /** Is there while systemd runs the machine, and has what is configured until the next boot. */
+  /** The directory of runtime units. It exists only while systemd runs. */
   readonly systemdMark: string;
 }
 
 const UNIT = /\.(service|socket|timer|target|mount|path)$/;
-/** Of systemctl, when there is no such unit. */
+/** Exit code of systemctl for an unknown unit. */
 const NO_UNIT = 5;
-/** Of systemctl, for a reload that the unit cannot do. In OCF's words, this would be a verb that the agent lacks. */
+/** Exit code of systemctl for an unsupported reload. In OCF, 3 would mean that the agent lacks the verb. */
 const NOT_APPLICABLE = 3;
 
 const RUNS: ScriptAnswer = { code: OK, reason: "" };
@@ -74,10 +73,10 @@ function stateAnswer(result: RunResult, unit: string): ScriptAnswer {
     case "refreshing":
       return RUNS;
     case "activating":
-      // It has failed, and will again.
+      // It has failed, and systemd is about to restart it.
       return detail === "auto-restart" ? failed(GENERIC, unit, result) : RUNS;
     case "deactivating":
-      // What is being stopped still runs.
+      // A unit that is stopping still runs.
       return { code: GENERIC, reason: `systemd is stopping ${unit}` };
     case "failed":
       return failed(NOT_RUNNING, unit, result);
@@ -101,7 +100,7 @@ function deedAnswer(result: RunResult, isStop: boolean, unit: string): ScriptAns
   return { code: result.code === NOT_APPLICABLE ? GENERIC : result.code, reason };
 }
 
-/** What is wrong stands first; what follows says where to read more. */
+/** Joins all lines: the error comes first, and a pointer to the logs follows. */
 function complaintOf({ stderr, stdout }: RunResult): string {
   const lines = (stderr.trim() || stdout.trim()).split("\n").map((line) => line.trim());
   return lines.filter((line) => !line.startsWith("Warning:")).join(" ");

@@ -1,20 +1,18 @@
-// Asks the daemon something that it answers: with patience while it is busy, and an error in words.
+// Calls the Corosync daemon, retries while it is busy, and converts its errors.
 
 import { setTimeout as wait } from "node:timers/promises";
 import { AgentError } from "../../../sdk/mod.ts";
 import { cutConnections } from "./cut.ts";
 import { RESULT } from "./libraries.ts";
 
-/** The daemon says TRY_AGAIN while its nodes form a new ring, for seconds at most. */
+/** The daemon returns TRY_AGAIN while a new ring forms, for seconds at most. */
 const PAUSE_MS = 20;
 const MOST_TRIES = 1_500;
 
-/** A daemon that has not answered by then hangs. */
+/** A daemon that has not responded by then is hung. */
 const ANSWER_MS = 20_000;
 
-/**
- * The result of a call of the libraries: OK, or one of `expected`. Rejects with AgentError for any other. `name`: of the function.
- */
+/** Resolves to OK or one of `expected`, and rejects with AgentError otherwise. `name`: of the library function. */
 export async function ask(
   name: string,
   call: (done: (error: unknown, result: number) => void) => void,

@@ -1,7 +1,6 @@
-// A client of the corosync daemon of this machine, in the thread that calls it. libuv watches the connections, and what has come is read at once,
-// so nothing here waits: what has to wait for the daemon does so in another thread.
+// Client of the local Corosync daemon. It never blocks: libuv polls the connections, and blocking calls run in the thread pool.
 //
-// A group ends with its daemon. There is no going on with a new one: whoever was in the group has to join again.
+// A group membership ends with the daemon. After a restart of the daemon, members must join again.
 
 import type { Corosync, CorosyncEvent, CorosyncGroup, CorosyncProcess, CorosyncVotes } from "../../../sdk/mod.ts";
 import { AgentError } from "../../../sdk/mod.ts";
@@ -22,16 +21,16 @@ import { SendQueue } from "./send-queue.ts";
 
 /** `struct cpg_name`: a length and 128 bytes. */
 const NAME_BYTES = 128;
-/** What is there now, and every change. */
+/** Track the current state and every change. */
 const TRACK = 3;
 /** `struct votequorum_info`. */
 const INFO_BYTES = 292;
-/** Events that are taken one after the other. */
+/** Events dispatched per event loop turn. */
 const MOST_IN_TURN = 64;
-/** A daemon that does not answer a farewell by then gets none. */
+/** Connections are cut if the daemon does not confirm their closing in time. */
 const FAREWELL_MS = 500;
 
-/** The daemon of this machine. `warn` hears of what is lost. */
+/** `warn` is notified of lost messages. */
 export function openCorosync(warn: (text: string) => void): Corosync {
   const libraries = (): Libraries => {
     const found = corosyncLibraries();
@@ -63,7 +62,7 @@ function groupName(group: string): Uint8Array {
   return name;
 }
 
-/** Two processes of one node would each get the messages for the other. `first`: what the group has said first. */
+/** Two processes on one node would each get the other's messages. `first`: the group's first event. */
 function refuseSecond(group: string, self: CorosyncProcess, first: CorosyncEvent): void {
   if (first.type === "lost") throw new AgentError("generic", `Nobody can join a group: ${first.reason}.`);
   const other =
@@ -90,7 +89,7 @@ class Membership implements CorosyncGroup {
   readonly #connections: Connection[] = [];
   readonly #watches: (() => void)[] = [];
   #self: CorosyncProcess = { node: 0, pid: process.pid };
-  /** What was told before `join` has resolved. */
+  /** Events received before `join` has resolved. */
   #early: CorosyncEvent[] | undefined = [];
   #onFirst: ((event: CorosyncEvent) => void) | undefined;
   #queue: SendQueue | undefined;
@@ -115,7 +114,7 @@ class Membership implements CorosyncGroup {
     const connection = await this.#connect("cpg_initialize", group);
     const { handle } = connection;
     const judge = await this.#connect("quorum_initialize", quorum);
-    // Without a provider of quorum there are no votes to ask for.
+    // Without a quorum provider there are no votes.
     this.#votes = await this.#connect("votequorum_initialize", votes).catch(() => undefined);
     const node = new Uint32Array(1);
     await ask("cpg_local_get", (done) => group.local.async(handle, node, done));
@@ -125,7 +124,7 @@ class Membership implements CorosyncGroup {
     const { handle: voting } = this.#votes ?? {};
     if (voting !== undefined) {
       await ask("votequorum_trackstart", (done) => votes.track.async(voting, 0n, TRACK, done));
-      // So the first that is told of the quorum comes with the votes.
+      // The votes must precede the first quorum event.
       this.#votesOutdated = true;
       await this.#readVotes();
     }
@@ -185,7 +184,7 @@ class Membership implements CorosyncGroup {
     };
   }
 
-  /** Takes some of what has come. libuv calls again while there is more, and everything else of this thread has its turn in between. */
+  /** Dispatches a bounded batch. libuv calls again while more is pending, and other work runs in between. */
   #dispatch({ service, handle }: Connection): void {
     let result: number = RESULT.ok;
     for (let taken = 0; taken < MOST_IN_TURN && result === RESULT.ok; taken += 1) {
@@ -205,7 +204,7 @@ class Membership implements CorosyncGroup {
       try {
         await ask("votequorum_getinfo", (done) => this.#libraries.votes.info.async(handle, 0, info, done));
       } catch {
-        // The daemon has gone, which is told by itself.
+        // The daemon is gone, which is reported separately.
         break;
       }
       this.#tell({ type: "votes", votes: readVotes(info) });
@@ -217,7 +216,7 @@ class Membership implements CorosyncGroup {
     if (this.#closing === undefined) this.#queue?.send(bytes);
   }
 
-  /** Hands a message to the daemon: false if it takes none at present. */
+  /** False if the daemon accepts no message now. */
   #put({ handle, descriptor }: Connection, bytes: Uint8Array): boolean {
     if (!this.#libraries.hasRoom(descriptor)) return false;
     const pieces = BigUint64Array.of(this.#libraries.address(bytes), BigInt(bytes.length));
@@ -236,7 +235,7 @@ class Membership implements CorosyncGroup {
     const timer = setTimeout(cutConnections, FAREWELL_MS);
     await this.#readingVotes;
     for (const { service, handle, release } of this.#connections) {
-      // Whatever it answers, the connection is closed.
+      // The connection is closed whatever the result.
       await new Promise<void>((resolve) => service.close.async(handle, () => resolve()));
       release();
     }
@@ -244,12 +243,11 @@ class Membership implements CorosyncGroup {
   }
 }
 
-/** One order for all members. */
+/** Total order of delivery. */
 const AGREED = 2;
 
-/** Places in `struct votequorum_info`, each a number of 4 bytes. */
+/** Indexes of 32-bit fields in `struct votequorum_info`. */
 const INFO = { highestExpected: 4, flags: 7, deviceVotes: 8 } as const;
-/** Its flags. */
 const FLAG = { twoNode: 1, hasDevice: 64, deviceVotes: 256 } as const;
 
 export function readVotes(info: Uint8Array): CorosyncVotes {

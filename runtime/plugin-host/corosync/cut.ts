@@ -1,5 +1,4 @@
-// Ends connections to a corosync daemon that hangs. Its libraries wait for an answer without any time limit, and a process cannot end while one of
-// its threads waits in there. Without the connection the call returns.
+// Cuts the connections to a hung Corosync daemon. Its libraries block without a timeout, which would keep this process from exiting.
 
 import { readdirSync } from "node:fs";
 import { loadKoffi } from "../../os/native.ts";
@@ -12,7 +11,7 @@ const ADDRESS_BYTES = 110;
 const FAMILY_BYTES = 2;
 const BOTH_WAYS = 2;
 
-/** Cuts all connections of this process to the daemon, also those that are still being made. */
+/** Includes connections that are still being established. */
 export function cutConnections(): void {
   const koffi = loadKoffi();
   if ("problem" in koffi) return;

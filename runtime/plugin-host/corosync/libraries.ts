@@ -1,19 +1,17 @@
-// The client libraries of Corosync 3 as typed functions, through koffi. Types and constants are those of its headers
-// (corosync/corotypes.h, cpg.h, quorum.h, votequorum.h, cmap.h); nothing here decides anything.
+// Typed koffi bindings of the Corosync 3 client libraries. Types and constants follow corosync/corotypes.h, cpg.h, quorum.h, votequorum.h and cmap.h.
 
 import { errorText } from "../../os/errors.ts";
 import { loadKoffi } from "../../os/native.ts";
 
-/** Results of all functions (cs_error_t) that are told apart. */
+/** The cs_error_t values that callers distinguish. */
 export const RESULT = { ok: 1, tryAgain: 6, busy: 10, access: 11, exist: 14 } as const;
 
-/** Why a process came to a group, or went, when its whole node did. */
+/** Reasons of a membership change that concerns a whole node. */
 export const REASON = { nodeDown: 3, nodeUp: 4 } as const;
 
-/** A connection: a number of 64 bits. */
 export type Handle = bigint;
 
-/** A function that waits for the daemon. It is called by `async`, in a thread of libuv's pool, so that this one never waits. */
+/** A blocking function. `async` runs it in libuv's thread pool. */
 export interface WaitingCall<Arguments extends unknown[]> {
   async(...values: [...Arguments, (error: unknown, result: number) => void]): void;
 }
@@ -21,11 +19,10 @@ export interface WaitingCall<Arguments extends unknown[]> {
 /** What the libraries call during `dispatch`. An exception in there would be lost. */
 export interface Callbacks {
   message(node: number, pid: number, bytes: Uint8Array): void;
-  /** Three numbers for each process: node, pid, and for those that came or went the reason. */
+  /** Three numbers per process: node, pid, and the reason for joining or leaving. */
   members(all: Uint32Array, left: Uint32Array, joined: Uint32Array): void;
   ring(ring: string): void;
   quorum(ring: string, quorate: boolean): void;
-  /** Somebody's votes have changed. */
   votes(): void;
 }
 
@@ -38,10 +35,9 @@ export interface Service {
   readonly close: WaitingCall<[Handle]>;
 }
 
-/** One event, without waiting for it. All of them at once could take for ever: what is sent meanwhile comes back, too. */
+/** One event, non-blocking. Dispatching all might never end, since messages sent meanwhile are delivered too. */
 export const DISPATCH_ONE = 4;
 
-/** Everything that a client needs. */
 export interface Libraries {
   readonly group: Service & {
     readonly join: WaitingCall<[Handle, Uint8Array]>;
@@ -62,12 +58,9 @@ export interface Libraries {
     readonly close: WaitingCall<[Handle]>;
   };
   readonly address: (bytes: Uint8Array) => bigint;
-  /**
-   * Whether the daemon has taken notice of most messages. Each one leaves a byte in the connection, and where there is no room for it, as when the
-   * daemon hangs, the library tries again and again, and does not return.
-   */
+  /** Whether a send would return. Each message leaves a byte in the socket; if that is full, as with a hung daemon, the library spins. */
   readonly hasRoom: (descriptor: number) => boolean;
-  /** Calls whenever there is something to read or the daemon has gone, until the answer is called. */
+  /** Calls `onReady` on input or disconnect, until the returned function is called. */
   readonly watch: (descriptor: number, onReady: () => void) => () => void;
 }
 
@@ -75,7 +68,7 @@ type Koffi = Exclude<ReturnType<typeof loadKoffi>, { readonly problem: string }>
 
 let loaded: Libraries | { readonly problem: string } | undefined;
 
-/** The libraries; or why they are not there, in sentences with what to do. Loaded once in a thread. */
+/** Loads the libraries once per thread, or returns why they are unavailable. */
 export function corosyncLibraries(): Libraries | { readonly problem: string } {
   loaded ??= load();
   return loaded;
@@ -105,7 +98,7 @@ function load(): Libraries | { readonly problem: string } {
   }
 }
 
-/** `struct pollfd`: the descriptor, and 16 bits each for what is asked and what is so. */
+/** `struct pollfd`: the descriptor, then 16 bits each for `events` and `revents`. */
 const POLL_OUT = 4;
 
 function bindRoom(koffi: Koffi): Libraries["hasRoom"] {
@@ -146,7 +139,7 @@ function bindGroup(koffi: Koffi): Libraries["group"] {
     flags: "uint32_t",
   });
   const initialize = cpg.func("cpg_model_initialize", "int", ["uint64_t *", "int", koffi.pointer(model), address]);
-  // What is at an address of C is there during the callback only, so it is copied.
+  // The C memory is valid only during the callback, so it is copied.
   const copy = koffi.load(null).func("void memcpy(void *to, const void *from, size_t length)");
   const bytesAt = (at: unknown, length: number): Uint8Array => {
     const bytes = Buffer.allocUnsafe(length);
@@ -172,7 +165,7 @@ function bindGroup(koffi: Koffi): Libraries["group"] {
         change: koffi.register(onChange, koffi.pointer(change)),
         ring: koffi.register((_: bigint, id: RingId) => callbacks.ring(ringName(id)), koffi.pointer(ring)),
       };
-      // Flag 1: the present ring is told as well.
+      // Flag 1: also deliver the current ring.
       const data = { version: 1, ...registered, flags: 1 };
       return {
         call: { async: (handle, done) => initialize.async(handle, 1, data, null, done) },

@@ -1,4 +1,4 @@
-// The nodes of corosync.conf, read from the daemon's map (cmap): keys such as `nodelist.node.0.name`.
+// Reads the node list of corosync.conf from the daemon's cmap, with keys such as `nodelist.node.0.name`.
 
 import type { CorosyncNode } from "../../../sdk/mod.ts";
 import { ask } from "./ask.ts";
@@ -15,7 +15,7 @@ const STRING = 11;
 /** More keys than any list of nodes has. */
 const MOST_KEYS = 10_000;
 
-/** Reads the list. Rejects with AgentError. */
+/** Rejects with AgentError. */
 export async function readNodeList({ map }: Pick<Libraries, "map">): Promise<readonly CorosyncNode[]> {
   const handle = new BigUint64Array(1);
   await ask("cmap_initialize", (done) => map.open.async(handle, done));
@@ -46,7 +46,7 @@ async function keysOf(map: Libraries["map"], connection: Handle): Promise<string
 
 /** The end of the keys. */
 const NO_SECTIONS = 27;
-/** A key that is there no more; a value longer than ours. */
+/** Skipped: a deleted key, or a value that exceeds the buffer. */
 const PASSED_OVER = [12, 7];
 
 async function readValue(map: Libraries["map"], connection: Handle, key: string): Promise<string | number | undefined> {
@@ -65,7 +65,7 @@ function textOf(bytes: Uint8Array): string {
   return new TextDecoder().decode(end < 0 ? bytes : bytes.subarray(0, end));
 }
 
-/** The keys of each node together, in the order of their ids. A node without an id is none. */
+/** Groups the keys by node, sorted by id. Nodes without an id are skipped. */
 export function nodesOf(values: ReadonlyMap<string, string | number>): CorosyncNode[] {
   const positions = new Set([...values.keys()].map((key) => key.split(".")[2] ?? ""));
   const nodes: CorosyncNode[] = [];

@@ -1,9 +1,9 @@
-// Messages that the daemon does not take yet: while its ring is busy, or a new one is formed. They go in order, as soon as it takes them.
+// Queues messages in order while the Corosync daemon is congested or forms a new ring.
 
-/** The daemon looks about as often whether it can take more. */
+/** About the daemon's own flow control interval. */
 const PAUSE_MS = 1;
 
-/** What is older than the latest of so many is lost: the members ask for it again if they still need it. */
+/** Beyond this, the oldest messages are dropped. Members request them again if they need them. */
 const MOST_WAITING = 8_192;
 
 export class SendQueue {
@@ -13,7 +13,7 @@ export class SendQueue {
   #timer: NodeJS.Timeout | undefined;
   #lost = 0;
 
-  /** `put` hands a message to the daemon, and says whether it was taken. */
+  /** `put` returns whether the daemon accepted the message. */
   constructor(put: (bytes: Uint8Array) => boolean, warn: (text: string) => void) {
     this.#put = put;
     this.#warn = warn;

@@ -1,5 +1,4 @@
-// Bundles a drop-in. `systole plugin bundle` does it in a process of its own: the node's thread never waits for it, and the bytes are those
-// that `plugin add` and `plugin sign` get from the same files.
+// Bundles a drop-in by running `systole plugin bundle`. That never blocks the node, and gives the same bytes as `plugin add` and `plugin sign`.
 
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -23,7 +22,7 @@ const MAX_FILES = 100_000;
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
 const MAX_SIGNATURE_FILE_BYTES = 4_096;
 const MAX_SIGNATURES = 16;
-/** What can go into a bundle. */
+/** Files that can go into a bundle. */
 const INPUT = /\.([cm]?[jt]s|json|tgz|tar\.gz)$/;
 
 /** A drop-in as `plugin add` would have prepared it. */
@@ -35,10 +34,9 @@ export interface DropInBundle {
   readonly signatures: readonly string[];
 }
 
-/** Why a drop-in cannot be offered. */
 export class DropInRefusal extends Error {
   override readonly name = "DropInRefusal";
-  /** It may be otherwise the next time, without a change that a scan would see. */
+  /** Transient: a retry may succeed without a change that a scan would see. */
   readonly passing: boolean;
 
   constructor(message: string, passing = false) {
@@ -61,7 +59,7 @@ export async function bundleDropIn(path: string, scratch: string, signal: AbortS
     const answer = await runBundler(input, output, signal);
     if ("error" in answer) throw new DropInRefusal(answer.error.message.replaceAll(input, path));
     const bytes = await readFile(output);
-    // This release has just found them closed, and nobody else can write here.
+    // The bundler has just checked these bytes, and no other user can write here.
     knowReleased(bytes);
     const source = `${basename(path)} (drop-in ${digest})`;
     return { bytes, source, signatures, ...given({ version: answer.version }) };

@@ -1,6 +1,5 @@
-// The plugins in this node's drop-in directory. The node finds them and offers them; it never writes to the CIB for them. Only
-// `systole plugin approve` does, in the way of `plugin add` and `plugin update`. So a file needs no quorum, nodes with different files do
-// not overwrite each other, and a file that is changed or removed changes nothing that runs.
+// Discovers plugins in this node's drop-in directory, and offers them for approval. Only `systole plugin approve` writes to the CIB. So a file needs no quorum,
+// nodes with different files do not overwrite each other, and changing or removing a file affects nothing that runs.
 //
 // The directory is polled: inotify misses the targets of links and network file systems, and its limits may be used up.
 
@@ -21,10 +20,9 @@ import { type DropInEntry, scanDirectory } from "./scan.ts";
 import { type Examined, refusedDropIn, stateOf } from "./state.ts";
 
 const POLL_INTERVAL_MS = 3_000;
-/** A failure that may pass by itself is tried again after this time. */
+/** Delay before a transient failure is retried. */
 const RETRY_MS = 60_000;
 
-/** The states in which somebody has to act. */
 const NEEDS_ATTENTION: ReadonlySet<DropIn["state"]> = new Set(["pending", "changed", "refused"]);
 
 export interface DropInOptions {
@@ -42,7 +40,6 @@ export interface DropInOptions {
 
 type Outcome = Examined | { readonly problem: string; readonly retryAtMs?: number };
 
-/** The drop-ins of a node. */
 export class DropIns {
   readonly #options: DropInOptions;
   readonly #closing = new AbortController();
@@ -62,12 +59,12 @@ export class DropIns {
     if (options.directory !== undefined) this.#pollSoon();
   }
 
-  /** Those that wait for a person, as of the last scan. */
+  /** The drop-ins that need an operator, as of the last scan. */
   open(): DropIn[] {
     return this.#all().filter(({ state }) => NEEDS_ATTENTION.has(state));
   }
 
-  /** All of them, as they are now: a script may approve a file directly after it has copied it. */
+  /** Scans first, because a script may approve a file right after copying it. */
   async list(): Promise<DropIn[]> {
     this.#requested ??= this.#inTurn(() => {
       this.#requested = undefined;
@@ -115,7 +112,7 @@ export class DropIns {
     this.#timer = setTimeout(poll, POLL_INTERVAL_MS).unref();
   }
 
-  /** `settled`: leaves alone what has changed since the last scan, as it may be half-written. Never rejects. */
+  /** `settled`: skips files that changed since the last scan, as they may be half-written. Never rejects. */
   async #scan(when: "now" | "settled"): Promise<void> {
     const { directory } = this.#options;
     if (directory === undefined) return;
@@ -167,7 +164,7 @@ export class DropIns {
     if (!isLockable(kind)) return `It is a ${kind}: name it under "plugins" in the configuration file of each node.`;
     if (bundledFiles(kind).has(name)) return `The release has a ${kind} ${name}. Give this one another name.`;
     const { rules, locked } = this.#options;
-    // After an upgrade the same files give other bytes, which nobody has signed. The signed ones go on.
+    // After an upgrade the same files give different, unsigned bytes. The signed bundle stays in use.
     if (rules?.policy !== "require" || locked(kind, name)?.current.source === source) return undefined;
     const { problem, text } = judgeSignatures(name, sha512, signatures, rules);
     return (

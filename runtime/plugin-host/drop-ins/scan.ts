@@ -6,13 +6,12 @@ import { join } from "node:path";
 import { errorText, systemCode } from "../../os/errors.ts";
 import { ownershipProblem } from "../package/ownership.ts";
 
-/** Entries of the directory that are examined. */
 const MAX_DROP_INS = 64;
 /** Files and directories of one entry, outside its node_modules. */
 const MAX_OWN_FILES = 1_000;
 
 const EXTENSION = /\.([cm]?[jt]s|tgz|tar\.gz)$/;
-/** What editors, package managers and people leave beside a file. Matched against the name without its extension. */
+/** Backup and temporary files of editors and package managers. Matched against the name without its extension. */
 const LEFTOVER = /^[.#]|~$|^node_modules$|\.(test|d|bak|old|orig|new|tmp|save|disabled|dpkg-\w+|rpm\w+)$/;
 
 /** A file or directory that may be a plugin. */

@@ -1,4 +1,4 @@
-// What a drop-in is to the cluster: a function of its files and the lock, so nothing is stored and nodes cannot disagree for long.
+// Derives a drop-in's state from its files and the plugin lock. Nothing is stored, so nodes cannot disagree for long.
 
 import type { LockedPlugin, PluginVersion } from "../../model/records/plugin-lock.ts";
 import type { DropIn } from "../../model/status/schema.ts";

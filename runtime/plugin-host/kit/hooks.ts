@@ -1,4 +1,4 @@
-// Module hooks of Node.js by which a test that imports a plugin's file gets its bundle. The kit registers them: sdk/testing/conformance/hooks.ts.
+// Node.js module hooks that give a test the bundle of a plugin file that it imports. Registered by sdk/testing/conformance/hooks.ts.
 
 import type { LoadHook } from "node:module";
 import { fileURLToPath } from "node:url";
@@ -12,7 +12,7 @@ const namedPlugins = new Set<string>();
 /** By file: the kit loads a plugin many times. */
 const modules = new Map<string, Promise<string | undefined>>();
 
-/** Called for each registration; a later one takes nothing back. */
+/** Called for each registration. Settings accumulate. */
 function initialize({ everyPlugin, file }: HookSettings): void {
   bundlesEveryPlugin ||= everyPlugin === true;
   if (file !== undefined) namedPlugins.add(file);
@@ -26,7 +26,7 @@ const load: LoadHook = async (url, context, next) => {
   const module = modules.get(file) ?? testModuleOf(file);
   modules.set(file, module);
   const source = await module.catch((error: unknown) => {
-    // The message says everything; a trace through the loader would hide it.
+    // A stack trace through the loader would only hide the message.
     throw error instanceof PluginError ? Object.assign(error, { stack: error.message }) : error;
   });
   return source === undefined ? await next(url, context) : { format: "module", source, shortCircuit: true };

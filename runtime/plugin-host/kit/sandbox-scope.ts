@@ -1,7 +1,7 @@
-// Gives a bundle the sandbox's globals in a process that has more: that of a test.
+// Restricts a bundle to the sandbox's globals inside a test process.
 //
-// The bundle stays in the test's realm, so its errors, arrays and objects are the test's own. Only its free names change: each global
-// that the sandbox lacks is looked up in a scope where it is missing. This prevents accidents; it is no sandbox.
+// The bundle stays in the test's realm, so its errors, arrays and objects are the test's own. Each global that the sandbox lacks is looked up in a scope where
+// it is missing. This prevents accidents; it is no sandbox.
 
 import { pathToFileURL } from "node:url";
 import { transform } from "esbuild";

@@ -1,4 +1,4 @@
-// The module that a test gets for a plugin's file: the bundle that `systole plugin add` would make, after the same checks.
+// Builds the module that a test imports for a plugin file: the bundle of `systole plugin add`, after the same checks.
 
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";

@@ -1,5 +1,5 @@
-// A package becomes one closed ES module. The same package gives the same bytes wherever it lies: nothing in them names a
-// folder, and no setting from outside the package has a say. The standard APIs are added only where the package uses them.
+// Bundles a plugin package into one closed ES module. The output is reproducible: it contains no absolute path, and no setting outside the package affects it.
+// The standard APIs are added only if the package uses them.
 
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
@@ -17,23 +17,22 @@ import type { PackageSource } from "./source.ts";
 import { withSourceMap } from "./source-map.ts";
 import { INJECTED_GLOBALS } from "./standard-modules.ts";
 
-/** A bundle and its name: a plugin is its bytes. */
+/** A bundle and the digest that identifies it. */
 export interface Bundle {
   readonly bytes: Uint8Array;
   /** `sha512-` and the digest in base64, as npm writes integrity. */
   readonly sha512: string;
-  /** For a debugger: comments that go behind the bytes. */
+  /** Comments to append for a debugger. */
   readonly debugComments?: string;
 }
 
 export interface BundleOptions {
   /** The named exports of the entry file are kept, for its tests. */
   readonly allExports?: boolean;
-  /** Globals are not replaced: for a transport, which has those of the node. */
+  /** Keeps the node's real globals, for a transport. */
   readonly realGlobals?: boolean;
 }
 
-/** What a package needs besides its own code. */
 interface Needs {
   readonly standardApis: boolean;
   readonly dollar: boolean;
@@ -47,7 +46,7 @@ const DEFINE = {
   __dirname: '"/"',
   __filename: `"/${OUTPUT_FILE}"`,
 };
-/** Loads by a name that is not fixed. Libraries do that for optional parts; in an author's own file it can only fail. */
+/** Dynamic loads. Libraries use them for optional parts; in an author's own file they can only fail. */
 const OPEN_LOADS = { "unsupported-dynamic-import": "warning", "unsupported-require-call": "warning" } as const;
 /** Declared at the top: see sdk/standard/real-global.ts, and `missingModule` there. */
 const BANNER = `var systoleGlobal=globalThis,require=Object.assign((name)=>{throw Object.assign(new Error("Cannot find module '"+name+"'. A plugin has only the modules that it imports by a fixed name."),{code:"MODULE_NOT_FOUND"})},{resolve:(name)=>require(name),cache:{}});`;
@@ -55,7 +54,6 @@ const BANNER = `var systoleGlobal=globalThis,require=Object.assign((name)=>{thro
 /** The debugger stops here when all files are loaded: only then can it set breakpoints in them. */
 const DEBUGGER_STOP = "// The plugin is loaded. Set breakpoints in its files now, then let it go on.\ndebugger;\n";
 
-/** The name of bytes. */
 export function digestOf(bytes: Uint8Array): string {
   return `sha512-${createHash("sha512").update(bytes).digest("base64")}`;
 }
@@ -146,7 +144,7 @@ async function build(
       minifyWhitespace: true,
       legalComments: "none",
       charset: "utf8",
-      // Settings of folders above, or that differ from machine to machine, would make other bytes.
+      // A tsconfig from a parent directory would make the bytes depend on the machine.
       tsconfigRaw: {},
       define: DEFINE,
       logLevel: "silent",

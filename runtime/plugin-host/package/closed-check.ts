@@ -12,9 +12,9 @@ import type { Refusal } from "./closed-worker.ts";
 /** A smaller bundle is parsed in less time than a thread takes to start. */
 const LARGE_BYTES = 128 * 1024;
 
-/** Rejects as `refuseOpenBundle` throws. */
+/** Rejects with the errors of `refuseOpenBundle`. */
 export async function checkClosed(bytes: Uint8Array, shown: string): Promise<void> {
-  // Other threads check before they begin their work: the pulse its transport, a module hook its plugin.
+  // Other threads check before they begin their work: the network thread its transport, a module hook its plugin.
   if (bytes.length < LARGE_BYTES || !isMainThread) return refuseOpenBundle(bytes, shown);
   if (isKnownClosed(bytes)) return;
   const worker = startOrdinaryWorker("closed-check", { workerData: { bytes, shown } });

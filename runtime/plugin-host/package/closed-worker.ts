@@ -1,4 +1,4 @@
-// The thread that checks one large bundle: see closed-check.ts.
+// Worker thread that checks one large bundle for closed-check.ts.
 
 import { parentPort, workerData } from "node:worker_threads";
 import { PLUGIN_ERRORS, type PluginErrorCode } from "../../../sdk/errors.ts";

@@ -1,9 +1,7 @@
-// The last look at a bundle, on the very bytes that will run: it may import nothing but modules of the allow-list, and only by
-// static imports. A sandbox that denies every file still lets a module's own imports through (Deno does, for static and literal
-// ones), so a bundle that imports a file has read it before any grant is asked for.
+// Verifies that a bundle is closed: it may only import allow-listed modules, statically. Deno resolves static and literal imports without a permission check,
+// so a bundle that imports a file could read it despite the sandbox.
 //
-// It parses; a look with patterns can be led astray by strings, regular expressions and templates. That takes a while,
-// so bytes that were found closed are remembered by their digest. A node checks through closed-check.ts.
+// The check parses the bytes, because strings and templates can fool pattern matching. Results are cached by digest. Nodes call it through closed-check.ts.
 
 import { createHash } from "node:crypto";
 import { oneLine } from "../../model/one-line.ts";
@@ -13,14 +11,13 @@ import { ALLOWED_MODULES, ALLOWED_TEXT } from "./allowed-modules.ts";
 import { MAX_BUNDLE_BYTES } from "./limits.ts";
 import { isTree, type ParsedModule, parseModule, type Tree } from "./parse-module.ts";
 
-/** Nested deeper than any program that people or compilers write. */
+/** Deeper than any real program. */
 const MAX_DEPTH = 2_000;
 
-/** Comments by which a runtime is told to load something: types, JSX runtimes, source maps. */
+/** Comments that make a runtime load something: types, JSX runtimes, source maps. */
 const LOADING_COMMENT =
   /^\/\s*<|@deno-types|@ts-types|@ts-self-types|@jsx|sourceMappingURL|sourceURL|\bimport\s*\(|@import\b/;
 
-/** Digests that are remembered; the oldest are forgotten. */
 const REMEMBERED = 1_024;
 const closed = new Set<string>();
 
@@ -35,20 +32,16 @@ function digestOf(bytes: Uint8Array): string {
   return createHash("sha512").update(bytes).digest("base64");
 }
 
-/** Bytes that came with the program itself, and were looked at before its release: who could change them could change this look, too. */
+/** Skips the check for bytes that were checked already, such as the release's own: whoever could change those could also change this code. */
 export function knowReleased(bytes: Uint8Array): void {
   remember(digestOf(bytes));
 }
 
-/** Whether these bytes were found closed before. */
 export function isKnownClosed(bytes: Uint8Array): boolean {
   return closed.has(digestOf(bytes));
 }
 
-/**
- * Throws PluginError `plugin-syntax` (no ES module, too large) or `plugin-closed` when the bundle could load anything.
- * `shown` begins the sentence.
- */
+/** Throws PluginError `plugin-syntax` (no ES module, too large) or `plugin-closed` (it could load something). `shown` begins the message. */
 export function refuseOpenBundle(bytes: Uint8Array, shown: string): void {
   if (bytes.length > MAX_BUNDLE_BYTES) {
     throw new PluginError(
@@ -69,7 +62,7 @@ export function refuseOpenBundle(bytes: Uint8Array, shown: string): void {
   remember(digest);
 }
 
-/** What a module could load, as a clause; undefined when nothing. `shown` begins the sentence when it does not parse. */
+/** A clause about what the module could load, if anything. `shown` begins the message of a syntax error. */
 export function moduleProblem(text: string, shown: string): string | undefined {
   let parsed: ParsedModule;
   try {

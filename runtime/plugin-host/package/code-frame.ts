@@ -1,4 +1,4 @@
-// The lines around a position in a source file, with the position marked.
+// Formats the lines around a source position, with the position marked.
 
 const LINES_AROUND = 2;
 /** Of longer lines, a part around the position is shown. */

@@ -1,5 +1,5 @@
-// Plugins that the node's configuration names: bundled when the node starts, written below its state directory under their digest, and
-// imported from there. This is the only place where a node gives full trust, and only for an entry of `trustedPlugins`.
+// Bundles the plugins that the node's configuration names into its state directory. This is the only place where a node grants full trust, and only to entries
+// of `trustedPlugins`.
 
 import { existsSync } from "node:fs";
 import { basename, dirname, isAbsolute, join } from "node:path";
@@ -9,12 +9,11 @@ import { type PluginSource, writeModule } from "./module-file.ts";
 import { openPackage } from "./source.ts";
 import { trustedSource } from "./trusted.ts";
 
-/** Whether an entry of `plugins` is a path; otherwise it is the name of a package. */
 function isPath(entry: string): boolean {
   return isAbsolute(entry) || entry.startsWith("./") || entry.startsWith("../");
 }
 
-/** The folder of an installed package: beside the configuration file, or in a folder above. */
+/** Finds a package in node_modules beside the configuration file, or above it. */
 function installed(name: string, base: string): string {
   for (let folder = base; ; folder = dirname(folder)) {
     const path = join(folder, "node_modules", name);
@@ -27,15 +26,14 @@ function installed(name: string, base: string): string {
   );
 }
 
-/** How to bundle an entry. */
 export interface EntryOptions {
-  /** It stands in `trustedPlugins`. One that does not ask for full trust gets none. */
+  /** It is listed in `trustedPlugins`. It gets full trust only if it also requests it. */
   readonly isTrusted?: boolean;
   /** For a transport, which runs inside the node: `process`, `fetch` and the other globals stay those of Node.js. */
   readonly realGlobals?: boolean;
 }
 
-/** Bundles a plugin into `folder`. `entry`: a path or a package name, counted from `base`. Throws PluginError. */
+/** `entry`: a path or package name, relative to `base`. Throws PluginError. */
 export async function bundlePlugin(
   entry: string,
   base: string,

@@ -1,8 +1,8 @@
-// Finds the use of Deno's own APIs in an author's file, and names what a plugin uses in their place.
+// Detects Deno APIs in an author's file, and suggests replacements.
 
 import type { Loader } from "esbuild";
 
-/** By the beginning of a member of `Deno`; the first that fits counts. */
+/** By prefix of a member of `Deno`. The first match counts. */
 const MEMBERS: readonly (readonly [RegExp, string])[] = [
   [/^(Command|run|spawn)/, "ctx.$, ctx.run or node:child_process"],
   [/^connectTls|^startTls/, "node:tls or ctx.tcp"],

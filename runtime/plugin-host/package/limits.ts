@@ -1,7 +1,6 @@
-// Bounds of packages that more than one place has to know.
+// Size and time limits of plugin packages that several modules share.
 
-/** Longest bundle, in bytes. */
 export const MAX_BUNDLE_BYTES = 4 * 1024 * 1024;
 
-/** Longest time for which a new version may be watched beside the present one. */
+/** Maximum time for which a new version may shadow the current one. */
 export const MAX_SHADOW_MS = 3_600_000;

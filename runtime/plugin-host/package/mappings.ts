@@ -1,4 +1,4 @@
-// The source map that a bundle carries in its last line, and the `mappings` of ECMA-426. Shared by the bundler, the guest and the test kit.
+// Encodes and decodes the source map in a bundle's last line (ECMA-426). Shared by the bundler, the guest and the test kit.
 
 /** Begins the comment. It is no `sourceMappingURL`: no runtime reads it, and a node that does not know it sees a comment. */
 const MARK = "\n//# systole-map=";
@@ -14,7 +14,7 @@ export interface BundleMap {
   readonly mappings: string;
 }
 
-/** From this position of the bundle on, the code comes from that one of a source. All numbers count from 0. */
+/** Maps a bundle position to a source position. All numbers count from 0. */
 export interface Mapping {
   readonly line: number;
   readonly column: number;
@@ -100,7 +100,7 @@ export function splitMap(bundle: string): { readonly code: string; readonly map?
   return { code: bundle.slice(0, at + 1), map: Buffer.from(encoded, "base64") };
 }
 
-/** Reads the JSON of a map; undefined if it is none. */
+/** Undefined if the JSON is no source map. */
 export function parseMap(json: string): BundleMap | undefined {
   try {
     const { sources, sourcesContent, mappings }: Record<string, unknown> = JSON.parse(json);

@@ -1,4 +1,4 @@
-// A plugin's module, and its file, which is named by its digest.
+// Writes a plugin's module to a file named by its digest.
 
 import { createHash, randomUUID } from "node:crypto";
 import { mkdir, rename, writeFile } from "node:fs/promises";
@@ -6,14 +6,13 @@ import { join } from "node:path";
 import { errorText } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
 
-/** A plugin's bytes. */
 export interface PluginSource {
-  /** How messages call it: `plugins/agents/dummy`, `Plugin ./mine.ts`. */
+  /** Its name in messages: `plugins/agents/dummy`, `Plugin ./mine.ts`. */
   readonly shown: string;
-  /** Where the module is. */
+  /** Path of the module. */
   readonly module: string;
   readonly text: string;
-  /** For a debugger: comments that go behind the text. */
+  /** Comments to append for a debugger. */
   readonly debugComments?: string;
   /** It was granted full trust: `module` is not closed, and `text` only imports it. Set by trusted.ts alone. */
   readonly fullTrust?: true;
@@ -25,7 +24,7 @@ export async function writeModule(folder: string, name: string, bytes: Uint8Arra
   const file = join(folder, `${name.replace(/[^\w.-]/g, "_")}-${digest}.mjs`);
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
-    // The pulse's thread may write the same module at the same time.
+    // The network thread may write the same module at the same time.
     const fresh = `${file}.${randomUUID()}`;
     await writeFile(fresh, bytes, { mode: 0o600 });
     await rename(fresh, file);

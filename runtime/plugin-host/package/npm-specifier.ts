@@ -1,4 +1,4 @@
-// `npm:name@range/path`, which means the package in the plugin's own node_modules. Nothing is downloaded.
+// Resolves `npm:name@range/path` to the package in the plugin's own node_modules. Nothing is downloaded.
 
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,4 +1,4 @@
-// Files that go into a bundle: only those of its own folder, wherever links lead, and only code and data. And what the bundler says is wrong with them.
+// Reads the input files of a bundle: only code and data whose real path is inside the package. Also extracts esbuild's errors.
 
 import { isUtf8 } from "node:buffer";
 import { readFileSync, realpathSync, statSync } from "node:fs";
@@ -6,7 +6,6 @@ import { dirname, extname, relative, sep } from "node:path";
 import type { Loader, OnLoadResult } from "esbuild";
 import { isRecord } from "../../kernel/objects.ts";
 
-/** Longest file that is read for a bundle. */
 const MAX_INPUT_BYTES = 4 * 1024 * 1024;
 
 const LOADERS: Readonly<Record<string, Loader>> = {
@@ -19,21 +18,20 @@ const LOADERS: Readonly<Record<string, Loader>> = {
   ".json": "json",
 };
 
-/** Why a file is not taken, in a sentence that goes on from "is refused:". */
+/** `problem` continues the sentence "… is refused:". */
 export interface RefusedFile {
   readonly problem: string;
-  /** False when its bytes are the problem, and not where it is or what it is. */
+  /** False if the encoding is the problem, not the location or type. */
   readonly isText: boolean;
 }
 
-/** What the bundler gets of a file that another one imports. */
 export function readOwnFile(
   path: string,
   attributes: Readonly<Record<string, string>>,
   folder: string,
 ): OnLoadResult | RefusedFile {
   const refuse = (problem: string, isText = true): RefusedFile => ({ problem, isText });
-  // Links are followed first: what counts is where a file is.
+  // The real location counts, not that of a link.
   const real = realpathSync(path);
   if (real !== folder && !real.startsWith(`${folder}${sep}`)) {
     return refuse(`it takes in ${real}, which is outside of its folder ${folder}.`);
@@ -59,13 +57,12 @@ export function readOwnFile(
   return { contents, loader, resolveDir: dirname(real) };
 }
 
-/** What is wrong with a file, and where. */
 export interface BuildProblem {
   readonly text: string;
   readonly place?: { readonly file: string; readonly line: number; readonly column: number };
 }
 
-/** The first thing that the bundler complains of; undefined when its error is of another kind. */
+/** esbuild's first error. Undefined for other kinds of error. */
 export function buildProblem(error: unknown): BuildProblem | undefined {
   const errors = isRecord(error) ? error["errors"] : undefined;
   const first: unknown = Array.isArray(errors) ? errors[0] : undefined;

@@ -1,8 +1,8 @@
-// Whether somebody besides root and the node's user can change a file. Code from such a file is not taken for the operator's.
+// Checks that only root and the node's user can modify a file. Code from other files is not treated as the operator's.
 
 import type { Stats } from "node:fs";
 
-/** Why others can change it, as a clause that says what to do; undefined if they cannot. */
+/** A clause with the problem and its fix, if there is one. */
 export function ownershipProblem(path: string, { uid, gid, mode }: Stats): string | undefined {
   if (uid !== 0 && uid !== process.getuid?.()) return `${path} belongs to user ${uid} (chown root ${path})`;
   if ((mode & 0o002) !== 0) return `every user can write to ${path} (chmod o-w ${path})`;

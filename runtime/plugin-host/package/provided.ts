@@ -1,5 +1,5 @@
-// The modules that Systole itself puts into a bundle: the SDK, the standard APIs, zx and stand-ins. Their names do not depend on
-// where Systole is installed, so the same package gives the same bytes everywhere.
+// Resolves and loads the modules that Systole adds to a bundle: the SDK, the standard APIs, zx and stubs. Their names do not depend on the installation path,
+// so bundles are reproducible.
 
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
@@ -23,7 +23,6 @@ export function zxDirectory(): string {
   return dirname(createRequire(import.meta.url).resolve("zx/package.json"));
 }
 
-/** What a relative import of a provided module means. */
 export function providedRelative(importer: string, specifier: string): OnResolveResult {
   const path = posix.join(posix.dirname(importer), specifier);
   if (path.startsWith("zx/")) return provided(path);

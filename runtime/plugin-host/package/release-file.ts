@@ -1,11 +1,10 @@
-// Where the files of the release are, from source and from the built program.
+// Locates the release's files, when run from source or from dist/.
 
 import { fileURLToPath } from "node:url";
 
-/** Running from source, or from the built dist/systole.mjs? */
 export const FROM_SOURCE = import.meta.url.endsWith(".ts");
 
-/** Where a file of the release is: `source` counts from this project's root, `built` from dist. */
+/** `source` is relative to the project's root, `built` to dist/. */
 export function releaseFile(source: string, built: string): string {
   return fileURLToPath(new URL(FROM_SOURCE ? `../../../${source}` : `./${built}`, import.meta.url));
 }

@@ -1,5 +1,4 @@
-// Modules of this release as one text each, for bundles that are made of what others have written. Built with the release; made here when Systole
-// runs from its source.
+// Provides this release's modules as single texts for plugin bundles. They are prebuilt, or built here when Systole runs from source.
 
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
@@ -7,7 +6,7 @@ import { FROM_SOURCE, releaseFile } from "./release-file.ts";
 
 const made = new Map<string, Promise<string>>();
 
-/** The text of a module, the same in every process of a release. `source` counts from this project's root, `built` from dist. */
+/** The text is the same in every process of a release. `source` is relative to the project's root, `built` to dist/. */
 export function releaseModule(source: string, built: string): Promise<string> {
   const text = made.get(source) ?? (FROM_SOURCE ? fromSource(source) : readFile(releaseFile(source, built), "utf8"));
   made.set(source, text);

@@ -1,4 +1,4 @@
-// Decides what each import of a package means, before anything is read.
+// esbuild plugin that resolves a package's imports, and refuses forbidden ones before anything is read.
 
 import { relative, sep } from "node:path";
 import type { OnLoadArgs, OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
@@ -24,14 +24,12 @@ const NO_SOURCE_MAP = "\n//# sourceMappingURL=none:";
 /** Marks a lookup of the resolver itself. */
 const DEFAULT_LOOKUP = Symbol("default lookup");
 
-/** Whether a path within a package is that of a dependency. */
 export function isDependency(path: string): boolean {
   return path.split(sep).includes("node_modules");
 }
 
-/** The imports of one build. */
 export class Resolver {
-  /** The first refusal, as it is: esbuild would only hand on its text. */
+  /** The first refusal. esbuild would pass on only its text. */
   refusal: PluginError | undefined;
   /** The package imports a module that needs the standard APIs. */
   usesStandardModule = false;

@@ -1,4 +1,4 @@
-// Adds to a bundle what errors need to name the author's file and line, also on a node that has nothing but the bundle.
+// Adds a reduced source map to a bundle, so that errors name the author's file and line on a node that has only the bundle.
 //
 // The plugin's own files keep their text and every position, libraries keep file and line, and Systole's code keeps nothing.
 
@@ -18,7 +18,7 @@ import {
 /** A longer file was generated or bundled before: its text would double the bundle, and nobody would read it. */
 const MAX_TEXT_CHARACTERS = 128 * 1024;
 
-/** How much a map holds, most first: a map never makes a bundle too large. */
+/** Levels of detail, highest first. A map is reduced until the bundle fits its size limit. */
 const DETAILS = ["texts and libraries", "texts", "positions"] as const;
 type Detail = (typeof DETAILS)[number];
 

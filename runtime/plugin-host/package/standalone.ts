@@ -1,14 +1,13 @@
-// A program of the release as one script that runs without it: what every exported agent begins with. Built with the release; made here when
-// Systole runs from its source.
+// Provides the self-contained script that every exported agent begins with. It is prebuilt, or built here when Systole runs from source.
 
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { FROM_SOURCE, releaseFile } from "./release-file.ts";
 
-/** The programs, and the name under which each has its functions. */
+/** The global name of each program. */
 const PROGRAMS = { "fence-agent": "systoleFenceAgent", "ocf-agent": "systoleOcfAgent" } as const;
 
-/** The script that calls `runAgent` of this program with that. */
+/** Appends a call of the program's `runAgent` with `exported`. */
 export async function standaloneScript(program: keyof typeof PROGRAMS, exported: object): Promise<string> {
   return `${(await textOf(program)).trimEnd()}\n${PROGRAMS[program]}.runAgent(${JSON.stringify(exported)});\n`;
 }

@@ -1,4 +1,4 @@
-// What a plugin's import of a module of Node.js means: the module itself, a layer over `ctx` (sdk/standard/node/), or a stand-in that throws when it is used.
+// Maps a plugin's import of a Node.js module to the module itself, a layer over `ctx` (sdk/standard/node/), or a stub that throws on use.
 
 import { existsSync } from "node:fs";
 import { builtinModules } from "node:module";

@@ -15,10 +15,9 @@ import { ownershipProblem } from "./ownership.ts";
 import { sdkModule } from "./release-module.ts";
 import type { PackageSource } from "./source.ts";
 
-/** Marks the question that this file itself asks of esbuild. */
+/** Marks this file's own lookups in esbuild. */
 const ASKED_HERE = "systole-trusted";
 
-/** What is known of a build besides its output. */
 interface Compiled {
   readonly bytes: Uint8Array;
   /** The plugin's own files, and the entry files of the packages that they import. */
@@ -102,7 +101,7 @@ function ownFilesOnly(folder: string, sdk: string, files: Set<string>): Plugin {
   };
 }
 
-/** What is not compiled is named by its absolute path, since the module is written elsewhere. */
+/** External modules get absolute paths, since the output is written elsewhere. */
 async function resolved(
   build: PluginBuild,
   { path, kind, resolveDir, pluginData }: OnResolveArgs,

@@ -1,8 +1,7 @@
-// A limit that the kernel itself keeps, where this node may make control groups (version 2): a group for each plugin's
-// process, with its memory and its number of threads bounded. Looking at memory from outside always comes a little late.
+// Limits the memory and threads of each plugin process with cgroup v2, where that is available. Polling memory from outside is always a little late.
 //
-// The groups lie below the node's own, which systemd must have delegated. A group that limits its children may hold no process itself, so the node
-// and the services that it starts move into a child:
+// The groups are below the node's own, which systemd must have delegated. A group that limits its children may hold no process itself, so the node and its
+// services move into a child:
 //
 //   systole.service/node             systole.service/systole-PID-1  ...
 
@@ -19,19 +18,18 @@ const MEBIBYTE = 1024 * 1024;
 /** V8 and Deno themselves, which are not counted against a plugin. */
 const RUNTIME_MIB = 64;
 const MAXIMUM_TASKS = 64;
-/** The kernel lets go of an empty group a moment after its last process. */
+/** The kernel releases an empty group shortly after its last process exits. */
 const REMOVAL_LOOKS = 20;
 const REMOVAL_PAUSE_MS = 50;
 
 let made = 0;
 
-/** A group that holds a process. */
 export interface ControlGroup {
-  /** Takes the group away once its processes are gone. */
+  /** Removes the group once its processes have exited. */
   remove(): Promise<void>;
 }
 
-/** The words in a file of the kernel; none if it cannot be read. */
+/** Empty if the file cannot be read. */
 function wordsIn(file: string): string[] {
   try {
     return readFileSync(file, "utf8").split(/\s+/).filter(Boolean);
@@ -40,13 +38,12 @@ function wordsIn(file: string): string[] {
   }
 }
 
-/** Whether this list of controllers can bound memory and tasks. */
 function bounds(folder: string, list: "cgroup.controllers" | "cgroup.subtree_control"): boolean {
   const controllers = wordsIn(join(folder, list));
   return controllers.includes("memory") && controllers.includes("pids");
 }
 
-/** The kernel makes these files with the group; they are never to be made here. */
+/** Never creates the file: the kernel does that with the group. */
 function write(folder: string, file: string, text: string): void {
   writeFileSync(join(folder, file), text, { flag: "r+" });
 }
@@ -73,10 +70,7 @@ function removeLeftovers(parent: string): void {
   for (const name of readdirSync(parent)) if (SANDBOX_GROUP.test(name)) removeNow(join(parent, name));
 }
 
-/**
- * Lets the node's group limit sandboxes, if it is delegated, and removes the groups that earlier nodes have left. To be called before the first
- * sandbox starts. Where it fails, sandboxes are only watched from outside.
- */
+/** Enables the controllers if the node's group is delegated, and removes stale groups. Call it before the first sandbox. On failure, memory is only polled. */
 export async function prepareControlGroups(isDelegated: () => Promise<boolean>, own = ownGroup()): Promise<void> {
   // Earlier releases made their groups at the root.
   for (const parent of [ROOT, own]) removeLeftovers(parent);
@@ -105,7 +99,7 @@ export function confine(pids: readonly number[], limitMiB: number, parent = ownG
   }
   try {
     write(folder, "memory.max", `${(limitMiB + RUNTIME_MIB) * MEBIBYTE}`);
-    // What may not be held in memory may not be put out of it either; there is no such file where nothing is ever swapped.
+    // Swap must not evade the limit. The file is missing on systems without swap.
     if (existsSync(join(folder, "memory.swap.max"))) write(folder, "memory.swap.max", "0");
     write(folder, "pids.max", `${MAXIMUM_TASKS}`);
     for (const pid of pids) write(folder, "cgroup.procs", `${pid}`);

@@ -1,5 +1,4 @@
-// A guest's process as the host holds it: lines in both directions under a limit, what it says on stderr, and its end.
-// Nothing is understood here; what a line means is the session's business.
+// A guest's child process: bounded line I/O, the tail of stderr, and termination. session.ts interprets the lines.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
@@ -11,29 +10,27 @@ import { debuggerAddress } from "./debugging.ts";
 import type { GuestProgram } from "./program.ts";
 import { LINE_LIMIT_BYTES } from "./wire.ts";
 
-/** An honest guest ends with its input. */
+/** A well-behaved guest exits at the end of its input. */
 const END_GRACE_MS = 200;
-/** Between the polite end (SIGTERM) and the other (SIGKILL). */
+/** Between SIGTERM and SIGKILL. */
 const KILL_GRACE_MS = 300;
-/** Waiting for a guest that does not read: beyond it, the guest is ended. */
+/** A guest that leaves more than this unread is killed. */
 const OUTPUT_QUEUE_LIMIT_BYTES = 16 * 1024 * 1024;
-/** With so much collected in one turn, it is written at once. */
+/** A batch of this size is flushed at once. */
 const OUTPUT_PIECE_CHARACTERS = 64 * 1024;
-/** With so much waiting, datagrams for it are dropped. */
+/** Above this backlog, datagrams for the guest are dropped. */
 const CONGESTED_BYTES = 1024 * 1024;
-/** Of stderr, the end is kept: there stands why a guest died. */
+/** The tail of stderr explains why a guest died. */
 const STDERR_KEPT_BYTES = 2_048;
 
 const NEWLINE = 0x0a;
 
-/** What the session hears. */
 export interface ChildListener {
   line(text: string): void;
-  /** Once, when it is over. `why`: a clause such as "ended with exit code 1: out of memory". */
+  /** Called once. `why`: a clause such as "ended with exit code 1: out of memory". */
   ended(why: string): void;
 }
 
-/** Starts the program of a guest and cuts what it says into lines. */
 export class GuestChild {
   readonly pid: number | undefined;
   readonly #child: ChildProcess;
@@ -41,10 +38,10 @@ export class GuestChild {
   #pieces: Buffer[] = [];
   #piecesBytes = 0;
   #stderr = Buffer.alloc(0);
-  /** What is to be written once this turn is over. */
+  /** Flushed at the end of this event loop turn. */
   #outgoing = "";
   #over = false;
-  /** Why the host ended it, if it did. */
+  /** Why the host terminated it, if it did. */
   #verdict: string | undefined;
   #killTimer: NodeJS.Timeout | undefined;
   readonly exited: Promise<void>;
@@ -96,10 +93,7 @@ export class GuestChild {
       stream?.on("error", () => undefined);
   }
 
-  /**
-   * Writes a line, with all others of this turn at once: a guest that sleeps is then woken once for all of them. A guest that
-   * lets too much wait does not read, and is ended.
-   */
+  /** Batches the lines of one turn, so that the guest wakes once. */
   write(line: string): void {
     if (this.#over) return;
     if (this.#outgoing === "") process.nextTick(() => this.#flush());
@@ -115,18 +109,18 @@ export class GuestChild {
     if (this.#child.stdin.writableLength > OUTPUT_QUEUE_LIMIT_BYTES) this.kill("did not read what it was told");
   }
 
-  /** Whether so much waits for it that what may be lost had better be. */
+  /** Whether droppable messages should be dropped. */
   get congested(): boolean {
     return (this.#child.stdin?.writableLength ?? 0) > CONGESTED_BYTES;
   }
 
-  /** Stops or goes on listening to what it says; meanwhile it fills the pipe and then has to wait. */
+  /** Resumes or pauses reading. A paused guest blocks once the pipe is full. */
   listen(on: boolean): void {
     if (on) this.#child.stdout?.resume();
     else this.#child.stdout?.pause();
   }
 
-  /** Ends it at once. `why`: a clause that says what it did. */
+  /** `why`: a clause about what the guest did. */
   kill(why: string): void {
     if (this.#over) return;
     this.#verdict ??= why;
@@ -134,7 +128,7 @@ export class GuestChild {
     this.#finish(null, "SIGKILL");
   }
 
-  /** Ends it in peace: end of input, then SIGTERM, then SIGKILL. Resolves when it is gone. */
+  /** Graceful shutdown: end of input, then SIGTERM, then SIGKILL. Resolves when it has exited. */
   async close(): Promise<void> {
     this.#verdict ??= "was ended by the host";
     this.#flush();
@@ -162,10 +156,10 @@ export class GuestChild {
     this.#child.stdin?.destroy();
     this.#child.stdout?.destroy();
     const said = oneLine(this.#stderr.toString("utf8"), 300);
-    // The kernel's limit for programs that run before others; behind a wall the signal arrives as a code.
+    // The kernel's CPU limit for real-time processes. Under bubblewrap, the signal arrives as an exit code.
     const ranAway = signal === "SIGXCPU" || code === 128 + constants.signals.SIGXCPU;
     if (ranAway) this.#verdict ??= "computed without any pause, as in an endless loop";
-    // V8 may find that out before the node does.
+    // V8 may detect that before the node does.
     if (this.#stderr.includes("<--- Last few GCs --->"))
       this.#verdict ??= "ran out of memory: it used more than its memoryLimitMiB";
     const how = signal === null ? `ended with exit code ${code ?? -1}` : `was ended by ${signal}`;

@@ -1,4 +1,4 @@
-// Looks at a plugin by running it once in the sandbox, without a grant, and ending it again. One that has full trust already runs with that.
+// Reads a plugin's manifest by running it once in the sandbox without permissions. A plugin with full trust runs unconfined.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -10,7 +10,7 @@ import { findDeno, guestProgram, NOBODY } from "./program.ts";
 import { Resident } from "./resident.ts";
 import { trustedProgram } from "./trusted-program.ts";
 
-/** What a plugin says of itself: its manifest, or PluginError with what is wrong. Nothing of it runs afterwards. */
+/** Rejects with PluginError. No process is left running. */
 export const describeInSandbox: Evaluate = async ({ shown, text, module, fullTrust }: PluginSource) => {
   const folder = await mkdtemp(join(tmpdir(), "systole-look-"));
   const deno = findDeno();

@@ -1,5 +1,4 @@
-// What a guest may say, checked once, here, where it comes in. Everything on the pipe is hostile: a line that is not exactly
-// one of these ends the guest. What the fields mean in the conversation (is this call under way?) is checked by the session.
+// Schemas of the messages from a guest. All input is untrusted: any other line gets the guest killed. session.ts checks the protocol state.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -26,7 +25,7 @@ const readySchema = Type.Object(
   strict,
 );
 
-/** A question: the method's own arguments are checked in host-calls.ts. */
+/** The method's arguments are checked in host-calls.ts. */
 const questionSchema = Type.Object(
   {
     ...version,
@@ -101,7 +100,6 @@ const datagramSchema = Type.Object(
 
 type Params<Schema extends Type.TSchema> = Static<Schema> extends { params: infer P } ? P : never;
 
-/** A line of a guest, understood. */
 export type GuestLine =
   | { readonly kind: "ready"; readonly runtime: string }
   | ({ readonly kind: "question" } & Static<typeof questionSchema>)
@@ -129,7 +127,7 @@ function parse(text: string): unknown {
   }
 }
 
-/** Understands a line; undefined when it is none that a guest may say. */
+/** Undefined for an invalid line. */
 export function readGuestLine(text: string): GuestLine | undefined {
   const message = parse(text);
   if (typeof message !== "object" || message === null) return undefined;

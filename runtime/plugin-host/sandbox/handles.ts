@@ -1,4 +1,4 @@
-// The streams that a guest has open, by the numbers that it has chosen for them. Each call has a table of its own, so a handle serves no other call.
+// The host's table of a guest's open streams, by handles that the guest chooses. Each call has its own table, so calls cannot share a handle.
 
 import {
   AgentError,
@@ -10,12 +10,11 @@ import {
 } from "../../../sdk/mod.ts";
 import type { Lifetime } from "../lifetime.ts";
 
-/** Above the limits of an instance together. What has ended but is not read or closed counts too. */
+/** Above the sum of an instance's limits, because finished streams count until they are closed. */
 const MAXIMUM_HANDLES = 512;
-/** Of each, the host holds up to a whole file. */
+/** Each can hold a whole file in memory. */
 const MAXIMUM_UPLOADS = 16;
 
-/** What can be done with one handle. */
 export interface Handle {
   output?: ByteReader;
   readonly errors?: ByteReader;
@@ -80,7 +79,7 @@ export class Handles {
     }
   }
 
-  /** Throws AgentError when the handle is closed, or is something else. */
+  /** Throws AgentError if the handle is closed or of another type. */
   get<Part extends keyof Handle>(id: number, part: Part): NonNullable<Handle[Part]> {
     const found = this.#open.get(id)?.[part];
     if (found === undefined) throw new AgentError("generic", "This stream is closed (EPIPE).", { systemCode: "EPIPE" });

@@ -1,5 +1,4 @@
-// What a guest may ask for: one row a method, with the form of its arguments and the capability that performs it. The
-// capability asks the grants (context.ts); here is only decided whether the question is one at all.
+// Table of the host methods that a guest can call, with their argument schemas. The capabilities check the permissions (capabilities/context.ts).
 
 import * as Type from "typebox";
 import { AgentError, type Permissions } from "../../../sdk/mod.ts";
@@ -28,7 +27,6 @@ type Capability =
   | "schedule"
   | "promotionScore";
 
-/** The permission behind a capability of a context. */
 const PERMISSION_OF: Readonly<Record<Capability, keyof Permissions>> = {
   run: "run",
   daemon: "daemon",
@@ -46,7 +44,7 @@ function undeclared(name: string): AgentError {
   return new AgentError("privileges", `The plugin's manifest does not declare ctx.${name}.`);
 }
 
-/** What the manifest does not have, or was not granted, the context does not have either. `example`: what a line of the manifest would name. */
+/** Throws if the capability is undeclared or withheld. `example`: a pattern for the suggested manifest line. */
 function granted<Name extends Capability>(
   context: HostContext,
   name: Name,
@@ -193,7 +191,7 @@ const METHODS: readonly HostMethod[] = [
 
 const BY_NAME: ReadonlyMap<string, HostMethod> = new Map(METHODS.map((one) => [one.name, one]));
 
-/** Answers a question. Rejects as the capability does; undefined: there is no such method, and an honest guest never asks. */
+/** Rejects as the capability does. Undefined for an unknown method, which is a protocol violation. */
 export function answerQuestion(
   name: string,
   context: HostContext,

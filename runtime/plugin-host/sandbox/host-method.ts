@@ -1,4 +1,4 @@
-// The form of a method that a guest may call, and what several methods share.
+// Defines a host method with validated arguments, and the schemas that several methods share.
 
 import type { Static, TObject } from "typebox";
 import * as Type from "typebox";
@@ -6,15 +6,15 @@ import { Compile } from "typebox/compile";
 import { AgentError, type UdpSocket } from "../../../sdk/mod.ts";
 import type { HostContext } from "../capabilities/context.ts";
 
-/** UDP sockets of a call, by the numbers that the guest knows them by. */
+/** A call's UDP sockets, by the guest's numbers. */
 export interface GuestSockets {
   open(socket: UdpSocket): number;
   close(socket: number): Promise<void>;
-  /** Hands a datagram to the guest; loss is legal. */
+  /** Forwards a datagram to the guest. It may be dropped. */
   received(socket: number, bytes: Uint8Array, address: string, port: number): void;
 }
 
-/** How the trace shows a call, where not as it went over the wire. */
+/** Formats a call for the trace, if not as on the wire. */
 export interface Trace {
   readonly args?: (args: readonly unknown[]) => readonly unknown[];
   readonly result?: (result: unknown) => unknown;
@@ -22,7 +22,7 @@ export interface Trace {
 
 export interface HostMethod {
   readonly name: string;
-  /** Resolves with the result, as it goes over the wire. */
+  /** Resolves to the result in wire format. */
   readonly answer: (context: HostContext, args: readonly unknown[], sockets: GuestSockets) => Promise<unknown>;
   readonly trace: Trace | "hidden";
 }
@@ -35,7 +35,7 @@ export function fromBase64(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(text, "base64"));
 }
 
-/** A method: names and forms of its arguments, in their order, and what is done. */
+/** The schema's properties name the arguments, in order. */
 export function method<Schema extends TObject>(
   name: string,
   schema: Schema,
@@ -47,7 +47,7 @@ export function method<Schema extends TObject>(
   const answer: HostMethod["answer"] = async (context, args, sockets) => {
     const given: Record<string, unknown> = {};
     for (const [index, argument] of args.slice(0, names.length).entries()) {
-      // JSON knows no undefined in a list.
+      // JSON turns undefined into null in arrays.
       if (argument !== null) given[names[index] ?? ""] = argument;
     }
     if (check.Check(given)) return await perform(context, given, sockets);

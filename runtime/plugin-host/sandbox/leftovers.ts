@@ -1,21 +1,20 @@
-// Guests that a killed node left behind. Mostly there are none: a guest ends with its input, and the kernel ends it with its host. But a
-// guest in an endless loop does not look, and not every system can tie it to its host's life.
+// Kills guests that a crashed node left behind. Usually they exit with their input or their parent, but not in an endless loop without a parent-death signal.
 
 import { readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
 
-/** Stands in the command line of each guest: see program.ts. */
+/** Occurs in every guest's command line: see program.ts. */
 const MARK = "--max-old-space-size=";
 
 function isGuestIn(folder: string, pid: string): boolean {
   try {
     return readlinkSync(`/proc/${pid}/cwd`) === folder && readFileSync(`/proc/${pid}/cmdline`, "latin1").includes(MARK);
   } catch {
-    // Gone, or somebody else's.
+    // It has exited, or belongs to another user.
     return false;
   }
 }
 
-/** Ends all guests that stand in this folder, which is this node's alone. To be called before the first one is started. */
+/** Kills all guests with this working directory, which belongs to this node alone. Call it before starting the first guest. */
 export function endLeftovers(folder: string): void {
   if (process.platform !== "linux") return;
   const real = realpathSync(folder);
@@ -24,7 +23,7 @@ export function endLeftovers(folder: string): void {
     try {
       process.kill(Number(pid), "SIGKILL");
     } catch {
-      // It has just ended.
+      // It has just exited.
     }
   }
 }

@@ -1,4 +1,4 @@
-// Loads a module once in the sandbox, without any grant, and takes what it exports as data. For what people write and nobody calls: configurations.
+// Evaluates a module once in the sandbox, without permissions, and returns its export as data. Used for configuration files.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -9,21 +9,20 @@ import { GuestGone, GuestSession } from "./session.ts";
 import { watchGuest } from "./watch-guest.ts";
 
 const MEMORY_LIMIT_MIB = 256;
-/** So often it is tried because the machine gave it no time. */
+/** Attempts while the machine is too busy to start it. */
 const MAXIMUM_LATE_STARTS = 5;
 
-/** What to load. */
 export interface OnceLoaded {
-  /** How messages call it. */
+  /** Its name in messages. */
   readonly name: string;
   /** A closed module. It exports `{ kind, api: 1, spec }`. */
   readonly source: string;
   readonly kind: string;
-  /** Hears what the module writes to `console`. */
+  /** Receives `console` output. */
   readonly log: (text: string) => void;
 }
 
-/** `spec` of what the module exports. Rejects with GuestFailure (its fault) or GuestGone (it took too long, or too much memory). */
+/** Resolves to the exported `spec`. Rejects with GuestFailure (the module's fault) or GuestGone (time or memory limit). */
 export async function loadOnce(module: OnceLoaded): Promise<{ readonly spec: unknown; readonly held: Confinement }> {
   const folder = await mkdtemp(join(tmpdir(), "systole-read-"));
   try {

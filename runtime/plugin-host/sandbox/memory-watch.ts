@@ -1,34 +1,28 @@
-// Looks at how much memory a guest takes: often while it is at work or grows, seldom while it rests. All watches look at the same
-// moments, so that a node with many plugins wakes no more often than one with a few.
+// Polls a guest's memory use: often while it is busy or growing, rarely while idle. All polls are aligned, so more plugins cause no more wakeups.
 
-/** While a call is under way, or as long as it grows. */
 export const BUSY_LOOK_MS = 100;
-/** While nothing happens. A guest that takes memory out of its sleep has this long before it is seen; then it is looked at often. */
+/** An idle guest that starts to allocate is noticed within this time. */
 export const QUIET_LOOK_MS = 500;
-/** Less than this between two looks is no growth. */
+/** A smaller increase between two polls does not count as growth. */
 const GROWTH_BYTES = 1024 * 1024;
 
-/** What is watched. */
 export interface MemoryWatched {
-  /** Bytes now. Called first when the guest has had a moment to start. */
+  /** Current use in bytes. First called shortly after the guest's start. */
   readonly look: () => number;
   readonly limitBytes: number;
-  /** Whether somebody waits for the guest. */
   readonly busy: () => boolean;
-  /** It takes more than it may. Called once; nothing is looked at afterwards. */
+  /** Called once when the limit is exceeded. Polling then stops. */
   readonly excess: (bytes: number) => void;
 }
 
-/** A watch. */
 export interface MemoryWatch {
-  /** The guest is given work: it is looked at soon. */
+  /** Schedules an early poll, because the guest gets work. */
   stir(): void;
-  /** Its work is done. Most is done before that look, which would cost more than the work. */
+  /** Cancels that poll. Most calls finish first, and cost less than the poll. */
   rest(): void;
   stop(): void;
 }
 
-/** Watches until it is stopped. */
 export function watchMemory({ look, limitBytes, busy, excess }: MemoryWatched): MemoryWatch {
   let timer: NodeJS.Timeout | undefined;
   let stepMs = BUSY_LOOK_MS;
@@ -43,7 +37,7 @@ export function watchMemory({ look, limitBytes, busy, excess }: MemoryWatched): 
     clearTimeout(timer);
     timer = setTimeout(turn, delayMs).unref();
   };
-  /** The next of the moments at which all look. */
+  /** Aligned with all other watches. */
   const armNext = (): void => arm(stepMs - (Date.now() % stepMs));
   const turn = (): void => {
     rest();

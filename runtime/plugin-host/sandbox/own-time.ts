@@ -1,35 +1,33 @@
-// How long a guest has had time to do something. On a busy machine that is much less than the clock says: a guest that waits for a
-// processor or for the disk is late, and being late is no verdict. So a limit counts the time in which the guest computed, or in
-// which it could have computed and did nothing.
+// Timeouts that exclude the time a guest waits for a CPU or the disk, so that a busy machine does not make it look hung. They count only its CPU time and its
+// idle time.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { familyOf } from "./memory.ts";
 
-/** Between two looks. More is never counted for one of them: if it was longer, this process was late itself. */
+/** Poll interval, and the most that one poll counts: a longer gap means that this process was late itself. */
 const LOOK_MS = 100;
-/** A guest that gets no time of its own for so long is given up all the same. */
+/** Wall-clock limit for a guest that never gets to run. */
 const PATIENCE_MS = 60_000;
-/** Linux counts processor time in hundredths of a second, whatever its clock. */
+/** Linux reports CPU time in hundredths of a second (USER_HZ). */
 const TICK_MS = 10;
-/** CPU time for the start of a sandbox on the slowest machine for which the limits are meant as they stand. A server needs a third of it. */
+/** CPU time of a sandbox's start on the slowest machine for which the limits are not scaled. A server needs a third of it. */
 const REFERENCE_START_MS = 100;
 
-/** What a guest does at a moment. */
 export interface GuestActivity {
-  /** Processor time that it has used since it began. */
+  /** CPU time since its start. */
   readonly usedMs: number;
-  /** It wants nothing: neither a processor nor the disk. */
+  /** No thread is runnable or waiting for the disk. */
   readonly rests: boolean;
 }
 
-/** What all threads of a process and its descendants do; undefined where there is no /proc. */
+/** Covers all threads of a process and its descendants. Undefined without /proc. */
 export function activityOf(pid: number): GuestActivity | undefined {
   let usedMs = 0;
   let rests = true;
   let threads = 0;
   for (const process of familyOf(pid)) {
     for (const thread of threadsOf(process)) {
-      // Behind the name in brackets, which may hold anything: state, ..., user time (12th), system time (13th).
+      // After the name in parentheses, which may contain anything: state, ..., user time (12th), system time (13th).
       const fields = thread.slice(thread.lastIndexOf(")") + 2).split(" ");
       usedMs += (Number(fields[11]) + Number(fields[12])) * TICK_MS;
       rests &&= fields[0] !== "R" && fields[0] !== "D";
@@ -43,7 +41,7 @@ function threadsOf(pid: number): string[] {
   try {
     return readdirSync(`/proc/${pid}/task`).map((thread) => readFileSync(`/proc/${pid}/task/${thread}/stat`, "latin1"));
   } catch {
-    // It has just ended, or a thread of it has: the next look sees the others.
+    // The process or a thread has just exited. The next poll sees the others.
     return [];
   }
 }
@@ -53,16 +51,15 @@ export function slowdownOf(atStart: GuestActivity | undefined): number {
   return Math.max(1, Math.floor((atStart?.usedMs ?? 0) / REFERENCE_START_MS));
 }
 
-/** A limit on a guest's own time. */
 export interface OwnTimeLimit {
   readonly limitMs: number;
-  /** Undefined: unknown, so that the clock has to do. */
+  /** If it returns undefined, wall-clock time counts. */
   readonly look: () => GuestActivity | undefined;
-  /** Called once, when the guest has had the time and its last words have been read. `busy`: it never had it, as the machine was busy. */
+  /** Called once at the limit, after pending output was read. "busy machine": the guest never got its time. */
   readonly over: (why: "had its time" | "busy machine") => void;
 }
 
-/** Counts until it is stopped. */
+/** Returns a function that cancels the limit. */
 export function limitOwnTime({ limitMs, look, over }: OwnTimeLimit): () => void {
   let before: GuestActivity | undefined;
   let ownMs = 0;
@@ -83,7 +80,7 @@ export function limitOwnTime({ limitMs, look, over }: OwnTimeLimit): () => void 
     stop();
     over(ownMs < limitMs ? "busy machine" : "had its time");
   };
-  // What the guest has said until now is read before it is judged.
+  // Pending output of the guest is read before each check.
   const timer = setInterval(() => setImmediate(turn), LOOK_MS);
   return stop;
 }

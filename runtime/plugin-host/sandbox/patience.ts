@@ -1,5 +1,4 @@
-// A plugin that the machine gave no time to start will come up the next time. A call waits for that as long as it has time itself; a
-// refusal would say that the plugin is not here.
+// Retries a plugin start that failed because the machine was busy, until the call's deadline. A refusal would mean that the plugin is not installed.
 
 import { PluginError } from "../plugin-error.ts";
 import { GuestGone } from "./session.ts";
@@ -19,7 +18,7 @@ function pause(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** The result of the work, or the signal's reason as soon as it fires. */
+/** Rejects with the signal's reason as soon as it fires. */
 async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result> {
   let give = (): void => undefined;
   const aborted = new Promise<never>((_, reject) => {
@@ -38,7 +37,7 @@ function isLate(error: unknown): boolean {
   return error instanceof PluginError && error.cause instanceof GuestGone && error.cause.late;
 }
 
-/** Tries again what was only late, until the signal fires; without one, only once. */
+/** Without a signal, it tries only once. */
 export async function patiently<Result>(load: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
   if (signal === undefined) return await load();
   for (;;) {

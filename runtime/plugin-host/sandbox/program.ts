@@ -1,8 +1,6 @@
-// Which program a guest runs in, and with what around it: Deno without any grant where there is a Deno for this platform,
-// else Node, which holds nobody back and is called "not sandboxed" wherever it is shown.
+// Builds a guest's command line: Deno without permissions or, where there is no Deno, Node.js, which is reported as "not sandboxed".
 //
-// The guest's own source goes in as a `data:` address, the program as an open file: so an unprivileged user needs to be
-// able to reach neither, wherever Systole is installed.
+// The guest's source is passed as a `data:` URL and the executable as a descriptor, so the unprivileged user needs no access to the installation.
 
 import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -13,43 +11,38 @@ import { type Debugging, waitForDebugger } from "./debugging.ts";
 import { type GuestUser, guestRights } from "./rights.ts";
 import { wallAround } from "./wall.ts";
 
-/** How far a plugin is held: by Deno and what stands around it, or not at all. */
 export type Confinement = "sandboxed" | "not sandboxed";
 
-/** Where a guest's rights end: who it runs as, and how much memory it may have. */
 export interface GuestLimits {
-  /** The user and group that a guest of a privileged host runs as. */
+  /** The guest's user and group if the host is root. */
   readonly uid: number;
   readonly gid: number;
-  /** Of V8's heap; the host watches the whole. */
+  /** Of V8's heap. The host polls the total. */
   readonly heapMiB: number;
-  /** Whether to put bubblewrap around it, where that works. */
+  /** Use bubblewrap where it works. */
   readonly wall: boolean;
-  /** Has it wait for a debugger. That needs the network of this machine, so there is no wall then. */
+  /** Wait for a debugger. That needs the host's network, so it disables bubblewrap. */
   readonly debugging?: Debugging;
 }
 
-/** How to start a guest. */
 export interface GuestProgram {
   readonly confinement: Confinement;
-  /** In words, for status and log: `deno, user 65534`. */
+  /** For status and log: `deno, user 65534`. */
   readonly description: string;
-  /** Opened by the host and handed to the child as descriptor 3, by which the child executes it; not behind a wall. */
+  /** The host opens it, and the child executes it as descriptor 3. Not used with bubblewrap. */
   readonly executable?: string;
-  /** Program and arguments as they are spawned. */
   readonly command: readonly [string, ...string[]];
-  /** Whom it is spawned as; this process's user if not given. */
+  /** Default: this process's user. */
   readonly user?: GuestUser;
-  /** It runs as root, and nothing here can change that. */
+  /** It runs as root, because privileges cannot be dropped. */
   readonly isRoot?: boolean;
   readonly env: Readonly<Record<string, string>>;
-  /** It waits for a debugger, and may stand still for any time. */
+  /** It waits for a debugger, and may pause indefinitely. */
   readonly debugging?: Debugging;
 }
 
-/** The user of whom nothing is expected, on every Linux. */
 export const NOBODY = 65_534;
-/** Executes descriptor 3, wherever the file behind it lies and whoever may reach its folder. */
+/** Executes descriptor 3, regardless of access to the file's directory. */
 const INHERITED = "/proc/self/fd/3";
 
 const NO_GRANTS = ["read", "write", "net", "env", "run", "ffi", "sys", "import"].map((grant) => `--deny-${grant}`);
@@ -57,7 +50,7 @@ const DENO_OPTIONS = [
   ...["run", "--quiet", "--no-prompt", "--no-config", "--no-lock", "--no-npm", "--no-remote", "--cached-only"],
   ...["--no-code-cache", ...NO_GRANTS],
 ];
-/** Deno looks for a newer Deno on the net unless told not to; and where it would keep a cache, there is nothing. */
+/** Disables Deno's update check and cache. */
 const DENO_ENVIRONMENT = {
   DENO_NO_UPDATE_CHECK: "1",
   DENO_DIR: "/nonexistent",
@@ -96,7 +89,7 @@ async function readGuestSource(): Promise<string> {
   return outputFiles[0]?.text ?? "";
 }
 
-/** The Deno that came with the package for this platform; undefined where there is none. */
+/** The Deno binary of the optional npm package for this platform, if installed. */
 export function findDeno(): string | undefined {
   const require = createRequire(import.meta.url);
   const platform = process.platform === "linux" ? `linux-${process.arch}-glibc` : `${process.platform}-${process.arch}`;
@@ -112,7 +105,7 @@ function address(source: string): string {
   return `data:text/javascript;base64,${Buffer.from(source).toString("base64")}`;
 }
 
-/** How guests are started here. `deno`: its file, or undefined for a Node child. */
+/** `deno`: its path, or undefined to use Node.js. */
 export async function guestProgram(deno: string | undefined, limits: GuestLimits): Promise<GuestProgram> {
   const source = await guestSource();
   const executable = deno ?? process.execPath;
@@ -124,7 +117,7 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
       : { problem: "it is switched off" };
   const heap = heapOptions(limits.heapMiB);
   const inspect = debugging === undefined ? [] : [await waitForDebugger()];
-  // Deno says where a debugger can attach only when it is not quiet.
+  // With --quiet, Deno does not print the debugger's address.
   const options = debugging === undefined ? DENO_OPTIONS : DENO_OPTIONS.filter((option) => option !== "--quiet");
   const args =
     deno === undefined

@@ -1,4 +1,4 @@
-// The body of an HTTP request on its way from a guest to the host's client.
+// Queue that passes an HTTP request body from a guest to the host's client.
 
 import { AgentError, type ByteWriter } from "../../../sdk/mod.ts";
 

@@ -1,8 +1,7 @@
-// A plugin's process as the rest of the host knows it: it is there, or it is being started again. When a guest ends in any
-// way but by the host, the next one is started (restarts.ts), and is given the calls that the last one did not begin or that may be
-// repeated. A process that was asked whether it still turns gets no call before it has answered.
+// Supervises one plugin's process. After an unexpected exit it starts another (restarts.ts), and retries the calls that had not begun or are idempotent. A
+// process gets no calls while a ping is unanswered.
 //
-// The first guest says what the plugin is; a later one that says anything else runs other code, and is not used.
+// The first process defines the manifest. A later one with a different manifest is refused.
 
 import { createHash } from "node:crypto";
 import { given, isRecord } from "../../kernel/objects.ts";
@@ -22,13 +21,10 @@ import { GuestFailure, GuestGone, GuestSession } from "./session.ts";
 import { watchGuest } from "./watch-guest.ts";
 import type { LoadAnswer } from "./wire.ts";
 
-/** Made once: an error takes a trace of the stack, and every attempt ends. */
+/** Shared, because creating an error captures a stack trace and every attempt ends. */
 const ATTEMPT_ENDED = new Error("The process that began this is gone, or has answered.");
 
-/**
- * Functions that only look, or bring about what may be so already: when nobody knows how far one came, it is called again. All others
- * are, when the last process certainly did not begin them.
- */
+/** Read-only or idempotent functions, which are retried after a crash. Others are retried only if they certainly had not begun. */
 const REPEATABLE: ReadonlySet<string> = new Set([
   "monitor",
   "stop",
@@ -39,45 +35,42 @@ const REPEATABLE: ReadonlySet<string> = new Set([
   "identity",
   "read",
 ]);
-/** Those whose failure costs a node: they go to no process that may be stuck in another call. */
+/** Functions whose failure gets a node fenced. A busy process must answer a ping before it gets one. */
 const DECISIVE: ReadonlySet<string> = new Set(["stop", "promotion.demote", "power", "setPower"]);
-/** So many processes may end in a call before that is its answer. */
 const MAXIMUM_ATTEMPTS = 3;
-/** So often a plugin is looked at anew because the machine gave it no time. */
+/** Attempts at the first start while the machine is too busy. */
 const MAXIMUM_LATE_STARTS = 5;
 const LATE_START_PAUSE_MS = 1_000;
 
-/** What a plugin's process needs of its surroundings. */
 export interface ResidentSurroundings {
-  /** The program for a heap of so many MiB. Rejects with PluginError when no plugin may be started. */
+  /** Rejects with PluginError if no plugin may be started. */
   readonly program: (heapMiB: number) => Promise<GuestProgram>;
-  /** An empty folder. */
+  /** An empty working directory. */
   readonly folder: string;
-  /** Lets only so many guests start at a time: they would take each other's time to answer. */
+  /** Limits concurrent starts, which would compete for CPU time. */
   readonly startTurn: <Result>(start: () => Promise<Result>) => Promise<Result>;
   readonly log: (level: "debug" | "info" | "warn" | "error", text: string) => void;
-  /** It ended and is started again. `text`: a sentence. */
+  /** The process has exited, and is being restarted. `text`: a sentence. */
   readonly onEnded: (text: string) => void;
-  /** It was closed for good. */
   readonly onClosed?: () => void;
-  /** Versions of the plugin API that run here; those of this release if not given. */
+  /** Supported plugin API versions. Default: this release's. */
   readonly apis?: readonly number[];
-  /** Comments behind the source, when it runs in a debugger. Then nothing but the heap limits its memory, and it is started only once. */
+  /** Appended to the source for a debugger. Then only the heap is limited, and the process is started only once. */
   readonly debugComments?: string;
-  /** The source may import what it likes: `program` holds nothing back. */
+  /** The source may import anything, and `program` is unconfined. */
   readonly fullTrust?: true;
 }
 
 type LogLevel = "debug" | "info" | "warn" | "error";
 
-/** Instances whose secrets are known here. */
+/** Instances whose secrets are redacted from `console` output. */
 const REMEMBERED_INSTANCES = 1_000;
-/** Before a plugin has said how much it needs. */
+/** Used until the manifest is known. */
 const FIRST_LIMIT_MIB = 128;
-/** In a debugger, which holds objects as well. */
+/** A debugger retains objects too. */
 const DEBUG_LIMIT_MIB = 1_024;
 
-/** One plugin of this node in its process. Its source is looked at before it runs for the first time: it cannot change here. */
+/** The source is immutable, and is checked before its first run. */
 export class Resident {
   /** `agents/dummy`, `Plugin ./mine.ts`. */
   readonly #shown: string;
@@ -96,7 +89,7 @@ export class Resident {
   /** By resource. */
   readonly #redactors = new Map<string, (text: string) => string>();
   readonly #restarts = new Restarts(() => this.#startAgain());
-  /** Resolves when there is perhaps a process that takes calls. */
+  /** Resolves when a process may have become available. */
   #change = changes();
 
   constructor(shown: string, source: string, around: ResidentSurroundings) {
@@ -110,17 +103,15 @@ export class Resident {
     return this.#around.apis ?? API_VERSIONS;
   }
 
-  /** Whether somebody waits for it. */
   get busy(): boolean {
     return this.#calls > 0;
   }
 
-  /** The process, while there is one. */
   get pid(): number | undefined {
     return this.#session?.pid;
   }
 
-  /** Starts it for the first time and says what the plugin is. Rejects with PluginError; then nothing runs. */
+  /** Starts the first process and returns the manifest. Rejects with PluginError, and then leaves nothing running. */
   async describe(): Promise<Manifest> {
     try {
       if (this.#around.fullTrust !== true) await checkClosed(Buffer.from(this.#source), this.#shown);
@@ -139,10 +130,7 @@ export class Resident {
     return this.#manifest;
   }
 
-  /**
-   * Runs a function of the plugin; see GuestSession.call. Waits for a process that takes calls, but not past the end of the call, and goes to
-   * the next one when that may be done.
-   */
+  /** Runs a plugin function (see GuestSession.call). Waits for an available process until the call ends, and retries in a new one where that is safe. */
   async call(member: string, args: readonly unknown[], contextAt: number, caller: Caller): Promise<unknown> {
     const { lifetime } = caller;
     const announce = !REPEATABLE.has(member);
@@ -182,14 +170,13 @@ export class Resident {
     return new GuestGone(`The process of ${this.#shown} ${why}${often}.`);
   }
 
-  /** What is written to `console` belongs to no call: the secrets of every instance are blotted out of it. */
+  /** `console` output belongs to no call, so the secrets of every instance are redacted. */
   #log(level: LogLevel, text: string): void {
     let clean = text;
     for (const redact of this.#redactors.values()) clean = redact(clean);
     this.#around.log(level, clean);
   }
 
-  /** Ends it for good. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#restarts.stop();
@@ -205,7 +192,7 @@ export class Resident {
     resolve();
   }
 
-  /** A guest that takes calls, when there is one before the signal fires. */
+  /** Waits for a guest that accepts calls, until the signal fires. */
   async #available(signal: AbortSignal): Promise<GuestSession> {
     signal.throwIfAborted();
     const gone = (): GuestGone =>
@@ -231,7 +218,7 @@ export class Resident {
     }
   }
 
-  /** A machine that is too busy says nothing about a plugin: then it is started again, some times. */
+  /** A busy machine is not the plugin's fault, so the start is retried. */
   async #startFirst(): Promise<void> {
     for (let starts = 1; ; starts += 1) {
       try {
@@ -289,7 +276,7 @@ export class Resident {
     return session;
   }
 
-  /** What a guest says that it has loaded. */
+  /** Verifies the guest's response to `load`. */
   #accept(answer: unknown): void {
     const loaded = readLoadAnswer(answer);
     const digest = createHash("sha512").update(this.#source).digest("hex");
@@ -307,7 +294,7 @@ export class Resident {
     await session?.close();
   }
 
-  /** A guest has ended. If it was the one at work, and not by the host's wish, there will be another. */
+  /** Restarts the process if the current one has exited unexpectedly. */
   #ended(session: GuestSession, why: string): void {
     this.#lastEnd = why;
     if (this.#session !== session) return;
@@ -338,7 +325,6 @@ export class Resident {
   }
 }
 
-/** A moment that comes once. */
 function changes(): { readonly promise: Promise<void>; readonly resolve: () => void } {
   let resolve = (): void => undefined;
   const promise = new Promise<void>((settle) => {
@@ -347,7 +333,6 @@ function changes(): { readonly promise: Promise<void>; readonly resolve: () => v
   return { promise, resolve };
 }
 
-/** The answer to `load`, if it is one. */
 function readLoadAnswer(answer: unknown): LoadAnswer | undefined {
   if (!isRecord(answer) || typeof answer["digest"] !== "string" || !isRecord(answer["summary"])) return undefined;
   const { branded, kind, api, spec, functions } = answer["summary"];

@@ -1,5 +1,5 @@
-// The plugin processes of a node: one for each agent and fence device that is used here. It is started when the CIB names the
-// plugin, at the latest when it is called, and then kept. To look at one that nobody uses, it is started and ended again.
+// The pool of a node's plugin processes, one per plugin in use. A process starts when the CIB names its plugin or on the first call, and is then kept. An
+// unused plugin is started only briefly, to read its manifest.
 
 import { mkdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -28,54 +28,43 @@ import { type Confinement, findDeno, type GuestProgram, guestProgram, NOBODY } f
 import { Resident } from "./resident.ts";
 import { trustedProgram } from "./trusted-program.ts";
 
-/** Why no plugin runs where none can be held and all must be. */
 const NOTHING_HOLDS = "there is no Deno for this platform, and requireSandbox is set";
 
-/** A plugin at work: what it is, and where its functions are called. */
 export interface RunningPlugin {
   readonly manifest: Manifest;
   readonly resident: Resident;
 }
 
-/** Plugins by kind and name, each in its process. */
 export interface Residents {
-  /**
-   * Throws PluginError: `plugin-not-found`, or what is wrong with the plugin. With the lifetime of a call, a plugin that the machine gave no
-   * time to start is waited for until that is over.
-   */
+  /** Throws PluginError: `plugin-not-found`, or the plugin's own problem. With a lifetime, a start on a busy machine is retried until that ends. */
   load(kind: SandboxedKind, name: string, lifetime?: Lifetime): Promise<RunningPlugin>;
-  /** Starts what is used and does not run yet. What cannot be started is told when it is called. */
+  /** Starts these plugins in the background. A failure is reported when the plugin is called. */
   keepReady(used: readonly PluginReference[]): void;
   /** Every plugin, usable or refused, by kind and name. */
   all: Loader["all"];
-  /** Those that the node's configuration names. */
   configured(): Promise<readonly FoundPlugin[]>;
-  /** Runs the present files of an entry of `trustedPlugins` in a new process. Rejects with PluginError; see Loader.reload. */
+  /** Restarts an entry of `trustedPlugins` from its current files. Rejects with PluginError; see Loader.reload. */
   reload(path: string): Promise<PluginReference>;
-  /** Starts a process for these bytes, whatever else runs. Whoever asks for it ends it. Rejects with PluginError. */
+  /** Starts a separate process, which the caller must close. Rejects with PluginError. */
   start(source: PluginSource): Promise<RunningPlugin>;
-  /** How far the processes of this node are held. */
   readonly trust: Trust;
-  /** The same for the status, with what is used of the plugins that are found here. */
   status(): PluginsStatus;
-  /** Ends all processes, but for those of `start`. */
+  /** Terminates all processes except those of `start`. */
   close(): Promise<void>;
 }
 
-/** What the processes of a node have around them. */
 export interface ResidentsOptions extends Omit<LoaderOptions, "evaluate"> {
-  /** An empty folder, made here, in which the processes stand. */
+  /** The empty working directory of the processes. It is created here. */
   readonly folder: string;
   readonly policy: SandboxPolicy;
-  /** Versions of the plugin API that run here; those of this release if not given. */
+  /** Supported plugin API versions. Default: this release's. */
   readonly apis?: readonly number[];
   readonly log: (line: PluginLogLine) => void;
   readonly onEvent: (event: PluginEvent) => void;
-  /** Has each process wait for a debugger. Never on a node. */
+  /** Makes each process wait for a debugger. Never set on a node. */
   readonly debugging?: Debugging;
 }
 
-/** Says once how plugins are held here. */
 function tellHow(
   { description, confinement, isRoot }: GuestProgram,
   log: ResidentsOptions["log"],
@@ -87,7 +76,7 @@ function tellHow(
   onEvent({ kind: "plugin", code: "plugins-run-as-root", text, severity: "warning" });
 }
 
-/** Starts processes of plugins on this node, and says how far they are held. */
+/** Starts plugin processes, and reports their confinement. */
 function createStarter({ folder, policy, apis, log, onEvent, debugging }: ResidentsOptions) {
   mkdirSync(folder, { recursive: true, mode: 0o755 });
   endLeftovers(folder);
@@ -95,7 +84,7 @@ function createStarter({ folder, policy, apis, log, onEvent, debugging }: Reside
   const trust: Confinement = deno === undefined ? "not sandboxed" : "sandboxed";
   const startTurn = turns(availableParallelism());
   const uid = policy.uid ?? NOBODY;
-  /** Where nothing holds plugins, and they must be held. */
+  /** A sandbox is required, but unavailable. */
   const refused = deno === undefined && policy.requireSandbox;
   let held = refused ? NOTHING_HOLDS : deno === undefined ? "Node child processes" : "Deno";
   let warned = false;
@@ -108,7 +97,7 @@ function createStarter({ folder, policy, apis, log, onEvent, debugging }: Reside
       "Plugins are not sandboxed on this node: there is no Deno for this platform, so they run in Node processes, which nothing holds back.";
     onEvent({ kind: "plugin", code: "not-sandboxed", text, severity: "warning" });
   };
-  /** Those that are not closed, also while they are being looked at. */
+  /** Includes processes that are only being evaluated. */
   const all = new Set<Resident>();
   /** The references of those that were loaded with full trust. */
   const trusted = new Set<string>();
@@ -150,7 +139,7 @@ function createStarter({ folder, policy, apis, log, onEvent, debugging }: Reside
   return { start, trust, confinement, closeAll: () => Promise.all([...all].map((resident) => resident.close())) };
 }
 
-/** A process that has ended is being started again. */
+/** A process without a pid is being restarted. */
 function asUsed({ resident, ...used }: UsedPlugin & { readonly resident?: Resident }): UsedPlugin {
   return resident !== undefined && resident.pid === undefined ? { ...used, state: "starting" } : used;
 }
@@ -170,7 +159,6 @@ class Running {
     return this.#plugins.get(key);
   }
 
-  /** The one that there is, or a new one. */
   async ensure(key: string, start: () => Promise<RunningPlugin>): Promise<RunningPlugin> {
     const known = this.#plugins.get(key) ?? start();
     this.#plugins.set(key, known);
@@ -182,7 +170,7 @@ class Running {
     }
   }
 
-  /** The next call gets a new process; this one ends when its calls have. */
+  /** The next call gets a new process. The old one exits after its calls. */
   retire(key: string): void {
     this.#plugins.get(key)?.then(
       ({ resident }) => this.drain.add(resident),
@@ -192,10 +180,10 @@ class Running {
   }
 }
 
-/** Opens the processes of a node; none is started before something is asked for. */
+/** Starts no process until one is requested. */
 export function openResidents(options: ResidentsOptions): Residents {
   const { start, trust, confinement, closeAll } = createStarter(options);
-  /** Those that the configuration names. */
+  /** The plugins that the configuration names. */
   let inUse: ReadonlySet<string> = new Set();
   const wanted = new Map<string, UsedPlugin & { readonly resident?: Resident }>();
   const running = new Running();
@@ -208,7 +196,7 @@ export function openResidents(options: ResidentsOptions): Residents {
     async evaluate(source) {
       const plugin = await start(source);
       const name = nameOf(plugin.manifest);
-      // The process that was started to look at it is as good as any other, if one is wanted.
+      // Keeps the process that was started for the evaluation, if the plugin is needed.
       if (wanted.has(name) && running.get(name) === undefined && !closed)
         await running.ensure(name, async () => plugin);
       else await plugin.resident.close();
@@ -225,7 +213,7 @@ export function openResidents(options: ResidentsOptions): Residents {
       wanted.set(key, { plugin, state: "running", resident, ...given({ cloneMeta: manifest.cloneMeta }) });
       return { resident, manifest };
     } catch (error) {
-      // What only somebody who asked for a plan has named is no problem of this node.
+      // A plugin that only a preview named is not a problem of this node.
       if (inUse.has(key)) wanted.set(key, { plugin, state: "refused", problem: errorText(error) });
       else wanted.delete(key);
       throw error;

@@ -1,14 +1,12 @@
-// When a plugin's process that has ended is started again: at once, and ever later when that does not help. But a call that waits for
-// it, perhaps a stop whose failure would get the node fenced, never waits long for the next attempt.
+// Restart backoff for a plugin's process. The delay is capped while a call waits, because that may be a stop whose failure gets the node fenced.
 
 /** Pauses before the first, second, ... restart in a row; the last one from then on. */
 const PAUSES_MS = [0, 250, 500, 1_000, 2_000, 4_000, 8_000, 16_000, 30_000];
-/** The longest pause while a call waits. */
+/** The longest delay while a call waits. */
 const WANTED_PAUSE_MS = 500;
-/** A process that has lived so long is well: the pauses begin anew. */
+/** A process that has lived this long resets the backoff. */
 const HEALTHY_AFTER_MS = 60_000;
 
-/** The restarts of one plugin. */
 export class Restarts {
   readonly #start: () => void;
   #failures = 0;
@@ -21,12 +19,11 @@ export class Restarts {
     this.#start = start;
   }
 
-  /** A process is at work. */
   began(): void {
     this.#startedMs = performance.now();
   }
 
-  /** It has ended; the next start is in so many milliseconds. `wanted`: a call waits for it. */
+  /** Schedules the next start, and returns its delay. `wanted`: a call is waiting. */
   ended(wanted: boolean): number {
     this.#endedMs = performance.now();
     if (this.#startedMs > 0 && this.#endedMs - this.#startedMs >= HEALTHY_AFTER_MS) this.#failures = 0;
@@ -37,7 +34,7 @@ export class Restarts {
     return this.#pauseMs;
   }
 
-  /** A call waits from now on. */
+  /** Shortens the delay, because a call is now waiting. */
   hasten(): void {
     if (this.#timer === undefined || this.#pauseMs <= WANTED_PAUSE_MS) return;
     this.#arm(Math.max(0, this.#endedMs + WANTED_PAUSE_MS - performance.now()));

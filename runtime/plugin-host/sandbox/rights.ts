@@ -1,7 +1,6 @@
-// How a guest of a privileged host becomes nobody. `setpriv` does most: no privileges now or later, and an end together with the host.
-// Older ones cannot do the last, and some systems have none: then Node itself starts the guest as another user, which needs no program.
+// Drops a guest's privileges. `setpriv` does that and sets a parent-death signal, which older versions cannot. Without it, Node.js only changes the user.
 //
-// What works is tried once. The words for it go to status and log: nobody is to believe in more than there is.
+// The available method is probed once, and shown in status and log.
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -11,33 +10,30 @@ import { errorText } from "../../os/errors.ts";
 const run = promisify(execFile);
 
 const SETPRIV = "/usr/bin/setpriv";
-/** This very program, also for a user who may not enter its folder. */
+/** This executable, also for a user without access to its directory. */
 const OWN_PROGRAM = process.platform === "linux" ? "/proc/self/exe" : process.execPath;
-/** On a busy machine, a trial that is late would take away what works. */
+/** Generous, because a timeout on a busy machine would disable a working method. */
 const TRIAL_TIMEOUT_MS = 120_000;
 
-/** Whom a guest runs as. */
 export interface GuestUser {
   readonly uid: number;
   readonly gid: number;
 }
 
-/** What takes a guest's rights away here. */
 export interface Rights {
-  /** What is put before the guest's program. */
+  /** Prefix of the guest's command line. */
   readonly command: readonly string[];
-  /** Whom Node starts it as, where nothing before the program sees to it. */
+  /** The user for `spawn`, if the prefix does not change it. */
   readonly user?: GuestUser;
-  /** What it comes to, in words. */
   readonly description: string;
-  /** It runs as root, and nothing here can change that. */
+  /** It runs as root, because privileges cannot be dropped. */
   readonly isRoot: boolean;
 }
 
 /** Of setpriv in util-linux 2.33 and later. */
 const WITH_HOST = "--pdeathsig=KILL";
 
-/** Whether setpriv works with these options: it is to start itself. */
+/** Tests the options by letting setpriv start itself. */
 async function works(options: readonly string[]): Promise<boolean> {
   try {
     await run(SETPRIV, [...options, "--", SETPRIV, "--version"], { timeout: TRIAL_TIMEOUT_MS, env: {} });
@@ -47,7 +43,7 @@ async function works(options: readonly string[]): Promise<boolean> {
   }
 }
 
-/** Tries what there is, the best first. `isPrivileged`: this process is root. */
+/** Tries the methods, best first. `isPrivileged`: this process is root. */
 async function findRights(user: GuestUser, isPrivileged: boolean): Promise<Rights> {
   const { uid, gid } = user;
   const drop = isPrivileged ? [`--reuid=${uid}`, `--regid=${gid}`, "--clear-groups", "--bounding-set=-all"] : [];
@@ -70,7 +66,6 @@ async function findRights(user: GuestUser, isPrivileged: boolean): Promise<Right
 
 const found = new Map<string, Promise<Rights>>();
 
-/** What takes the rights of guests away on this machine, tried once. */
 export function guestRights(user: GuestUser): Promise<Rights> {
   const isPrivileged = process.getuid?.() === 0;
   const key = `${user.uid} ${user.gid} ${isPrivileged}`;
@@ -81,7 +76,7 @@ export function guestRights(user: GuestUser): Promise<Rights> {
 
 let ending: Promise<readonly string[]> | undefined;
 
-/** What is put before a program so that Linux kills it when this process ends; nothing where setpriv cannot do that. */
+/** A command prefix that makes Linux kill a program when this process exits. Empty if setpriv cannot do that. */
 export function endingWithHost(): Promise<readonly string[]> {
   ending ??= works([WITH_HOST]).then((does) => (does ? [SETPRIV, WITH_HOST, "--"] : []));
   return ending;

@@ -1,8 +1,7 @@
-// The conversation with one guest, from its first line to its last: handshake, one plugin, then calls, during which the
-// guest asks back. The guest is taken for hostile: what it may say next is known at any time, and anything else ends it.
+// The protocol session with one guest: handshake, one plugin, then calls, during which the guest makes requests. The guest is untrusted, and any protocol
+// violation gets it killed.
 //
-// A call is answered exactly once, also one that was cancelled; until then it is expected. A question must carry a number
-// larger than any before it, and belong to a call that this host has made.
+// Each call needs exactly one response, even if cancelled. Request ids must increase, and each request must belong to a call of this host.
 
 import { isAgentError, type UdpSocket } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
@@ -19,26 +18,23 @@ import type { GuestProgram } from "./program.ts";
 import { WAITING_METHODS } from "./stream-calls.ts";
 import { APPLICATION_ERROR, type CallRequest, type LoadRequest, type WireError } from "./wire.ts";
 
-/** Of the guest's own time (own-time.ts), from the start of the process to its first line. No plugin runs yet: this only catches a broken sandbox. */
+/** In the guest's own time (own-time.ts), from process start to handshake. No plugin runs yet, so this only catches a broken sandbox. */
 const START_LIMIT_MS = 60_000;
-/** Likewise, from being given the plugin to having loaded it. This and the next limit grow on a slow machine (`slowdownOf`). */
+/** Likewise, for loading the plugin. This and the next limit grow on a slow machine (`slowdownOf`). */
 const LOAD_LIMIT_MS = 2_000;
-/** Likewise, from a ping to its answer: whatever it does, a guest must turn, and who does not is in an endless loop. */
+/** Likewise, for answering a ping. A guest that does not is in an endless loop. */
 const TURN_LIMIT_MS = 1_000;
-/** A call that is under way for so long is a reason to ask. */
+/** A call that runs this long triggers a ping. */
 const LONG_CALL_MS = 2_000;
-/**
- * Calls that were ended and whose function has not come back. With so many, after one more second of the guest's own time, it is
- * started anew. Less than calls.ts lets hang of one resource: then that one could not be stopped any more.
- */
+/** This many cancelled calls that do not return within a second get the guest restarted. Below the limit in calls.ts, at which a stop would block. */
 const MAXIMUM_HUNG_CALLS = 6;
-/** Questions under way. Beyond it the guest is not listened to until some are answered. */
+/** Beyond this many pending requests, reading from the guest pauses. */
 const MAXIMUM_QUESTIONS = 1_024;
-/** The same for what they are made of: it is held in memory until they are answered. */
+/** The same for their size, as they are held in memory. */
 const MAXIMUM_QUESTION_CHARACTERS = 8 * 1024 * 1024;
 /** UDP sockets; streams are limited in capabilities/limits.ts. */
 const MAXIMUM_SOCKETS = 64;
-/** Lines for the log in a second; what is more is counted. */
+/** Per second. Further lines are only counted. */
 const MAXIMUM_LOG_LINES = 200;
 const LOG_WINDOW_MS = 1_000;
 const LOG_TEXT_LIMIT = 4_096;
@@ -46,12 +42,12 @@ const LOG_TEXT_LIMIT = 4_096;
 const LOG_INDENT_LIMIT = 80;
 const CALL_IS_OVER = "This call is over. Its ctx, connections and programs cannot be used by another call.";
 
-/** The guest is gone, and with it what it was doing: nobody knows how far it came. */
+/** The guest has exited, so the progress of its calls is unknown. */
 export class GuestGone extends Error {
   override readonly name = "GuestGone";
-  /** The call may have been begun; false when it certainly was not. */
+  /** False if the call certainly had not begun. */
   readonly begun: boolean;
-  /** It did nothing wrong: the machine gave it no time. */
+  /** Not the guest's fault: the machine was too busy to run it. */
   readonly late: boolean;
 
   constructor(message: string, { begun = true, late = false } = {}) {
@@ -61,7 +57,7 @@ export class GuestGone extends Error {
   }
 }
 
-/** What the guest said when a function failed, or when its plugin could not be loaded. */
+/** An error that the guest reported for a call or for loading its plugin. */
 export class GuestFailure extends Error {
   override readonly name = "GuestFailure";
   /** Of an AgentError, or `plugin-syntax`, `plugin-import`; "" for any other error. */
@@ -73,17 +69,16 @@ export class GuestFailure extends Error {
   }
 }
 
-/** What the owner of a session hears. */
 export interface SessionListener {
   /** A line of `console`, which belongs to no call. */
   log(level: "debug" | "info" | "warn" | "error", text: string): void;
-  /** It has answered after it was asked whether it turns: see `answers`. */
+  /** The guest has answered a ping, and accepts calls again. */
   turned?(): void;
-  /** Once. `why`: a clause, such as "sent a line of more than 1048576 bytes". */
+  /** Called once. `why`: a clause, such as "sent a line of more than 1048576 bytes". */
   ended(why: string): void;
 }
 
-/** A call or a load that the guest has to answer. */
+/** A call or load that awaits the guest's response. */
 interface Expected {
   readonly context: HostContext | undefined;
   /** Whether the guest has begun it, or may have. */
@@ -93,11 +88,10 @@ interface Expected {
   reject(error: Error): void;
 }
 
-/** A guest at work. */
 export class GuestSession {
   readonly #child: GuestChild;
   readonly #listener: SessionListener;
-  /** A guest in a debugger may stand still for any time. */
+  /** A guest in a debugger may pause indefinitely. */
   readonly #hasLimits: boolean;
   readonly #expected = new Map<number, Expected>();
   readonly #sockets = new Map<number, { readonly call: number; readonly socket: UdpSocket }>();
@@ -110,7 +104,7 @@ export class GuestSession {
   #over: string | undefined;
   #isLate = false;
   #slowdown = 1;
-  /** Ends the limit on the answer to the last ping; undefined once it is there. */
+  /** Cancels the timeout of the pending ping. Undefined if none is pending. */
   #stopTurnLimit: (() => void) | undefined;
   #stopHangLimit: (() => void) | undefined;
   /** Runs while there are calls. */
@@ -120,7 +114,7 @@ export class GuestSession {
   #greeted: { resolve(): void; reject(error: Error): void } | undefined;
   readonly #greeting: Promise<void>;
 
-  /** `folder`: an empty one, in which the process stands. */
+  /** The process runs in an empty working directory. */
   constructor(program: GuestProgram, folder: string, listener: SessionListener) {
     this.#listener = listener;
     this.#hasLimits = program.debugging === undefined;
@@ -139,12 +133,11 @@ export class GuestSession {
     return this.#child.pid;
   }
 
-  /** Whether calls can be given to it: it is there, and owes no proof that it turns. */
+  /** The guest is alive, and no ping is pending. */
   get answers(): boolean {
     return this.#over === undefined && this.#stopTurnLimit === undefined;
   }
 
-  /** Whether a call is under way. */
   get busy(): boolean {
     return this.#expected.size > 0;
   }
@@ -174,7 +167,7 @@ export class GuestSession {
     }
   }
 
-  /** Asks the guest whether it still turns; it is ended when it had the time for an answer and gave none. */
+  /** Kills the guest unless it responds in time. */
   check(): void {
     if (this.#stopTurnLimit !== undefined || this.#over !== undefined) return;
     this.#lastPing += 1;
@@ -183,7 +176,7 @@ export class GuestSession {
     this.#stopTurnLimit = this.#endAfter(limitMs, `did not respond for ${limitMs} ms, as in an endless loop`);
   }
 
-  /** Asks whenever a call has been under way since the last look: its deadline may be minutes away, and others wait. */
+  /** Pings whenever a call has lasted a whole interval: its deadline may be minutes away, and other calls wait. */
   #watchLongCalls(): void {
     if (this.#longCallTimer !== undefined) return;
     let [oldest] = this.#expected.keys();
@@ -197,7 +190,7 @@ export class GuestSession {
     }, LONG_CALL_MS).unref();
   }
 
-  /** Ends the guest when it has had so much time of its own. `why`: a clause. Returns what ends the limit. */
+  /** Kills the guest after this much of its own time. `why`: a clause. Returns a function that cancels the limit. */
   #endAfter(limitMs: number, why: string): () => void {
     return this.#limit(limitMs, (how) => {
       this.#isLate = how === "busy machine";
@@ -208,19 +201,18 @@ export class GuestSession {
   #limit(limitMs: number, over: OwnTimeLimit["over"]): () => void {
     if (!this.#hasLimits) return () => undefined;
     const look = (): GuestActivity | undefined => {
-      // While it is not listened to, nobody can say that it is silent.
+      // While reading is paused, silence proves nothing.
       if (!this.#heeded) return { usedMs: 0, rests: false };
       return this.pid === undefined ? undefined : activityOf(this.pid);
     };
     return limitOwnTime({ limitMs, look, over });
   }
 
-  /** Ends the guest for what it did. `why`: a clause. */
+  /** Kills the guest. `why`: a clause about what it did. */
   end(why: string): void {
     this.#child.kill(why);
   }
 
-  /** Ends the guest in peace. */
   async close(): Promise<void> {
     await this.#child.close();
   }
@@ -246,7 +238,7 @@ export class GuestSession {
     this.#child.write(JSON.stringify({ jsonrpc: "2.0", ...message }));
   }
 
-  /** The call is over for whoever made it; the guest is told, and has to show that it turns. */
+  /** Notifies the guest, and pings it. */
   #cancel(id: number, reason: unknown): void {
     const call = this.#expected.get(id);
     if (call === undefined) return;
@@ -254,7 +246,7 @@ export class GuestSession {
     this.#tell({ method: "cancel", params: { call: id, reason: errorText(reason) } });
     this.check();
     if (!this.#hangs || this.#stopHangLimit !== undefined) return;
-    // Many calls may have ended at the same moment: each is to have its time to come back.
+    // Many calls may have been cancelled at once, and each gets time to return.
     this.#stopHangLimit = this.#limit(TURN_LIMIT_MS * this.#slowdown, () => {
       this.#stopHangLimit = undefined;
       if (this.#hangs) this.end(`has ${MAXIMUM_HUNG_CALLS} calls that do not come back after their end`);
@@ -334,7 +326,7 @@ export class GuestSession {
     }
   }
 
-  /** Of a call that is over, this may come late. */
+  /** This may arrive late for a finished call. */
   #hasBegun(call: number): void {
     const expected = this.#expected.get(call);
     if (call > this.#lastCall || expected?.begun === true) this.end(`began a call that it could not begin (${call})`);
@@ -378,7 +370,7 @@ export class GuestSession {
       .finally(() => this.#weigh(-count, -characters));
   }
 
-  /** Counts questions under way; the guest is listened to as long as they are few and small. */
+  /** Counts pending requests, and pauses reading while they are too many or too large. */
   #weigh(questions: number, characters: number): void {
     const wasHeard = this.#heeded;
     this.#questions += questions;
@@ -419,7 +411,7 @@ export class GuestSession {
     await open?.socket.close();
   }
 
-  /** A datagram to send; what cannot be sent is lost, as datagrams are. */
+  /** A datagram that cannot be sent is dropped. */
   #datagram(call: number, number: number, bytes: string, address: string, port: number): void {
     if (call > this.#lastCall || number > this.#lastSocket) {
       this.end("sent a datagram by a socket that it never had");
@@ -455,7 +447,6 @@ export class GuestSession {
   }
 }
 
-/** An error of a capability as the guest hears it. */
 function asWireError(thrown: unknown): WireError {
   const error = forPlugin(thrown);
   const base = { code: APPLICATION_ERROR, message: errorText(error) };

@@ -1,4 +1,4 @@
-// The methods for files and streams that a guest may call. Bytes travel in base64, and the trace shows only how many there are.
+// Host methods for files and streams. Bytes travel in Base64, and the trace shows only their count.
 
 import * as Type from "typebox";
 import { AgentError, type Connection, type Listener, type Subprocess } from "../../../sdk/mod.ts";
@@ -227,7 +227,7 @@ const STREAM_METHODS: readonly HostMethod[] = [
   method("stream.close", Form({ id }), ({ lifetime }, { id }) => Handles.of(lifetime).close(id), "hidden"),
 ];
 
-/** These only wait for a stream. They cost the host nothing meanwhile, and may depend on later requests of the guest. */
+/** These only wait for a stream. They cost the host nothing meanwhile, and may depend on later requests, so they are not counted as pending. */
 export const WAITING_METHODS: ReadonlySet<string> = new Set(["stream.read", "subprocess.wait", "listener.accept"]);
 
 export const IO_METHODS: readonly HostMethod[] = [

@@ -1,5 +1,4 @@
-// The process of a plugin with full trust: Node.js with the rights of the node, and nothing around it. It is a process of its own all the
-// same, so that a crash in native code ends only the plugin.
+// Builds the command line for a plugin with full trust: unconfined Node.js with the node's privileges. A separate process still contains native crashes.
 
 import { dirname } from "node:path";
 import { given } from "../../kernel/objects.ts";
@@ -13,7 +12,7 @@ import { endingWithHost } from "./rights.ts";
 /** Moves the host's pipes off standard input and output. */
 const REDIRECT = `exec "$@" ${HOST_INPUT_DESCRIPTOR}<&0 ${HOST_OUTPUT_DESCRIPTOR}>&1 </dev/null >&2`;
 
-/** How to start the guest for the bundle in the file `module`. */
+/** `module`: the path of the bundle. */
 export async function trustedProgram(module: string, heapMiB: number, debugging?: Debugging): Promise<GuestProgram> {
   // A file, not `--eval`: the plugin's own threads and forks would inherit that option.
   const guest = await writeModule(dirname(module), "guest", Buffer.from(await guestSource()));

@@ -1,7 +1,6 @@
-// A second wall around a guest, where bubblewrap is installed: namespaces of its own without any network, and of the file
-// system only the program and its libraries. What Deno might let through by a mistake of its own ends here.
+// Wraps a guest in bubblewrap as a second layer against bugs in Deno: its own namespaces, no network, and only the executable and its libraries.
 //
-// Whether it works is tried once: containers often forbid it. Then guests run without, and the log says why.
+// It is probed once, because containers often forbid it. Guests then run without it, and the log says why.
 
 import { type ExecFileOptions, execFile } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -11,22 +10,21 @@ import { startAs } from "../../os/scheduling-priority.ts";
 
 const BUBBLEWRAP = "/usr/bin/bwrap";
 const SETPRIV = "/usr/bin/setpriv";
-/** On a busy machine, a trial that is late would take the wall away for good. */
+/** Generous, because a timeout on a busy machine would disable bubblewrap until the next restart. */
 const TRIAL_TIMEOUT_MS = 120_000;
 
-/** A wall that works here, or why there is none. */
+/** A working bubblewrap command, or why there is none. */
 export type Wall =
   | {
-      /** What is spawned; the program inside and its arguments follow. */
+      /** Command prefix. The program and its arguments follow. */
       readonly command: readonly string[];
-      /** Where the program is inside. */
+      /** The program's path inside the sandbox. */
       readonly program: string;
     }
   | { readonly problem: string };
 
 const walls = new Map<string, Promise<Wall>>();
 
-/** What a program prints. Rejects when it fails. */
 function run(program: string, args: readonly string[], options: ExecFileOptions): Promise<string> {
   return new Promise((resolve, reject) => {
     startAs("plugin", () =>
@@ -38,7 +36,6 @@ function run(program: string, args: readonly string[], options: ExecFileOptions)
   });
 }
 
-/** Files of the loader and of the libraries that these programs need. */
 async function librariesOf(programs: readonly string[]): Promise<string[]> {
   const found = new Set<string>();
   const said = await run("ldd", programs, {});
@@ -46,7 +43,7 @@ async function librariesOf(programs: readonly string[]): Promise<string[]> {
   return [...found].filter((file) => existsSync(file)).sort();
 }
 
-/** Folders above these files, the upper ones first. */
+/** The parent directories of these files, outermost first. */
 function foldersOf(files: readonly string[]): string[] {
   const folders = new Set<string>();
   for (const file of files) {
@@ -55,7 +52,7 @@ function foldersOf(files: readonly string[]): string[] {
   return [...folders].sort();
 }
 
-/** As root, bubblewrap needs no namespace of users, and its child becomes somebody else inside. */
+/** As root, bubblewrap needs no user namespace, and the child changes its user inside. */
 async function buildWall(executable: string, env: Readonly<Record<string, string>>, uid: number): Promise<Wall> {
   const root = process.getuid?.() === 0;
   const programs = root ? [executable, SETPRIV] : [executable];
@@ -63,7 +60,7 @@ async function buildWall(executable: string, env: Readonly<Record<string, string
   const mounts = [
     ...foldersOf(libraries).flatMap((folder) => ["--perms", "0755", "--dir", folder]),
     ...libraries.flatMap((file) => ["--ro-bind", file, file]),
-    // Deno asks where its own program is when node:crypto is first imported, and panics when nobody says.
+    // Deno reads /proc/self/exe on the first import of node:crypto, and panics without it.
     ...["--perms", "0755", "--dir", "/proc/self", "--symlink", "/guest", "/proc/self/exe"],
     ...["--ro-bind", executable, "/guest", ...(root ? ["--ro-bind", SETPRIV, "/setpriv"] : []), "--remount-ro", "/"],
   ];
@@ -98,7 +95,6 @@ async function tryWall(executable: string, env: Readonly<Record<string, string>>
   }
 }
 
-/** The wall around this program, tried once. */
 export function wallAround(executable: string, env: Readonly<Record<string, string>>, uid: number): Promise<Wall> {
   const key = `${executable} ${uid}`;
   const wall = walls.get(key) ?? tryWall(executable, env, uid);

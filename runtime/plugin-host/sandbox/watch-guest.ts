@@ -1,4 +1,4 @@
-// Looks at the memory of a guest from its first moment on, and ends one that takes more than it may.
+// Enforces a guest's memory limit from its start, by polling and by a cgroup.
 
 import { type ControlGroup, confine } from "./cgroup.ts";
 import { familyOf, privateBytes } from "./memory.ts";
@@ -7,7 +7,7 @@ import type { GuestSession } from "./session.ts";
 
 const MEBIBYTE = 1024 * 1024;
 
-/** `busy`: whether somebody waits for the guest. Undefined where there is no process. */
+/** `busy`: whether a call waits for the guest. Undefined if there is no process. */
 export function watchGuest(session: GuestSession, limitMiB: number, busy: () => boolean): MemoryWatch | undefined {
   const { pid } = session;
   if (pid === undefined) return undefined;
@@ -17,7 +17,7 @@ export function watchGuest(session: GuestSession, limitMiB: number, busy: () => 
     limitBytes: limitMiB * MEBIBYTE,
     busy,
     look: () => {
-      // What stands around the guest does not grow, and to look at it costs as much as half a monitor.
+      // The wrapper processes do not grow, and reading them costs half a monitor.
       const bytes = innermost === undefined ? 0 : privateBytes(familyOf(innermost));
       if (bytes > 0) return bytes;
       const family = familyOf(pid);

@@ -1,10 +1,8 @@
-// The plugins that the cluster has agreed on, as they run on this node. The lock says which bytes; this keeps to it: it gets
-// them, looks at them, starts those that are used here, and ends what is removed from the cluster. A plugin is used when the CIB names it
-// (on every node: the next failover may need it there) or as soon as it is called.
+// Reconciles this node with the cluster's plugin lock: fetches and verifies bundles, starts those in use, and stops removed ones. A plugin is in use once it is
+// called or the CIB names it, since a failover may need it on any node.
 //
-// Whenever the lock changes, each plugin is brought to what it says now. New bytes run beside the present ones until they have
-// shown that they see what those see; only then calls go to them. What cannot be brought up leaves the version before in place,
-// as long as the lock still names it: an update may fail, but it stops no resource.
+// A new version gets calls only after it has observed the same as the current one. If it cannot be activated, the previous version stays while the lock names
+// it: an update may fail, but it stops no resource.
 
 import type { PluginKind } from "../../../sdk/mod.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -39,33 +37,32 @@ import { judgeSignatures } from "./signature.ts";
 import type { PluginOffer, PluginProof, PluginTrust, PluginVerification, PluginWish } from "./types.ts";
 import { verifyPlugin } from "./verify.ts";
 
-/** Bytes that are nowhere to be had are looked for again after this time; likewise a version that saw something else is tried again. */
+/** Retry delay for a missing bundle, or a version that failed the comparison. */
 const RETRY_MS = 3_000;
-/** For a fence device that saw something else: each try reads its BMCs. */
+/** Longer for a fence device, because each comparison reads its BMCs. */
 const RETRY_DEVICE_MS = 60_000;
 
-/** Enough to tell two apart, as `systole plugin update` shows them. */
+/** As `systole plugin update` shows them. */
 const SHOWN_DIGEST_CHARACTERS = 23;
 
-/** What it takes. */
 export interface AgreedOptions extends CandidateOptions {
   readonly lockFile: string;
   readonly own: OwnPlugins;
-  /** Versions of the plugin API that run here. */
+  /** Supported plugin API versions. */
   readonly apis: readonly number[];
   readonly log: (line: PluginLogLine) => void;
   readonly onEvent: (event: PluginEvent) => void;
 }
 
-/** A version that runs, or can. */
+/** The version that runs, or is ready to. */
 interface Present {
   readonly version: PluginVersion;
   readonly source: PluginSource;
-  /** With all that it asks for. */
+  /** With the requested permissions. */
   readonly manifest: Manifest;
-  /** With what it was granted. */
+  /** With the granted permissions. */
   readonly granted: Manifest;
-  /** Its process; none as long as nobody uses it here. */
+  /** Undefined while it is unused on this node. */
   readonly resident: Resident | undefined;
 }
 
@@ -73,22 +70,21 @@ interface Agreed {
   locked: LockedPlugin;
   present: Present | undefined;
   problem: PluginError | undefined;
-  /** Everything that is to be done for it, one after the other. */
+  /** Serializes all work on this plugin. */
   work: Promise<void>;
   /** It has never run here, so resources may have been started by a plugin of the node's own file. */
   isNew: boolean;
   retry?: NodeJS.Timeout;
 }
 
-/** The plugins of the lock on this node. */
 export class AgreedPlugins implements PluginTrust {
   readonly #options: AgreedOptions;
   readonly #plugins = new Map<string, Agreed>();
   readonly #drain = new Drain();
-  /** Those that are used here, by kind and name. */
+  /** The plugins in use, by kind and name. */
   readonly #wanted = new Set<string>();
   readonly #unreadable = new Set<string>();
-  /** Bytes about whose signatures the operator has been warned. */
+  /** Digests whose signature warning was emitted. */
   readonly #warned = new Set<string>();
   readonly #known = new KnownVersions();
   readonly #candidates: Candidates;
@@ -142,7 +138,6 @@ export class AgreedPlugins implements PluginTrust {
     for (const { kind, name } of usedPlugins(resources)) this.#use(keyOf(kind, name));
   }
 
-  /** From now on this one has a process here. */
   #use(key: string): void {
     if (this.#wanted.has(key)) return;
     this.#wanted.add(key);
@@ -150,28 +145,26 @@ export class AgreedPlugins implements PluginTrust {
     if (agreed?.present !== undefined) this.#settleSoon(agreed);
   }
 
-  /** Whether the cluster has agreed on a plugin of this kind and name. */
   has({ kind, name }: { readonly kind: string; readonly name: string }): boolean {
     return this.#plugins.has(keyOf(kind, name));
   }
 
-  /** Its entry in the lock. */
   locked(kind: string, name: string): LockedPlugin | undefined {
     return this.#plugins.get(keyOf(kind, name))?.locked;
   }
 
-  /** Whether calls of a plugin of the lock go to the one of that name in the node's own file. */
+  /** Whether the plugin of that name in the node's configuration file takes priority. */
   async yields(named: { readonly kind: string; readonly name: string }): Promise<boolean> {
     const agreed = this.#plugins.get(keyOf(named.kind, named.name));
     const own = await this.#options.own.find(named);
     return own !== undefined && (own.trust === "full trust" || agreed?.isNew === true);
   }
 
-  /** The plugin that runs under this kind and name; undefined when the lock has none, or it yields. Throws PluginError. */
+  /** Undefined if the lock has no such plugin, or it yields. Throws PluginError. */
   load(kind: PluginKind, name: string, lifetime?: Lifetime): Promise<RunningPlugin | undefined> {
     const agreed = this.#plugins.get(keyOf(kind, name));
     if (agreed === undefined) return Promise.resolve(undefined);
-    // One that runs is not waited for.
+    // A running plugin needs no retries, and so no signal.
     const signal = agreed.present?.resident === undefined ? lifetime?.signal : undefined;
     return patiently(() => this.#loadOnce(kind, name), signal);
   }
@@ -190,7 +183,7 @@ export class AgreedPlugins implements PluginTrust {
     );
   }
 
-  /** All of the lock, usable or not, by kind and name. */
+  /** All plugins of the lock, usable or not. */
   async all(wanted: PluginFilter = () => true): Promise<readonly FoundPlugin[]> {
     const all = [...this.#plugins.values()].filter(({ locked: { kind, name } }) =>
       wanted({ kind: isPluginKind(kind) ? kind : undefined, name }),
@@ -205,7 +198,7 @@ export class AgreedPlugins implements PluginTrust {
     });
   }
 
-  /** How they stand, without waiting for anything. */
+  /** Their current states, without waiting. */
   used(): readonly UsedPlugin[] {
     const wanted = [...this.#plugins].filter(([key]) => this.#wanted.has(key));
     return wanted.map(([, { locked, present, problem }]): UsedPlugin => {
@@ -279,7 +272,7 @@ export class AgreedPlugins implements PluginTrust {
     return this.#options.store.read(sha512);
   }
 
-  /** Waits until everything is as the lock says, or cannot be. */
+  /** Resolves when reconciliation has finished or failed. */
   async settled(): Promise<void> {
     await Promise.all([...this.#plugins.values()].map(({ work }) => work));
   }
@@ -292,7 +285,6 @@ export class AgreedPlugins implements PluginTrust {
     await this.#drain.close();
   }
 
-  // --- keeping to the lock --------------------------------------------------------------------------------------------------
 
   #added(locked: LockedPlugin, isStarting: boolean): Agreed {
     const isNew = !isStarting || (locked.current.grants === undefined && locked.previous === undefined);
@@ -343,7 +335,7 @@ export class AgreedPlugins implements PluginTrust {
     else this.#tell("error", problem.code, problem.message);
   }
 
-  /** Makes a version the present one; why it cannot be. */
+  /** Resolves to the error if the version cannot be activated. */
   async #bringUp(agreed: Agreed, version: PluginVersion): Promise<PluginError | undefined> {
     try {
       await this.#makePresent(agreed, version);
@@ -371,7 +363,7 @@ export class AgreedPlugins implements PluginTrust {
       const before = await this.#baseline(agreed);
       if (before !== undefined && version.unproven !== true) await this.#refuseWorse(locked, before, running);
       if (this.#closed) throw new PluginError("plugin-lock", `${shown}: the node stops.`);
-      // Somebody may have come to use it meanwhile.
+      // It may have come into use meanwhile.
       const kept = this.#wanted.has(keyOf(locked.kind, locked.name));
       agreed.present = { version, source, manifest, granted: running.manifest, resident: kept ? resident : undefined };
       agreed.isNew = false;
@@ -390,7 +382,7 @@ export class AgreedPlugins implements PluginTrust {
     this.#drain.add(present.resident);
   }
 
-  /** Approval, signature and API version, for which nothing has to be started. What it was granted. */
+  /** Checks approval, signature and API version, which needs no process. Returns the grants. */
   #refuseUnwanted(shown: string, version: PluginVersion): PermissionPatterns {
     if (version.grants === undefined)
       throw new PluginError("plugin-approval", `${shown} does not run: nobody has approved of it.`);
@@ -441,7 +433,7 @@ export class AgreedPlugins implements PluginTrust {
     for (const property of properties) this.#unreadable.add(property);
   }
 
-  /** Bundles that the lock has forgotten go away in the end. */
+  /** Removes bundles that the lock no longer names. */
   #prune(): void {
     const versions = [...this.#plugins.values()].flatMap(({ locked, present }) => [
       locked.current,
@@ -460,19 +452,18 @@ export class AgreedPlugins implements PluginTrust {
   }
 }
 
-/** The present version where it has a process. */
 function runningOf(present: Present | undefined): RunningPlugin | undefined {
   return present?.resident === undefined ? undefined : { manifest: present.granted, resident: present.resident };
 }
 
-/** A new version beside the last one; an author may keep the number. */
+/** Adds the digest if the version number is unchanged. */
 function newName(before: PluginVersion, now: PluginVersion, node: string): string {
   const name = named(now);
   if (name !== named(before)) return `as ${name} on ${node} now, instead of ${named(before)}`;
   return `with new content on ${node} now (${name}, ${now.sha512.slice(0, SHOWN_DIGEST_CHARACTERS)}…)`;
 }
 
-/** What may be otherwise in a moment, without anybody changing the lock. */
+/** Whether a retry may succeed without a change of the lock. */
 function isPassing(problem: PluginError | undefined): boolean {
   return problem?.code === "plugin-missing" || problem?.code === "plugin-unproven" || problem?.passing === true;
 }

@@ -1,5 +1,4 @@
-// Bytes that do not run yet: where they come from, what they say of themselves, and whether they see what the version that runs sees.
-// Whatever is started for that is ended again.
+// Fetches, evaluates and tests plugin versions before they are activated. Each process started for that is closed again.
 
 import type { PluginVersion } from "../../model/records/plugin-lock.ts";
 import { describePlugin } from "../catalogue/describe.ts";
@@ -16,7 +15,6 @@ import { judgeSignatures, type SignatureRules } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { PluginOffer, PluginProof, PluginWish } from "./types.ts";
 
-/** What it takes. */
 export interface CandidateOptions {
   readonly nodeName: string;
   readonly store: BundleStore;
@@ -24,37 +22,35 @@ export interface CandidateOptions {
   /** Starts a process for these bytes. Rejects with PluginError. */
   readonly start: (source: PluginSource) => Promise<RunningPlugin>;
   readonly probes: Probes;
-  /** How far the processes of this node are held. */
   readonly trust: Trust;
-  /** Bytes from another node. */
+  /** Fetches a bundle from another node. */
   readonly fetch: (sha512: string) => Promise<Uint8Array | undefined>;
 }
 
 /** The version that a new one is to replace. */
 export interface Baseline {
   readonly manifest: Manifest;
-  /** None as long as nobody uses it here. */
+  /** Undefined while it is unused on this node. */
   readonly resident: RunningPlugin["resident"] | undefined;
 }
 
-/** Looks at versions before they run. */
 export class Candidates {
   readonly #options: CandidateOptions;
   readonly #known: KnownVersions;
 
-  /** @param known is told of each version that was found good. */
+  /** `known` records each version that passed. */
   constructor(options: CandidateOptions, known: KnownVersions) {
     this.#options = options;
     this.#known = known;
   }
 
-  /** Bytes as something that can be started. Throws PluginError when they reach for more than they bring. */
+  /** Throws PluginError unless the bundle is closed. */
   async source(shown: string, bytes: Uint8Array): Promise<PluginSource> {
     await checkClosed(bytes, shown);
     return { shown, module: "", text: new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes) };
   }
 
-  /** What bytes say of themselves. Nothing of them runs afterwards. */
+  /** Reads the manifest in a temporary process. */
   async look(source: PluginSource): Promise<Manifest> {
     const { manifest, resident } = await this.#options.start(source);
     await resident.close();
@@ -78,7 +74,7 @@ export class Candidates {
     );
   }
 
-  /** Takes bytes in, for people to decide about. */
+  /** Stores a bundle, and describes it for the operator's approval. */
   async offer(bytes: Uint8Array, signatures: readonly string[]): Promise<PluginOffer> {
     const source = await this.source("The plugin", bytes);
     const manifest = await this.look(source);
@@ -105,7 +101,7 @@ export class Candidates {
     return { sha512, plugin: describePlugin(found), signature };
   }
 
-  /** Whether the bytes start here and can replace `before`, which is undefined where no version is usable. */
+  /** Tests whether the bundle starts here and can replace `before`, which is undefined if no version is usable. */
   async prove(wish: PluginWish, shown: string, before: Baseline | undefined): Promise<PluginProof> {
     const { sha512, signatures } = wish;
     const { problem } = judgeSignatures(shown, sha512, signatures, this.#options.rules);

@@ -1,26 +1,24 @@
-// Ends processes of plugins that have been replaced, each when nobody waits for it any more.
+// Drains replaced plugin processes: closes each once its calls have finished.
 
 import type { Resident } from "../sandbox/resident.ts";
 
-/** A process that has been replaced is ended no earlier, so that who has just been given it finds it alive ... */
+/** Minimum delay, so that a caller that has just obtained the process finds it alive. */
 const DRAIN_LEAST_MS = 1_000;
-/** ... and no later, though a call may still run in it. */
+/** Maximum delay, even if a call is still running. */
 const DRAIN_MOST_MS = 600_000;
 const DRAIN_LOOK_MS = 250;
 
-/** Processes on their way out. */
 export class Drain {
   readonly #ending = new Set<Promise<void>>();
   #closed = false;
 
-  /** Ends this one in a while. */
   add(resident: Resident): void {
     const drained = this.#end(resident);
     this.#ending.add(drained);
     void drained.finally(() => this.#ending.delete(drained));
   }
 
-  /** Waits for nobody any more; resolves when all are gone. */
+  /** Stops waiting for calls. Resolves when all processes have exited. */
   async close(): Promise<void> {
     this.#closed = true;
     await Promise.all(this.#ending);

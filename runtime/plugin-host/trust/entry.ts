@@ -1,4 +1,4 @@
-// An entry of the lock in words, and beside what a bundle says of itself.
+// Formats entries of the plugin lock, and applies them to manifests.
 
 import { PERMISSION_FLAGS, PERMISSION_KINDS } from "../../../sdk/permissions.ts";
 import { isPluginKind, referenceOf } from "../../model/plugin-kinds.ts";
@@ -13,17 +13,15 @@ import { describePermissions } from "../capabilities/grants.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { PluginError } from "../plugin-error.ts";
 
-/** How messages call the plugin of an entry. */
 export function shownName({ kind, name }: LockedPlugin): string {
   return `Plugin ${isPluginKind(kind) ? referenceOf(kind, name) : name}`;
 }
 
-/** A version as people call it. */
 export function named(version: PluginVersion | undefined): string {
   return version === undefined ? "none" : (version.version ?? version.source);
 }
 
-/** A manifest with what it asks for and was granted; what was granted beyond what it asks for is nothing. */
+/** Restricts a manifest to the permissions that are both requested and granted. */
 export function granted(manifest: Manifest, grants: PermissionPatterns): Manifest {
   const { permissions: asked } = manifest;
   const permissions: Record<string, readonly string[] | true> = {};
@@ -36,7 +34,7 @@ export function granted(manifest: Manifest, grants: PermissionPatterns): Manifes
   return { ...manifest, asked, permissions };
 }
 
-/** What a bundle says of itself must be what was agreed on. Throws PluginError `plugin-lock`. */
+/** Throws PluginError `plugin-lock` if the manifest differs from the lock. */
 export function refuseOther(
   shown: string,
   { kind, name }: LockedPlugin,

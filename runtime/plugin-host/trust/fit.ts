@@ -1,5 +1,5 @@
-// Whether a version of a plugin accepts the parameters of all that use it. A monitor cannot show that: what runs is monitored and stopped
-// with whatever parameters are usable, and a stop that lacks one may fail and get the node fenced.
+// Checks that a plugin version accepts all parameters in use. A monitor cannot show that, because running resources are monitored and stopped with only the
+// valid parameters, and a stop that lacks one may fail and get the node fenced.
 
 import { PLUGIN_ERRORS } from "../../../sdk/errors.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
@@ -17,7 +17,7 @@ import { resolveSecrets } from "../catalogue/secret-references.ts";
 import { resourcesOf } from "../catalogue/used.ts";
 import { PluginError } from "../plugin-error.ts";
 
-/** A resource, device, recipient of alerts or arbiter, with one set of its parameters. */
+/** A resource, device, alert recipient or arbiter, with one set of parameters. */
 export interface Use {
   readonly id: string;
   /** Where rules make the parameters depend on the node. */
@@ -57,13 +57,12 @@ export function configuredUses(cib: Element, { kind, name }: Pick<Manifest, "kin
   return [...resources, ...alerts];
 }
 
-/** The names of the cluster's nodes. */
 export function nodeNames(cib: Element): string[] {
   const nodes = childrenNamed(childNamed(childNamed(cib, "configuration"), "nodes"), "node");
   return nodes.flatMap(({ attributes }) => attributes["uname"] ?? []);
 }
 
-/** Why this version refuses these parameters, as a sentence that begins with `who`; undefined if it accepts them. It quotes no value. */
+/** A message that begins with `who` if this version refuses the parameters. It quotes no value. */
 export function misfit(manifest: Manifest, { parameters }: Use, who: string): string | undefined {
   try {
     validateParameters(manifest.parameters, resolveSecrets(parameters).given, who);

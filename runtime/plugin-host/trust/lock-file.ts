@@ -1,10 +1,10 @@
-// A copy of the lock for people, in a node's state directory. What counts stands in the CIB; this is never read.
+// Writes a copy of the plugin lock to the state directory, for operators. It is never read: the CIB is authoritative.
 
 import { renameSync, writeFileSync } from "node:fs";
 import { errorText } from "../../os/errors.ts";
 import type { PluginLogLine } from "../types.ts";
 
-/** Replaces the file as a whole; where that fails, the log says so. */
+/** A failure is only logged. */
 export function writeLockFile(file: string, text: string, log: (line: PluginLogLine) => void): void {
   try {
     writeFileSync(`${file}.new`, text, { mode: 0o600 });

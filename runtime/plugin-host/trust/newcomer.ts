@@ -1,12 +1,10 @@
-// What this node says when the cluster agrees on new bytes of a plugin that it was not asked to prove: it joined after the others
-// had proven them, or was away. It runs them only when they see what its own see, and until then it has other bytes than agreed.
+// Warns when the lock names a version that this node has not tested, because it joined late or was offline. The node tests it before it runs it.
 
 import type { PluginVersion } from "../../model/records/plugin-lock.ts";
 
-/** Digests that are remembered; the oldest are forgotten. */
 const REMEMBERED = 256;
 
-/** The versions that have run here, or were proven here before the cluster agreed on them. */
+/** The versions that have run or passed a test here. */
 export class KnownVersions {
   readonly #digests = new Set<string>();
 
@@ -17,7 +15,7 @@ export class KnownVersions {
     if (this.#digests.size > REMEMBERED && oldest !== undefined) this.#digests.delete(oldest);
   }
 
-  /** What there is to say about a version that is agreed on from now on, while another runs here; undefined if nothing. */
+  /** The warning, if the newly agreed version is unknown here and another one runs. */
   news(shown: string, node: string, runs: PluginVersion | undefined, agreed: PluginVersion): string | undefined {
     if (runs === undefined || runs.sha512 === agreed.sha512 || this.#digests.has(agreed.sha512)) return undefined;
     if (agreed.unproven === true || agreed.grants === undefined) return undefined;

@@ -1,5 +1,5 @@
-// Plugins of the node's configuration file, when the cluster has one of the same kind and name. One with full trust keeps its name.
-// Any other is replaced as in an update: it goes on until the cluster's has passed the test against it.
+// Resolves name conflicts between the lock and the node's configuration file. A local plugin with full trust keeps its name. Any other is replaced as in an
+// update, once the cluster's version has passed the comparison.
 
 import type { FoundPlugin } from "../catalogue/loader.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -25,7 +25,7 @@ export class OwnPlugins {
     return all.find((one) => one.kind === kind && one.name === name && one.problem === undefined);
   }
 
-  /** Why no plugin of the cluster can have this kind and name here, as a sentence. */
+  /** A message if no cluster plugin can have this kind and name here. */
   async objection(named: Named): Promise<string | undefined> {
     const own = await this.find(named);
     if (own?.trust !== "full trust") return undefined;

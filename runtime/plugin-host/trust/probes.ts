@@ -1,6 +1,5 @@
-// How two versions of a plugin are compared. The new one must accept the parameters that are in use (fit.ts). Then both monitor every
-// resource that was monitored here lately, or read the power of every target of a device. A new version is proven when it sees what
-// the present one sees. The observations leave no trace: what a version would remember or tell the cluster is dropped.
+// Compares two versions of a plugin. The new one must accept the parameters in use (parameter-fit.ts). Then both monitor each recently monitored resource, or
+// read the power state of each target of a device, and must agree. State and attribute changes of these calls are discarded.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -28,24 +27,23 @@ import { configuredUses, misfit, nodeNames, type Use } from "./fit.ts";
 import { BUSY, misfitProof, NOT_READ, proofOf, SEEN } from "./proof.ts";
 import type { PluginProof, ProbeComparison } from "./types.ts";
 
-/** Resources whose last monitor is remembered; the oldest give way. */
+/** Resources whose last monitor call is kept. */
 const REMEMBERED = 1_024;
 /** An observation takes no longer than this, whatever the operation's timeout. */
 const LONGEST_OBSERVATION_MS = 30_000;
-/** Between two looks of a shadow. */
+/** Between two rounds of a shadow run. */
 const SHADOW_INTERVAL_MS = 1_000;
-/** Something may change between two looks at the same thing: so often they may differ in a row before it counts. */
+/** A resource may change between two observations, so only this many differences in a row count. */
 const LOOKS = 3;
-/** Between these. */
 const LOOK_AGAIN_MS = 100;
 
-/** Of one call of a device. */
+/** Bounds one call of a device. */
 const DEVICE_TIMEOUT_MS = 10_000;
-/** In one round, no call of a device begins after this time: the node that asks waits for a bounded time. */
+/** No device call of a round begins after this time, because the requesting node waits for a bounded time. */
 const DEVICE_ROUND_MS = 15_000;
-/** Calls of one device that are compared in one round. */
+/** Per device and round. */
 const MOST_DEVICE_CALLS = 32;
-/** Rounds of a shadow, however long it is: a BMC is slow, and has room for few sessions. */
+/** However long the shadow run is: BMCs are slow, and allow few sessions. */
 const MOST_DEVICE_ROUNDS = 4;
 
 type Look =
@@ -57,17 +55,16 @@ interface Observation {
   readonly reason?: string;
 }
 
-/** What it takes. */
 export interface ProbeOptions {
   readonly around: InstanceSurroundings;
-  /** The queue that the node's own calls of devices go through. */
+  /** The queue of the node's own device calls. */
   readonly inTurn: Bmcs["inTurn"];
   readonly arbiter: ArbiterSetting | undefined;
-  /** The plugin host closes. */
+  /** Fires when the plugin host closes. */
   readonly signal: AbortSignal;
 }
 
-/** Knows what uses a plugin here, and observes that with any version. */
+/** Tracks the uses of plugins on this node, and repeats their observations with any version. */
 export class Probes {
   readonly #monitors = new Map<string, AgentCall>();
   readonly #options: ProbeOptions;
@@ -87,7 +84,7 @@ export class Probes {
       setBounded(this.#monitors, id, call, REMEMBERED);
   }
 
-  /** The refusal of a version that does not accept parameters in use; undefined if it does. What `present` refuses is broken already. */
+  /** Refuses a version that does not accept the parameters in use. Configured parameters that `present` refuses too are ignored. */
   refusal(present: Manifest | undefined, candidate: Manifest): PluginProof | undefined {
     const { arbiter, around } = this.#options;
     const uses = configuredUses(this.#cib, candidate);
@@ -103,7 +100,7 @@ export class Probes {
     return misfits.length === 0 ? undefined : misfitProof(misfits);
   }
 
-  /** Compares once, or again and again until the time is over or they differ. */
+  /** Compares once, or repeatedly until `shadowMs` is over or the versions differ. */
   async compare(present: RunningPlugin, candidate: RunningPlugin, shadowMs = 0): Promise<PluginProof> {
     const endMs = performance.now() + shadowMs;
     const isDevice = present.manifest.kind === "fence-device";
@@ -116,7 +113,7 @@ export class Probes {
     }
   }
 
-  /** What may run here of an agent. A record can outlive a resource that was deleted while this node was down; nobody monitors that. */
+  /** An agent's start records. Those of resources that were deleted while this node was down are skipped, since nothing monitors them. */
   #started(name: string, configured: readonly Use[]): Use[] {
     const { states } = this.#options.around;
     const records = new StartedResources(states);
@@ -213,7 +210,7 @@ export class Probes {
 
 const idOf = ({ id }: { readonly id: string }): string => baseId(id);
 
-/** For each device of a plugin that `self` may use: the power of its targets, and its check. Each node begins with the one behind it. */
+/** For each device that `self` may use: a power reading per target, and its check. Each node begins with its successor. */
 function deviceLooks(cib: Element, name: string, self: string, hasCheck: boolean): Look[][] {
   const nodes = nodeNames(cib);
   const own = nodes.indexOf(self);
@@ -243,13 +240,13 @@ function observationOf(outcome: AgentOutcome | DeviceOutcome): Observation {
   return { word: outcome.outcome === "done" ? "answers" : outcome.outcome, ...reason };
 }
 
-/** Where the present version sees something, the new one must see the same; where it cannot look, anything is no worse. */
+/** The new version must match every successful observation. Where the current one fails, any result is accepted. */
 function agrees(present: Observation, candidate: Observation): boolean {
   if (present.word === BUSY) return false;
   return present.word === candidate.word || !SEEN.has(present.word);
 }
 
-/** Surroundings in which an observation changes nothing. */
+/** Dependencies that discard all changes. */
 function withoutTrace(around: InstanceSurroundings): InstanceSurroundings {
   const states: StateStore = {
     of: (instance) => forgetful(around.states.of(instance)),

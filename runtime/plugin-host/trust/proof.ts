@@ -1,12 +1,12 @@
-// The verdict on a new version, in words. It claims no more than was compared.
+// Formats the verdict on a new plugin version. It claims no more than was compared.
 
 import type { PluginProof, ProbeComparison } from "./types.ts";
 
-/** What a version saw, as opposed to that it could not look. */
+/** Results of a successful observation. */
 export const SEEN: ReadonlySet<string> = new Set(["running", "promoted", "stopped", "on", "off", "answers"]);
 /** The BMC was needed for a fence. */
 export const BUSY = "busy";
-/** The limit of time or count was reached before. */
+/** The time or count limit was reached first. */
 export const NOT_READ = "not read";
 
 /** Entries of a list in a verdict, which has to fit into a message between nodes. */
@@ -26,7 +26,6 @@ export function misfitProof(misfits: readonly string[]): PluginProof {
   return { good: false, text, comparisons: [] };
 }
 
-/** What a comparison says. */
 export function proofOf(comparisons: readonly ProbeComparison[], rounds = 1): PluginProof {
   const against = comparisons.filter(({ agree }) => !agree);
   const differs = against.filter(({ present, candidate }) => present !== BUSY && candidate !== BUSY);

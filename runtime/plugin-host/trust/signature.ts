@@ -1,30 +1,27 @@
-// Signatures of plugins: Ed25519 over the digest of the bundle, by keys that the operator trusts. Which keys these are and whether a
-// signature is required stands in each node's own configuration: who may change the CIB must not be able to switch it off.
+// Signs and verifies plugins: Ed25519 over the bundle's digest. Trusted keys and policy are in each node's configuration file, so that write access to the CIB
+// cannot disable them.
 
 import { createHash, createPublicKey, type KeyObject, sign, verify } from "node:crypto";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../os/bounded-read.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
 
-/** require: an unsigned plugin does not run; warn: it runs, and an event says so; off: nobody looks. */
+/** require: an unsigned plugin does not run; warn: it runs with a warning event; off: no check. */
 export type SignaturePolicy = "require" | "warn" | "off";
 
-/** A public key that the operator trusts. */
 export interface TrustedKey {
-  /** The file that it is in. */
   readonly file: string;
   /** `SHA256:` and the digest of the key in base64, as OpenSSH writes it. */
   readonly fingerprint: string;
   readonly key: KeyObject;
 }
 
-/** What a node asks of signatures. */
 export interface SignatureRules {
   readonly policy: SignaturePolicy;
   readonly keys: readonly TrustedKey[];
 }
 
-/** What is signed: the digest, with what it is the digest of, so that no signature of anything else will do. */
+/** The prefix keeps a signature of anything else from being valid here. */
 function signedText(sha512: string): Buffer {
   return Buffer.from(`systole plugin ${sha512}`);
 }
@@ -72,7 +69,6 @@ export function signDigest(sha512: string, privateKey: KeyObject): string {
   return sign(null, signedText(sha512), privateKey).toString("base64");
 }
 
-/** The trusted keys by which these bytes are signed. */
 export function signersOf(sha512: string, signatures: readonly string[], keys: readonly TrustedKey[]): TrustedKey[] {
   const text = signedText(sha512);
   return keys.filter(({ key }) =>
@@ -80,16 +76,15 @@ export function signersOf(sha512: string, signatures: readonly string[], keys: r
   );
 }
 
-/** What a node says of a plugin's signatures. */
 export interface SignatureFinding {
   /** Fingerprints of the trusted keys that signed it. */
   readonly signers: readonly string[];
   readonly text: string;
-  /** Set when it may not run for this, or should not. */
+  /** Set if the policy refuses it, or warns. */
   readonly problem?: PluginError;
 }
 
-/** Looks at the signatures of a bundle. `shown` begins the sentences. */
+/** `shown` begins the messages. */
 export function judgeSignatures(
   shown: string,
   sha512: string,

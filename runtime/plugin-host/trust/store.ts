@@ -1,4 +1,4 @@
-// The bundles of a node, each under the digest of its bytes: what is read is what was agreed on, or it is not read.
+// Content-addressed store of a node's plugin bundles. Every read verifies the digest.
 
 import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -8,30 +8,23 @@ import { digestOf } from "../package/bundler.ts";
 import { MAX_BUNDLE_BYTES } from "../package/limits.ts";
 import { PluginError } from "../plugin-error.ts";
 
-/** Bundles that are kept although nothing names them, by age: for those that come back. */
+/** The newest unreferenced bundles are kept, in case they return. */
 const KEPT_UNNAMED = 8;
 
-/** Bundles by digest. */
 export interface BundleStore {
-  /** Where the bundle is, or would be. */
   pathOf(sha512: string): string;
-  /**
-   * The bytes of that digest; undefined when this node does not have them. What is there under this name but is something
-   * else counts as not there. Throws PluginError `plugin-unreadable` when the disk fails.
-   */
+  /** Undefined if the bundle is missing or corrupt. Throws PluginError `plugin-unreadable` on a disk error. */
   read(sha512: string): Uint8Array | undefined;
-  /** Keeps bytes, durably enough for what can be fetched again; their digest. Throws PluginError `plugin-unreadable`. */
+  /** Returns the digest. Durable enough for data that can be fetched again. Throws PluginError `plugin-unreadable`. */
   write(bytes: Uint8Array): string;
-  /** Removes what nothing names, but for the last few. */
+  /** Removes unreferenced bundles, except the newest few. */
   prune(named: ReadonlySet<string>): void;
 }
 
-/** `sha512-` and base64 as a file name: hexadecimal digits. */
 function fileName(sha512: string): string {
   return `${Buffer.from(sha512.slice("sha512-".length), "base64").toString("hex")}.mjs`;
 }
 
-/** Opens the store in a folder of its own. */
 export function openBundleStore(folder: string): BundleStore {
   const pathOf = (sha512: string): string => join(folder, fileName(sha512));
   return {
@@ -71,7 +64,7 @@ export function openBundleStore(folder: string): BundleStore {
           .sort((a, b) => b.changedMs - a.changedMs);
         for (const { file } of others.slice(KEPT_UNNAMED)) rmSync(join(folder, file), { force: true });
       } catch (error) {
-        // Only room on the disk is lost; the next time may do it.
+        // Only disk space is lost, until the next attempt.
         if (systemCode(error) !== "ENOENT")
           throw new PluginError("plugin-unreadable", `${folder}: ${errorText(error)}.`);
       }

@@ -1,4 +1,4 @@
-// `systole plugin verify`: looks at a plugin of the lock on this node, as if for the first time.
+// `systole plugin verify`: checks a locked plugin on this node from scratch.
 
 import { type LockedPlugin, type PluginVersion, permissionChanges } from "../../model/records/plugin-lock.ts";
 import { errorText } from "../../os/errors.ts";
@@ -9,25 +9,22 @@ import { judgeSignatures, type SignatureRules } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { PluginFinding, PluginVerification } from "./types.ts";
 
-/** What it takes to look. */
 export interface VerifyTools {
   readonly nodeName: string;
   readonly store: BundleStore;
   readonly rules: SignatureRules;
-  /** What bytes say of themselves. Rejects with PluginError, also when they are not closed. */
+  /** Reads the manifest. Rejects with PluginError, also if the bundle is not closed. */
   readonly look: (shown: string, bytes: Uint8Array) => Promise<Manifest>;
 }
 
-/** What runs here of it. */
 export interface WhatRuns {
   readonly sha512: string | undefined;
-  /** It can run, and nobody uses it here. */
+  /** It is ready, but unused on this node. */
   readonly rests: boolean;
-  /** Why the lock's version does not, if it does not. */
+  /** Why the lock's version does not run. */
   readonly problem: string | undefined;
 }
 
-/** Everything that was looked at. */
 export async function verifyPlugin(
   locked: LockedPlugin,
   runs: WhatRuns,

@@ -1,4 +1,4 @@
-// Joins the plugins that the cluster has agreed on with those that a release or a node brings along.
+// Merges the plugins of the cluster's lock with the bundled and locally configured ones.
 
 import { join } from "node:path";
 import { API_VERSIONS } from "../catalogue/api-version.ts";
@@ -11,7 +11,6 @@ import { OwnPlugins } from "./own-plugins.ts";
 import type { Probes } from "./probes.ts";
 import { openBundleStore } from "./store.ts";
 
-/** Opens the plugins of the lock on a node; their bytes are kept below its state directory. */
 export function openAgreed(options: PluginHostOptions, residents: Residents, probes: Probes): AgreedPlugins {
   const { nodeName, stateDirectory, signatures, fetchBundle, log, onEvent } = options;
   return new AgreedPlugins({
@@ -30,7 +29,7 @@ export function openAgreed(options: PluginHostOptions, residents: Residents, pro
   });
 }
 
-/** What the cluster has agreed on counts before the others of its name: it is the same on every node. See own-plugins.ts for the exceptions. */
+/** Locked plugins take priority, because they are the same on every node. See own-plugins.ts for the exceptions. */
 export function withAgreed(
   residents: Residents,
   agreed: AgreedPlugins,

@@ -1,4 +1,4 @@
-// Directories and metadata for plugins. paths.ts decides what a path may lead to.
+// Directory and metadata operations of `ctx.fs`. Paths are checked in paths.ts.
 
 import { constants, type Dirent, type Stats } from "node:fs";
 import { chmod, lstat, mkdir, opendir, realpath, rmdir, stat } from "node:fs/promises";
@@ -33,7 +33,7 @@ async function unlessMissing<Result>(action: string, path: string, work: Promise
   }
 }
 
-/** What may not be read is seen only if it leads to what may. */
+/** An unreadable entry is listed only if it leads to something readable. */
 function isVisible(grants: PathGrants, path: string, type: FileType): boolean {
   const mayLead = type === "directory" || type === "symlink";
   return grants.allows(mayLead ? { kind: "read", path, scope: "visible" } : { kind: "read", path });
@@ -69,7 +69,7 @@ export async function statPath(
 ): Promise<FileStatus | undefined> {
   const examine = async ({ file, granted }: Held): Promise<FileStatus | undefined> => {
     const status = await lstat(file);
-    // A link that the grant does not name leads only to what is granted by itself.
+    // The target of a link that the grant does not name needs its own grant.
     if (followLinks && status.isSymbolicLink()) return await statPath(grants, await realpath(file), false);
     const type = typeOf(status);
     if (!isVisible(grants, granted, type)) grants.check({ kind: "read", path: granted });
@@ -100,7 +100,7 @@ export async function makeDirectory(
 ): Promise<void> {
   checkMode(mode, path);
   const parents = recursive ? await missingParents(checkedRequest(grants, { kind: "write", path }).path) : [];
-  // Nothing is made unless all of it is granted.
+  // Nothing is created unless all of it is granted.
   for (const parent of parents) grants.check({ kind: "write", path: parent });
   const make = async (held: Held): Promise<void> => {
     try {

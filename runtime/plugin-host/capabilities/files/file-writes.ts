@@ -1,4 +1,4 @@
-// The ways to write a file whose directory is held: create, replace, overwrite and append.
+// Write modes for a file in a held directory: create, replace, overwrite and append.
 
 import { randomUUID } from "node:crypto";
 import { constants, type Stats } from "node:fs";
@@ -11,8 +11,8 @@ import { isTrusted } from "./links.ts";
 import { checkChangeable, checkRegular, type Held, ifMissing, pinned, problem } from "./paths.ts";
 
 /**
- * Why a file that may well be writable cannot be replaced: its directory takes no new file (/proc, /sys), its owner cannot be set, or it is a mount
- * point. A full disk is not among them: writing in place would then destroy the content.
+ * Errors of a replacement that allow an in-place write: the directory takes no new file (/proc, /sys), the owner cannot be set, or the file is a mount
+ * point. ENOSPC is not one: an in-place write would then destroy the content.
  */
 const NOT_REPLACEABLE: ReadonlySet<string> = new Set([
   "ENOENT",
@@ -23,7 +23,7 @@ const NOT_REPLACEABLE: ReadonlySet<string> = new Set([
   "ENOTSUP",
   "EBUSY",
 ]);
-/** So much of a file's name is in that of its temporary file, which must not exceed 255 bytes. */
+/** The name of the temporary file must not exceed 255 bytes. */
 const NAME_PREFIX_CHARACTERS = 64;
 const PERMISSION_BITS = 0o777;
 /** Sticky and writable by all, as /tmp. */
@@ -54,7 +54,7 @@ export async function createFile(
   }
 }
 
-/** A device, a FIFO or a socket is never replaced by a file. Returns the status of what is there. */
+/** A device, FIFO or socket is never replaced. Returns the status of the existing file. */
 export async function checkReplaceable({ file }: Held, path: string): Promise<Stats | undefined> {
   const status = await lstat(file).catch(ifMissing);
   if (status !== undefined && !status.isSymbolicLink()) checkRegular(status, path);
@@ -81,7 +81,7 @@ async function writeInPlace(held: Held, path: string, bytes: Uint8Array, flags: 
   });
 }
 
-/** Puts a new file of the node's user in the place of whatever file or link is there. */
+/** Replaces any file or link by a new file that the node's user owns. */
 export async function replaceFile(held: Held, path: string, bytes: Uint8Array, mode: number): Promise<void> {
   const before = await checkReplaceable(held, path);
   try {
@@ -98,7 +98,7 @@ export async function replaceFile(held: Held, path: string, bytes: Uint8Array, m
   }
 }
 
-/** As fs.protected_regular of Linux: anybody can have put a file into /tmp, to read what is written to it. */
+/** Like Linux's fs.protected_regular: any user can plant a file in /tmp to read what is written to it. */
 async function checkOwnerInSharedDirectory({ folder }: Held, { uid }: Stats, path: string): Promise<void> {
   if (isTrusted(uid)) return;
   const directory = await stat(folder);

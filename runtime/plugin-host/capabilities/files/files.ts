@@ -1,4 +1,4 @@
-// The contents of files for plugins. paths.ts decides what a path may lead to.
+// `ctx.fs`: reads and writes files for plugins. Paths are checked in paths.ts.
 
 import { constants, readFileSync } from "node:fs";
 import { chmod, type FileHandle, lstat, open, rename, unlink } from "node:fs/promises";
@@ -26,10 +26,10 @@ import {
 } from "./paths.ts";
 
 export const FILE_LIMIT_BYTES = 1024 * 1024;
-/** Most files are smaller, and a buffer of the largest size takes longer to make than a file to read. */
+/** Most files are smaller, and allocating the maximum takes longer than the read. */
 const FIRST_BYTES = 64 * 1024;
 
-/** What is in an open file; throws when that is too much, or when it is no file that has an end. */
+/** Throws if the file is too large or not a regular file. */
 async function wholeFile(file: FileHandle, path: string): Promise<Buffer> {
   checkRegular(await file.stat(), path);
   let buffer: Buffer = Buffer.allocUnsafe(FIRST_BYTES);
@@ -41,7 +41,6 @@ async function wholeFile(file: FileHandle, path: string): Promise<Buffer> {
   return buffer.subarray(0, size);
 }
 
-/** Room for more of a file; throws when it has more than the limit. */
 function larger(full: Buffer, path: string): Buffer {
   if (full.length > FILE_LIMIT_BYTES)
     throw new AgentError("generic", `${path} has more than ${FILE_LIMIT_BYTES} bytes.`, { systemCode: "EFBIG" });
@@ -51,12 +50,12 @@ function larger(full: Buffer, path: string): Buffer {
 }
 
 /**
- * What the kernel answers at once, from its memory: network and mounts. Monitors read this all the time, and the way through threads takes four times
- * as much of the processor. Nothing belongs here that can wait for a disk or a server.
+ * Network and mount files that the kernel serves from memory. Monitors read them constantly, and the thread pool would cost four times the CPU time.
+ * Nothing that can block on a disk or server belongs here.
  */
 const ANSWERED_AT_ONCE = /^\/(proc\/(net\/[^/]+|self\/mountinfo)|sys\/class\/net\/[^/]+\/[^/]+)$/;
 
-/** Such a file, if the manifest or a parameter names it as a whole: then links on the way are meant. */
+/** Reads such a file synchronously if the grant names its whole path, in which case links are intended. */
 function readAtOnce(grants: PathGrants, path: string): Buffer | undefined {
   const plain = plainPath(path);
   if (!ANSWERED_AT_ONCE.test(plain) || grants.writtenOut({ kind: "read", path: plain }) !== plain) return undefined;
@@ -65,13 +64,13 @@ function readAtOnce(grants: PathGrants, path: string): Buffer | undefined {
     const text = readFileSync(plain);
     return text.length > FILE_LIMIT_BYTES ? undefined : text;
   } catch {
-    return undefined; // The usual way tells what is wrong.
+    return undefined; // The asynchronous path reports the error.
   }
 }
 
-/** Reading: no link is followed, and nobody waits for the other end of a pipe, which would hold a thread of this process. */
+/** Follows no link and never blocks on a FIFO, which would occupy a pool thread. */
 const READ_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-/** So many files are in memory at a time. */
+/** Bounds the file contents in memory. */
 const MAXIMUM_READS = 4;
 
 const readTurn = turns(MAXIMUM_READS);
@@ -110,7 +109,7 @@ async function readFile(grants: PathGrants, path: string): Promise<Buffer | unde
   );
 }
 
-/** Changes what a path leads to, under `permissions.write`. */
+/** Runs a modification under `permissions.write`. */
 async function changing(
   grants: PathGrants,
   action: string,
@@ -125,7 +124,7 @@ async function changing(
   }
 }
 
-/** Where a trusted link leads. What is below the written-out part of a grant keeps that spelling, since the grant is matched by it. */
+/** The target of a trusted link. Below the literal part of a grant it keeps that spelling, by which the grant is matched. */
 async function linkTarget(grants: PathGrants, held: Held): Promise<string> {
   const target = await followed(held.real);
   const written = grants.writtenOut({ kind: "write", path: held.granted });
@@ -133,7 +132,7 @@ async function linkTarget(grants: PathGrants, held: Held): Promise<string> {
   return target.startsWith(`${base}/`) ? written + target.slice(base.length) : target;
 }
 
-/** As `changing`, but a trusted link in the last place is followed too, if its target is granted by itself. */
+/** Like `withWritablePath`, but also follows a trusted final link if its target is granted. */
 async function writingThrough(grants: PathGrants, path: string, write: (held: Held) => Promise<void>): Promise<void> {
   const isLink = async ({ file }: Held): Promise<boolean> =>
     (await lstat(file).catch(ifMissing))?.isSymbolicLink() === true;
@@ -169,7 +168,6 @@ async function writeFile(
   else await changing(grants, "write", path, true, write);
 }
 
-/** The refusal of a write above the limit. */
 export function tooLarge(path: string): AgentError {
   return new AgentError("generic", `More than ${FILE_LIMIT_BYTES} bytes for ${path}; nothing was written.`, {
     systemCode: "EFBIG",
@@ -184,11 +182,11 @@ async function removeFile(grants: PathGrants, path: string): Promise<void> {
   await holding(await hold(grants, { kind: "write", path }), remove, () => undefined);
 }
 
-/** Regular files only: a directory would take along what is not granted, and a link could get to where links are followed. */
+/** Regular files only: a directory would move files that are not granted, and a link could move to where links are followed. */
 async function renameFile(grants: PathGrants, from: string, to: string): Promise<void> {
   await changing(grants, "rename", from, false, (source) =>
     changing(grants, `rename ${from} to`, to, true, async (target) => {
-      // Writing does not include reading, under another name either.
+      // Write access must not become read access under another name.
       const isReadable = (path: string): boolean => grants.allows({ kind: "read", path });
       if ([target.granted, target.real].some(isReadable)) grants.check({ kind: "read", path: source.granted });
       const status = await lstat(source.file);
@@ -213,7 +211,6 @@ async function changeMode(grants: PathGrants, path: string, mode: number): Promi
   );
 }
 
-/** `ctx.fs` under these grants. */
 export function grantedFiles(grants: PathGrants): FileReader & FileWriter {
   return {
     readText: async (path) => (await readFile(grants, path))?.toString("utf8"),

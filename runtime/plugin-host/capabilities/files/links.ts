@@ -1,4 +1,4 @@
-// Where a path leads by way of symbolic links, as far as somebody who may decide it has made them: /var/run is /run on every machine.
+// Resolves the symbolic links that root or the node's user owns, such as /var/run.
 
 import { lstat, readlink } from "node:fs/promises";
 import { join } from "node:path";
@@ -6,12 +6,11 @@ import { join } from "node:path";
 /** As many as Linux follows. */
 const MOST_LINKS = 40;
 
-/** Links of root, or of whom Systole runs as: nobody else can have put them there. */
 export function isTrusted(uid: number): boolean {
   return uid === 0 || uid === process.geteuid?.();
 }
 
-/** The path with the links in it followed; a part that is not there, or somebody else's link, stays as it is written. */
+/** A missing component, or another user's link, stays as written. */
 export async function followed(path: string): Promise<string> {
   const parts = path.split("/");
   let reached = "/";

@@ -1,6 +1,5 @@
-// Paths of plugins. A path is checked as it is written and, when it leads through symbolic links, once more as what it
-// really is, so that a link in a granted folder opens nothing else, even when it becomes one in between. Links in what the operator or the
-// manifest has written out are followed: who writes /var/run/x means /run/x.
+// Checks plugin paths against the grants: as written, and again after resolving symbolic links, so that a link in a granted directory opens nothing else, even
+// in a race. Links in the literal part of a grant are followed: /var/run/x means /run/x.
 
 import { constants, type Stats } from "node:fs";
 import { type FileHandle, lstat, open, readlink, realpath } from "node:fs/promises";
@@ -15,7 +14,7 @@ import { followed } from "./links.ts";
 
 const IS_LINUX = process.platform === "linux";
 
-/** A failure of the file system as an AgentError. `action`: a verb. */
+/** Converts a file system error. `action`: a verb. */
 export function problem(action: string, path: string, error: unknown): AgentError {
   if (error instanceof AgentError) return error;
   const code = systemCode(error);
@@ -30,7 +29,6 @@ export function problem(action: string, path: string, error: unknown): AgentErro
   );
 }
 
-/** Throws where the directory of a path is missing. */
 export function noDirectory(action: string, path: string): never {
   throw new AgentError("generic", `Cannot ${action} ${path}: its folder does not exist.`, { systemCode: "ENOENT" });
 }
@@ -60,30 +58,30 @@ export function checkChangeable(status: Stats, path: string): void {
   if (status.isFile() && status.nlink > 1) refuse("more than one hard link");
 }
 
-/** Opens a folder to name what is in it, without the right to read it. */
+/** Opens a directory for path lookups, without read permission. */
 const O_PATH = IS_LINUX ? 0o10000000 : 0;
 
-/** What a granted path leads to, while its folder is held. */
+/** A checked path whose directory is held open. */
 export interface Held {
-  /** The file below the folder that was checked, whatever the path leads to by now. */
+  /** A path through the open directory, unaffected by later renames. */
   readonly file: string;
   readonly folder: string;
   readonly name: string;
-  /** Where the file is, with the links to its folder resolved. */
+  /** The path with directory links resolved. */
   readonly real: string;
-  /** The path by which the grants judge it: as it was written, unless a link that they do not name leads elsewhere. */
+  /** The path that the grants apply to: as written, unless a link that they do not name leads elsewhere. */
   readonly granted: string;
   release(): Promise<void>;
 }
 
-/** The request as it is checked first; throws AgentError, or PluginError as the grants do. */
+/** Normalizes and checks a request. Throws AgentError, or PluginError as the grants do. */
 export function checkedRequest(grants: PathGrants, request: PathRequest): PathRequest {
   const plain = { ...request, path: absolutePath(request.path) };
   grants.check(plain);
   return plain;
 }
 
-/** Where a granted path is meant to lead. `whole`: also if the file itself is a link. */
+/** Resolves the links in the literal part of the grant. `whole`: including the last component. */
 async function meant(grants: PathGrants, request: PathRequest, whole: boolean): Promise<string> {
   const { path } = request;
   const written = grants.writtenOut(request);
@@ -92,8 +90,8 @@ async function meant(grants: PathGrants, request: PathRequest, whole: boolean): 
 }
 
 /**
- * Takes hold of a path's folder and checks what it really is. What is done then is done by way of the open folder: who swaps
- * it for a link in the meantime has swapped something else. Undefined when there is no such folder. `whole`: see `meant`.
+ * Opens a path's directory and checks its real location. Later operations go through the descriptor, so swapping the directory for a link has no effect.
+ * Undefined if the directory is missing. `whole`: see `intendedPath`.
  */
 export async function hold(grants: PathGrants, request: PathRequest, whole = false): Promise<Held | undefined> {
   const { path } = request;
@@ -129,7 +127,7 @@ export async function hold(grants: PathGrants, request: PathRequest, whole = fal
   }
 }
 
-/** Does something with what a granted path leads to; `missing` is the answer where its folder does not exist. */
+/** Runs `perform` and releases the directory. `missing` gives the result if the directory does not exist. */
 export async function holding<Result>(
   held: Held | undefined,
   perform: (held: Held) => Promise<Result>,
@@ -143,7 +141,7 @@ export async function holding<Result>(
   }
 }
 
-/** Checks a path that somebody else will open, as it is written and as what it is now; what it leads to by way of links. */
+/** Checks a path that other code will open, as written and as resolved. Returns the resolved path. */
 export async function checkPath(grants: PathGrants, kind: "read" | "write", path: string): Promise<string> {
   return await holding(
     await hold(grants, { kind, path }),
@@ -160,15 +158,15 @@ export async function checkPath(grants: PathGrants, kind: "read" | "write", path
   );
 }
 
-/** The file itself, also where there is none yet; a link to nowhere is an error. */
+/** The file need not exist yet, but a dangling link is an error. */
 async function targetOf({ file, folder, name }: Held): Promise<string> {
   const there = await lstat(file).catch(ifMissing);
   return there === undefined ? join(await realpath(folder), name) : await realpath(file);
 }
 
 /**
- * Works on the very file that was examined: `perform` gets a name that stays with it, whatever is renamed meanwhile. The file is not opened for that,
- * since opening a device or a FIFO has effects. Rejects with the system's error; a symbolic link is ELOOP.
+ * Gives `perform` a name that stays with the inspected file through renames. The file is not opened, since opening a device or FIFO has side effects.
+ * Rejects with the system's error, and ELOOP for a symbolic link.
  */
 export async function pinned<Result>(
   { file }: Held,

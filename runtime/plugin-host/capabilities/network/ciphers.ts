@@ -1,23 +1,21 @@
-// Ciphers that old devices speak and that Deno's crypto does not have (SNMPv3 privacy: RFC 3414 and RFC 3826). Everything else is
-// done where the plugin is, by node:crypto and the Web's crypto.
+// `ctx.crypto`: legacy ciphers that Deno lacks, for SNMPv3 privacy (RFC 3414 and RFC 3826). All other cryptography runs in the plugin's process.
 
 import { createCipheriv, createDecipheriv } from "node:crypto";
 import { AgentError } from "../../../../sdk/errors.ts";
 import type { Cipher, HostCrypto } from "../../../../sdk/mod.ts";
 
 interface Form {
-  /** What OpenSSL calls it. */
+  /** OpenSSL's name. */
   readonly algorithm: string;
   readonly keyBytes: number;
   readonly ivBytes: number;
-  /** The key as OpenSSL wants it. */
   readonly key: (key: Uint8Array) => Uint8Array;
 }
 
 const same = (key: Uint8Array): Uint8Array => key;
 
 const FORMS: Readonly<Record<Cipher, Form>> = {
-  // OpenSSL 3 keeps single DES for legacy only; three times with one key, it is the same.
+  // OpenSSL 3 has single DES only as a legacy cipher. Triple DES with one key is equivalent.
   "des-cbc": {
     algorithm: "des-ede3-cbc",
     keyBytes: 8,
@@ -47,5 +45,4 @@ function performer(make: typeof createCipheriv | typeof createDecipheriv): Perfo
   };
 }
 
-/** The ciphers of `ctx.crypto`. */
 export const hostCrypto: HostCrypto = { encrypt: performer(createCipheriv), decrypt: performer(createDecipheriv) };

@@ -1,4 +1,4 @@
-// One connection of a plugin, over TCP or a Unix socket, from its opening to its end.
+// A plugin's TCP or Unix socket connection, with optional TLS.
 
 import type { Socket } from "node:net";
 import { AgentError, type Connection, type Endpoint, type TlsOptions, type TlsSession } from "../../../../sdk/mod.ts";
@@ -13,7 +13,6 @@ function endpoint(address: string | undefined, port: number | undefined): Endpoi
   return address === undefined || port === undefined ? undefined : { address, port };
 }
 
-/** Who is at the other end. */
 export interface Peer {
   /** For messages: `host:port`, or a path. */
   readonly name: string;
@@ -41,7 +40,7 @@ export class HostConnection {
     this.#release = scope.add(kind, (reason) => this.#close(reason));
   }
 
-  /** Connects. Rejects with AgentError, or a denial. */
+  /** Rejects with AgentError, or a denial. */
   async open(
     dial: (signal: AbortSignal) => Promise<Socket>,
     tls?: TlsOptions,

@@ -1,5 +1,5 @@
-// One HTTP request for a plugin: whole answer in memory, capped; no redirect is followed (the plugin would ask again, and
-// be checked again); no connection is kept, because the next monitor is seconds away and the server may be another by then.
+// `ctx.fetch`: one HTTP request with a bounded, buffered response. Redirects are not followed, so that each URL is checked. Connections are not reused, because
+// the server may have changed by the next monitor.
 
 import { type LookupFunction, Socket } from "node:net";
 import { TLSSocket } from "node:tls";
@@ -23,7 +23,7 @@ type Dispatcher = InstanceType<Http["Agent"]>;
 const AGENT_OPTIONS = { pipelining: 0, maxHeaderSize: 64 * 1024 };
 
 let http: Promise<Http> | undefined;
-/** For hosts that are addresses, and need nothing of their own. */
+/** Shared by requests to IP addresses without TLS options. */
 let plain: Dispatcher | undefined;
 
 /** Loads undici ahead of the first request: that takes longer than the request. */
@@ -42,7 +42,7 @@ function plainHeaders(headers: Readonly<Record<string, string | string[] | undef
   return result;
 }
 
-/** Connections of one request: to the address that was checked, with the server's proof as wanted. */
+/** A dispatcher for one request. It connects to the checked address, and applies the TLS options. */
 function ownAgent({ Agent, buildConnector }: Http, url: URL, tls: TlsOptions | undefined, grants: Grants): Dispatcher {
   const port = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? 0) : Number(url.port);
   const lookup: LookupFunction = (hostname, options, done) => {
@@ -80,7 +80,7 @@ function isAddress(url: URL): boolean {
   return url.hostname.startsWith("[") || /^[\d.]+$/.test(url.hostname);
 }
 
-/** Asks; see `Fetch` in sdk/context.ts for how it rejects. The grants have allowed the URL as it is written. */
+/** See `Fetch` in sdk/context.ts for the errors. The caller has checked the URL against the grants. */
 export async function fetchWhole(
   address: string,
   options: FetchOptions,

@@ -1,4 +1,3 @@
-// What is used of undici, in a module of its own so that it can be loaded late: it is by far the largest package in a node,
-// and a node whose plugins ask nothing by HTTP needs none of it.
+// Re-exports the used parts of undici, so that it can be loaded lazily. It is by far the largest package in a node.
 
 export { Agent, buildConnector, request } from "undici";

@@ -1,6 +1,5 @@
-// From a granted name to the address that is connected to. A name is granted by who wrote the manifest or the parameters,
-// but whoever answers for the name says where it leads: so it never leads to this machine or its link unless that address
-// is granted as such, and what was checked is what is connected to (there is no second look-up in between).
+// Resolves granted host names. DNS decides where a name leads, so loopback and link-local addresses need their own grant. The checked address is the one
+// connected to: there is no second lookup.
 
 import { lookup } from "node:dns/promises";
 import { BlockList, isIP } from "node:net";
@@ -8,13 +7,12 @@ import { AgentError } from "../../../../sdk/errors.ts";
 import { systemCode } from "../../../os/errors.ts";
 import type { Grants } from "../grants.ts";
 
-/** Where a name leads. */
 export interface ResolvedAddress {
   readonly address: string;
   readonly family: 4 | 6;
 }
 
-/** This machine, its link, everybody, nobody: no place for a name to lead to. A list for each family: in one, ::ffff:0:0/96 matches all of IPv4. */
+/** Loopback, link-local, multicast and unspecified addresses. One list per family, because ::ffff:0:0/96 would match all of IPv4. */
 const NEAR = { 4: new BlockList(), 6: new BlockList() } as const;
 for (const [network, bits] of [
   ["0.0.0.0", 8],
@@ -34,7 +32,6 @@ for (const [network, bits] of [
   NEAR[6].addSubnet(network, bits, "ipv6");
 }
 
-/** Names that mean this machine whoever answers. */
 function isLocalhost(name: string): boolean {
   return /^(.+\.)?localhost\.?$/i.test(name);
 }
@@ -43,10 +40,7 @@ function isNear({ address, family }: ResolvedAddress): boolean {
   return NEAR[family].check(address, family === 6 ? "ipv6" : "ipv4");
 }
 
-/**
- * The addresses of a host that was granted as it is written; `port`: for which. Rejects with AgentError `generic` (no such name) or
- * PluginError `permission-denied`, when the name leads nowhere but to where it may not.
- */
+/** Resolves a granted host. Rejects with AgentError `generic` (unknown name), or PluginError `permission-denied` if it has only restricted addresses. */
 export async function resolveGranted(
   host: string,
   port: number,

@@ -1,13 +1,13 @@
-// Failures of sockets and of TLS, as plugins see them.
+// Converts socket and TLS errors for plugins.
 
 import { AgentError } from "../../../../sdk/errors.ts";
 import { errorText, systemCode } from "../../../os/errors.ts";
 import { PluginError } from "../../plugin-error.ts";
 
-/** What OpenSSL says when the server has only versions of TLS that Node.js refuses. */
+/** OpenSSL's codes for a server that offers only obsolete TLS versions. */
 const OLD_TLS: ReadonlySet<string> = new Set(["ERR_SSL_UNSUPPORTED_PROTOCOL", "ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION"]);
 
-/** `peer`: a URL, `host:port` or a path. A denial stays what it is. */
+/** `peer`: a URL, `host:port` or a path. Denials pass unchanged. */
 export function networkFailure(peer: string, error: unknown, what = "cannot be reached"): AgentError | PluginError {
   if (error instanceof AgentError || error instanceof PluginError) return error;
   const code = systemCode(error);

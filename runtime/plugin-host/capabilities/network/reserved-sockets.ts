@@ -1,4 +1,4 @@
-// The Unix sockets that no grant opens. The host would connect as the node's user, so a plugin would control the whole cluster through them.
+// Unix sockets that no grant opens. The host would connect as the node's user, so a plugin could control the whole cluster through them.
 
 import type { Stats } from "node:fs";
 import { stat } from "node:fs/promises";
@@ -7,7 +7,6 @@ import { DEFAULT_SOCKET } from "../../../os/paths.ts";
 
 const reserved = new Set([DEFAULT_SOCKET]);
 
-/** Keeps the plugins of this process from a control socket. */
 export function reserveSocket(path: string): void {
   reserved.add(resolve(path));
 }

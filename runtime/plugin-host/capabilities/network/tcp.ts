@@ -11,7 +11,7 @@ import { HostConnection } from "./connection.ts";
 import { networkFailure } from "./network-failure.ts";
 import { dialTcp, dialUnix } from "./sockets.ts";
 
-/** The address to bind. A name is not a way to all addresses of the machine. */
+/** The address to bind. A name that resolves to the wildcard address needs a grant for that address. */
 async function localAddress(grants: Grants, { address: written, port }: Endpoint): Promise<string> {
   const bare = written.replace(/^\[|\]$/g, "");
   if (isIP(bare) !== 0) return bare;
@@ -20,7 +20,7 @@ async function localAddress(grants: Grants, { address: written, port }: Endpoint
   return address;
 }
 
-/** Undefined at the limit, which has been reported: the peer is turned away. */
+/** Undefined at the limit, which has been reported. The peer is disconnected. */
 function admit(scope: CallScope, socket: Socket): Connection | undefined {
   const host = socket.remoteAddress ?? "";
   socket.on("error", () => undefined);
@@ -77,7 +77,6 @@ async function listen(scope: CallScope, host: string, port: number): Promise<Lis
   };
 }
 
-/** `ctx.tcp` under these grants. */
 export function grantedTcp(grants: Grants, scope: CallScope): TcpClient & TcpServer {
   return {
     async connect({ host, port, tls, timeoutMs }) {
@@ -97,7 +96,6 @@ export function grantedTcp(grants: Grants, scope: CallScope): TcpClient & TcpSer
   };
 }
 
-/** `ctx.unix` under these grants. */
 export function grantedUnix(grants: PathGrants, scope: CallScope): UnixClient {
   return {
     async connect(path) {

@@ -10,7 +10,7 @@ type Proofs = Pick<
   "ca" | "cert" | "key" | "passphrase" | "rejectUnauthorized" | "checkServerIdentity"
 >;
 
-/** How both sides prove who they are. With a pin, the server's certificate is the proof, whoever signed it. */
+/** Authentication options. A pinned certificate is accepted whoever signed it. */
 export function tlsConnection({ ca, cert, key, passphrase, pinSha256, verify, serverName }: TlsOptions = {}): Proofs {
   const proofs: Proofs = given({ ca, cert, key, passphrase });
   if (pinSha256 !== undefined || verify === false) proofs.rejectUnauthorized = false;
@@ -40,7 +40,7 @@ export function pinFailure(socket: TLSSocket, tls: TlsOptions | undefined, peer:
   );
 }
 
-/** Of a socket that has passed `pinFailure`. */
+/** The socket must have passed `pinFailure`. */
 export function tlsSession(socket: TLSSocket, tls: TlsOptions): TlsSession {
   return {
     protocol: socket.getProtocol() ?? "",

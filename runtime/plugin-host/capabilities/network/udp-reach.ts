@@ -1,18 +1,16 @@
-// Broadcast and multicast for a UDP socket. Both belong to an interface, which may get its address or its cable only after the node has
-// started, and may lose them, or be made anew, at any time: so it is looked at again and again.
+// Broadcast and multicast setup for a UDP socket. The interface is polled, because it can gain or lose its address or carrier, or be recreated.
 
 import type { Socket } from "node:dgram";
 import { networkInterfaces } from "node:os";
 import type { UdpGroup, UdpLocal } from "../../../../sdk/mod.ts";
 import { systemCode } from "../../../os/errors.ts";
 
-/** What `send` is given for "everyone in the network of the interface". */
+/** Stands for the broadcast address of the interface. */
 const EVERYONE = "255.255.255.255";
 const LOOK_AGAIN_MS = 2_000;
 
-/** What a socket reaches. */
 export interface Reach {
-  /** Where a datagram to this address has to go; undefined while it can go nowhere. */
+  /** The real destination for this address. Undefined while the interface is down. */
   target(address: string): string | undefined;
   close(): void;
 }
@@ -22,7 +20,7 @@ interface Network {
   readonly broadcast: string;
 }
 
-/** The IPv4 network of an interface. The system lists only interfaces that are up and have a cable. */
+/** The IPv4 network of an interface. The system lists only interfaces that are up and have a carrier. */
 function networkOf(device: string): Network | undefined {
   const found = networkInterfaces()[device]?.find(({ family }) => family === "IPv4");
   if (found === undefined) return undefined;
@@ -36,12 +34,12 @@ function isMulticast(address: string): boolean {
   return !address.includes(":") && Number(first) >= 224 && Number(first) < 240;
 }
 
-/** Something that a socket wants of an interface. */
+/** A socket setting that depends on an interface. */
 interface Wish {
   readonly device: string;
-  /** Throws what the system says. The same again changes nothing. */
+  /** Idempotent. Throws the system's error. */
   take(network: Network): void;
-  /** The interface has gone: it may come back as another one under the same name. */
+  /** The interface is gone. Another one may appear under its name. */
   lose(): void;
 }
 
@@ -51,7 +49,7 @@ function membership(socket: Socket, { address: group, device }: UdpGroup): Wish 
     try {
       if (on !== undefined) socket.dropMembership(group, on);
     } catch {
-      // It went with the interface.
+      // The membership ended with the interface.
     }
     on = undefined;
   };
@@ -68,7 +66,7 @@ function membership(socket: Socket, { address: group, device }: UdpGroup): Wish 
   return { device, take, lose };
 }
 
-/** Sets the socket up for what it was bound for, and keeps it so. */
+/** Applies the socket's broadcast and multicast settings, and keeps them applied. */
 export function openReach(
   socket: Socket,
   { groups = [], device, hops = 1 }: UdpLocal,
@@ -113,7 +111,7 @@ export function openReach(
   };
 }
 
-/** What is in the way, in words. */
+/** Applies a setting. Returns a warning if that fails. */
 function attempt({ device, take, lose }: Wish): string | undefined {
   const later = "Broadcast and multicast begin there as soon as it works.";
   const network = networkOf(device);

@@ -10,14 +10,14 @@ import { plainBytes } from "../plain-bytes.ts";
 import { resolveGranted } from "./names.ts";
 import { openReach, type Reach } from "./udp-reach.ts";
 
-/** Destinations whose grant is remembered; beyond that they are checked each time. */
+/** Destinations whose grant is cached. Further ones are checked each time. */
 const REMEMBERED_DESTINATIONS = 1_024;
 /** For a burst of large messages while this thread is busy. The system caps it. */
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
 /** An unreachable network fails each datagram; one line in this time is enough. */
 const WARN_INTERVAL_MS = 10_000;
 
-/** `send` looks nothing up: a name goes through `resolve`, which checks where it leads. */
+/** `send` does no DNS lookup: names go through `resolve`, which checks the result. */
 const asItIs: NonNullable<SocketOptions["lookup"]> = (address, _options, done) => {
   const family = isIP(address);
   done(family === 0 ? new Error(`${address} is not an IP address`) : null, address, family);
@@ -60,9 +60,9 @@ function bindError(address: string, port: number, cause: unknown): AgentError {
   }
 }
 
-/** UDP under these grants. `warn` gets socket errors. */
+/** `warn` receives socket errors. */
 export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: string) => void): Required<Udp> {
-  /** Destinations that a granted name has led to. */
+  /** Addresses of granted names. */
   const resolved = new Set<string>();
   return {
     async resolve(host, port) {
@@ -95,7 +95,7 @@ export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: str
       try {
         socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
       } catch {
-        // The system's default then.
+        // Keeps the system's default.
       }
       return openSocket(socket, { grants, resolved, signal, warn, reach: openReach(socket, local, warn) }, receive);
     },

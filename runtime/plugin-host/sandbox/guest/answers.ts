@@ -1,8 +1,8 @@
-// Requests to the host, and the encoding of what they carry.
+// The guest's request type, and helpers that encode and decode payloads.
 
 import { AgentError } from "../../../../sdk/errors.ts";
 
-/** Makes the function that calls a method of the host, for one call. The request is sent before that function returns. */
+/** Binds a host method to one call. The request is sent before the bound function returns. */
 export type Ask = (method: string) => (...args: unknown[]) => Promise<unknown>;
 
 export function toBase64(bytes: Uint8Array): string {

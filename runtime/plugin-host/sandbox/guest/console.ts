@@ -2,7 +2,6 @@
 
 export type Level = "debug" | "info" | "warn" | "error";
 
-/** What a console is made of. */
 export interface ConsoleParts {
   /** `format` of node:util. */
   readonly format: (...values: unknown[]) => string;
@@ -13,7 +12,7 @@ export interface ConsoleParts {
 
 type Methods = Readonly<Record<string, (...values: unknown[]) => void>>;
 
-/** The formatters for a module. node:util takes memory, so only a module that names `console` gets it. Call it before sealing. */
+/** node:util costs memory, so only a module that names `console` gets it. Call it before the lockdown. */
 export async function formattersFor(source: string): Promise<Omit<ConsoleParts, "write">> {
   if (/\bconsole\b/.test(source)) return await import("node:util");
   return { format: (...values) => values.map(String).join(" "), inspect: String };

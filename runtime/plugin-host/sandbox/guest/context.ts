@@ -1,23 +1,19 @@
-// The `ctx` that a plugin gets in its own process: the same shape as the host's, each capability a question to the host.
-// Whether it is allowed is not decided here.
+// The guest's side of `ctx`. Each capability is a request to the host, which checks the permissions.
 
 import type { HostCrypto, UdpSocket } from "../../../../sdk/mod.ts";
 import type { CallRequest } from "../wire.ts";
 import { type Ask, fromBase64, numberIn, toBase64 } from "./answers.ts";
 import { filesOf, httpOf, programOf, socketsOf } from "./streams.ts";
 
-/** What a context asks of the guest's link to the host. */
 export interface HostLink {
-  /** Resolves with what the host answers. */
   ask(call: number, method: string, args: readonly unknown[]): Promise<unknown>;
-  /** Tells the host, which does not answer. `soon`: with other lines of this turn. */
+  /** Sends a notification. `soon`: batched with other lines of this turn. */
   tell(method: string, params: Readonly<Record<string, unknown>>, when?: "now" | "soon"): void;
-  /** Hears of what arrives at a socket, until its call ends. */
+  /** Receives a socket's datagrams until its call ends. */
   listen(call: number, socket: number, receive: Receive): void;
   forget(socket: number): void;
 }
 
-/** A datagram. */
 export type Receive = (bytes: Uint8Array, address: string, port: number) => void;
 
 function udpOf(ask: Ask, link: HostLink, call: number) {
@@ -51,7 +47,6 @@ function cryptoOf(ask: Ask): HostCrypto {
   return { encrypt: perform("crypto.encrypt"), decrypt: perform("crypto.decrypt") };
 }
 
-/** A pause that ends early, with the reason, when the signal fires. */
 function sleep(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => {
@@ -66,7 +61,6 @@ function sleep(ms: number, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** The context of one call. */
 export function guestContext(
   call: number,
   request: CallRequest,
@@ -96,7 +90,7 @@ export function guestContext(
     },
     crypto: cryptoOf(ask),
     state: { get: ask("state.get"), set: ask("state.set"), remove: ask("state.remove") },
-    // All that there is: what the manifest does not declare is denied by the host, which names the line that is missing.
+    // Every capability exists here. The host denies undeclared ones, and names the missing manifest line.
     run: ask("run"),
     spawn: programOf(ask, "spawn"),
     shell: programOf(ask, "shell"),

@@ -1,4 +1,4 @@
-// Logs where a plugin's errors come from. The reason in `status` stays one line; the position and the code go to the log.
+// Logs the source position and code frame of a plugin's errors. The reason in `status` stays one line.
 
 import { isAgentError } from "../../../../sdk/errors.ts";
 import type { Level } from "./console.ts";
@@ -7,10 +7,9 @@ import type { Position, Stacks } from "./stack.ts";
 const MAX_CAUSES = 4;
 const MAX_SUMMARY_CHARACTERS = 4_096;
 const MAX_POSITIONS = 10;
-/** Failures that are remembered, so that they are not logged again. */
+/** Bounds the cache that suppresses repeated failures. */
 const MAX_REMEMBERED = 1_000;
 
-/** An error as its author needs it. */
 interface Described {
   /** `TypeError: x is not a function`. */
   readonly summary: string;
@@ -53,7 +52,7 @@ function describe(error: unknown, stacks: Stacks): Described {
   };
 }
 
-/** The log of one plugin's errors. A failure that repeats is logged once, and from then on as one line at the level debug. */
+/** A repeated failure is logged in full once, and then as one line at debug level. */
 export class ErrorLog {
   readonly #stacks: Stacks;
   readonly #write: (level: Level, text: string, call?: number) => void;

@@ -1,11 +1,11 @@
-// The guest's side of full trust: it runs in Node.js, and its global object stays whole (sandbox/trusted-program.ts).
+// The guest's side of full trust: it runs in Node.js without the lockdown (sandbox/trusted-program.ts).
 
 import type { Readable, Writable } from "node:stream";
 
-/** The argument of a guest with full trust. It gives no right: those come from how the process was started. */
+/** This argument grants nothing: privileges come from how the process was started. */
 export const FULL_TRUST_ARGUMENT = "--full-trust";
 
-/** Where such a guest talks to the host. Native code and child processes may then use standard input and output as they like. */
+/** The pipes to the host. Native code and child processes can then use standard input and output freely. */
 export const HOST_INPUT_DESCRIPTOR = 3;
 export const HOST_OUTPUT_DESCRIPTOR = 4;
 

@@ -1,8 +1,7 @@
-// The program that a plugin runs in: a process of its own, in Deno without any grant or, where there is none, in Node. It
-// takes one plugin over standard input, runs its functions when the host asks, and hands every wish of theirs to the host.
+// Entry point of a plugin's process: Deno without permissions or, failing that, Node.js. It receives one plugin on standard input, runs its functions on
+// request, and forwards their capability calls to the host.
 //
-// The module is loaded by a dynamic import of a `blob:` or `data:` address: Deno reads what is imported statically by the
-// main program without asking for a grant, but checks all that hangs on a dynamic import.
+// The module is imported dynamically from a `blob:` or `data:` URL, because Deno checks permissions for dynamic imports but not for static ones.
 
 import { AgentError, isAgentError } from "../../../../sdk/errors.ts";
 import { isRecord } from "../../../kernel/objects.ts";
@@ -32,7 +31,7 @@ interface Waiting {
   reject(error: unknown): void;
 }
 
-/** Of Deno's global object; Node has another way. */
+/** Deno only. */
 declare function addEventListener(
   type: "unhandledrejection" | "error",
   listener: (event: { readonly reason?: unknown; readonly error?: unknown; preventDefault(): void }) => void,
@@ -41,10 +40,9 @@ declare function addEventListener(
 const pipe = openPipe();
 const importModule = (address: string): Promise<unknown> => import(address);
 
-/** Questions to the host that have no answer yet. */
 const waiting = new Map<number, Waiting>();
 let lastQuestion = 0;
-/** Calls under way, by the host's number. */
+/** Calls in flight, by the host's id. */
 const calls = new Map<number, AbortController>();
 const sockets = new Map<number, { readonly call: number; readonly receive: Receive }>();
 
@@ -52,7 +50,7 @@ let plugin: { readonly spec: unknown } | undefined;
 let stacks = new Stacks("");
 let errors = new ErrorLog(stacks, log);
 
-/** Makes a module importable: as a blob in Deno, as data in Node. `script`: what stack traces call it. Call it before sealing. */
+/** Makes a module importable: as a blob in Deno, as data in Node.js. `script`: its name in stack traces. Call it before the lockdown. */
 function createModule(code: string, comments: string): { readonly address: string; readonly script: string } {
   if ("Deno" in globalThis) {
     const address = URL.createObjectURL(new Blob([code, comments], { type: "text/javascript" }));
@@ -108,7 +106,7 @@ function errorText(error: unknown): string {
   return String(error);
 }
 
-/** What a plugin throws is the plugin's: to read it may throw again, and yet the call is to have an answer. */
+/** Reading what a plugin threw may throw again, and the call still needs a response. */
 function wireError(error: unknown, code?: string): WireError {
   let message = "What the plugin threw cannot be read.";
   let known = code;
@@ -116,7 +114,7 @@ function wireError(error: unknown, code?: string): WireError {
     message = errorText(error).slice(0, MAX_ERROR_CHARACTERS);
     known ??= isAgentError(error) ? error.code : undefined;
   } catch {
-    // The sentence above says so.
+    // Keeps the default message.
   }
   const base = { code: APPLICATION_ERROR, message };
   return known === undefined ? base : { ...base, data: { code: known } };
@@ -157,7 +155,7 @@ async function load(id: number, request: LoadRequest): Promise<void> {
   }
 }
 
-/** The function at a path of the specification, bound to what it is a member of. */
+/** The function at a path of the specification, bound to its owner. */
 function functionAt(spec: unknown, path: string): (...args: unknown[]) => unknown {
   let owner: unknown;
   let found = spec;
@@ -192,7 +190,7 @@ async function performCall(id: number, request: CallRequest): Promise<void> {
   }
 }
 
-/** Ends the questions of a call that is no longer wanted: nobody waits for the host any more. */
+/** Aborts a call, and rejects its pending requests. */
 function cancel(call: number, reason: string): void {
   const error = new Error(reason);
   calls.get(call)?.abort(error);
@@ -212,8 +210,8 @@ function answered(id: number, message: Record<string, unknown>): void {
 }
 
 /**
- * The host's error, with the plugin's `await` in its stack trace. V8 finds that only for an error that is made in a function
- * which the plugin already waits for: so wait until the promise of the question follows this one.
+ * Gives the host's error the plugin's `await` in its stack trace. V8 adds that only to errors created in a function that the plugin already awaits, so this
+ * waits until the request's promise follows this one.
  */
 async function rejectWithStack(error: Record<string, unknown>): Promise<never> {
   await undefined;
@@ -221,7 +219,6 @@ async function rejectWithStack(error: Record<string, unknown>): Promise<never> {
   throw hostError(error);
 }
 
-/** What the host tells without waiting for an answer. */
 function told(method: unknown, params: Record<string, unknown>): void {
   if (method === "cancel") {
     cancel(Number(params["call"]), String(params["reason"]));
@@ -237,7 +234,7 @@ function told(method: unknown, params: Record<string, unknown>): void {
   }
 }
 
-/** The host is believed: it is what holds this process. */
+/** The host's messages are trusted. */
 function onLine(line: string): void {
   const message: Record<string, unknown> = JSON.parse(line);
   const { id, method } = message;
@@ -278,7 +275,7 @@ function callRequest(params: unknown): CallRequest {
   };
 }
 
-/** The last resort for errors that no call has caught. They are logged: to end the process would fail every other call. */
+/** Logs errors that no call has caught. Exiting would fail every other call. */
 function catchUncaught(): void {
   const rejected = (error: unknown): void => errors.uncaught("warn", "Unhandled promise rejection", error);
   const thrown = (error: unknown): void => errors.uncaught("error", "Uncaught exception", error);
@@ -300,5 +297,5 @@ function catchUncaught(): void {
 Error.stackTraceLimit = STACK_FRAMES;
 catchUncaught();
 send({ method: "ready", params: { magic: MAGIC, protocol: PROTOCOL_VERSION, runtime: pipe.runtime } });
-// Without the host there is nothing left to do, also when reading fails.
+// Exits when the host is gone, or reading fails.
 await pipe.read(onLine).finally(() => pipe.exit());

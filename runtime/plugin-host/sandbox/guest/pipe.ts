@@ -1,23 +1,20 @@
-// The guest's end of the pipe: takes standard input and output for itself, in Deno as in Node, so that nothing else in this
-// process writes where the host listens. The host does not rely on it: it takes every line for hostile.
+// The guest's end of the pipe, in Deno and Node.js. It takes over standard input and output, so that nothing else writes to the host. The host does not rely on
+// that.
 
 import { hostStreams } from "./full-trust.ts";
 
-/** Lines in, lines out. */
 export interface Pipe {
   /** "deno 2.9.6" or "node 20.20.0". */
   readonly runtime: string;
-  /** Writes a line, which is complete when this returns; waits while the host does not read. What was put off goes first. */
+  /** Flushes batched lines and this one. Blocks while the host does not read. */
   write(line: string): void;
-  /** Writes a line a moment later, with others of this turn: the host is then woken once for all of them. */
+  /** Batches the line with others of this turn, so that the host wakes once. */
   writeSoon(line: string): void;
-  /** Calls for each line; resolves at the end of the input. */
+  /** Resolves at the end of the input. */
   read(onLine: (line: string) => void): Promise<void>;
-  /** Ends this process. */
   exit(): never;
 }
 
-/** What is used of Deno's namespace. */
 interface DenoNamespace {
   readonly version: { readonly deno: string };
   readonly stdin: { read(buffer: Uint8Array): Promise<number | null> };
@@ -29,12 +26,11 @@ declare const Deno: DenoNamespace | undefined;
 
 const CHUNK_BYTES = 64 * 1024;
 
-/** So many turns of promises a line waits for others: of calls that came together, as many answers come together. */
+/** Microtask turns for which a line waits, so that calls that arrived together are answered together. */
 const TURNS_TO_WAIT = 6;
-/** With so much collected, it is written at once. */
+/** A batch of this size is flushed at once. */
 const COLLECTED_CHARACTERS = 64 * 1024;
 
-/** Puts lines off until the promises of this turn have settled. */
 function collector(write: (text: string) => void): Pick<Pipe, "write" | "writeSoon"> {
   let collected = "";
   const flush = (): void => {
@@ -59,7 +55,6 @@ function collector(write: (text: string) => void): Pick<Pipe, "write" | "writeSo
   };
 }
 
-/** Cuts a stream of chunks into lines. */
 function lineCutter(onLine: (line: string) => void): (bytes: Uint8Array) => void {
   const decoder = new TextDecoder();
   let pieces: string[] = [];
@@ -116,7 +111,7 @@ function nodePipe(): Pipe {
   };
 }
 
-/** Opens the pipe of this process. To be called once, before anything foreign runs here. */
+/** Call it once, before any plugin code runs. */
 export function openPipe(): Pipe {
   return typeof Deno === "undefined" ? nodePipe() : denoPipe(Deno);
 }

@@ -1,11 +1,11 @@
-// The guest's ends of a stream that the host holds under a handle.
+// The guest's reader and writer for a stream that the host holds under a handle.
 
 import { AgentError } from "../../../../sdk/errors.ts";
 import type { ByteReader, ByteWriter } from "../../../../sdk/mod.ts";
 import { PIECE_BYTES } from "../wire.ts";
 import { type Ask, fromBase64, toBase64 } from "./answers.ts";
 
-/** Requests of one writer that may be unanswered. The host holds their bytes meanwhile. */
+/** Pending requests per writer. The host buffers their bytes. */
 const WINDOW = 4;
 
 /** Throws for a string, which would otherwise fail in an obscure way. */
@@ -22,7 +22,7 @@ export class RemoteReader implements ByteReader {
   readonly #ahead: Promise<Uint8Array | undefined>[] = [];
   #isEnded = false;
 
-  /** `onEnd`: the host has nothing more. */
+  /** `onEnd` is called at the end of the stream. */
   constructor(ask: Ask, id: number, part: "output" | "errors", onEnd?: () => void) {
     this.#next = async () => {
       if (this.#isEnded) return undefined;

@@ -24,7 +24,6 @@ export interface Position {
   frame(): string[];
 }
 
-/** The stack traces of one bundle. */
 export class Stacks {
   readonly #script: string;
   readonly #json: Buffer | undefined;
@@ -32,7 +31,7 @@ export class Stacks {
   /** By position in the bundle: a failing monitor throws from the same one each time. */
   readonly #known = new Map<string, Position | undefined>();
 
-  /** `script`: what traces call the bundle. `json`: its map. */
+  /** `script`: the bundle's name in traces. `json`: its source map. */
   constructor(script: string, json?: Buffer) {
     this.#script = script;
     this.#json = json;
@@ -45,7 +44,6 @@ export class Stacks {
     );
   }
 
-  /** A text in which all traces are translated. */
   translate(text: string): string {
     if (this.#json === undefined || !text.includes(this.#script)) return text;
     return text.replace(FRAME, (frame: string, indent: string, script: string, line: string, column: string) => {

@@ -133,7 +133,7 @@ export function socketsOf(ask: Ask) {
   return { tcp: { connect: connect("tcp.connect"), listen }, unix: { connect: connect("unix.connect") } };
 }
 
-/** Rejects only with an error of the body itself: why the host takes no more is told by the response. */
+/** Rejects only with an error of the body itself. If the host stops accepting it, the response reports why. */
 async function sendBody(writer: RemoteWriter, body: NonNullable<HttpRequestOptions["body"]>): Promise<void> {
   const succeeds = (work: Promise<void>): Promise<boolean> =>
     work.then(
@@ -147,7 +147,7 @@ async function sendBody(writer: RemoteWriter, body: NonNullable<HttpRequestOptio
   await succeeds(writer.end());
 }
 
-/** A long array of bytes is streamed to the host, but the server is still told its length. */
+/** A large byte array is streamed to the host, but still gets a Content-Length. */
 function withLength(headers: HeaderPairs, body: HttpRequestOptions["body"]): HeaderPairs {
   if (!(body instanceof Uint8Array) || body.length <= PIECE_BYTES) return headers;
   const isDeclared = headers.some(([name]) => name.toLowerCase() === "content-length");
@@ -161,7 +161,7 @@ export function httpOf(ask: Ask) {
       if (typeof body === "string") checkBytes(body);
       const id = newHandle();
       const closeHandle = closer(ask, id);
-      /** Why the request was given up here, which counts more than the host's answer to that. */
+      /** A local abort reason takes priority over the host's resulting error. */
       let failure: { readonly reason: unknown } | undefined;
       const release = (): Promise<void> => {
         signal?.removeEventListener("abort", onAbort);
