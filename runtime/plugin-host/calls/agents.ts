@@ -20,7 +20,7 @@ import { GuestFailure, GuestGone } from "../sandbox/session.ts";
 import { exclusiveRefusal, performVerb, type VerbResult } from "./agent-verbs.ts";
 import type { CallPlan } from "./calls.ts";
 import { createInstance, type Instance, type InstanceSurroundings, promotionAttribute } from "./instance.ts";
-import { type RunsAs, type StartedResource, StartedResources } from "./started.ts";
+import { agentName, ENDING, type RunsAs, STARTING, type StartedResource, StartedResources } from "./started.ts";
 
 /** Loads agents. On a node, each has its own process. */
 export interface AgentSource {
@@ -29,11 +29,6 @@ export interface AgentSource {
     name: string,
     lifetime?: Lifetime,
   ): Promise<{ readonly manifest: Manifest; readonly resident: Pick<Resident, "call"> }>;
-}
-
-/** `ocf:systole:process` */
-function reference({ resource }: AgentCall): string {
-  return [resource.class, resource.provider, resource.type].filter((part) => part !== undefined).join(":");
 }
 
 function isAgentErrorCode(code: string): code is AgentErrorCode {
@@ -71,11 +66,6 @@ function withoutAgent(outcome: AgentOutcome, started: StartedResource): AgentOut
     reason: `It may still run here, and its agent cannot be loaded. ${outcome.reason}`,
   };
 }
-
-/** Verbs that activate a resource. They use the current configuration. */
-const STARTING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["start", "migrateFrom"]);
-/** Verbs that must work even if the parameters have become invalid. */
-const ENDING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["stop", "demote", "migrateTo"]);
 
 interface MadeInstance {
   readonly instance: Instance;
@@ -137,7 +127,7 @@ export class AgentCalls {
       progress.asked ? undefined : this.#nothingToStop(call, reason);
     return {
       subject: call.resource.id,
-      plugin: reference(call),
+      plugin: agentName(call.resource),
       perform: (lifetime) => this.#perform(call, lifetime, progress, performance.now() + call.timeoutMs),
       failed: failure,
       late: (reason) => {
@@ -163,7 +153,7 @@ export class AgentCalls {
       return {
         outcome: "error",
         code: "not-installed",
-        reason: `${resource.id}: this release runs agents of class ocf only, not ${reference(call)}. \`systole plugin list\` shows what there is.`,
+        reason: `${resource.id}: this release runs agents of class ocf only, not ${agentName(call.resource)}. \`systole plugin list\` shows what there is.`,
       };
     }
     const started = this.#started.of(resource.id);

@@ -3,6 +3,7 @@
 
 import { KINDS } from "../../model/plugin-kinds.ts";
 import { runClock } from "../../os/clock.ts";
+import { poll } from "../../os/poll.ts";
 import type { CalledKind, CallId, PluginCalls } from "../../services/calls.ts";
 import { Lifetime } from "../lifetime.ts";
 import type { CallInFlight } from "../types.ts";
@@ -207,9 +208,7 @@ export function createCalls(onHang: HangListener): Calls {
       })),
     async close(graceMs) {
       for (const call of calls) call.abort("this node is closing");
-      for (const deadlineMs = performance.now() + graceMs; calls.size > 0 && performance.now() < deadlineMs; ) {
-        await new Promise((resolve) => setTimeout(resolve, CLOSE_LOOK_MS));
-      }
+      await poll(() => calls.size === 0, { intervalMs: CLOSE_LOOK_MS, timeoutMs: graceMs });
       for (const call of calls) call.forget();
     },
   };

@@ -51,6 +51,16 @@ export interface StartedResource {
   end(): void;
 }
 
+/** Verbs that activate a resource. They use the current configuration. */
+export const STARTING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["start", "migrateFrom"]);
+/** Verbs that must work even if the parameters have become invalid. */
+export const ENDING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["stop", "demote", "migrateTo"]);
+
+/** `ocf:heartbeat:IPaddr2`. Start records have this name for built-in classes, and the bare name, which has no colon, for plugins. */
+export function agentName({ class: agentClass, provider, type }: AgentCall["resource"]): string {
+  return [agentClass, provider, type].filter((part) => part !== undefined).join(":");
+}
+
 function read(state: InstanceState): RunsAs | undefined {
   const written = state.get(RECORD_KEY);
   if (written === undefined) return undefined;

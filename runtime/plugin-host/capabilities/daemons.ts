@@ -21,6 +21,7 @@ import {
   type DaemonStop,
   type ProcessIdentity,
 } from "../../../sdk/mod.ts";
+import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
 import { bootId, lives, processFacts, signalProcess } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark, startMarked } from "../../os/processes/marks.ts";
@@ -252,8 +253,8 @@ async function stopDaemon(record: DaemonRecord, options: DaemonStop, abort: Abor
   // Once the leader has exited, its descendants get the signal.
   let toLeader = options.to === "leader" && !killing && signalProcess(record.identity, signal);
   if (!toLeader) signalDaemon(record, (await remaining()).left, killing ? "SIGKILL" : signal);
-  for (let pauseMs = 1; ; pauseMs = Math.min(pauseMs * 2, LONGEST_LOOK_MS)) {
-    await wait(pauseMs, undefined, { signal: abort });
+  for (let retry = 0; ; retry += 1) {
+    await wait(backoff(retry, 1, LONGEST_LOOK_MS), undefined, { signal: abort });
     const { leaderLives, left } = await remaining();
     if (!leaderLives && left.length === 0) return;
     if (toLeader && !leaderLives) {

@@ -10,14 +10,13 @@ import {
   openSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
-  writeFileSync,
   writeSync,
 } from "node:fs";
 import { open as openFile } from "node:fs/promises";
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
+import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { systemCode } from "../../os/errors.ts";
 import { turns } from "../../os/turns.ts";
 
@@ -157,8 +156,7 @@ function openInstance(folder: string, instance: string): InstanceState {
     if (own.length === 0 && record.size > 0 && !record.has(OWNER_KEY) && overwrite(file, text)) return;
     try {
       mkdirSync(folder, { recursive: true, mode: 0o700 });
-      writeFileSync(`${file}.new`, text, { mode: 0o600 });
-      renameSync(`${file}.new`, file);
+      writeFileAtomic(file, text, { mode: 0o600 });
     } catch (error) {
       throw new AgentError(
         "generic",

@@ -12,9 +12,17 @@ import { runCommand } from "../../os/programs/run.ts";
 import { type AgentCall, type AgentOutcome, DELETED_PROBE, type ParameterNotes } from "../../services/calls.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import type { InstanceSurroundings } from "../calls/instance.ts";
-import type { RunsAs, StartedResource, StartedResources } from "../calls/started.ts";
+import {
+  agentName,
+  ENDING,
+  type RunsAs,
+  STARTING,
+  type StartedResource,
+  type StartedResources,
+} from "../calls/started.ts";
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
+import { NOT_RUNNING, OK } from "./service-common.ts";
 
 export interface ScriptCommand {
   readonly path: string;
@@ -46,15 +54,10 @@ const OWN = "ocf:systole:";
 const LOGGED_LINES = 50;
 const LOGGED_CHARACTERS = 500;
 
-const SUCCESS = 0;
-const NOT_RUNNING = 7;
 /** Monitor results of a healthy or cleanly stopped service. */
-const IS_STATE = new Set([SUCCESS, NOT_RUNNING, 8, 190, 191]);
+const IS_STATE = new Set([OK, NOT_RUNNING, 8, 190, 191]);
 /** A probe that has not found the service: wrong arguments, not installed, not configured, not running. */
 const NOT_FOUND = new Set([2, 5, 6, NOT_RUNNING]);
-
-const STARTING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["start", "migrateFrom"]);
-const ENDING: ReadonlySet<string> = new Set<AgentCall["verb"]>(["stop", "demote", "migrateTo"]);
 
 export class ScriptAgents {
   readonly #kinds: Readonly<Record<string, ScriptKind>>;
@@ -74,7 +77,7 @@ export class ScriptAgents {
   /** Whether a built-in class serves this call. A resource is stopped by the class that started it. */
   answers(call: AgentCall): boolean {
     const { as } = this.#started.of(call.resource.id);
-    const name = as !== undefined && ENDING.has(call.verb) ? as.type : nameOf(call.resource);
+    const name = as !== undefined && ENDING.has(call.verb) ? as.type : agentName(call.resource);
     return this.#kindOf(name) !== undefined;
   }
 
@@ -86,7 +89,7 @@ export class ScriptAgents {
   plan(call: AgentCall): CallPlan<AgentOutcome> {
     return {
       subject: call.resource.id,
-      plugin: nameOf(call.resource),
+      plugin: agentName(call.resource),
       perform: ({ signal }) => this.#perform(call, signal),
       failed: (error) => this.#failed(call, error),
       late: (reason) => ({ outcome: "timeout", reason }),
@@ -97,7 +100,7 @@ export class ScriptAgents {
   async #perform(call: AgentCall, signal: AbortSignal): Promise<AgentOutcome> {
     const { resource, verb } = call;
     if (verb === "veto") return { outcome: "done" };
-    if (verb === "action") throw new AgentError("unimplemented", `${nameOf(resource)} has no operator actions.`);
+    if (verb === "action") throw new AgentError("unimplemented", `${agentName(resource)} has no operator actions.`);
     const started = this.#started.of(resource.id);
     // Without a record there are no parameters to probe with.
     if (DELETED_PROBE in call.meta && started.as === undefined) return { outcome: "state", state: "stopped" };
@@ -165,8 +168,8 @@ export class ScriptAgents {
   /** Updates the start record. */
   #remember({ verb, intervalMs }: AgentCall, started: StartedResource, as: RunsAs, code: number): void {
     const isProbe = verb === "monitor" && intervalMs === 0;
-    if (verb === "reload" && code === SUCCESS) started.begin(as);
-    if ((verb === "stop" && code === SUCCESS) || (isProbe && code === NOT_RUNNING)) {
+    if (verb === "reload" && code === OK) started.begin(as);
+    if ((verb === "stop" && code === OK) || (isProbe && code === NOT_RUNNING)) {
       if (started.mayRun) started.end();
     } else if (isProbe && IS_STATE.has(code) && started.as === undefined) started.found({ ...as, by: "found" });
   }
@@ -181,10 +184,10 @@ export class ScriptAgents {
   }
 
   #log({ resource, verb, intervalMs }: AgentCall, result: RunResult, code: number, secrets: readonly string[]): void {
-    const isGood = verb === "monitor" ? IS_STATE.has(code) : code === SUCCESS;
+    const isGood = verb === "monitor" ? IS_STATE.has(code) : code === OK;
     const level = !isGood ? "warn" : intervalMs > 0 ? "debug" : "info";
     const lines = `${result.stderr}\n${result.stdout}`.split("\n").filter((line) => line.trim() !== "");
-    const plugin = nameOf(resource);
+    const plugin = agentName(resource);
     for (const line of lines.slice(-LOGGED_LINES)) {
       const text = `${verb}: ${oneLine(redact(line, secrets), LOGGED_CHARACTERS)}`;
       this.#around.log({ level, text, plugin, resource: resource.id });
@@ -202,11 +205,6 @@ function secretValues(parameters: AgentCall["parameters"], notes: ParameterNotes
   );
 }
 
-/** `ocf:heartbeat:IPaddr2`, as in start records. Plugins are recorded by their bare name, which has no colon. */
-function nameOf({ class: agentClass, provider, type }: AgentCall["resource"]): string {
-  return [agentClass, provider, type].filter((part) => part !== undefined).join(":");
-}
-
 function identityOf(name: string): Omit<AgentCall["resource"], "id"> {
   const [agentClass = "", ...rest] = name.split(":");
   // The name of a unit may have colons.
@@ -217,5 +215,5 @@ function identityOf(name: string): Omit<AgentCall["resource"], "id"> {
 
 function runsAs({ verb, parameters, resource }: AgentCall, { as }: StartedResource): RunsAs {
   if (as !== undefined && ENDING.has(verb)) return as;
-  return { type: nameOf(resource), parameters, permissions: {}, by: "start" };
+  return { type: agentName(resource), parameters, permissions: {}, by: "start" };
 }

@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
+import { setBounded } from "../bounded-map.ts";
 import { PluginError } from "../plugin-error.ts";
 import { ALLOWED_MODULES, ALLOWED_TEXT } from "./allowed-modules.ts";
 import { MAX_BUNDLE_BYTES } from "./limits.ts";
@@ -19,14 +20,7 @@ const LOADING_COMMENT =
   /^\/\s*<|@deno-types|@ts-types|@ts-self-types|@jsx|sourceMappingURL|sourceURL|\bimport\s*\(|@import\b/;
 
 const REMEMBERED = 1_024;
-const closed = new Set<string>();
-
-function remember(digest: string): void {
-  closed.delete(digest);
-  closed.add(digest);
-  const [oldest] = closed;
-  if (closed.size > REMEMBERED && oldest !== undefined) closed.delete(oldest);
-}
+const closed = new Map<string, true>();
 
 function digestOf(bytes: Uint8Array): string {
   return createHash("sha512").update(bytes).digest("base64");
@@ -34,7 +28,7 @@ function digestOf(bytes: Uint8Array): string {
 
 /** Skips the check for bytes that were checked already, such as the release's own: whoever could change those could also change this code. */
 export function knowReleased(bytes: Uint8Array): void {
-  remember(digestOf(bytes));
+  setBounded(closed, digestOf(bytes), true, REMEMBERED);
 }
 
 export function isKnownClosed(bytes: Uint8Array): boolean {
@@ -59,7 +53,7 @@ export function refuseOpenBundle(bytes: Uint8Array, shown: string): void {
   }
   const problem = moduleProblem(text, shown);
   if (problem !== undefined) throw new PluginError("plugin-closed", `${shown} is refused: it ${problem}.`);
-  remember(digest);
+  setBounded(closed, digest, true, REMEMBERED);
 }
 
 /** A clause about what the module could load, if anything. `shown` begins the message of a syntax error. */

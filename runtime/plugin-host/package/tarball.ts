@@ -9,7 +9,6 @@ import { readFileBounded } from "../../os/bounded-read.ts";
 import { errorText } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
 
-/** Bounds of a tarball. */
 export const TARBALL_LIMITS = {
   packedBytes: 16 * 1024 * 1024,
   unpackedBytes: 64 * 1024 * 1024,
@@ -17,17 +16,13 @@ export const TARBALL_LIMITS = {
   pathCharacters: 512,
 } as const;
 
-/** An entry that may be written. */
 interface Entry {
   readonly path: string;
-  /** Undefined for a folder. */
+  /** Undefined for a directory. */
   readonly bytes: Uint8Array | undefined;
 }
 
-/**
- * Unpacks a tarball into an empty folder.
- * Throws PluginError `plugin-package`; nothing has been written then, unless the disk itself fails.
- */
+/** Unpacks into an empty directory. Throws PluginError `plugin-package`, and has then written nothing unless the disk failed. */
 export async function unpackTarball(file: string, folder: string): Promise<void> {
   const entries = await readTar(unzipped(file), file);
   try {
@@ -61,7 +56,7 @@ function unzipped(file: string): Buffer {
   }
 }
 
-/** The files and folders of an archive. Throws PluginError `plugin-package`. */
+/** Validates an archive, and returns its entries. Throws PluginError `plugin-package`. */
 export async function readTar(tar: Buffer, file: string): Promise<readonly Entry[]> {
   let count = 0;
   const filter = (): boolean => ++count <= TARBALL_LIMITS.entries;
@@ -97,7 +92,7 @@ function checkedEntry({ name: path, type }: TarHeader, body: Uint8Array, file: s
   return { path: parts.join("/"), bytes: body };
 }
 
-/** `a` as a file and `a/b` beside it: one of them is not what it seems. */
+/** Refuses an archive that has both a file `a` and an entry `a/b`. */
 function refuseFilesAsFolders(entries: ReadonlyMap<string, Entry>, file: string): void {
   for (const path of entries.keys()) {
     for (let at = path.lastIndexOf("/"); at > 0; at = path.lastIndexOf("/", at - 1)) {

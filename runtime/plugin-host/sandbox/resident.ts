@@ -4,6 +4,7 @@
 // The first process defines the manifest. A later one with a different manifest is refused.
 
 import { createHash } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
@@ -227,7 +228,7 @@ export class Resident {
       } catch (error) {
         if (!(error instanceof GuestGone && error.late) || starts >= MAXIMUM_LATE_STARTS || this.#closed) throw error;
         this.#around.onEnded(`${this.#shown} ${error.message}; it is started again.`);
-        await new Promise((resolve) => setTimeout(resolve, LATE_START_PAUSE_MS));
+        await sleep(LATE_START_PAUSE_MS);
       }
     }
   }

@@ -1,7 +1,10 @@
 // Restart backoff for a plugin's process. The delay is capped while a call waits, because that may be a stop whose failure gets the node fenced.
 
-/** Pauses before the first, second, ... restart in a row; the last one from then on. */
-const PAUSES_MS = [0, 250, 500, 1_000, 2_000, 4_000, 8_000, 16_000, 30_000];
+import { backoff } from "../../kernel/backoff.ts";
+
+/** The first restart is immediate, and the second has this delay. */
+const INITIAL_DELAY_MS = 250;
+const MAX_DELAY_MS = 30_000;
 /** The longest delay while a call waits. */
 const WANTED_PAUSE_MS = 500;
 /** A process that has lived this long resets the backoff. */
@@ -28,7 +31,7 @@ export class Restarts {
     this.#endedMs = performance.now();
     if (this.#startedMs > 0 && this.#endedMs - this.#startedMs >= HEALTHY_AFTER_MS) this.#failures = 0;
     this.#startedMs = 0;
-    const pauseMs = PAUSES_MS[Math.min(this.#failures, PAUSES_MS.length - 1)] ?? 0;
+    const pauseMs = this.#failures === 0 ? 0 : backoff(this.#failures - 1, INITIAL_DELAY_MS, MAX_DELAY_MS);
     this.#failures += 1;
     this.#arm(wanted ? Math.min(pauseMs, WANTED_PAUSE_MS) : pauseMs);
     return this.#pauseMs;

@@ -285,7 +285,6 @@ export class AgreedPlugins implements PluginTrust {
     await this.#drain.close();
   }
 
-
   #added(locked: LockedPlugin, isStarting: boolean): Agreed {
     const isNew = !isStarting || (locked.current.grants === undefined && locked.previous === undefined);
     const agreed: Agreed = { locked, present: undefined, problem: undefined, work: Promise.resolve(), isNew };

@@ -1,5 +1,6 @@
 // Drains replaced plugin processes: closes each once its calls have finished.
 
+import { poll } from "../../os/poll.ts";
 import type { Resident } from "../sandbox/resident.ts";
 
 /** Minimum delay, so that a caller that has just obtained the process finds it alive. */
@@ -27,9 +28,8 @@ export class Drain {
   async #end(resident: Resident): Promise<void> {
     const startMs = performance.now();
     const waited = (): number => performance.now() - startMs;
-    while (!this.#closed && (waited() < DRAIN_LEAST_MS || (resident.busy && waited() < DRAIN_MOST_MS))) {
-      await new Promise((resolve) => setTimeout(resolve, DRAIN_LOOK_MS));
-    }
+    const isDrained = () => waited() >= DRAIN_LEAST_MS && !resident.busy;
+    await poll(() => this.#closed || isDrained(), { intervalMs: DRAIN_LOOK_MS, timeoutMs: DRAIN_MOST_MS });
     await resident.close();
   }
 }

@@ -1,18 +1,16 @@
 // Warns when the lock names a version that this node has not tested, because it joined late or was offline. The node tests it before it runs it.
 
 import type { PluginVersion } from "../../model/records/plugin-lock.ts";
+import { setBounded } from "../bounded-map.ts";
 
 const REMEMBERED = 256;
 
 /** The versions that have run or passed a test here. */
 export class KnownVersions {
-  readonly #digests = new Set<string>();
+  readonly #digests = new Map<string, true>();
 
   note(sha512: string): void {
-    this.#digests.delete(sha512);
-    this.#digests.add(sha512);
-    const [oldest] = this.#digests;
-    if (this.#digests.size > REMEMBERED && oldest !== undefined) this.#digests.delete(oldest);
+    setBounded(this.#digests, sha512, true, REMEMBERED);
   }
 
   /** The warning, if the newly agreed version is unknown here and another one runs. */

@@ -1,8 +1,8 @@
 // Content-addressed store of a node's plugin bundles. Every read verifies the digest.
 
-import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 import { digestOf } from "../package/bundler.ts";
 import { MAX_BUNDLE_BYTES } from "../package/limits.ts";
@@ -15,7 +15,7 @@ export interface BundleStore {
   pathOf(sha512: string): string;
   /** Undefined if the bundle is missing or corrupt. Throws PluginError `plugin-unreadable` on a disk error. */
   read(sha512: string): Uint8Array | undefined;
-  /** Returns the digest. Durable enough for data that can be fetched again. Throws PluginError `plugin-unreadable`. */
+  /** Returns the digest. Throws PluginError `plugin-unreadable`. */
   write(bytes: Uint8Array): string;
   /** Removes unreferenced bundles, except the newest few. */
   prune(named: ReadonlySet<string>): void;
@@ -43,14 +43,10 @@ export function openBundleStore(folder: string): BundleStore {
     },
     write(bytes) {
       const sha512 = digestOf(bytes);
-      const file = pathOf(sha512);
-      const fresh = `${file}.${randomUUID()}`;
       try {
         mkdirSync(folder, { recursive: true, mode: 0o700 });
-        writeFileSync(fresh, bytes, { mode: 0o600, flush: true });
-        renameSync(fresh, file);
+        writeFileAtomic(pathOf(sha512), bytes, { mode: 0o600, durable: true, concurrent: true });
       } catch (error) {
-        if (existsSync(fresh)) rmSync(fresh);
         throw new PluginError("plugin-unreadable", `A bundle cannot be written to ${folder}: ${errorText(error)}.`);
       }
       return sha512;
